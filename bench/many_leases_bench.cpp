@@ -4,7 +4,6 @@
 //   many_leases_bench DEX-LOCK DIRECTORY [LEASES]     DIRECTORY: new; default 5000
 //
 // Threads: one, and the library's.
-#include <poll.h>
 #include <signal.h>
 #include <sys/resource.h>
 
@@ -33,9 +32,10 @@ using Microseconds = std::chrono::duration<double, std::micro>;
 
 constexpr int kFew = 100;
 constexpr milliseconds kShort{1'000};
-constexpr milliseconds kLong{10'000};
+constexpr milliseconds kLong{30'000};  // the default
+constexpr int kRenewalsInTimeout = 5;
 constexpr std::ptrdiff_t kAtOnce = 256;
-constexpr std::chrono::seconds kMeasured{10};
+constexpr std::chrono::seconds kMeasured{10};  // at least
 constexpr std::chrono::seconds kLimit{30};
 
 // Three servers that end with this object.
@@ -126,10 +126,15 @@ Leases acquire(const std::string& prefix, int count, const TimeoutOf& timeout_of
 
 void release(Leases leases) {
   std::latch all(static_cast<std::ptrdiff_t>(leases.size()));
+  std::counting_semaphore<kAtOnce> room(kAtOnce);
   for (auto& lease : leases) {
+    room.acquire();
     Lease::async_release(
         std::move(lease), kLimit, [](const std::function<void()>& call) { call(); },
-        [&](const Result<void>&) { all.count_down(); });
+        [&](const Result<void>&) {
+          room.release();
+          all.count_down();
+        });
   }
   all.wait();
 }
@@ -140,24 +145,25 @@ struct Renewing {
   double servers = 0;  // of all three together
 };
 
-// While `leases` are held and nothing else happens.
+// While `leases` are held and nothing else happens. Renewals come in bursts, so their number is known only for whole periods, and only after each lease has had its first.
 Renewing renewing(const Servers& servers, const Leases& leases, milliseconds timeout) {
-  const auto began = std::chrono::steady_clock::now();
+  const milliseconds period = timeout / kRenewalsInTimeout;
+  const auto periods = (kMeasured + period - milliseconds(1)) / period;
+  std::this_thread::sleep_for(period + period / 4);  // the last of them has its answer too
   const Microseconds own = own_cpu();
   const Microseconds theirs = servers.cpu();
-  ::poll(nullptr, 0, static_cast<int>(milliseconds(kMeasured).count()));
-  const double seconds =
-      std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
+  std::this_thread::sleep_for(periods * period);
+  const auto held = static_cast<double>(leases.size());
+  const double renewals = held * static_cast<double>(periods);
+  const Renewing cost{held / std::chrono::duration<double>(period).count(),
+                      (own_cpu() - own).count() / renewals,
+                      (servers.cpu() - theirs).count() / renewals};
   for (const auto& lease : leases) {
     if (!lease->holds()) {
       throw std::runtime_error("a lease was lost: " + lease->loss());
     }
   }
-  const double per_second =
-      static_cast<double>(leases.size()) * 5000 / static_cast<double>(timeout.count());
-  const double renewals = per_second * seconds;
-  return {per_second, (own_cpu() - own).count() / renewals,
-          (servers.cpu() - theirs).count() / renewals};
+  return cost;
 }
 
 void print(const std::string& what, const Renewing& cost) {
@@ -195,6 +201,8 @@ void measure(const std::string& dex_lock, const std::filesystem::path& directory
   fmt::print("  {:<48} {:>7.1f} KiB\n", "memory of the process for each",
              static_cast<double>(own_kib() - kib) / count);
   release(std::move(many));
+  print_ratio("CPU of a renewal, many together, all processes, us",
+              of_many.client + of_many.servers, 5);
   print_ratio("CPU of a renewal, many together / one by one",
               (of_many.client + of_many.servers) / (one_by_one.client + one_by_one.servers), 0.5);
 }

@@ -7,7 +7,9 @@
 //
 // FIGURE:    cycles    of NUMBER clients
 //            program   the same of dex-lock, without a thread for each
+//            programs  the same with a process for each
 //            messages  the same of `messages`
+//            batched   the same of `messages`, on one connection to each server
 //            calls     of one client
 //            handoffs  among NUMBER clients
 //            gap       when the server with the process id NUMBER is killed
@@ -18,8 +20,9 @@
 // SERVERS:   HOST:PORT,...
 // PIDS:      of the servers, PID,...
 //
-// Threads: one for each client, but for `program` and `messages`.
+// Threads: one for each client, but for `program`, `messages` and `batched`.
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -32,9 +35,11 @@
 #include <boost/asio/io_context.hpp>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 #include <exception>
 #include <fstream>
 #include <map>
+#include <new>
 #include <optional>
 #include <string_view>
 #include <thread>
@@ -90,20 +95,25 @@ Seconds servers_cpu(const Order& order) {
 // What the processors did since it was made.
 class Cpu {
  public:
-  explicit Cpu(const Order& order)
-      : order_(order), servers_(servers_cpu(order)), own_(own_cpu()), began_(Clock::now()) {}
+  explicit Cpu(const Order& order, std::function<Seconds()> clients_cpu = own_cpu)
+      : order_(order),
+        clients_cpu_(std::move(clients_cpu)),
+        servers_(servers_cpu(order)),
+        clients_(clients_cpu_()),
+        began_(Clock::now()) {}
 
   void say_for(std::size_t cycles) const {
     const auto many = static_cast<double>(std::max<std::size_t>(cycles, 1));
     say("per_second", static_cast<double>(cycles) / Seconds(Clock::now() - began_).count());
     say("server_us", (servers_cpu(order_) - servers_).count() * 1e6 / many);
-    say("client_us", (own_cpu() - own_).count() * 1e6 / many);
+    say("client_us", (clients_cpu_() - clients_).count() * 1e6 / many);
   }
 
  private:
   const Order& order_;
+  std::function<Seconds()> clients_cpu_;
   Seconds servers_;
-  Seconds own_;
+  Seconds clients_;
   Clock::time_point began_;
 };
 
@@ -176,14 +186,88 @@ void cycles_in_one_program(const Order& order) {
   cpu.say_for(clients.cycles() - before);
 }
 
-// Two requests to each server are a cycle.
-void messages_alone(const Order& order) {
+// By their clocks: the ticks of /proc are too coarse for many processes that each run little.
+Seconds cpu_of(const std::vector<pid_t>& processes) {
+  Seconds sum{};
+  for (const pid_t pid : processes) {
+    clockid_t clock{};
+    timespec time{};
+    if (::clock_getcpuclockid(pid, &clock) != 0 || ::clock_gettime(clock, &time) != 0) {
+      throw std::runtime_error("the CPU time of a program cannot be read");
+    }
+    sum += std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+  }
+  return sum;
+}
+
+// In memory that all the programs share.
+struct Progress {
+  std::atomic<std::size_t> ready = 0;  // programs that have had their first cycle
+  std::atomic<std::size_t> cycles = 0;
+  std::atomic<bool> over = false;
+};
+
+[[noreturn]] void cycle_until_over(const Order& order, std::size_t number, Progress& progress) {
+  const auto client = order.peer.connect(
+      {.servers = order.servers, .lock = numbered_lock(number), .number = number});
+  client->acquire();
+  client->release();
+  ++progress.ready;
+  while (!progress.over) {
+    client->acquire();
+    client->release();
+    ++progress.cycles;
+  }
+  std::_Exit(0);
+}
+
+void cycles_in_programs(const Order& order) {
+  void* shared =
+      ::mmap(nullptr, sizeof(Progress), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (shared == MAP_FAILED) {
+    throw std::runtime_error("no shared memory");
+  }
+  Progress& progress = *new (shared) Progress;
+  std::vector<pid_t> programs;
+  for (std::size_t i = 0; i < order.number; ++i) {
+    const pid_t pid = ::fork();  // before there is any thread
+    if (pid < 0) {
+      throw std::runtime_error("no further process");
+    }
+    if (pid == 0) {
+      ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+      cycle_until_over(order, i, progress);
+    }
+    programs.push_back(pid);
+  }
+  while (progress.ready < order.number) {
+    if (::waitpid(-1, nullptr, WNOHANG) != 0) {
+      throw std::runtime_error("a program ended early");
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  const Cpu cpu(order, [&] { return cpu_of(programs); });
+  progress.cycles = 0;
+  std::this_thread::sleep_for(order.length);
+  cpu.say_for(progress.cycles);
+  progress.over = true;
+  for (const pid_t pid : programs) {
+    int status = 0;
+    if (::waitpid(pid, &status, 0) != pid || status != 0) {
+      throw std::runtime_error("a program failed");
+    }
+  }
+}
+
+// Two requests to each server are a cycle. `under_way`: so many clients share their connections.
+void messages_alone(const Order& order, std::size_t under_way) {
   boost::asio::io_context loop(1);
   static_cast<void>(SocketRing::of(loop).begin());  // the least that so many sockets can cost
   std::size_t answered = 0;
   std::vector<std::unique_ptr<Messages>> clients;
-  for (std::size_t i = 0; i < order.number; ++i) {
-    clients.push_back(std::make_unique<Messages>(loop, order.servers, [&] { ++answered; }));
+  for (std::size_t i = 0; i < order.number; i += under_way) {
+    clients.push_back(
+        std::make_unique<Messages>(loop, order.servers, under_way, [&] { ++answered; }));
   }
   while (answered < 4 * order.number) {
     loop.run_one();
@@ -232,13 +316,16 @@ void handoffs(const Order& order) {
   std::atomic<std::size_t> grants = 0;
   std::atomic<std::size_t> most_between = 0;  // grants to others while one waited
   std::vector<std::size_t> shares(order.number);
+  std::vector<Clock::duration> longest_waits(order.number);
   std::optional<Cpu> cpu;
   Crowd(order, true)
       .run(
           [&](LockClient& client, std::size_t number) {
             const std::size_t asked = grants;
+            const auto began = Clock::now();
             client.acquire();
             const std::size_t granted = grants++;
+            longest_waits[number] = std::max(longest_waits[number], Clock::now() - began);
             ++shares[number];
             client.release();
             std::size_t most = most_between;
@@ -251,6 +338,7 @@ void handoffs(const Order& order) {
   say("least_share", static_cast<double>(least));
   say("greatest_share", static_cast<double>(most));
   say("most_between", static_cast<double>(most_between.load()));
+  say("longest_wait", Seconds(std::ranges::max(longest_waits)).count());
 }
 
 void gap(const Order& order) {
@@ -396,13 +484,15 @@ int measure(const std::vector<std::string>& words) {
   const std::map<std::string, std::function<void(const Order&)>> figures{
       {"cycles", cycles},
       {"program", cycles_in_one_program},
+      {"programs", cycles_in_programs},
       {"calls", calls},
       {"handoffs", handoffs},
       {"gap", gap},
       {"takeover", takeover},
       {"hold", hold},
       {"pause", pause},
-      {"messages", messages_alone},
+      {"messages", [](const Order& order) { messages_alone(order, 1); }},
+      {"batched", [](const Order& order) { messages_alone(order, order.number); }},
   };
   if (words.size() == 3 && words[0] == "messages" && words[1] == "serve") {
     answer_messages(static_cast<std::uint16_t>(std::stoul(words[2])));

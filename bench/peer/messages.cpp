@@ -1,5 +1,6 @@
 #include "bench/peer/messages.hpp"
 
+#include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <list>
 #include <stdexcept>
@@ -54,24 +55,26 @@ class Answering {
 void answer_messages(std::uint16_t port) { Answering(port).run(); }
 
 Messages::Messages(asio::io_context& loop, const std::vector<std::string>& servers,
-                   std::function<void()> on_answered)
-    : on_answered_(std::move(on_answered)) {
+                   std::size_t under_way, std::function<void()> on_answered)
+    : on_answered_(std::move(on_answered)), answers_(servers.size()) {
   for (const std::string& server : servers) {
     const auto address = parse_socket_address("tcp://" + server);
     if (!address) {
       throw std::runtime_error(address.error().text);
     }
-    sockets_.push_back(
-        LineSocket::connect(loop, *address, {},
-                            {.on_open =
-                                 [this, all = servers.size()] {
-                                   if (++opened_ == all) {
-                                     say();
-                                   }
-                                 },
-                             .on_line = [this](std::string_view) { hear(); },
-                             .on_sent = {},
-                             .on_end = [](const auto&) { throw std::runtime_error("it ended"); }}));
+    sockets_.push_back(LineSocket::connect(
+        loop, *address, {},
+        {.on_open =
+             [this, under_way, all = servers.size()] {
+               if (++opened_ == all) {
+                 for (std::size_t i = 0; i < under_way; ++i) {
+                   say();
+                 }
+               }
+             },
+         .on_line = [this, number = sockets_.size()](std::string_view) { hear(number); },
+         .on_sent = {},
+         .on_end = [](const auto&) { throw std::runtime_error("it ended"); }}));
   }
 }
 
@@ -81,9 +84,10 @@ void Messages::say() {
   }
 }
 
-void Messages::hear() {
-  if (++answers_ == sockets_.size()) {
-    answers_ = 0;
+void Messages::hear(std::size_t server) {
+  ++answers_[server];
+  if (std::ranges::min(answers_) > answered_) {
+    ++answered_;
     on_answered_();
     say();
   }

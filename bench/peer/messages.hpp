@@ -19,19 +19,20 @@ namespace dexlock::bench {
 // Answers for ever.
 void answer_messages(std::uint16_t port);
 
-// One client, with a connection to each server.
+// One client, with a connection to each server and `under_way` requests on it, which share packets.
 class Messages {
  public:
   Messages(boost::asio::io_context& loop, const std::vector<std::string>& servers,
-           std::function<void()> on_answered);
+           std::size_t under_way, std::function<void()> on_answered);
 
  private:
   void say();
-  void hear();
+  void hear(std::size_t server);
 
   std::function<void()> on_answered_;
   std::size_t opened_ = 0;
-  std::size_t answers_ = 0;
+  std::size_t answered_ = 0;          // by all servers
+  std::vector<std::size_t> answers_;  // of each server
   std::vector<std::unique_ptr<LineSocket>> sockets_;
 };
 
