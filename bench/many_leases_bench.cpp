@@ -145,7 +145,8 @@ struct Renewing {
   double servers = 0;  // of all three together
 };
 
-// While `leases` are held and nothing else happens. Renewals come in bursts, so their number is known only for whole periods, and only after each lease has had its first.
+// While `leases` are held and nothing else happens. Renewals come in bursts, so their number is
+// known only for whole periods, and only after each lease has had its first.
 Renewing renewing(const Servers& servers, const Leases& leases, milliseconds timeout) {
   const milliseconds period = timeout / kRenewalsInTimeout;
   const auto periods = (kMeasured + period - milliseconds(1)) / period;
