@@ -24,13 +24,14 @@ void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Inst
   lists_[server] = tickets;
   for (const Ticket& ticket : tickets) {
     highest_number_ = std::max(highest_number_, ticket.number);
+    const auto known = seen_.find(ticket.claim.client);
+    if (known != seen_.end() && ticket.refresh <= known->second.ticket.refresh) {
+      continue;
+    }
     const auto recalled = recalled_.find(ticket.claim.client);
     const bool is_news = recalled == recalled_.end() || ticket.refresh > recalled->second.refresh;
-    const Seen seen{ticket, is_news ? now : recalled->second.since};
-    const auto [at, fresh] = seen_.try_emplace(ticket.claim.client, seen);
-    if (!fresh && ticket.refresh > at->second.ticket.refresh) {
-      at->second = seen;
-    }
+    seen_.insert_or_assign(ticket.claim.client,
+                           Seen{ticket, is_news ? now : recalled->second.since});
   }
   std::erase_if(seen_, [&](const auto& seen) {
     return std::ranges::none_of(lists_, [&](const std::vector<Ticket>& list) {

@@ -11,12 +11,14 @@
 namespace dexlock {
 
 std::string escape_text(std::string_view raw);
+std::size_t escaped_size(std::string_view raw);  // of that, in bytes
 
 // As a part of append() in lock/fields.hpp.
 struct Escaped {
   std::string_view raw;
 };
-void append_part(std::string& out, Escaped part);
+inline std::size_t room_for(Escaped part) { return 3 * part.raw.size(); }
+char* write_part(char* at, Escaped part);
 
 // Nothing when `escaped` is not the canonical form that escape_text makes.
 std::optional<std::string> unescape_text(std::string_view escaped);

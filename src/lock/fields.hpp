@@ -11,22 +11,47 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 namespace dexlock {
 
-inline void append_part(std::string& out, char part) { out += part; }
-inline void append_part(std::string& out, std::string_view part) { out += part; }
-template <std::integral Number>
-void append_part(std::string& out, Number part) {
-  std::array<char, 20> digits;
-  out.append(digits.data(), std::to_chars(digits.begin(), digits.end(), part).ptr);
+inline constexpr std::size_t kDigitsMax = 20;  // of 64 bits, with a sign
+char* write_number(char* at, std::uint64_t number);
+char* write_number(char* at, std::int64_t number);
+
+// For each kind of part: how many bytes it takes at most, and its writing, which returns its end.
+inline std::size_t room_for(char) { return 1; }
+inline char* write_part(char* at, char part) {
+  *at = part;
+  return at + 1;
 }
 
-// Texts, single bytes, and numbers in decimal, one behind the other.
+inline std::size_t room_for(std::string_view part) { return part.size(); }
+inline char* write_part(char* at, std::string_view part) {
+  return std::char_traits<char>::copy(at, part.data(), part.size()) + part.size();
+}
+
+template <std::integral Number>
+std::size_t room_for(Number) {
+  return kDigitsMax;
+}
+template <std::integral Number>
+char* write_part(char* at, Number part) {
+  using Wide = std::conditional_t<std::is_signed_v<Number>, std::int64_t, std::uint64_t>;
+  return write_number(at, Wide{part});
+}
+
+// Texts, single bytes, and numbers in decimal, one behind the other. Room is made once for all of
+// them. Requires: no part lies in `out`.
 template <class... Parts>
 void append(std::string& out, const Parts&... parts) {
-  (append_part(out, parts), ...);
+  const std::size_t size = out.size();
+  out.resize_and_overwrite(size + (room_for(parts) + ...), [&](char* text, std::size_t) {
+    char* end = text + size;
+    ((end = write_part(end, parts)), ...);
+    return static_cast<std::size_t>(end - text);
+  });
 }
 
 // Parts of a text. As many as most have take no memory of their own: texts are split all the time.
@@ -78,9 +103,13 @@ inline std::optional<Fields> split_fields(std::string_view text, char separator,
 // which is taken off it.
 inline std::optional<std::uint64_t> take_number(std::string_view& text, std::uint64_t max) {
   std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  const auto digits = static_cast<std::size_t>(end - text.data());
-  if (error != std::errc{} || value > max || (digits > 1 && text.front() == '0')) {
+  std::size_t digits = 0;
+  for (; digits < text.size() && text[digits] >= '0' && text[digits] <= '9'; ++digits) {
+    value = value * 10 + static_cast<std::uint64_t>(text[digits] - '0');
+  }
+  const bool wrapped = digits >= kDigitsMax &&
+                       (digits > kDigitsMax || text.substr(0, digits) > "18446744073709551615");
+  if (digits == 0 || wrapped || value > max || (digits > 1 && text.front() == '0')) {
     return std::nullopt;
   }
   text.remove_prefix(digits);

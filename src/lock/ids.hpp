@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "lock/byte_set.hpp"
 #include "lock/short_text.hpp"
 
 namespace dexlock {
@@ -63,15 +64,7 @@ constexpr std::uint64_t count_of(FencingToken token) { return token.value & kTok
 
 // True for the texts that ids are made of.
 constexpr bool is_id_text(std::string_view text) {
-  if (text.empty() || text.size() > kIdBytesMax) {
-    return false;
-  }
-  for (const char c : text) {
-    if (!((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'))) {
-      return false;
-    }
-  }
-  return true;
+  return !text.empty() && text.size() <= kIdBytesMax && kIdAlphabet.has_all(text);
 }
 
 }  // namespace dexlock

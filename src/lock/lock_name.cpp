@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lock/byte_set.hpp"
 #include "lock/quoted_text.hpp"
 
 namespace dexlock {
@@ -9,10 +10,7 @@ namespace {
 
 constexpr std::string_view kAlphabet = "letters, digits and . _ : @ / + -";
 
-constexpr bool is_name_byte(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("._:@/+-").contains(c);
-}
+constexpr ByteSet kNameAlphabet(kLettersAndDigits, "._:@/+-");
 
 bool has_parent_component(std::string_view text) {
   for (std::size_t begin = 0; begin <= text.size();) {
@@ -40,7 +38,7 @@ Result<LockName> LockName::parse(std::string_view text) {
     return refuse(text, "it has " + std::to_string(text.size()) + " bytes; use at most " +
                             std::to_string(kLockNameBytesMax));
   }
-  const auto bad = std::find_if_not(text.begin(), text.end(), is_name_byte);
+  const auto bad = std::ranges::find_if_not(text, [](char c) { return kNameAlphabet.has(c); });
   if (bad != text.end()) {
     return refuse(text, quoted_text(std::string_view(&*bad, 1)) + " is not allowed in it; use " +
                             std::string(kAlphabet));

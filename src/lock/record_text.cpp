@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "lock/byte_set.hpp"
 #include "lock/escape.hpp"
 #include "lock/fields.hpp"
 
@@ -30,14 +31,8 @@ std::optional<Enum> parse_enum(const std::array<std::string_view, N>& names,
 // What a newer version may add keeps to the bytes of records, so that it can stand in any shell's
 // variable.
 bool is_later_field(std::string_view text) {
-  constexpr std::string_view kMarks = "._@/+-%:,=";
-  for (const char c : text) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (!plain && kMarks.find(c) == std::string_view::npos) {
-      return false;
-    }
-  }
-  return !text.empty();
+  static constexpr ByteSet kFieldAlphabet(kLettersAndDigits, "._@/+-%:,=");
+  return !text.empty() && kFieldAlphabet.has_all(text);
 }
 
 void append_holder(std::string& out, const Holder& holder) {

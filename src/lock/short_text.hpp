@@ -37,7 +37,9 @@ class ShortText {
   friend std::strong_ordering operator<=>(const ShortText& a, const ShortText& b) {
     return std::memcmp(a.bytes_.data(), b.bytes_.data(), N) <=> 0;
   }
-  friend bool operator==(const ShortText& a, const ShortText& b) { return (a <=> b) == 0; }
+  friend bool operator==(const ShortText& a, const ShortText& b) {
+    return std::memcmp(a.bytes_.data(), b.bytes_.data(), N) == 0;
+  }
   template <std::convertible_to<std::string_view> Text>
   requires(!std::same_as<Text, ShortText>) friend bool operator==(const ShortText& a,
                                                                   const Text& b) {

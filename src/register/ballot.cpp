@@ -1,7 +1,6 @@
 #include "register/ballot.hpp"
 
 #include <array>
-#include <charconv>
 
 #include "lock/fields.hpp"
 
@@ -14,14 +13,8 @@ std::string ballot_text(const Ballot& ballot) {
 }
 
 void append_ballot(std::string& out, const Ballot& ballot) {
-  std::array<char, 5 * sizeof "4294967295"> text;
-  char* end = text.begin();
-  for (const std::uint32_t number :
-       {ballot.epoch, ballot.round, ballot.proposer.high, ballot.proposer.low}) {
-    end = std::to_chars(end, text.end(), number).ptr;
-    *end++ = '.';
-  }
-  out.append(text.begin(), std::to_chars(end, text.end(), ballot.fast).ptr);
+  append(out, ballot.epoch, '.', ballot.round, '.', ballot.proposer.high, '.', ballot.proposer.low,
+         '.', ballot.fast);
 }
 
 std::optional<Ballot> parse_ballot(std::string_view text) {

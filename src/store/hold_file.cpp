@@ -71,30 +71,22 @@ bool lists(const Record& record, const Holder& holder) {
   return record.find(GrantId{holder.token, holder.op}) != nullptr;
 }
 
-std::vector<const Holder*> only_in(const Record& record, const Record& other) {
-  std::vector<const Holder*> found;
-  for (const Holder& holder : record.holders) {
-    if (!lists(other, holder)) {
-      found.push_back(&holder);
-    }
-  }
-  return found;
-}
-
 }  // namespace
 
 void HoldFile::note(std::string_view lock, const Record& before, const Record& after,
                     std::chrono::milliseconds now) {
   constexpr std::size_t kNotedMax = 16'384;  // about 2 MB
   constexpr std::chrono::seconds kKeptFor{1};
-  const auto came = only_in(after, before);
-  const auto left = only_in(before, after);
-  for (const Holder* holder : left) {
-    noted_.push_back(
-        {std::string(lock), holder->token, holder->who, now, how_ended(*holder, after)});
+  for (const Holder& holder : before.holders) {
+    if (!lists(after, holder)) {
+      noted_.push_back(
+          {std::string(lock), holder.token, holder.who, now, how_ended(holder, after)});
+    }
   }
-  for (const Holder* holder : came) {
-    noted_.push_back({std::string(lock), holder->token, holder->who, now, std::nullopt});
+  for (const Holder& holder : after.holders) {
+    if (!lists(before, holder)) {
+      noted_.push_back({std::string(lock), holder.token, holder.who, now, std::nullopt});
+    }
   }
   const bool due = now - flushed_at_ >= kKeptFor || now < flushed_at_;
   if (!noted_.empty() && (due || noted_.size() >= kNotedMax)) {
@@ -105,9 +97,9 @@ void HoldFile::note(std::string_view lock, const Record& before, const Record& a
 
 void HoldFile::flush() {
   if (!noted_.empty() && open(O_CREAT)) {
-    std::map<std::size_t, std::vector<Noted>> by_slot;
-    for (Noted& one : noted_) {
-      by_slot[slot_of(one.lock)].push_back(std::move(one));
+    std::map<std::size_t, std::vector<const Noted*>> by_slot;
+    for (const Noted& one : noted_) {
+      by_slot[slot_of(one.lock)].push_back(&one);
     }
     for (const auto& [slot, noted] : by_slot) {
       write(slot, noted);
@@ -116,7 +108,7 @@ void HoldFile::flush() {
   noted_.clear();
 }
 
-void HoldFile::write(std::size_t slot, std::span<const Noted> noted) const {
+void HoldFile::write(std::size_t slot, std::span<const Noted* const> noted) const {
   struct Line {
     std::string_view text;  // as it was; empty: it is new
     std::string_view lock;
@@ -127,7 +119,8 @@ void HoldFile::write(std::size_t slot, std::span<const Noted> noted) const {
   for (const std::string_view line : lines_of(old)) {
     lines.push_back({line, line.substr(0, line.find(' ')), {}});
   }
-  for (const Noted& one : noted) {
+  for (const Noted* each : noted) {
+    const Noted& one = *each;
     Line line{.text = {}, .lock = one.lock, .hold = {.token = one.token, .who = one.who}};
     if (!one.ended) {
       line.hold.from = one.at;

@@ -57,7 +57,7 @@ class HoldFile {
     std::optional<HoldState> ended;  // nothing: it has come
   };
 
-  void write(std::size_t slot, std::span<const Noted> noted) const;
+  void write(std::size_t slot, std::span<const Noted* const> noted) const;
   [[nodiscard]] bool open(int flags);
   [[nodiscard]] std::string read_slot(std::size_t slot) const;
 

@@ -1,5 +1,6 @@
 #include "wire/line_fields.hpp"
 
+#include "lock/byte_set.hpp"
 #include "lock/fields.hpp"
 #include "lock/quorum.hpp"
 #include "lock/quoted_text.hpp"
@@ -8,7 +9,7 @@
 namespace dexlock {
 namespace {
 
-constexpr bool is_id_byte(char c) { return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); }
+constexpr ByteSet kBootAlphabet(kIdAlphabet, "-");
 
 }  // namespace
 
@@ -95,9 +96,8 @@ std::optional<FencingToken> parse_token(std::string_view text) {
 }
 
 std::optional<BootId> parse_boot(std::string_view text) {
-  const auto fits = [](char c) { return is_id_byte(c) || c == '-'; };
   if (text.empty() || text.size() > kBootIdBytesMax || text.front() == '-' ||
-      !std::ranges::all_of(text, fits)) {
+      !kBootAlphabet.has_all(text)) {
     return std::nullopt;
   }
   return BootId{text};

@@ -1,6 +1,7 @@
 #include "wire/soft_lists.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "lock/fields.hpp"
 #include "wire/line_fields.hpp"
@@ -39,16 +40,18 @@ std::optional<Beats> parse_beats(std::string_view text) {
   return beats;
 }
 
-std::string tickets_text(std::vector<Ticket> tickets, std::size_t bytes_max) {
-  std::ranges::sort(tickets, senior);
-  tickets.resize(std::min(tickets.size(), kTicketsPerReplyMax));
+std::string tickets_text(const std::vector<Ticket>& tickets, std::size_t bytes_max) {
+  std::vector<std::reference_wrapper<const Ticket>> line(tickets.begin(), tickets.end());
+  std::ranges::sort(line, senior);
   std::string out;
-  for (const Ticket& ticket : tickets) {
-    const std::string text = (out.empty() ? "" : ",") + ticket_text(ticket);
-    if (out.size() + text.size() > bytes_max) {
+  for (std::size_t at = 0; at < std::min(line.size(), kTicketsPerReplyMax); ++at) {
+    const std::size_t before = out.size();
+    append(out, at == 0 ? "" : ",");
+    append_ticket(out, line[at]);
+    if (out.size() > bytes_max) {
+      out.resize(before);
       break;  // and none behind it: nobody is shown as next who is not
     }
-    out += text;
   }
   return out.empty() ? "-" : out;
 }
@@ -62,6 +65,7 @@ std::optional<std::vector<Ticket>> parse_tickets(std::string_view text) {
   if (!parts) {
     return std::nullopt;
   }
+  tickets.reserve(parts->size());
   for (const std::string_view part : *parts) {
     auto ticket = parse_ticket(part);
     const auto same_client = [&ticket](const Ticket& other) {

@@ -31,7 +31,7 @@ bool begins_character(std::string_view text, std::size_t at) {
 std::string_view cut(std::string_view text, std::size_t bytes_max) {
   std::size_t end = 0;
   for (std::size_t bytes = 0; end < text.size(); ++end) {
-    bytes += escape_text(text.substr(end, 1)).size();
+    bytes += escaped_size(text.substr(end, 1));
     if (bytes > bytes_max) {
       break;
     }
@@ -71,7 +71,7 @@ std::string who_text(const WhoParts& parts) {
   std::string who =
       fmt::format("{}@{}", cut(parts.user, kNameBytesMax), cut(short_host, kNameBytesMax));
   const std::string rest = fmt::format(" pid {} {}", parts.pid, parts.command);
-  who += cut(rest, kWhoBytesMax - escape_text(who).size());
+  who += cut(rest, kWhoBytesMax - escaped_size(who));
   return who;
 }
 
