@@ -150,7 +150,7 @@ struct Renewing {
 Renewing renewing(const Servers& servers, const Leases& leases, milliseconds timeout) {
   const milliseconds period = timeout / kRenewalsInTimeout;
   const auto periods = (kMeasured + period - milliseconds(1)) / period;
-  std::this_thread::sleep_for(period + period / 4);  // the last of them has its answer too
+  std::this_thread::sleep_for(2 * period);  // the last of them has its answer too
   const Microseconds own = own_cpu();
   const Microseconds theirs = servers.cpu();
   std::this_thread::sleep_for(periods * period);
@@ -162,6 +162,9 @@ Renewing renewing(const Servers& servers, const Leases& leases, milliseconds tim
   for (const auto& lease : leases) {
     if (!lease->holds()) {
       throw std::runtime_error("a lease was lost: " + lease->loss());
+    }
+    if (lease->elapsed() > period + period / 2) {
+      throw std::runtime_error("a lease was not renewed in its period");
     }
   }
   return cost;

@@ -18,9 +18,6 @@ constexpr std::uint32_t kRetryDoublings = 7;
 // A connection that has not answered so many requests in a row in time is given up for a fresh one.
 constexpr std::uint32_t kSilentMax = 2;
 
-// What may wait for one server: a dark one must not cost memory without bound.
-constexpr std::size_t kPendingMax = 32 * 1024;
-
 // Of so many locks it is kept why a server could not do the latest change.
 constexpr std::size_t kFaultsMax = 1024;
 
@@ -149,6 +146,7 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   Server& server = servers_[index];
   server.connected = true;
   server.opening = false;
+  server.refuses_many_beats = false;
   server.failures = 0;
   server.silent = 0;
   server.greeting = greeting;
@@ -227,25 +225,53 @@ void Cluster::check() {
 
 void Cluster::request(std::size_t index, const std::string& name, Request request,
                       Link::ReplyHandler handler) {
+  const bool reads = std::holds_alternative<Read>(request);
+  enqueue(
+      index,
+      {.name = name, .reads = reads, .request = std::move(request), .handler = std::move(handler)});
+}
+
+void Cluster::request(std::size_t index, std::shared_ptr<const ManyBeats> beats,
+                      Link::ReplyHandler on_fault) {
+  enqueue(index, {.beats = std::move(beats), .handler = std::move(on_fault)});
+}
+
+void Cluster::enqueue(std::size_t index, Pending&& asked) {
   Server& server = servers_.at(index);
-  if (server.pending.size() >= kPendingMax) {
-    boost::asio::post(loop_, alive_.only([handler = std::move(handler), shown = server.shown] {
-      handler(Fault{FaultKind::busy, shown + ": too many requests wait for this server"});
-    }));
+  if (server.pending.size() >= options_.pending_max) {
+    boost::asio::post(
+        loop_, alive_.only([handler = std::move(asked.handler), shown = server.shown] {
+          handler(Fault{FaultKind::busy, shown + ": too many requests wait for this server"});
+        }));
     return;
   }
-  const std::uint64_t id = next_id_++;
-  Pending& pending = server.pending
-                         .emplace(id, Pending{.name = name,
-                                              .reads = std::holds_alternative<Read>(request),
-                                              .request = std::move(request),
-                                              .handler = std::move(handler),
-                                              .expires = Clock::now() + options_.request_limit})
-                         .first->second;
+  // The id tells the server too: then the handler for the link needs no memory of its own.
+  const std::uint64_t id = next_id_++ * kServersMax + index;
+  const bool first = server.pending.empty();  // else one that expires sooner has set the timer
+  Pending& pending =
+      server.pending.emplace_hint(server.pending.end(), id, std::move(asked))->second;
+  pending.expires = Clock::now() + options_.request_limit;
   if (takes_requests(index)) {
     send(index, id, pending);
   }
-  schedule_timer();
+  if (first) {
+    schedule_timer();
+  }
+}
+
+bool Cluster::takes_many_beats() const {
+  return std::ranges::none_of(servers_, &Server::refuses_many_beats) &&
+         std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
+           return entry.kind == ServerEntry::Kind::socket;
+         });
+}
+
+bool Cluster::has_answered(std::uint64_t asked) const {
+  const auto done = std::ranges::count_if(servers_, [asked](const Server& server) {
+    return server.connected &&
+           (server.pending.empty() || server.pending.begin()->first / kServersMax >= asked);
+  });
+  return static_cast<std::size_t>(done) >= majority(servers_.size());
 }
 
 bool Cluster::awaits_answers() const {
@@ -286,9 +312,14 @@ Where Cluster::place(std::size_t index) const {
 
 void Cluster::send(std::size_t index, std::uint64_t id, Pending& pending) {
   pending.sent = true;
+  if (pending.beats) {
+    servers_[index].link->ask(BriefBeats{place(index), pending.beats->list},
+                              [this, index, id](const Told& told) { on_noted(index, id, told); });
+    return;
+  }
   servers_[index].link->request(
       place(index), pending.name, std::move(pending.request),
-      [this, index, id](Reply&& reply) { on_reply(index, id, std::move(reply)); });
+      [this, id](Reply&& reply) { on_reply(id % kServersMax, id, std::move(reply)); });
 }
 
 void Cluster::send(std::size_t index, const LockAndClient& key, Watched& watched) {
@@ -334,8 +365,8 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, Reply&& reply) {
   if (at == server.pending.end()) {
     return;  // its deadline has passed: told as unknown already
   }
-  const Pending pending = std::move(at->second);
-  server.pending.erase(at);
+  const auto taken = server.pending.extract(at);
+  const Pending& pending = taken.mapped();
   const auto* answer = std::get_if<Answer>(&reply);
   if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
     pending.handler(Fault{FaultKind::corrupt, server.shown + ": answers for another epoch"});
@@ -358,6 +389,18 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, Reply&& reply) {
     server.faults.erase(pending.name);
   }
   pending.handler(std::move(reply));
+}
+
+// What a fault means for a lock, the answer to its own heartbeat tells.
+void Cluster::on_noted(std::size_t index, std::uint64_t id, const Told& told) {
+  Server& server = servers_[index];
+  server.silent = 0;
+  const auto* fault = std::get_if<Fault>(&told);
+  server.refuses_many_beats |= fault != nullptr && fault->kind == FaultKind::refused;
+  if (const auto taken = server.pending.extract(id)) {
+    const auto* noted = std::get_if<BeatsNoted>(&told);
+    taken.mapped().beats->on_noted(index, noted != nullptr ? *noted : BeatsNoted{});
+  }
 }
 
 void Cluster::fail_pending(std::size_t index, bool only_expired, const std::string& why) {

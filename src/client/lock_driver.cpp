@@ -71,8 +71,8 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
 
 Instant LockDriver::now_() { return now(); }
 
-LockDriver::LockDriver(boost::asio::io_context& loop, Cluster& cluster, LockDriverOptions options,
-                       Handlers handlers)
+LockDriver::LockDriver(boost::asio::io_context& loop, Cluster& cluster,
+                       const LockDriverOptions& options, Handlers handlers)
     : cluster_(cluster),
       name_(options.name),
       client_(options.claim.client),
@@ -105,6 +105,7 @@ LockDriver::~LockDriver() {
 
 void LockDriver::on_new_members() {
   alive_.forget();
+  wakes_at_.reset();
   carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, now_()));
 }
 
@@ -255,12 +256,23 @@ void LockDriver::schedule_timer() {
   const auto at = session_.wake_at();
   if (!at) {
     timer_.cancel();
+    wakes_at_.reset();
     return;
   }
+  // Most answers leave the moment where it is, or put it off: the timer stays as it is set then.
+  if (wakes_at_ && *wakes_at_ <= *at) {
+    return;
+  }
+  wakes_at_ = at;
   // The timer's clock stands still in suspend: whoever relies on a lease reads the clock before
   // acting.
-  timer_.expires_after(std::max(*at - now_().boot, Nanoseconds(0)));
+  timer_.expires_after(std::max(*at - read_clock(CLOCK_BOOTTIME), Nanoseconds(0)));
   timer_.async_wait(alive_.on_time([this] {
+    wakes_at_.reset();
+    if (session_.wake_at().value_or(Nanoseconds::max()) > read_clock(CLOCK_BOOTTIME)) {
+      schedule_timer();
+      return;
+    }
     watch();
     carry_out(session_.on_wake(now_()));
   }));

@@ -3,30 +3,27 @@
 // Threads: plain value.
 #pragma once
 
-#include <algorithm>
+#include <bitset>
 #include <cstdint>
-#include <vector>
 
 #include "lock/quorum.hpp"
 
 namespace dexlock {
 
+using ServerSet = std::bitset<kServersMax>;
+
 struct Poll {
   // `id`: pairs the answers with the message.
-  Poll(std::uint32_t id, std::size_t servers) : attempt(id), answered(servers), failed(servers) {}
+  Poll(std::uint32_t id, std::size_t asked) : attempt(id), servers(asked) {}
 
-  [[nodiscard]] static std::size_t count(const std::vector<bool>& flags) {
-    return static_cast<std::size_t>(std::ranges::count(flags, true));
-  }
-  [[nodiscard]] bool has_majority() const { return count(answered) >= majority(answered.size()); }
+  [[nodiscard]] bool has_majority() const { return answered.count() >= majority(servers); }
   // Too few are left that may still answer.
-  [[nodiscard]] bool is_hopeless() const {
-    return answered.size() - count(failed) < majority(answered.size());
-  }
+  [[nodiscard]] bool is_hopeless() const { return servers - failed.count() < majority(servers); }
 
   std::uint32_t attempt;
-  std::vector<bool> answered;  // by server
-  std::vector<bool> failed;
+  std::size_t servers;
+  ServerSet answered;
+  ServerSet failed;
 };
 
 }  // namespace dexlock

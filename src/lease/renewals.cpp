@@ -36,13 +36,12 @@ std::optional<std::uint32_t> Renewals::beat(std::uint32_t attempt, Instant now) 
     return std::nullopt;
   }
   number_ = static_cast<std::uint32_t>(number);
+  std::erase_if(beats_, [&](const Beat& beat) { return beat.poll.answered.count() == servers_; });
   if (beats_.size() == kBeatsMax) {
     beats_.erase(beats_.begin());
   }
-  beats_.push_back(Beat{.poll = Poll(attempt, servers_),
-                        .number = number_,
-                        .start = now,
-                        .blocked = std::vector<bool>(servers_)});
+  beats_.push_back(
+      Beat{.poll = Poll(attempt, servers_), .number = number_, .start = now, .blocked = {}});
   return number_;
 }
 
@@ -82,7 +81,7 @@ Renewals::Progress Renewals::heard(Beat& beat, std::size_t server, Sign sign) {
     beat.settled = true;
     return Progress::failed;
   }
-  const std::size_t would_do = Poll::count(poll.answered) + Poll::count(beat.blocked);
+  const std::size_t would_do = poll.answered.count() + beat.blocked.count();
   return would_do >= majority(servers_) ? Progress::blocked : Progress::none;
 }
 

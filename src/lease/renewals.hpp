@@ -22,7 +22,7 @@ class Renewals {
     Poll poll;
     std::uint32_t number = 0;
     Instant start;
-    std::vector<bool> blocked;  // by server: needs the record written anew first
+    ServerSet blocked;  // these need the record written anew first
     bool settled = false;
   };
   // What a server made of a heartbeat. `missed`: it has to be sent the grant first.

@@ -59,6 +59,14 @@ struct Heartbeat {
   Ballot granted;  // the newest ballot at which the sender knows itself chosen as a holder
 };
 
+// A heartbeat of the only holder, who knows the record that `op` wrote and that nobody waits. Where
+// that is so, and the verdict is `beating`, the server says no more than "noted".
+struct BriefBeat {
+  FencingToken token;
+  std::uint32_t beat = 0;
+  OpId op;
+};
+
 struct Read {
   bool durable = false;  // the answer is to count as a vote: it must not be undone by a crash
 };

@@ -205,12 +205,12 @@ std::string LineServer::answer_other(const NumberedRequest& request) {
   if (const auto* asked = std::get_if<ListHolds>(&request.line)) {
     return list_holds(id, *asked);
   }
+  const auto line_of = [id](const auto& told) { return reply_line({id, told}) + '\n'; };
   if (const auto* asked = std::get_if<AskQuiet>(&request.line)) {
-    return std::visit(
-        [id](const auto& told) {
-          return reply_line({id, told}) + '\n';
-        },
-        acceptor_.quiet(asked->where, asked->key));
+    return std::visit(line_of, acceptor_.quiet(asked->where, asked->key));
+  }
+  if (const auto* asked = std::get_if<BriefBeats>(&request.line)) {
+    return std::visit(line_of, acceptor_.note(*asked));
   }
   if (std::holds_alternative<AskFacts>(request.line)) {
     return reply_line({id, acceptor_.facts()}) + '\n';

@@ -17,6 +17,7 @@
 #include "server/store_turns.hpp"
 #include "transport/line_socket.hpp"
 #include "transport/socket_ring.hpp"
+#include "wire/brief_beats.hpp"
 #include "wire/reply_line.hpp"
 
 namespace dexlock {
@@ -55,6 +56,19 @@ Result<std::string> choose_io(asio::io_context& loop, ServerIo wanted) {
                             begun.error().text));
   }
   return fmt::format("connections go by epoll: there is no io_uring: {}", begun.error().text);
+}
+
+// A list that cannot be read names none, and changes none.
+std::vector<std::string_view> locks_of(const ClientLine& line) {
+  std::vector<std::string_view> names;
+  if (const std::string* key = lock_of(line)) {
+    names.emplace_back(*key);
+  } else if (const auto* many = std::get_if<BriefBeats>(&line)) {
+    for (const auto& beat : parse_brief_beats(many->list).value_or(std::vector<ListedBeat>())) {
+      names.push_back(beat.name);
+    }
+  }
+  return names;
 }
 
 struct Connection {
@@ -263,10 +277,11 @@ class Server final : public LockServer {
     if (!options_.permissions || connection.kind != SocketAddress::Kind::tls) {
       return {};
     }
-    const std::string* key = lock_of(request.line);
-    if (key != nullptr && !options_.permissions->may_use(connection.client, *key)) {
-      return fmt::format("the certificate of {} does not permit the lock {}",
-                         connection.client.empty() ? "nobody" : connection.client, *key);
+    for (const std::string_view key : locks_of(request.line)) {
+      if (!options_.permissions->may_use(connection.client, key)) {
+        return fmt::format("the certificate of {} does not permit the lock {}",
+                           connection.client.empty() ? "nobody" : connection.client, key);
+      }
     }
     if (is_about_all_locks(request.line) && !options_.permissions->may_list(connection.client)) {
       return fmt::format("the certificate of {} does not permit all locks", connection.client);

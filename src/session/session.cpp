@@ -93,6 +93,7 @@ SessionOutput Session::on_reply(std::size_t server, AttemptId attempt, const Rep
     return output;  // a former member's
   }
   if (answer != nullptr) {
+    undisturbed_ = {};
     place_.saw(server, answer->state, view_, now);
     view_.saw(server, answer->state, now);
     proposer_.saw(answer->state);
@@ -121,6 +122,7 @@ SessionOutput Session::follow(std::size_t servers, Epoch epoch, Instant now) {
   proposer_.follow(servers, epoch);
   view_ = LockView(servers, epoch, setup_.claim.client, setup_.drift_ppm);
   renewals_.follow(servers);
+  undisturbed_ = {};
   look_.reset();
   attempt_started_.reset();
   fast_until_.reset();
@@ -188,7 +190,8 @@ void Session::take(SessionOutput& output, ProposerOutput produced, Instant now) 
   if (!produced.sends.empty()) {
     before_sending(output, produced.sends.front().request, now);
   }
-  std::ranges::move(produced.sends, std::back_inserter(output.sends));
+  output.sends.insert(output.sends.end(), std::move_iterator(produced.sends.begin()),
+                      std::move_iterator(produced.sends.end()));
   if (!proposer_.waits_for_fast_quorum()) {
     fast_until_.reset();
   } else if (!fast_until_) {
@@ -351,6 +354,7 @@ void Session::back_off(Instant now) {
 }
 
 void Session::send_all(SessionOutput& output, AttemptId attempt, const Request& request) const {
+  output.sends.reserve(setup_.servers);
   for (std::size_t server = 0; server < setup_.servers; ++server) {
     output.sends.push_back(Send{server, attempt, request});
   }

@@ -137,6 +137,17 @@ class Session {
   // Sends a heartbeat if it still holds. Earlier ones may still be answered.
   [[nodiscard]] SessionOutput renew(Instant now);
 
+  // As renew(), for a caller that saves nothing and sends the heartbeats of many locks to all
+  // servers in one message. Nothing: this one needs whole answers, so call renew().
+  struct BriefRenewal {
+    AttemptId attempt = 0;
+    BriefBeat beat;
+  };
+  [[nodiscard]] std::optional<BriefRenewal> renew_briefly(Instant now);
+  // A server that has not `noted` it is sent the heartbeat itself. A fault goes to on_reply().
+  [[nodiscard]] SessionOutput on_brief_reply(std::size_t server, AttemptId attempt, bool noted,
+                                             Instant now);
+
   // Stores `text` with the lock, in place of what it was asked to store before. Goes on trying
   // until Stored or NotStored; if the lock is lost or released before, it may be stored or not.
   // Does nothing unless it holds. Requires: an exclusive claim.
@@ -315,6 +326,9 @@ class Session {
   void renew(SessionOutput& output, Instant now);
   void on_beat_reply(SessionOutput& output, Renewals::Beat& beat, std::size_t server,
                      const Reply& reply, Instant now);
+  void on_sign(SessionOutput& output, Renewals::Beat& beat, std::size_t server, Renewals::Sign sign,
+               Instant now);
+  [[nodiscard]] bool is_undisturbed() const;
   [[nodiscard]] bool is_of_another(const State& state) const;
   void on_repaired(SessionOutput& output, std::size_t server, const Answer& answer);
   SessionOutput start_storing(HolderChange change, Instant now);
@@ -348,6 +362,7 @@ class Session {
   Ballot granted_at_;  // newest ballot at which this client knows itself chosen as a holder
   Value record_;       // the value chosen there
   Renewals renewals_;
+  OpId undisturbed_;  // of record_, if the latest answer was to a heartbeat and brought no news
   std::optional<Sticky> sticky_;        // this session's own, for anything
   std::optional<Sticky> plain_sticky_;  // saved by an earlier process: for the plain release only
   std::optional<Storing> storing_;      // not known to be chosen yet

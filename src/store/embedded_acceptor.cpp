@@ -13,6 +13,7 @@
 #include "store/kept_record.hpp"
 #include "system/wall_time.hpp"
 #include "wire/beat_origins.hpp"
+#include "wire/brief_beats.hpp"
 #include "wire/durable_text.hpp"
 
 namespace dexlock {
@@ -112,6 +113,8 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
   std::vector<EmbeddedStore::Item> items;
   std::vector<std::size_t> changing;
   Transaction transaction;
+  items.reserve(asked.size());
+  changing.reserve(asked.size());
   const auto here = place();
   for (std::size_t at = 0; at < asked.size(); ++at) {
     const auto& [where, name, request, for_line] = asked[at];
@@ -131,6 +134,7 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
   if (items.empty()) {
     return replies;
   }
+  transaction.accepted.reserve(items.size());
   const auto begun = std::chrono::steady_clock::now();
   const auto done = store_->transact(items);
   if (!done) {
@@ -142,8 +146,9 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
     transaction.accepted.clear();
   }
   transaction.took = std::chrono::steady_clock::now() - begun;
+  const auto now = wall_time();
   for (const Accepted& accepted : transaction.accepted) {
-    holds_.note(accepted.name, accepted.before, record_of(accepted.after), wall_time());
+    holds_.note(accepted.name, accepted.before, record_of(accepted.after), now);
   }
   if (on_transaction_) {
     on_transaction_(std::move(transaction));
@@ -151,6 +156,39 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
     holds_.flush();  // not a server: it may end at any moment
   }
   return replies;
+}
+
+std::variant<Fault, BeatsNoted> EmbeddedAcceptor::note(const BriefBeats& asked) {
+  static_assert(kBriefBeatsMax <= EmbeddedStore::kItemsMax);
+  const auto beats = parse_brief_beats(asked.list);
+  if (!beats) {
+    return Fault{FaultKind::refused,
+                 "request refused: the list of heartbeats cannot be read; it has NAME TOKEN BEAT "
+                 "OPERATION for up to " +
+                     std::to_string(kBriefBeatsMax) + " locks"};
+  }
+  if (const auto here = check_place(asked.where); !here) {
+    return fault_of(here.error());
+  }
+  std::vector<std::string_view> names(beats->size());
+  std::ranges::transform(*beats, names.begin(), &ListedBeat::name);
+  BeatsNoted noted{std::string(names.size(), BeatsNoted::kNo)};
+  std::string next;
+  const auto done = store_->edit_soft(
+      names, [&](std::size_t number, std::string_view durable, std::string_view soft) {
+        if (!note_brief_beat((*beats)[number], durable, soft, next)) {
+          return std::string_view();
+        }
+        noted.marks[number] = BeatsNoted::kYes;
+        return std::string_view(next);
+      });
+  if (!done) {
+    if (on_transaction_) {
+      on_transaction_({.failed = done.error(), .accepted = {}});
+    }
+    return fault_of(done.error());
+  }
+  return noted;
 }
 
 // Answers without writing: a read, or a promise on sight.
@@ -218,7 +256,7 @@ EmbeddedStore::ChangeFunction EmbeddedAcceptor::change_of(const Asked& asked, Re
     }
     // A promise on sight needs the text, and a closed store must be asked each time.
     change.parsed = alone_ || cell.closed ? nullptr : loaded;
-    const BootId boot{std::string(boot_text)};
+    const BootId boot{boot_text};
     auto& [durable, soft, ceiling, text] = *loaded;
     // A sole acceptor takes a value only on a promise of its own, be it on sight or on record.
     const auto* accept = std::get_if<Accept>(&asked.request);
@@ -282,12 +320,8 @@ Result<void> EmbeddedAcceptor::sync_promises() {
 }
 
 Result<std::vector<std::string>> EmbeddedAcceptor::names(const Where& where) {
-  const auto here = place();
-  if (!here) {
+  if (const auto here = check_place(where); !here) {
     return std::unexpected(here.error());
-  }
-  if (*here != where) {
-    return fail(Errc::store_gone, "this store votes in " + where_text(*here));
   }
   auto keys = store_->keys();
   if (keys) {
@@ -308,12 +342,8 @@ Result<std::vector<std::string>> EmbeddedAcceptor::close_to_new_names(const Wher
 }
 
 Result<std::vector<PastHold>> EmbeddedAcceptor::holds(const Where& where, const std::string& name) {
-  const auto here = place();
-  if (!here) {
+  if (const auto here = check_place(where); !here) {
     return std::unexpected(here.error());
-  }
-  if (*here != where) {
-    return fail(Errc::store_gone, "this store votes in " + where_text(*here));
   }
   return holds_.holds_of(name);
 }
@@ -388,6 +418,17 @@ Result<EmbeddedAcceptor::Tally> EmbeddedAcceptor::tally(std::string_view after, 
     tally.next = std::move(cells->back().key);
   }
   return tally;
+}
+
+Result<void> EmbeddedAcceptor::check_place(const Where& where) {
+  const auto here = place();
+  if (!here) {
+    return std::unexpected(here.error());
+  }
+  if (*here != where) {
+    return fail(Errc::store_gone, "this store votes in " + where_text(*here));
+  }
+  return {};
 }
 
 Result<Where> EmbeddedAcceptor::place() {

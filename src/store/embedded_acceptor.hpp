@@ -75,6 +75,8 @@ class EmbeddedAcceptor {
   [[nodiscard]] Reply serve(const Where& where, const std::string& name, const Request& request);
   // Several at once, in one commit: a reply for each, in order.
   [[nodiscard]] std::vector<Reply> serve(std::span<const Asked> asked);
+  // Notes those that need no answer but that.
+  [[nodiscard]] std::variant<Fault, BeatsNoted> note(const BriefBeats& asked);
 
   // The set-once group of this store; `active` tells whether it votes.
   [[nodiscard]] Result<ServerIdentity> identity();
@@ -137,6 +139,7 @@ class EmbeddedAcceptor {
                                                         Transaction& transaction);
   [[nodiscard]] Reply look(const std::string& name, Epoch epoch, const Request& request);
   [[nodiscard]] Result<ServerIdentity> read_identity();
+  [[nodiscard]] Result<void> check_place(const Where& where);
   [[nodiscard]] bool follow();
   [[nodiscard]] Result<Group> enter(const Group& group);
   [[nodiscard]] Result<Group> begin(const Group& group);

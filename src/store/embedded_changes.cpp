@@ -185,16 +185,15 @@ Result<void> EmbeddedStore::begin_batch() {
 }
 
 // After an error the write lock has ended, and what was not logged with it; the rest is in the log.
-Result<void> EmbeddedStore::change_kept(std::span<const Item> items) {
+Result<void> EmbeddedStore::change_kept(
+    const std::function<Result<void>(WriteBatch&, Changed&)>& make) {
   const auto log = this->log();
   auto kept = std::exchange(batch_, nullptr);
   INVARIANT(kept->thread == std::this_thread::get_id());
   kept->puts.clear();
   Changed changed;
-  for (const Item& item : items) {
-    if (auto done = change(kept->writing, kept->generation, kept->parsed, item, changed); !done) {
-      return done;
-    }
+  if (auto done = make(*kept, changed); !done) {
+    return done;
   }
   kept->used = std::chrono::steady_clock::now();
   kept->durable |= changed.durable;
@@ -269,7 +268,15 @@ Result<void> EmbeddedStore::transact(std::span<const Item> items) {
       return ready;
     }
     if (batch_) {
-      return change_kept(items);
+      return change_kept([&](WriteBatch& batch, Changed& changed) -> Result<void> {
+        for (const Item& item : items) {
+          if (auto done = change(batch.writing, batch.generation, &batch.parsed, item, changed);
+              !done) {
+            return done;
+          }
+        }
+        return {};
+      });
     }
   }
   auto writing = begin();
@@ -281,18 +288,51 @@ Result<void> EmbeddedStore::transact(std::span<const Item> items) {
     return std::unexpected(generation.error());
   }
   Changed changed;
-  ParsedCells unused;
   for (const Item& item : items) {
-    if (auto done = change(*writing, *generation, unused, item, changed); !done) {
+    if (auto done = change(*writing, *generation, nullptr, item, changed); !done) {
       return done;
     }
   }
   return finish(*writing, changed.durable, changed.soft);
 }
 
-Result<void> EmbeddedStore::change(Writing& writing, Generation& generation, ParsedCells& parsed,
+Result<void> EmbeddedStore::edit_soft(std::span<const std::string_view> keys,
+                                      const SoftEdit& edit) {
+  INVARIANT(keys.size() <= kItemsMax);
+  if (auto ready = keeps_lock_ ? begin_batch() : Result<void>(); !ready || !batch_) {
+    return ready;
+  }
+  return change_kept([&](WriteBatch& batch, Changed& changed) -> Result<void> {
+    auto records = batch.writing.records.cursor();
+    auto table = records ? batch.writing.soft.cursor() : std::unexpected(records.error());
+    if (!table) {
+      return std::unexpected(table.error());
+    }
+    for (std::size_t number = 0; number < keys.size(); ++number) {
+      const std::string_view key = keys[number];
+      const auto durable = records->find(key);
+      const auto soft = durable && !durable->empty() ? table->find(key) : durable;
+      if (!soft) {
+        return std::unexpected(soft.error());
+      }
+      const std::string_view next = soft->empty() ? "" : edit(number, *durable, *soft);
+      if (next.empty()) {
+        continue;
+      }
+      batch.parsed.keep(key, nullptr);
+      changed.soft = true;
+      ++changed.texts;
+      if (auto done = table->replace(key, next); !done) {
+        return done;
+      }
+    }
+    return {};
+  });
+}
+
+Result<void> EmbeddedStore::change(Writing& writing, Generation& generation, ParsedCells* parsed,
                                    const Item& item, Changed& changed) {
-  auto known = parsed.find(item.key);
+  auto known = parsed != nullptr ? parsed->find(item.key) : nullptr;
   const auto cell = known ? Cell{.generation = generation.number, .parsed = std::move(known)}
                           : cell_of(item.key, writing.records, writing.soft, generation.number);
   if (!cell) {
@@ -302,7 +342,9 @@ Result<void> EmbeddedStore::change(Writing& writing, Generation& generation, Par
   if (auto fit = check_change(change); !fit) {
     return fit;
   }
-  parsed.keep(item.key, change.parsed);
+  if (parsed != nullptr && change.parsed != cell->parsed) {
+    parsed->keep(item.key, change.parsed);
+  }
   changed.texts += change.aside ? 2U : 1U;
   if (change.durable) {
     changed.durable = true;
@@ -357,136 +399,6 @@ Result<void> EmbeddedStore::finish(Writing& writing, bool durable, bool soft) {
                             writing.table->env().data_file().native()));
   }
   return {};
-}
-
-Result<bool> EmbeddedStore::seal(std::string_view name, std::string_view used,
-                                 const NextFact& next) {
-  auto writing = begin();
-  if (!writing) {
-    return std::unexpected(writing.error());
-  }
-  const std::string own = meta_name(name);
-  const auto standing = writing->records.get_own(own);
-  const auto closed = standing ? writing->records.get_own(meta_name(kClosedName))
-                               : std::unexpected(standing.error());
-  const auto is_used =
-      closed ? writing->records.get_own(meta_name(used)) : std::unexpected(closed.error());
-  const auto checkpoint =
-      is_used ? checkpoint_of(writing->records) : std::unexpected(is_used.error());
-  const auto text = checkpoint ? next(*standing) : std::unexpected(checkpoint.error());
-  if (!text || !*text) {
-    return text ? Result<bool>(false) : std::unexpected(text.error());
-  }
-  if (!closed->value_or("").empty()) {
-    return fail(Errc::bad_config,
-                fmt::format("{}: all its locks move {}; first end that, or undo it",
-                            directory_.path().native(), **closed));
-  }
-  StoreDirectory::Facts facts{{own, **text}};
-  if (*checkpoint) {
-    facts.push_back(checkpoint_fact(**checkpoint + 1));
-  }
-  const auto away = *is_used ? directory_.sealed() : directory_.dropped();
-  if (auto done = directory_.replace_records(std::move(facts), away); !done) {
-    return std::unexpected(done.error());
-  }
-  writing->table->move_to(place(), away);
-  return true;
-}
-
-Result<void> EmbeddedStore::put_all(std::span<const Put> puts, std::string_view until) {
-  // So that a commit fits into the room that LmdbEnv keeps for one.
-  constexpr std::size_t kPutsMax = 2000;
-  constexpr std::size_t kBytesMax = std::size_t{2} << 20U;
-  while (!puts.empty()) {
-    auto writing = begin();
-    const auto ended =
-        writing ? writing->records.get_own(meta_name(until)) : std::unexpected(writing.error());
-    if (!ended || *ended) {
-      return ended ? Result<void>() : std::unexpected(ended.error());
-    }
-    bool soft = false;
-    std::size_t bytes = 0;
-    for (std::size_t n = 0; n < kPutsMax && bytes < kBytesMax && !puts.empty(); ++n) {
-      const Put& put = puts.front();
-      soft |= !put.soft.empty();
-      bytes += put.durable.size() + put.soft.size();
-      const auto done = sequence(
-          [&] { return writing->records.put(put.key, put.durable); },
-          [&] { return put.soft.empty() ? Result<void>() : writing->soft.put(put.key, put.soft); });
-      if (!done) {
-        return done;
-      }
-      puts = puts.subspan(1);
-    }
-    if (auto done = finish(*writing, true, soft); !done) {
-      return done;
-    }
-  }
-  return {};
-}
-
-// Of the keys behind `after` as many as one commit can take, which is where `after` gets to. True
-// if there may be more.
-Result<bool> EmbeddedStore::sync_some(Writing& writing, const Generation& generation,
-                                      const ChangeFunction& fn, std::string& after) {
-  std::size_t kept = 0;
-  Result<void> done;
-  const auto each = [&](std::string_view key, std::string_view) {
-    after = key;
-    const auto cell = cell_of(key, writing.records, writing.soft, generation.number);
-    if (!cell) {
-      done = std::unexpected(cell.error());
-      return false;
-    }
-    const Change change = fn(*cell, writing.table->id());
-    if (change.unsynced) {
-      done = fail(Errc::store_damaged, fmt::format("{}: what it keeps of {} cannot be synced",
-                                                   directory_.path().native(), key));
-    } else if (change.durable) {
-      ++kept;
-      done = writing.records.put(key, *change.durable);
-    }
-    return done && kept < kItemsMax;
-  };
-  const auto walked = writing.soft.walk_after(std::string(after), each);
-  if (!walked || !done) {
-    return std::unexpected(walked ? done.error() : walked.error());
-  }
-  return kept == kItemsMax;
-}
-
-// Whoever else uses the store may add something behind us. So all is well only if one change has
-// seen the whole table; a large one takes many changes, and then one more.
-Result<void> EmbeddedStore::sync_all(const ChangeFunction& fn) {
-  for (int look = 0; look < 2; ++look) {
-    std::string after;
-    bool more = true;
-    for (bool first = true; more; first = false) {
-      auto writing = begin();
-      if (!writing) {
-        return std::unexpected(writing.error());
-      }
-      const auto generation = generation_of(writing->records, writing->table->id());
-      if (!generation || !generation->unsynced) {
-        return generation ? Result<void>() : std::unexpected(generation.error());
-      }
-      const auto some = sync_some(*writing, *generation, fn, after);
-      if (!some) {
-        return std::unexpected(some.error());
-      }
-      more = *some;
-      const bool all = first && !more;
-      const auto noted =
-          all ? note_all_synced(writing->records, generation->number) : Result<void>();
-      const auto done = noted ? finish(*writing, true, false) : noted;
-      if (!done || all) {
-        return done;
-      }
-    }
-  }
-  return fail(Errc::store_busy,
-              fmt::format("{}: others go on using it", directory_.path().native()));
 }
 
 }  // namespace dexlock

@@ -370,7 +370,10 @@ Result<std::optional<std::string>> LmdbEnv::Txn::get_raw(std::string_view key) {
 Result<void> LmdbEnv::Txn::put_raw(std::string_view key, std::string_view text) {
   MDB_val wanted = value_of(key);
   MDB_val value = value_of(text);
-  const int code = mdb_put(txn_, kMainDb, &wanted, &value, 0);
+  return after_put(mdb_put(txn_, kMainDb, &wanted, &value, 0), key, text);
+}
+
+Result<void> LmdbEnv::Txn::after_put(int code, std::string_view key, std::string_view text) {
   if (code != MDB_SUCCESS) {
     return std::unexpected(env_->error_of("cannot write it", code));
   }
@@ -403,6 +406,33 @@ Result<void> LmdbEnv::Txn::put_own(std::string_view name, std::string_view text)
   return put_raw(own_key(name), text);
 }
 
+Result<LmdbEnv::Txn::Cursor> LmdbEnv::Txn::cursor() {
+  MDB_cursor* raw = nullptr;
+  if (const int code = mdb_cursor_open(txn_, kMainDb, &raw); code != MDB_SUCCESS) {
+    return std::unexpected(env_->error_of("cannot read it", code));
+  }
+  return Cursor(*this, raw);
+}
+
+LmdbEnv::Txn::Cursor::Cursor(Txn& txn, MDB_cursor* cursor)
+    : txn_(&txn), cursor_(cursor, &mdb_cursor_close) {}
+
+Result<std::string_view> LmdbEnv::Txn::Cursor::find(std::string_view key) {
+  MDB_val wanted = value_of(key);
+  MDB_val found{};
+  const int code = mdb_cursor_get(cursor_.get(), &wanted, &found, MDB_SET);
+  if (code != MDB_SUCCESS && code != MDB_NOTFOUND) {
+    return std::unexpected(txn_->env_->error_of("cannot read it", code));
+  }
+  return code == MDB_SUCCESS ? view_of(found) : std::string_view();
+}
+
+Result<void> LmdbEnv::Txn::Cursor::replace(std::string_view key, std::string_view text) {
+  MDB_val wanted = value_of(key);
+  MDB_val value = value_of(text);
+  return txn_->after_put(mdb_cursor_put(cursor_.get(), &wanted, &value, MDB_CURRENT), key, text);
+}
+
 Result<void> LmdbEnv::Txn::walk(
     const std::function<void(std::string_view key, std::string_view text)>& each) {
   return walk_after({}, [&](std::string_view key, std::string_view text) {
@@ -414,11 +444,11 @@ Result<void> LmdbEnv::Txn::walk(
 Result<void> LmdbEnv::Txn::walk_after(
     std::string_view after,
     const std::function<bool(std::string_view key, std::string_view text)>& each) {
-  MDB_cursor* raw = nullptr;
-  if (const int code = mdb_cursor_open(txn_, kMainDb, &raw); code != MDB_SUCCESS) {
-    return std::unexpected(env_->error_of("cannot read it", code));
+  const auto opened = cursor();
+  if (!opened) {
+    return std::unexpected(opened.error());
   }
-  const std::unique_ptr<MDB_cursor, decltype(&mdb_cursor_close)> cursor(raw, &mdb_cursor_close);
+  MDB_cursor* raw = opened->cursor_.get();
   MDB_val key = value_of(after);
   MDB_val text{};
   int code = mdb_cursor_get(raw, &key, &text, after.empty() ? MDB_FIRST : MDB_SET_RANGE);

@@ -26,6 +26,7 @@
 #include "store/redo_log.hpp"
 #include "system/small_file.hpp"
 
+struct MDB_cursor;
 struct MDB_env;
 struct MDB_txn;
 
@@ -68,6 +69,22 @@ class LmdbEnv {
     Result<void> walk_after(
         std::string_view after,
         const std::function<bool(std::string_view key, std::string_view text)>& each);
+    // For many keys of the callers': one that is near the key before is found in a few steps. It
+    // must end before its transaction is moved or ends.
+    class Cursor {
+     public:
+      // Empty if there is none. The text is valid until the next change.
+      Result<std::string_view> find(std::string_view key);
+      // Requires: `key` was found last.
+      Result<void> replace(std::string_view key, std::string_view text);
+
+     private:
+      friend class Txn;
+      Cursor(Txn& txn, MDB_cursor* cursor);
+      Txn* txn_;
+      std::unique_ptr<MDB_cursor, void (*)(MDB_cursor*)> cursor_;
+    };
+    Result<Cursor> cursor();
     // From now on all that is put is also added to `puts` (redo_log.hpp), which must outlive this.
     void note_puts(std::string& puts, Table table);
     // Puts again what was noted.
@@ -84,6 +101,7 @@ class LmdbEnv {
 
     Result<std::optional<std::string>> get_raw(std::string_view key);
     Result<void> put_raw(std::string_view key, std::string_view text);
+    Result<void> after_put(int code, std::string_view key, std::string_view text);
 
     LmdbEnv* env_;
     MDB_txn* txn_;

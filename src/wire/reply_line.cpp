@@ -93,7 +93,14 @@ void append_reply(std::string& out, const SealedRecords& sealed) {
   append(out, "sealed ", kFollows[follows], ' ', sealed_text(sealed.records));
 }
 
+void append_reply(std::string& out, const BeatsNoted& noted) { append(out, "noted ", noted.marks); }
+
 // Reading.
+
+std::optional<std::string> parse_marks(std::string_view text) {
+  const auto is_mark = [](char c) { return c == BeatsNoted::kYes || c == BeatsNoted::kNo; };
+  return std::ranges::all_of(text, is_mark) ? parse_word(text) : std::nullopt;
+}
 
 std::optional<std::vector<std::string>> parse_names(std::string_view text) {
   std::vector<std::string> names;
@@ -181,6 +188,9 @@ std::optional<ServerReply> read_reply(std::string_view word, LineFields& fields)
   if (word == "sealed") {
     return read_sealed(fields);
   }
+  if (word == "noted") {
+    return BeatsNoted{fields.next("list of marks", parse_marks)};
+  }
   if (word == "pong") {
     return Pong{};
   }
@@ -200,7 +210,7 @@ std::optional<ServerReply> read_reply(std::string_view word, LineFields& fields)
 
 std::string reply_line(const NumberedReply& reply) {
   std::string line;
-  line.reserve(2 * kUsualLineBytes);
+  line.reserve(kUsualLineBytes);
   append(line, reply.id, ' ');
   std::visit([&](const auto& said) { append_reply(line, said); }, reply.reply);
   INVARIANT(line.size() <= kLineBytesMax);

@@ -10,6 +10,7 @@
 //   NUMBER sealed part|more|end RECORDS           what it had, as in sealed_text.hpp; after `part`
 //                                                 follows another such line, after `more` nothing,
 //                                                 but there is more to ask for behind the last name
+//   NUMBER noted MARKS                            for each of `beats` 1, or 0: send it as `beat`
 //   NUMBER pong                                   it lives; or it is done
 //   NUMBER history HOLDS                          as in past_hold.hpp, the newest first
 //   NUMBER facts FACTS                            as in server_facts.hpp
@@ -75,8 +76,15 @@ struct Quiet {
   std::chrono::milliseconds time{};
 };
 
+// A mark for each of BriefBeats, in their order.
+struct BeatsNoted {
+  static constexpr char kYes = '1';
+  static constexpr char kNo = '0';
+  std::string marks;
+};
+
 using ServerReply = std::variant<Answer, Fault, GroupStands, Activated, Keys, Pong, PastHolds,
-                                 ServerFacts, Quiet, SealedRecords>;
+                                 ServerFacts, Quiet, SealedRecords, BeatsNoted>;
 
 struct NumberedReply {
   std::uint32_t id = 0;

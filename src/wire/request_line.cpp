@@ -142,6 +142,10 @@ void append_asked(std::string& out, const LoadRecords& asked) {
   append_load(out, asked.where, asked.all, sealed_text(asked.records));
 }
 
+void append_asked(std::string& out, const BriefBeats& asked) {
+  append(out, "beats ", where_text(asked.where), ' ', asked.list);
+}
+
 // Reading.
 
 std::optional<std::string> parse_name(std::string_view text) {
@@ -300,6 +304,10 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
       return asked;
     }
   }
+  if (verb == "beats") {
+    return BriefBeats{fields.next("place", parse_where),
+                      std::string(fields.remainder("list of heartbeats"))};
+  }
   if (verb == "propose") {
     ProposeGroup asked{.group = fields.next("group", parse_id)};
     asked.epoch = fields.next("epoch", parse_epoch);
@@ -388,7 +396,7 @@ std::string numbered(std::uint32_t id) {
 std::string_view verb_of(const ClientLine& line) {
   constexpr std::array<std::string_view, std::variant_size_v<ClientLine>> kVerbs{
       "",      "propose", "activate", "keys",  "ping",  "watch",  "unwatch", "history",
-      "facts", "quiet",   "close",    "enter", "begin", "sealed", "load"};
+      "facts", "quiet",   "close",    "enter", "begin", "sealed", "load",    "beats"};
   const auto* one = std::get_if<KeyRequest>(&line);
   return one != nullptr ? kKeyVerbs[one->request.index()].verb : kVerbs[line.index()];
 }

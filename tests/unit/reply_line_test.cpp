@@ -128,6 +128,8 @@ void expect_same(const SealedRecords& a, const SealedRecords& b) {
   EXPECT_EQ(sealed_text(a.records), sealed_text(b.records));
 }
 
+void expect_same(const BeatsNoted& a, const BeatsNoted& b) { EXPECT_EQ(a.marks, b.marks); }
+
 void expect_same(const Pong&, const Pong&) {}
 
 void expect_same(const PastHolds& a, const PastHolds& b) { EXPECT_EQ(a.holds, b.holds); }

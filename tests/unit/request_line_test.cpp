@@ -179,6 +179,10 @@ void expect_same(const LoadRecords& a, const LoadRecords& b) {
 
 void expect_same(const ListKeys& a, const ListKeys& b) { EXPECT_EQ(a.where, b.where); }
 
+void expect_same(const BriefBeats& a, const BriefBeats& b) {
+  EXPECT_EQ(std::tie(a.where, a.list), std::tie(b.where, b.list));
+}
+
 void expect_same(const Ping&, const Ping&) {}
 
 void expect_same(const AskFacts&, const AskFacts&) {}

@@ -18,7 +18,9 @@ namespace dexlock {
 
 class ServedPlace {
  public:
-  explicit ServedPlace(int servers = 3) : loop_(1) {
+  // `on_log` hears of each request, on the servers' thread.
+  explicit ServedPlace(int servers = 3, std::function<void(const std::string&)> on_log = {})
+      : on_log_(std::move(on_log)), loop_(1) {
     std::string list;
     for (int number = 1; number <= servers; ++number) {
       list += address(number) + '\n';
@@ -56,6 +58,8 @@ class ServedPlace {
 
   std::unique_ptr<LockServer> open(int number) {
     LockServerOptions options{.store = store(number), .version = "test"};
+    options.on_lock = on_log_;
+    options.log_requests = true;
     const auto parsed = parse_socket_address(address(number));
     EXPECT_TRUE(parsed) << parsed.error().text;
     options.listen.push_back(*parsed);
@@ -64,6 +68,7 @@ class ServedPlace {
     return std::move(*server);
   }
 
+  std::function<void(const std::string&)> on_log_;
   ScratchDirectory scratch_;
   boost::asio::io_context loop_;
   std::thread thread_;

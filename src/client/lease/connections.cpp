@@ -74,6 +74,7 @@ class Connections::Core final : private Cluster::Follower {
   boost::asio::io_context loop;
   SideThread& files;
   Cluster cluster;
+  RenewalSchedule renewals{loop, cluster};
 
  private:
   void on_ready() {
@@ -215,6 +216,8 @@ void Connections::enter(User& user) { core_->enter(user); }
 void Connections::leave(User& user) { core_->leave(user); }
 
 Cluster& Connections::cluster() { return core_->cluster; }
+
+RenewalSchedule& Connections::renewals() { return core_->renewals; }
 
 SideThread& Connections::files() { return core_->files; }
 

@@ -15,6 +15,7 @@
 
 #include "client/client_context.hpp"
 #include "client/host/side_thread.hpp"
+#include "client/lease/renewal_schedule.hpp"
 #include "client/lease/seen_locks.hpp"
 
 namespace dexlock {
@@ -53,6 +54,7 @@ class Connections {
   void enter(User& user);
   void leave(User& user);
   [[nodiscard]] Cluster& cluster();
+  [[nodiscard]] RenewalSchedule& renewals();
   // For the files of this user and this host: the loop's thread touches none.
   [[nodiscard]] SideThread& files();
   // Any thread.

@@ -22,9 +22,6 @@ using std::chrono::milliseconds;
 // Where the servers do not tell of changes, who listens hears of them with its renewals.
 constexpr std::chrono::seconds kListens{1};
 
-// Renewals that are due within so much of their period leave together.
-constexpr int kRenewalsTogether = 8;
-
 WhoParts with_command(WhoParts who, const std::string& command) {
   who.command = command;
   return who;
@@ -49,7 +46,6 @@ LeaseLoop::LeaseLoop(Connections& connections, std::shared_ptr<const LeaseContex
       job_(std::move(job)),
       asks_first_(job_.replace),
       facts_(std::move(facts)),
-      renewal_(connections.loop()),
       prepared_{.name = name_,
                 .claim = claim_of(draw_client_id(), options_.sharing),
                 .terms = {options_.timeout, options_.stop_timeout, claim_lease(options_.timeout),
@@ -61,10 +57,9 @@ LeaseLoop::LeaseLoop(Connections& connections, std::shared_ptr<const LeaseContex
                 .job = job_.once,
                 .waiting_max = job_.waiting_max,
                 .listens = job_.on_wanted != nullptr,
-                .replaceable = job_.replaceable || job_.replace},
-      marks_(context_->client.paths.state_dir) {
+                .replaceable = job_.replaceable || job_.replace} {
   if (options_.work) {
-    marks_.leave(prepared_.claim.client, *options_.work);
+    marks().leave(prepared_.claim.client, *options_.work);
   }
 }
 
@@ -99,14 +94,14 @@ void LeaseLoop::stop_waiting() {
 
 void LeaseLoop::close() {
   if (options_.work) {
-    connections_.files().put([marks = marks_, client = prepared_.claim.client] {
+    connections_.files().put([marks = marks(), client = prepared_.claim.client] {
       marks.take_back(client);
       return SideThread::Answer();
     });
   }
   dead_.reset();
   connections_.leave(*this);
-  renewal_.cancel();
+  renewal_.leave();
   quiet_.reset();
   driver_.reset();
   options_ = {};
@@ -119,11 +114,6 @@ void LeaseLoop::on_ready() {
                   LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
                                        .save = {},
                                        .on_save_failed = {}});
-  dead_ = std::make_unique<DeadHolders>(connections_, marks_, name_, [this] {
-    if (options_.try_once && !outlasts_ && !given_up_ && !taken_) {
-      ask();
-    }
-  });
   if (!given_up_) {
     ask();
   }
@@ -217,6 +207,7 @@ void LeaseLoop::on_renewed() {
   if (taken_) {
     facts_->note_belief(*belief);
   } else if (!given_up_) {
+    schedule_renewal();  // of the whole lease
     take_over();
   }
 }
@@ -245,7 +236,6 @@ void LeaseLoop::tell_pleas() {
   }
 }
 
-// Those of locks with one timeout fall on the same moments: one packet carries them all.
 void LeaseLoop::schedule_renewal() {
   const auto& belief = driver_->session().belief();
   if (!belief) {
@@ -254,22 +244,19 @@ void LeaseLoop::schedule_renewal() {
   const bool listens = job_.on_wanted && !cluster_.pushes();
   const Nanoseconds period =
       std::min<Nanoseconds>(belief->lease() / 5, listens ? kListens : belief->lease());
-  const Nanoseconds since = elapsed_for_holder(last_renewal_.value_or(belief->start()), now());
-  const auto present = std::chrono::steady_clock::now();
-  const auto due = present + std::max(period - since, Nanoseconds(0));
-  renewal_.expires_at(
-      std::max(present, due - due.time_since_epoch() % (period / kRenewalsTogether)));
-  renewal_.async_wait([this, self = shared_from_this()](const boost::system::error_code& error) {
-    if (!error && driver_ && driver_->session().belief()) {
-      last_renewal_ = now();
-      driver_->renew();
-      schedule_renewal();
-    }
-  });
+  const Nanoseconds left = period - elapsed_for_holder(belief->start(), now());
+  connections_.renewals().enter(renewal_, *driver_, period, left);
+  if (left <= Nanoseconds(0)) {  // the grant was long on its way
+    boost::asio::post(connections_.loop(), [self = shared_from_this()] {
+      if (self->driver_) {
+        self->driver_->renew();
+      }
+    });
+  }
 }
 
 void LeaseLoop::on_lost(const std::string& why) {
-  renewal_.cancel();
+  renewal_.leave();
   if (!taken_) {  // granted, but too late to be of use: given back, and wanted still
     last_reason_ = why;
     driver_->release();
@@ -279,8 +266,8 @@ void LeaseLoop::on_lost(const std::string& why) {
     return;
   }
   on_stored(unknown_value());
-  if (facts_->end(why)) {
-    facts_->news().lost(why);
+  if (const auto facts = facts_; facts->end(why)) {  // what the holder does may be this one's end
+    facts->news().lost(why);
   }
 }
 
@@ -334,7 +321,7 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
                  "lease has run out"};
   });
   given_up_ = true;
-  renewal_.cancel();
+  renewal_.leave();
   on_stored(unknown_value());
   if (driver_ && job_done && !job_done_) {
     job_done_ = true;

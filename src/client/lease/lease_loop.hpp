@@ -5,7 +5,6 @@
 // Threads:     the loop's, but for the constructor, which reads files. Never does: block.
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -41,6 +40,10 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   // `job_done`: so it says, too.
   void release(std::chrono::milliseconds limit, bool job_done, Done done);
   void close();
+  // Until close(): a function, or the mark of its work.
+  [[nodiscard]] bool keeps_of_holder() const {
+    return options_.on_wait || options_.on_lost || options_.work || job_.on_wanted;
+  }
 
  private:
   void on_ready() override;
@@ -72,6 +75,7 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   void waits(Waiting waiting);
   void remember();
   [[nodiscard]] Error not_in_time();
+  [[nodiscard]] HolderMarks marks() const { return HolderMarks(context_->client.paths.state_dir); }
 
   Connections& connections_;
   Cluster& cluster_;
@@ -82,12 +86,10 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   JobOptions job_;
   bool asks_first_ = false;  // whoever has the lock to stop, before it asks for it
   std::shared_ptr<LeaseFacts> facts_;
-  boost::asio::steady_timer renewal_;
   LockDriverOptions prepared_;
   std::optional<LockDriver> driver_;
-  std::optional<Instant> last_renewal_;
-  HolderMarks marks_;
-  std::unique_ptr<DeadHolders> dead_;
+  RenewalSchedule::Entry renewal_;
+  std::unique_ptr<DeadHolders> dead_;    // once it has found the lock held
   std::unique_ptr<QuietHolders> quiet_;  // the latest question to the servers
   bool outlasts_ = false;                // it tries once, but the holder seems to be dead
   std::vector<std::optional<State>> shown_when_quiet_;

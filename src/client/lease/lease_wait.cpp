@@ -80,6 +80,13 @@ void LeaseLoop::on_busy(const Busy& busy) {
   if (given_up_) {
     return;
   }
+  if (!dead_) {
+    dead_ = std::make_unique<DeadHolders>(connections_, marks(), name_, [this] {
+      if (options_.try_once && !outlasts_ && !given_up_ && !taken_) {
+        ask();
+      }
+    });
+  }
   dead_->look(busy.record, [this, why, record = busy.record] {
     if (options_.try_once) {
       outlast(record, why);

@@ -37,7 +37,7 @@ struct TryCommit {};
 // How each endpoint of an etcd cluster is; of no other server.
 struct AskEndpoints {};
 using Question = std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit,
-                              AskEndpoints, CloseToNewNames, ReadSealed, LoadRecords>;
+                              AskEndpoints, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats>;
 
 struct CommitTook {
   std::chrono::nanoseconds time{};
@@ -57,7 +57,7 @@ struct EndpointsTold {
 inline constexpr std::size_t kNamesToldMax = 1'000'000;
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
 using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
-                          EndpointsTold, SealedRecords>;
+                          EndpointsTold, SealedRecords, BeatsNoted>;
 
 class Link {
  public:

@@ -146,6 +146,8 @@ class LocalLink final : public Link {
     return holds ? Told(PastHolds{std::move(*holds)}) : failed(holds.error());
   }
   static Told answer(EmbeddedAcceptor& acceptor, const AskFacts&) { return acceptor.facts(); }
+  static Told answer(EmbeddedAcceptor&, const BriefBeats&) { return cannot_tell(); }
+
   static Told answer(EmbeddedAcceptor& acceptor, const AskQuiet& asked) {
     return std::visit([](const auto& told) { return Told(told); },
                       acceptor.quiet(asked.where, asked.key));

@@ -87,6 +87,8 @@ class NativeSession final : public Conversation {
         handler(*facts);
       } else if (const auto* quiet = std::get_if<Quiet>(&reply)) {
         handler(*quiet);
+      } else if (const auto* noted = std::get_if<BeatsNoted>(&reply)) {
+        handler(*noted);
       } else if (std::holds_alternative<Pong>(reply) && !told) {
         handler(Pong{});
       } else {
