@@ -5,7 +5,6 @@
 //
 // Threads: one, and the library's.
 #include <signal.h>
-#include <sys/resource.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -19,6 +18,7 @@
 #include <thread>
 #include <vector>
 
+#include "bench/cpu_time.hpp"
 #include "bench/timed_commands.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
@@ -62,32 +62,11 @@ class Servers {
   Servers(const Servers&) = delete;
   Servers& operator=(const Servers&) = delete;
 
-  // So far, of all their threads.
-  [[nodiscard]] Microseconds cpu() const {
-    double nanoseconds = 0;
-    for (const pid_t pid : pids_) {
-      for (const auto& task :
-           std::filesystem::directory_iterator(fmt::format("/proc/{}/task", pid))) {
-        double ran = 0;
-        std::ifstream(task.path() / "schedstat") >> ran;
-        nanoseconds += ran;
-      }
-    }
-    return Microseconds(nanoseconds / 1000);
-  }
+  [[nodiscard]] Microseconds cpu() const { return cpu_of(pids_); }
 
  private:
   std::vector<pid_t> pids_;
 };
-
-Microseconds own_cpu() {
-  rusage usage{};
-  ::getrusage(RUSAGE_SELF, &usage);
-  const auto of = [](const timeval& time) {
-    return static_cast<double>(time.tv_sec) * 1e6 + static_cast<double>(time.tv_usec);
-  };
-  return Microseconds(of(usage.ru_utime) + of(usage.ru_stime));
-}
 
 long own_kib() {
   std::ifstream status("/proc/self/statm");
@@ -157,7 +136,7 @@ Renewing renewing(const Servers& servers, const Leases& leases, milliseconds tim
   const auto held = static_cast<double>(leases.size());
   const double renewals = held * static_cast<double>(periods);
   const Renewing cost{held / std::chrono::duration<double>(period).count(),
-                      (own_cpu() - own).count() / renewals,
+                      Microseconds(own_cpu() - own).count() / renewals,
                       (servers.cpu() - theirs).count() / renewals};
   for (const auto& lease : leases) {
     if (!lease->holds()) {

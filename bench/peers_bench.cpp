@@ -24,7 +24,6 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -35,15 +34,14 @@
 #include <boost/asio/io_context.hpp>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
 #include <exception>
-#include <fstream>
 #include <map>
 #include <new>
 #include <optional>
 #include <string_view>
 #include <thread>
 
+#include "bench/cpu_time.hpp"
 #include "bench/peer/dex_lock.hpp"
 #include "bench/peer/lock_client.hpp"
 #include "bench/peer/messages.hpp"
@@ -58,39 +56,12 @@ using Seconds = std::chrono::duration<double>;
 struct Order {
   Peer peer;
   std::vector<std::string> servers;
-  std::vector<std::string> pids;
+  std::vector<pid_t> pids;
   Seconds length{};
   std::size_t number = 0;
 };
 
 void say(const char* key, double value) { std::printf("%s %.6g\n", key, value); }
-
-Seconds own_cpu() {
-  rusage usage{};
-  ::getrusage(RUSAGE_SELF, &usage);
-  const auto seconds = [](const timeval& time) {
-    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
-  };
-  return Seconds(seconds(usage.ru_utime) + seconds(usage.ru_stime));
-}
-
-Seconds servers_cpu(const Order& order) {
-  double ticks = 0;
-  for (const std::string& pid : order.pids) {
-    std::ifstream file("/proc/" + pid + "/stat");
-    std::string text((std::istreambuf_iterator<char>(file)), {});
-    std::array<double, 2> user_and_system{};
-    std::size_t at = text.rfind(')');
-    for (int blanks = 0; at != std::string::npos && blanks < 12; ++blanks) {
-      at = text.find(' ', at + 1);
-    }
-    if (at != std::string::npos &&
-        std::sscanf(text.c_str() + at, "%lf %lf", &user_and_system[0], &user_and_system[1]) == 2) {
-      ticks += user_and_system[0] + user_and_system[1];
-    }
-  }
-  return Seconds(ticks / static_cast<double>(::sysconf(_SC_CLK_TCK)));
-}
 
 // What the processors did since it was made.
 class Cpu {
@@ -98,14 +69,14 @@ class Cpu {
   explicit Cpu(const Order& order, std::function<Seconds()> clients_cpu = own_cpu)
       : order_(order),
         clients_cpu_(std::move(clients_cpu)),
-        servers_(servers_cpu(order)),
+        servers_(cpu_of(order.pids)),
         clients_(clients_cpu_()),
         began_(Clock::now()) {}
 
   void say_for(std::size_t cycles) const {
     const auto many = static_cast<double>(std::max<std::size_t>(cycles, 1));
     say("per_second", static_cast<double>(cycles) / Seconds(Clock::now() - began_).count());
-    say("server_us", (servers_cpu(order_) - servers_).count() * 1e6 / many);
+    say("server_us", (cpu_of(order_.pids) - servers_).count() * 1e6 / many);
     say("client_us", (clients_cpu_() - clients_).count() * 1e6 / many);
   }
 
@@ -184,20 +155,6 @@ void cycles_in_one_program(const Order& order) {
   const Cpu cpu(order);
   std::this_thread::sleep_for(order.length);
   cpu.say_for(clients.cycles() - before);
-}
-
-// By their clocks: the ticks of /proc are too coarse for many processes that each run little.
-Seconds cpu_of(const std::vector<pid_t>& processes) {
-  Seconds sum{};
-  for (const pid_t pid : processes) {
-    clockid_t clock{};
-    timespec time{};
-    if (::clock_getcpuclockid(pid, &clock) != 0 || ::clock_gettime(clock, &time) != 0) {
-      throw std::runtime_error("the CPU time of a program cannot be read");
-    }
-    sum += std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
-  }
-  return sum;
 }
 
 // In memory that all the programs share.
@@ -455,7 +412,7 @@ void pause(const Order& order) {
 
 std::vector<Peer> peers() {
   return {
-      dex_lock_peer(),  Peer{.name = "messages"},
+      dex_lock_peer(),  messages_peer(),
 #ifdef DEXLOCK_BENCH_REDIS
       redlock_peer(),
 #endif
@@ -509,9 +466,13 @@ int measure(const std::vector<std::string>& words) {
     std::fputs("usage: peers_bench list | SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER]\n", stderr);
     return 64;
   }
+  std::vector<pid_t> pids;
+  for (const std::string& pid : split(words[3])) {
+    pids.push_back(std::atoi(pid.c_str()));
+  }
   const Order order{.peer = *peer,
                     .servers = split(words[2]),
-                    .pids = split(words[3]),
+                    .pids = pids,
                     .length = Seconds(std::stod(words[4])),
                     .number = words.size() == 6 ? std::stoul(words[5]) : 0};
   figures.at(words[1])(order);

@@ -1,11 +1,15 @@
 #include "bench/peer/messages.hpp"
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/read.hpp>
+#include <boost/asio/write.hpp>
 #include <list>
 #include <stdexcept>
 #include <utility>
 
+#include "bench/peer/lock_client.hpp"
 #include "transport/socket_ring.hpp"
 
 namespace dexlock::bench {
@@ -50,7 +54,40 @@ class Answering {
   std::list<std::unique_ptr<LineSocket>> sockets_;
 };
 
+// Asks all servers and waits for all, on the caller's thread.
+class Asking final : public LockClient {
+ public:
+  explicit Asking(const ClientSetup& setup) {
+    for (const std::string& server : setup.servers) {
+      const auto port =
+          static_cast<std::uint16_t>(std::stoul(server.substr(server.rfind(':') + 1)));
+      sockets_.emplace_back(loop_).connect({asio::ip::address_v4::loopback(), port});
+      sockets_.back().set_option(asio::ip::tcp::no_delay(true));
+    }
+  }
+
+  void acquire() override {
+    for (auto& socket : sockets_) {
+      asio::write(socket, asio::buffer(line()));
+    }
+    for (std::array<char, kLineBytes> answer{}; auto& socket : sockets_) {
+      asio::read(socket, asio::buffer(answer));
+    }
+  }
+  void release() override { acquire(); }
+  bool renew() override { return false; }
+
+ private:
+  asio::io_context loop_{1};
+  std::vector<asio::ip::tcp::socket> sockets_;
+};
+
 }  // namespace
+
+Peer messages_peer() {
+  return {.name = "messages",
+          .connect = [](const ClientSetup& setup) { return std::make_unique<Asking>(setup); }};
+}
 
 void answer_messages(std::uint16_t port) { Answering(port).run(); }
 
