@@ -174,6 +174,17 @@ END
   [[ $stderr == *"certificate of web1 does not permit the lock db/job"* ]]
   run -125 --separate-stderr within 60 dex-lock run db/job -- touch "$PLACE/ran"
   [[ $stderr == *"does not permit the lock db/job"* ]]
+  # Nor among the heartbeats of many locks.
+  run -0 within 60 python3 -c '
+import socket, ssl, sys
+tls = ssl.create_default_context(cafile=sys.argv[1] + "/ca.pem")
+tls.load_cert_chain(sys.argv[1] + "/web1.pem", sys.argv[1] + "/web1.key")
+lines = tls.wrap_socket(socket.create_connection(("127.0.0.1", sys.argv[2])), server_hostname="127.0.0.1").makefile("rw")
+where = lines.readline().split(" active=")[1].split()[0]
+for second in "web/other", "db/job":
+    print("1 beats", where, "web/job 1 1 op", second, "1 1 op", file=lines, flush=True)
+    print(lines.readline(), end="")' "$PLACE" "$port"
+  [[ $output == $'1 noted 00\n1 fault denied '*"does not permit the lock db/job" ]]
   shown intruder
   run -77 --separate-stderr get-lock --owner me web/job 30
   [[ $stderr == *"TLS was refused"* ]]

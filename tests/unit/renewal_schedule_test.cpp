@@ -5,10 +5,12 @@
 
 #include <atomic>
 #include <deque>
+#include <fstream>
 
 #include "client/client_context.hpp"
 #include "client/host/client_id.hpp"
 #include "served_place.hpp"
+#include "slow_line.hpp"
 
 namespace dexlock {
 namespace {
@@ -119,6 +121,18 @@ TEST_F(RenewalScheduleTest, OneOfManyHearsThatItIsBrokenAndMayEndOthers) {
   drive(breaker, "job3").amend(BreakHolder{held_[3].driver->session().token()});
   ASSERT_TRUE(comes([&] { return !held_[3].driver; }));
   EXPECT_TRUE(all_are_renewed(2));
+}
+
+TEST_F(RenewalScheduleTest, AServerOfAnEarlierVersionGetsSingleHeartbeats) {
+  const std::string path = place_.socket(1) + "2";
+  SlowLine line(path, place_.socket(1), 0ms);
+  line.spoil_verb("beats ");
+  std::ofstream(std::string(std::getenv("DEXLOCK_CONF")) + "/lock_servers")
+      << "unix:" << path << '\n';
+  hold(20, 1024);
+  ASSERT_TRUE(comes([&] { return !cluster_->takes_many_beats(); }));
+  EXPECT_TRUE(all_are_renewed(2));
+  EXPECT_EQ(std::ranges::count(held_, 0, &Held::refused), 20);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <list>
 #include <string>
@@ -35,6 +36,9 @@ class SlowLine {
     EXPECT_EQ(::listen(listener_.get(), 8), 0);
     thread_ = std::jthread([this](const std::stop_token& over) { go(over); });
   }
+
+  // From now on the server knows this verb no more than an earlier version would.
+  void spoil_verb(const char* verb) { spoiled_ = verb; }
 
  private:
   static sockaddr_un address_of(const std::string& path) {
@@ -78,9 +82,15 @@ class SlowLine {
     }
   }
 
-  static bool copy(const UniqueFd& from, const UniqueFd& to) {
+  bool copy(const UniqueFd& from, const UniqueFd& to) const {
     std::array<char, 65536> bytes{};
     const ssize_t got = ::read(from.get(), bytes.data(), bytes.size());
+    if (const char* verb = spoiled_; verb != nullptr && got > 0) {
+      const std::string_view text(bytes.data(), static_cast<std::size_t>(got));
+      for (auto at = text.find(verb); at != std::string_view::npos; at = text.find(verb, at)) {
+        bytes.at(at) = '_';
+      }
+    }
     return got > 0 &&
            ::send(to.get(), bytes.data(), static_cast<std::size_t>(got), MSG_NOSIGNAL) == got;
   }
@@ -89,6 +99,7 @@ class SlowLine {
   std::string server_;
   std::chrono::milliseconds late_;
   std::chrono::milliseconds greeting_late_;
+  std::atomic<const char*> spoiled_ = nullptr;
   UniqueFd listener_;
   std::jthread thread_;  // the last: it uses the others
 };
