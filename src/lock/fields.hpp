@@ -38,6 +38,9 @@ std::size_t room_for(Number) {
 }
 template <std::integral Number>
 char* write_part(char* at, Number part) {
+  if (static_cast<std::uint64_t>(part) < 10) {  // as half of them are
+    return write_part(at, static_cast<char>('0' + part));
+  }
   using Wide = std::conditional_t<std::is_signed_v<Number>, std::int64_t, std::uint64_t>;
   return write_number(at, Wide{part});
 }

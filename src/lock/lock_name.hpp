@@ -22,7 +22,8 @@ class LockName {
   // bad_argument, naming the rule that is broken; nothing else can go wrong.
   static Result<LockName> parse(std::string_view text);
 
-  [[nodiscard]] const std::string& text() const { return text_; }
+  [[nodiscard]] const std::string& text() const& { return text_; }
+  [[nodiscard]] std::string text() && { return std::move(text_); }
 
   friend auto operator<=>(const LockName&, const LockName&) = default;
 

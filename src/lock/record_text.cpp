@@ -302,6 +302,33 @@ bool parse_field(std::string_view field, std::size_t& place, Record& record) {
   return is_later_field(field);
 }
 
+bool is_small(std::chrono::milliseconds time) {
+  return static_cast<std::uint64_t>(time.count()) <= kSmallNumberMax;
+}
+
+bool has_text(FencingToken token, const ClientId& client, const std::string& who) {
+  return static_cast<std::int64_t>(token.value) > 0 && is_id_text(client.text) &&
+         escaped_size(who) <= kWhoBytesMax;
+}
+
+// Most records are a holder and who had the lock before. Such a one is far from any limit on the
+// whole, so it can be read back if each of its fields can.
+bool is_plain_grant(const Record& record) {
+  if (record.holders.size() != 1 || record.version != kRecordVersion || record.capacity != 1 ||
+      record.gate.state != GateState::open || !record.note.empty() || !record.data.empty() ||
+      record.data_token.value != 0 || !record.done.empty() || record.plea || record.newer ||
+      !record.later_fields.empty()) {
+    return false;
+  }
+  const auto& [token, client, op, mode, weight, terms, ticket, who, later] = record.holders.front();
+  const auto& last = record.last;
+  return record.count <= kTokenCountMax && is_id_text(record.op.text) &&
+         has_text(token, client, who) && is_id_text(op.text) && weight == 1 &&
+         is_small(terms.lease) && is_small(terms.stop) && is_small(terms.claim) &&
+         terms.drift_ppm <= kDriftPpmMax && ticket <= kSmallNumberMax && later.empty() &&
+         (!last || has_text(last->token, last->client, last->who));
+}
+
 }  // namespace
 
 std::string record_text(const Record& record) {
@@ -378,7 +405,7 @@ std::optional<Record> parse_record(std::string_view text) {
 }
 
 bool can_be_read_back(const Record& record) {
-  return parse_record(record_text(record)).has_value();
+  return is_plain_grant(record) || parse_record(record_text(record)).has_value();
 }
 
 }  // namespace dexlock

@@ -107,9 +107,6 @@ struct State {
   std::map<FencingToken, std::uint32_t> beats;
   BootId boot;
   std::vector<Ticket> tickets;
-  // What stands before the beats as it goes over the wire, where that is known. Who wants nothing
-  // else may have been given nothing else.
-  std::string text;
 };
 
 struct Answer {

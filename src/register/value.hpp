@@ -17,12 +17,10 @@ class Value {
   Value() = default;
   // NOLINTBEGIN(google-explicit-constructor): as a std::optional<Record>
   Value(std::nullopt_t) {}
-  Value(Record record) : record_(std::make_shared<const Record>(std::move(record))) {}
-  Value(std::optional<Record> record) {
-    if (record) {
-      *this = Value(*std::move(record));
-    }
-  }
+  Value(const Record& record) : record_(std::make_shared<const Record>(record)) {}
+  Value(Record&& record) : record_(std::make_shared<const Record>(std::move(record))) {}
+  Value(const std::optional<Record>& record) : Value(record ? Value(*record) : Value()) {}
+  Value(std::optional<Record>&& record) : Value(record ? Value(*std::move(record)) : Value()) {}
   operator const Record&() const { return **this; }
   // NOLINTEND(google-explicit-constructor)
 

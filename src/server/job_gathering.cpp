@@ -6,7 +6,7 @@
 
 namespace dexlock {
 
-void JobGathering::add(StoreJob job) {
+void JobGathering::add(StoreJob&& job) {
   jobs_.push_back(std::move(job));
   if (jobs_.size() == 1) {
     wait(0);

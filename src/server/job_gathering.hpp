@@ -28,7 +28,7 @@ class JobGathering {
   JobGathering& operator=(const JobGathering&) = delete;
   ~JobGathering() { *alive_ = false; }
 
-  void add(StoreJob job);
+  void add(StoreJob&& job);
   [[nodiscard]] bool empty() const { return jobs_.empty(); }
 
  private:

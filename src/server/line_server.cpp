@@ -117,19 +117,18 @@ std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> req
   static const Request kLook = Read{};
   std::vector<std::string> lines(requests.size());
   std::vector<EmbeddedAcceptor::Asked> asked;
-  std::vector<std::size_t> numbers;
+  asked.reserve(std::min(requests.size(), EmbeddedStore::kItemsMax));
   const auto serve = [&] {
     std::vector<Reply> replies = acceptor_.serve(asked);
     for (std::size_t i = 0; i < replies.size(); ++i) {
-      const std::uint32_t id = requests[numbers[i]].id;
-      lines[numbers[i]] = std::visit(
-          [id](auto& said) {
-            return reply_line({id, std::move(said)}) + '\n';
-          },
-          replies[i]);
+      const auto line_of = [&](auto& said) {
+        return reply_line({asked[i].number, std::move(said)});
+      };
+      if (asked[i].line->empty()) {
+        *asked[i].line = std::visit(line_of, replies[i]) + '\n';
+      }
     }
     asked.clear();
-    numbers.clear();
   };
   for (std::size_t at = 0; at < requests.size(); ++at) {
     if (const std::size_t loads = loads_in(requests.subspan(at)); loads > 0) {
@@ -138,11 +137,9 @@ std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> req
       continue;
     }
     if (const auto* one = std::get_if<KeyRequest>(&requests[at].line)) {
-      asked.push_back({one->where, one->key, one->request, true});
-      numbers.push_back(at);
+      asked.push_back({one->where, one->key, one->request, &lines[at], requests[at].id});
     } else if (const auto* watched = std::get_if<Watch>(&requests[at].line)) {
-      asked.push_back({watched->where, watched->key, kLook, true});
-      numbers.push_back(at);
+      asked.push_back({watched->where, watched->key, kLook, &lines[at], requests[at].id});
     } else {
       lines[at] = answer_other(requests[at]);
     }

@@ -131,7 +131,7 @@ class Server final : public LockServer {
           StatusThread::open(*options_.metrics, board_, [this, alive = alive_](StoreJob job) {
             asio::post(loop_, [this, alive, job = std::move(job)] {
               if (*alive) {
-                gathered_.add(job);
+                gathered_.add(StoreJob(job));
               }
             });
           });

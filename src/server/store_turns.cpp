@@ -83,12 +83,17 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
 void StoreTurns::answer_requests(Done& done, const std::vector<NumberedRequest>& requests,
                                  const std::vector<ConnectionId>& from) {
   const std::vector<std::string> lines = server_.answer(requests);
+  auto counted = done.requests.end();  // most are as the one before
   for (std::size_t i = 0; i < lines.size(); ++i) {
     Said& said = done.said[from[i]];
     said.text += lines[i];
     ++said.replies;
     const std::string_view outcome = outcome_of(lines[i]);
-    ++done.requests[{std::string(verb_of(requests[i].line)), std::string(outcome)}];
+    const std::string_view verb = verb_of(requests[i].line);
+    if (i == 0 || counted->first.first != verb || counted->first.second != outcome) {
+      counted = done.requests.try_emplace({std::string(verb), std::string(outcome)}).first;
+    }
+    ++counted->second;
     if (logs_.requests) {
       done.log.push_back(line_of_request(requests[i].line, outcome, from[i]));
     }

@@ -15,6 +15,7 @@
 #include "wire/beat_origins.hpp"
 #include "wire/brief_beats.hpp"
 #include "wire/durable_text.hpp"
+#include "wire/soft_lists.hpp"
 
 namespace dexlock {
 namespace {
@@ -23,29 +24,28 @@ struct Loaded {
   Durable durable;
   SoftState soft;
   PromiseCeiling ceiling;
-  std::string text;  // of `durable`, or empty: not made yet
+  // Of `durable`, and of the two lists of `soft`; empty: not made yet.
+  std::string text{};
+  std::string beats{};
+  std::string tickets{};
 };
 
-const std::string& text_of(Loaded& loaded) {
+StateTexts texts_of(Loaded& loaded, std::string_view boot) {
   if (loaded.text.empty()) {
-    loaded.text = durable_text(loaded.durable);
+    append_durable(loaded.text, loaded.durable);
   }
-  return loaded.text;
-}
-
-State state_for_line(Loaded& loaded, const BootId& boot) {
-  if (promised_in_effect(loaded.durable, loaded.soft, loaded.ceiling) != loaded.durable.promised) {
-    return state_of(loaded.durable, loaded.soft, boot, loaded.ceiling);
+  if (loaded.beats.empty()) {
+    loaded.beats = beats_text(loaded.soft.beats);
   }
-  return State{.beats = loaded.soft.beats,
-               .boot = boot,
-               .tickets = loaded.soft.tickets,
-               .text = text_of(loaded)};
+  if (loaded.tickets.empty()) {
+    loaded.tickets = tickets_text(loaded.soft.tickets);
+  }
+  return {loaded.text, boot, loaded.beats, loaded.tickets};
 }
 
 // Nothing if the texts are not what this program wrote.
 std::optional<Loaded> load(const EmbeddedStore::Cell& cell, Epoch epoch) {
-  Loaded loaded{absent_record(epoch), {}, {.lost = cell.generation > 0}, {}};
+  Loaded loaded{absent_record(epoch), {}, {.lost = cell.generation > 0}};
   if (cell.durable) {
     auto kept = parse_kept(*cell.durable);
     if (!kept || kept->durable.promised.epoch != epoch.value ||
@@ -115,9 +115,12 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
   Transaction transaction;
   items.reserve(asked.size());
   changing.reserve(asked.size());
+  const auto change = [&](std::size_t at, const EmbeddedStore::Cell& cell, std::string_view boot) {
+    return change_of(asked[at], cell, boot, replies[at], transaction);
+  };
   const auto here = place();
   for (std::size_t at = 0; at < asked.size(); ++at) {
-    const auto& [where, name, request, for_line] = asked[at];
+    const auto& [where, name, request, line, number] = asked[at];
     if (!here) {
       replies[at] = fault_of(here.error());
     } else if (*here != where) {
@@ -127,7 +130,8 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
                (alone_ && std::holds_alternative<Prepare>(request))) {
       replies[at] = look(name, where.epoch, request);
     } else {
-      items.push_back({name, change_of(asked[at], replies[at], transaction)});
+      items.push_back(
+          {name, [&change, at](const auto& cell, auto boot) { return change(at, cell, boot); }});
       changing.push_back(at);
     }
   }
@@ -141,6 +145,9 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
     // What was asked may or may not have been made durable: nothing is claimed about it.
     for (const std::size_t at : changing) {
       replies[at] = fault_of(done.error());
+      if (asked[at].line != nullptr) {
+        asked[at].line->clear();
+      }
     }
     transaction.failed = done.error();
     transaction.accepted.clear();
@@ -224,82 +231,96 @@ Reply EmbeddedAcceptor::look(const std::string& name, Epoch epoch, const Request
                                   : before};
 }
 
-EmbeddedStore::ChangeFunction EmbeddedAcceptor::change_of(const Asked& asked, Reply& reply,
-                                                          Transaction& transaction) {
-  std::shared_ptr<const Tentative> tentative;
+std::optional<EmbeddedAcceptor::Tentative> EmbeddedAcceptor::take_tentative(const Asked& asked) {
+  std::optional<Tentative> tentative;
   if (const auto at = tentative_.find(asked.name); at != tentative_.end()) {
     const auto* accept = std::get_if<Accept>(&asked.request);
     const auto mine = accept == nullptr ? at->second.end() : at->second.find(accept->ballot);
     if (mine != at->second.end()) {
-      tentative = std::make_shared<Tentative>(std::move(mine->second));
+      tentative = std::move(mine->second);
       at->second.erase(mine);
     }
     if (at->second.empty()) {
       tentative_.erase(at);
     }
   }
-  return [this, &asked, &reply, &transaction, tentative = std::move(tentative)](
-             const EmbeddedStore::Cell& cell, std::string_view boot_text) {
-    EmbeddedStore::Change change;
-    if (cell.closed && !std::holds_alternative<Read>(asked.request)) {
-      reply = closed_to_new_names(*cell.closed);
+  return tentative;
+}
+
+EmbeddedStore::Change EmbeddedAcceptor::change_of(const Asked& asked,
+                                                  const EmbeddedStore::Cell& cell,
+                                                  std::string_view boot_text, Reply& reply,
+                                                  Transaction& transaction) {
+  const auto tentative = take_tentative(asked);
+  EmbeddedStore::Change change;
+  if (cell.closed && !std::holds_alternative<Read>(asked.request)) {
+    reply = closed_to_new_names(*cell.closed);
+    return change;
+  }
+  auto loaded = std::static_pointer_cast<Loaded>(cell.parsed);
+  if (!loaded) {
+    auto read = load(cell, asked.where.epoch);
+    if (!read) {
+      reply = corrupt(asked.name);
       return change;
     }
-    auto loaded = std::static_pointer_cast<Loaded>(cell.parsed);
-    if (!loaded) {
-      auto read = load(cell, asked.where.epoch);
-      if (!read) {
-        reply = corrupt(asked.name);
-        return change;
-      }
-      loaded = std::make_shared<Loaded>(std::move(*read));
-    }
-    // A promise on sight needs the text, and a closed store must be asked each time.
-    change.parsed = alone_ || cell.closed ? nullptr : loaded;
-    const BootId boot{boot_text};
-    auto& [durable, soft, ceiling, text] = *loaded;
-    // A sole acceptor takes a value only on a promise of its own, be it on sight or on record.
-    const auto* accept = std::get_if<Accept>(&asked.request);
-    if (alone_ && accept != nullptr && !tentative &&
-        accept->ballot != promised_in_effect(durable, soft, ceiling) &&
-        accept->ballot != durable.accepted) {
+    loaded = std::make_shared<Loaded>(std::move(*read));
+  }
+  // A promise on sight needs the text, and a closed store must be asked each time.
+  change.parsed = alone_ || cell.closed ? nullptr : loaded;
+  const BootId boot{boot_text};
+  auto& [durable, soft, ceiling, text, beats, tickets] = *loaded;
+  // A sole acceptor takes a value only on a promise of its own, be it on sight or on record.
+  const auto* accept = std::get_if<Accept>(&asked.request);
+  if (alone_ && accept != nullptr && !tentative &&
+      accept->ballot != promised_in_effect(durable, soft, ceiling) &&
+      accept->ballot != durable.accepted) {
+    reply = Answer{Verdict::low, state_of(durable, soft, boot, ceiling)};
+    return change;
+  }
+  if (tentative) {
+    const bool same = cell.durable.value_or("") == tentative->durable_seen;
+    allow_any_round(durable, tentative->prepare);
+    text.clear();
+    if (!same ||
+        apply(durable, soft, boot, tentative->prepare, ceiling).verdict != Verdict::promise) {
       reply = Answer{Verdict::low, state_of(durable, soft, boot, ceiling)};
       return change;
     }
-    if (tentative) {
-      const bool same = cell.durable.value_or("") == tentative->durable_seen;
-      allow_any_round(durable, tentative->prepare);
-      text.clear();
-      if (!same ||
-          apply(durable, soft, boot, tentative->prepare, ceiling).verdict != Verdict::promise) {
-        reply = Answer{Verdict::low, state_of(durable, soft, boot, ceiling)};
-        return change;
-      }
-    }
-    const bool told = accept != nullptr || std::holds_alternative<Fast>(asked.request);
-    Value before = told ? durable.value : Value();
-    const Heartbeat* first_beat = first_beat_in(asked.request, soft);
-    const CeilingStep step = apply(durable, soft, boot, asked.request, ceiling);
-    if (step.durable_changed) {
-      text.clear();
-      change.durable = kept_text(text_of(*loaded), cell.generation);
-      ++transaction.changes;
-    }
-    if (step.soft_changed) {
-      change.soft = soft_text(soft);
-    }
-    if (first_beat != nullptr && step.verdict == Verdict::beating) {
-      change.aside = with_origin(*first_beat, durable);
-    }
-    change.unsynced = step.unsynced;
-    if (told && step.durable_changed) {
-      transaction.accepted.push_back(
-          {asked.name, std::move(before), state_of(durable, soft, boot, ceiling)});
-    }
-    reply = Answer{step.verdict, asked.for_line ? state_for_line(*loaded, boot)
-                                                : state_of(durable, soft, boot, ceiling)};
-    return change;
-  };
+  }
+  const bool told = accept != nullptr || std::holds_alternative<Fast>(asked.request);
+  Value before = told ? durable.value : Value();
+  const Heartbeat* first_beat = first_beat_in(asked.request, soft);
+  const CeilingStep step = apply(durable, soft, boot, asked.request, ceiling);
+  if (step.durable_changed) {
+    text.clear();
+  }
+  if (step.soft_changed) {  // a post changes tickets alone, and nothing else does
+    (std::holds_alternative<Post>(asked.request) ? tickets : beats).clear();
+  }
+  const StateTexts texts = texts_of(*loaded, boot_text);
+  if (step.durable_changed) {
+    change.durable = kept_text(text, cell.generation);
+    ++transaction.changes;
+  }
+  if (step.soft_changed) {
+    change.soft = soft_text(beats, soft.promised, tickets);
+  }
+  if (first_beat != nullptr && step.verdict == Verdict::beating) {
+    change.aside = with_origin(*first_beat, durable);
+  }
+  change.unsynced = step.unsynced;
+  if (told && step.durable_changed) {
+    transaction.accepted.push_back(
+        {asked.name, std::move(before), state_of(durable, soft, boot, ceiling)});
+  }
+  if (asked.line != nullptr && promised_in_effect(durable, soft, ceiling) == durable.promised) {
+    *asked.line = answer_line(asked.number, step.verdict, texts);
+  }
+  if (asked.line == nullptr || asked.line->empty()) {
+    reply = Answer{step.verdict, state_of(durable, soft, boot, ceiling)};
+  }
+  return change;
 }
 
 Result<void> EmbeddedAcceptor::sync_promises() {

@@ -69,7 +69,10 @@ class EmbeddedAcceptor {
     const Where& where;
     const std::string& name;
     const Request& request;
-    bool for_line = false;  // nothing of the state is wanted but what a line of the wire needs
+    // Where its texts are at hand, an answer comes only as a line of the wire with this number, and
+    // the reply says nothing. Else the line stays empty.
+    std::string* line = nullptr;
+    std::uint32_t number = 0;
   };
 
   [[nodiscard]] Reply serve(const Where& where, const std::string& name, const Request& request);
@@ -134,9 +137,10 @@ class EmbeddedAcceptor {
     std::string durable_seen;
   };
 
-  // `asked`, `reply` and `transaction` must stay until the function has been called.
-  [[nodiscard]] EmbeddedStore::ChangeFunction change_of(const Asked& asked, Reply& reply,
-                                                        Transaction& transaction);
+  [[nodiscard]] std::optional<Tentative> take_tentative(const Asked& asked);
+  [[nodiscard]] EmbeddedStore::Change change_of(const Asked& asked, const EmbeddedStore::Cell& cell,
+                                                std::string_view boot_text, Reply& reply,
+                                                Transaction& transaction);
   [[nodiscard]] Reply look(const std::string& name, Epoch epoch, const Request& request);
   [[nodiscard]] Result<ServerIdentity> read_identity();
   [[nodiscard]] Result<void> check_place(const Where& where);

@@ -179,6 +179,7 @@ Result<void> EmbeddedStore::begin_batch() {
   if (batch_->parsed.origin != origin_of(*batch_->writing.table)) {
     batch_->parsed = {};
   }
+  batch_->parsed.begin_batch();
   batch_->writing.records.note_puts(batch_->puts, Table::records);
   batch_->writing.soft.note_puts(batch_->puts, Table::soft);
   return {};
@@ -225,7 +226,7 @@ Result<void> EmbeddedStore::let_go() {
     return {};
   }
   INVARIANT(kept->thread == std::this_thread::get_id());
-  if (kept->texts == 0) {
+  if (kept->bytes == 0) {
     return {};
   }
   auto& [lock, table, records, soft] = kept->writing;
@@ -345,7 +346,11 @@ Result<void> EmbeddedStore::change(Writing& writing, Generation& generation, Par
   if (parsed != nullptr && change.parsed != cell->parsed) {
     parsed->keep(item.key, change.parsed);
   }
-  changed.texts += change.aside ? 2U : 1U;
+  // A page that was changed in this batch takes no more room when it is changed again.
+  if ((change.durable || change.soft) && (parsed == nullptr || parsed->is_first_put(item.key))) {
+    ++changed.texts;
+  }
+  changed.texts += change.aside ? 1U : 0U;
   if (change.durable) {
     changed.durable = true;
     if (auto done = writing.records.put(item.key, *change.durable); !done) {

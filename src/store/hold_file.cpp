@@ -73,42 +73,65 @@ bool lists(const Record& record, const Holder& holder) {
 
 }  // namespace
 
-void HoldFile::note(std::string_view lock, const Record& before, const Record& after,
+void HoldFile::note(const std::string& lock, const Record& before, const Record& after,
                     std::chrono::milliseconds now) {
-  constexpr std::size_t kNotedMax = 16'384;  // about 2 MB
+  constexpr std::size_t kNotedMax = 8'192;  // about 2 MB
   constexpr std::chrono::seconds kKeptFor{1};
   for (const Holder& holder : before.holders) {
     if (!lists(after, holder)) {
-      noted_.push_back(
-          {std::string(lock), holder.token, holder.who, now, how_ended(holder, after)});
+      auto& of_lock = noted_[lock];
+      const auto granted = std::ranges::find_if(of_lock, [&](const Noted& one) {
+        return one.hold.token == holder.token && one.hold.who == holder.who;
+      });
+      Noted& ended = granted != of_lock.end() ? *granted : add(of_lock, holder);
+      ended.order = ++order_;
+      ended.hold.to = now;
+      ended.hold.state = how_ended(holder, after);
     }
   }
   for (const Holder& holder : after.holders) {
     if (!lists(before, holder)) {
-      noted_.push_back({std::string(lock), holder.token, holder.who, now, std::nullopt});
+      add(noted_[lock], holder).hold.from = now;
     }
   }
   const bool due = now - flushed_at_ >= kKeptFor || now < flushed_at_;
-  if (!noted_.empty() && (due || noted_.size() >= kNotedMax)) {
+  if (!noted_.empty() && (due || count_ >= kNotedMax)) {
     flush();
     flushed_at_ = now;
   }
 }
 
+// In place of the oldest one, if the file would have no room for that.
+HoldFile::Noted& HoldFile::add(std::vector<Noted>& of_lock, const Holder& holder) {
+  if (of_lock.size() < kPastHoldsMax) {
+    of_lock.emplace_back();
+    ++count_;
+  }
+  Noted& noted = *std::ranges::min_element(of_lock, {}, &Noted::order);
+  noted.order = ++order_;
+  noted.hold = {.token = holder.token, .who = std::move(noted.hold.who.assign(holder.who))};
+  return noted;
+}
+
 void HoldFile::flush() {
   if (!noted_.empty() && open(O_CREAT)) {
-    std::map<std::size_t, std::vector<const Noted*>> by_slot;
-    for (const Noted& one : noted_) {
-      by_slot[slot_of(one.lock)].push_back(&one);
+    std::map<std::size_t, std::vector<Named>> by_slot;
+    for (const auto& [lock, of_lock] : noted_) {
+      auto& of_slot = by_slot[slot_of(lock)];
+      for (const Noted& one : of_lock) {
+        of_slot.emplace_back(lock, &one);
+      }
     }
-    for (const auto& [slot, noted] : by_slot) {
+    for (auto& [slot, noted] : by_slot) {
+      std::ranges::sort(noted, {}, [](const Named& one) { return one.second->order; });
       write(slot, noted);
     }
   }
   noted_.clear();
+  count_ = 0;
 }
 
-void HoldFile::write(std::size_t slot, std::span<const Noted* const> noted) const {
+void HoldFile::write(std::size_t slot, std::span<const Named> noted) const {
   struct Line {
     std::string_view text;  // as it was; empty: it is new
     std::string_view lock;
@@ -119,26 +142,17 @@ void HoldFile::write(std::size_t slot, std::span<const Noted* const> noted) cons
   for (const std::string_view line : lines_of(old)) {
     lines.push_back({line, line.substr(0, line.find(' ')), {}});
   }
-  for (const Noted* each : noted) {
-    const Noted& one = *each;
-    Line line{.text = {}, .lock = one.lock, .hold = {.token = one.token, .who = one.who}};
-    if (!one.ended) {
-      line.hold.from = one.at;
-    } else {
+  for (const auto& [lock, one] : noted) {
+    Line line{.text = {}, .lock = lock, .hold = one->hold};
+    if (!line.hold.from) {
       const auto at = std::ranges::find_if(lines, [&](const Line& known) {
-        return known.lock == one.lock &&
-               (known.text.empty() ? known.hold.token == one.token
-                                   : has_token(known.text, one.lock, one.token));
+        return known.lock == line.lock && has_token(known.text, line.lock, line.hold.token);
       });
-      if (at != lines.end()) {
-        auto granted = at->text.empty() ? std::optional(at->hold) : hold_in(at->text, one.lock);
-        if (granted && granted->who == one.who) {
-          line.hold = std::move(*granted);
-          lines.erase(at);
-        }
+      const auto granted = at != lines.end() ? hold_in(at->text, lock) : std::nullopt;
+      if (granted && granted->who == line.hold.who) {
+        line.hold.from = granted->from;
+        lines.erase(at);
       }
-      line.hold.to = one.at;
-      line.hold.state = *one.ended;
     }
     lines.push_front(std::move(line));
   }

@@ -15,10 +15,10 @@
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "system/unique_fd.hpp"
@@ -39,7 +39,7 @@ class HoldFile {
   ~HoldFile() { flush(); }
 
   // What a value has changed for the holders of `lock`. `now`: of the wall clock.
-  void note(std::string_view lock, const Record& before, const Record& after,
+  void note(const std::string& lock, const Record& before, const Record& after,
             std::chrono::milliseconds now);
 
   // The one that changed last first, at most kPastHoldsMax.
@@ -50,20 +50,21 @@ class HoldFile {
 
  private:
   struct Noted {
-    std::string lock;
-    FencingToken token;
-    std::string who;
-    std::chrono::milliseconds at{};
-    std::optional<HoldState> ended;  // nothing: it has come
+    PastHold hold;            // without `from` if it came before the last flush
+    std::uint64_t order = 0;  // of its latest change
   };
+  using Named = std::pair<std::string_view, const Noted*>;
 
-  void write(std::size_t slot, std::span<const Noted* const> noted) const;
+  Noted& add(std::vector<Noted>& of_lock, const Holder& holder);
+  void write(std::size_t slot, std::span<const Named> noted) const;
   [[nodiscard]] bool open(int flags);
   [[nodiscard]] std::string read_slot(std::size_t slot) const;
 
   std::filesystem::path path_;
   UniqueFd fd_;
-  std::vector<Noted> noted_;
+  std::unordered_map<std::string, std::vector<Noted>> noted_;  // by lock, at most kPastHoldsMax
+  std::size_t count_ = 0;                                      // of all locks
+  std::uint64_t order_ = 0;
   std::chrono::milliseconds flushed_at_{};
 };
 

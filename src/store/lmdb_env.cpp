@@ -418,8 +418,13 @@ LmdbEnv::Txn::Cursor::Cursor(Txn& txn, MDB_cursor* cursor)
     : txn_(&txn), cursor_(cursor, &mdb_cursor_close) {}
 
 Result<std::string_view> LmdbEnv::Txn::Cursor::find(std::string_view key) {
-  MDB_val wanted = value_of(key);
+  MDB_val next{};
   MDB_val found{};
+  if (mdb_cursor_get(cursor_.get(), &next, &found, MDB_NEXT) == MDB_SUCCESS &&
+      view_of(next) == key) {
+    return view_of(found);
+  }
+  MDB_val wanted = value_of(key);
   const int code = mdb_cursor_get(cursor_.get(), &wanted, &found, MDB_SET);
   if (code != MDB_SUCCESS && code != MDB_NOTFOUND) {
     return std::unexpected(txn_->env_->error_of("cannot read it", code));

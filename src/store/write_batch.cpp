@@ -25,11 +25,21 @@ std::shared_ptr<void> ParsedCells::find(std::string_view key) const {
 
 void ParsedCells::keep(std::string_view key, std::shared_ptr<void> parsed) {
   slots_.resize(kSlots);
-  Slot& slot = slots_[place_of(key)];
-  if (parsed || slot.key == key) {
+  filled_.resize(kSlots);
+  const std::size_t place = place_of(key);
+  Slot& slot = slots_[place];
+  if (parsed || (filled_[place] && slot.key == key)) {
+    filled_[place] = parsed != nullptr;
     slot.key = key;
     slot.parsed = std::move(parsed);
+    slot.put_in = 0;
   }
+}
+
+bool ParsedCells::is_first_put(std::string_view key) {
+  slots_.resize(kSlots);
+  Slot& slot = slots_[place_of(key)];
+  return slot.key != key || std::exchange(slot.put_in, batch_) != batch_;
 }
 
 Result<std::optional<std::uint64_t>> checkpoint_of(LmdbEnv::Txn& records) {

@@ -44,6 +44,9 @@ class ParsedCells {
 
   [[nodiscard]] std::shared_ptr<void> find(std::string_view key) const;
   void keep(std::string_view key, std::shared_ptr<void> parsed);  // or forget it, if it is null
+  // Notes that a text of `key` is put. False if that is known to have happened in this batch.
+  [[nodiscard]] bool is_first_put(std::string_view key);
+  void begin_batch() { ++batch_; }
 
   Origin origin;
 
@@ -51,9 +54,12 @@ class ParsedCells {
   struct Slot {
     std::string key;
     std::shared_ptr<void> parsed;
+    std::uint64_t put_in = 0;  // the number of a batch
   };
 
-  std::vector<Slot> slots_;  // each for the latest of the keys that lead there
+  std::uint64_t batch_ = 1;
+  std::vector<bool> filled_;  // by slot: few bytes to look at for many keys that are not here
+  std::vector<Slot> slots_;   // each for the latest of the keys that lead there
 };
 
 struct WriteBatch {
@@ -61,7 +67,7 @@ struct WriteBatch {
   Generation generation;
   std::uint64_t checkpoint = 0;  // of the records, as in redo_log.hpp
   std::string puts;              // of the change that is being made
-  std::size_t texts = 0;         // that were put into one of the two tables, at most
+  std::size_t texts = 0;         // of different keys, put into one of the two tables, at most
   std::size_t bytes = 0;
   bool durable = false;  // something is to go into the records
   ParsedCells parsed;

@@ -1,10 +1,7 @@
 #include "wire/durable_text.hpp"
 
 #include <array>
-#include <functional>
-#include <limits>
 #include <string>
-#include <vector>
 
 #include "lock/fields.hpp"
 #include "lock/record_text.hpp"
@@ -31,43 +28,6 @@ std::optional<Ballot> ballot_part(std::string_view& text, std::string_view label
   const auto found = part(text, label);
   return found ? parse_ballot(*found) : std::nullopt;
 }
-
-// Each server shows the record of a lock, and shows it again with each heartbeat: a thread keeps
-// the latest ones that it has read, and whoever is shown one again shares it.
-class LatestRecords {
- public:
-  LatestRecords() = default;
-  LatestRecords(const LatestRecords&) = delete;
-  LatestRecords& operator=(const LatestRecords&) = delete;
-  ~LatestRecords() { over = true; }
-
-  // Nothing: it is none.
-  Value read(std::string_view text) {
-    slots_.resize(kSlots);
-    Slot& slot = slots_[std::hash<std::string_view>()(text) % kSlots];
-    if (slot.text == text) {
-      return slot.value;
-    }
-    Value value = parse_record(text);
-    if (value && text.size() <= kTextBytesMax) {
-      slot = {std::string(text), value};
-    }
-    return value;
-  }
-
-  // What runs at the very end of a thread may read records still.
-  static inline thread_local bool over = false;
-
- private:
-  static constexpr std::size_t kSlots = 1024;
-  static constexpr std::size_t kTextBytesMax = 1024;  // so that all of them take a few MB
-  struct Slot {
-    std::string text;
-    Value value;
-  };
-
-  std::vector<Slot> slots_;
-};
 
 bool obeys_invariants(const Durable& durable) {
   const bool ordered = durable.accepted <= durable.promised && durable.fence <= durable.promised &&
@@ -104,13 +64,8 @@ std::string durable_text(const Durable& durable) {
   return out;
 }
 
-void append_durable(std::string& out, const State& state) {
-  if (state.text.empty()) {
-    append_shown(out, state);
-  } else {
-    append(out, state.text);
-  }
-}
+void append_durable(std::string& out, const Durable& durable) { append_shown(out, durable); }
+void append_durable(std::string& out, const State& state) { append_shown(out, state); }
 
 std::optional<Durable> parse_durable(std::string_view text) {
   const auto version = part(text, kVersion);
@@ -134,8 +89,7 @@ std::optional<Durable> parse_durable(std::string_view text) {
   }
   text.remove_prefix(2);
   if (text != "-") {
-    thread_local LatestRecords latest;
-    durable.value = LatestRecords::over ? Value(parse_record(text)) : latest.read(text);
+    durable.value = parse_record(text);
     if (!durable.value) {
       return std::nullopt;
     }
@@ -144,9 +98,15 @@ std::optional<Durable> parse_durable(std::string_view text) {
 }
 
 std::string soft_text(const SoftState& soft) {
-  return std::string(kVersion) + ";b=" + beats_text(soft.beats) +
-         (soft.promised ? ";p=" + ballot_text(*soft.promised) : "") +
-         ";t=" + tickets_text(soft.tickets, std::numeric_limits<std::size_t>::max());
+  return soft_text(beats_text(soft.beats), soft.promised, tickets_text(soft.tickets));
+}
+
+std::string soft_text(std::string_view beats, const std::optional<Ballot>& promised,
+                      std::string_view tickets) {
+  std::string out;
+  append(out, kVersion, ";b=", beats, promised ? ";p=" + ballot_text(*promised) : "",
+         ";t=", tickets);
+  return out;
 }
 
 std::optional<SoftState> parse_soft(std::string_view text) {

@@ -28,11 +28,15 @@ namespace dexlock {
 inline constexpr std::size_t kDurableBytesMax = kRecordBytesMax + 3 * 45 + 35;
 
 [[nodiscard]] std::string durable_text(const Durable& durable);
+void append_durable(std::string& out, const Durable& durable);
 void append_durable(std::string& out, const State& state);  // as much of it as is durable
 [[nodiscard]] std::optional<Durable> parse_durable(std::string_view text);
 
 // For stores that keep heartbeats and tickets outside of any process, unsynced.
 [[nodiscard]] std::string soft_text(const SoftState& soft);
+// The same from its two lists, as in soft_lists.hpp.
+[[nodiscard]] std::string soft_text(std::string_view beats, const std::optional<Ballot>& promised,
+                                    std::string_view tickets);
 [[nodiscard]] std::optional<SoftState> parse_soft(std::string_view text);
 
 }  // namespace dexlock

@@ -10,6 +10,7 @@
 #include "lock/lock_name.hpp"
 #include "wire/durable_text.hpp"
 #include "wire/line_fields.hpp"
+#include "wire/parse_cache.hpp"
 #include "wire/sealed_text.hpp"
 #include "wire/soft_lists.hpp"
 
@@ -121,7 +122,7 @@ std::optional<std::vector<std::string>> parse_names(std::string_view text) {
 }
 
 State read_state(LineFields& fields) {
-  Durable durable = fields.next("record", parse_durable);
+  Durable durable = fields.next("record", ParseCache<Durable, parse_durable>::read);
   State state{.promised = durable.promised,
               .fence = durable.fence,
               .accepted = durable.accepted,
@@ -217,6 +218,16 @@ std::string reply_line(const NumberedReply& reply) {
   return line;
 }
 
+std::string answer_line(std::uint32_t id, Verdict verdict, const StateTexts& state) {
+  std::string line;
+  append(line, id, ' ', kVerdicts[verdict], ' ', state.durable, ' ', state.boot, ' ', state.beats,
+         ' ', state.tickets, '\n');
+  if (line.size() > kLineBytesMax) {
+    line.clear();
+  }
+  return line;
+}
+
 std::string sealed_lines(std::uint32_t id, const std::vector<std::string>& parts, bool more) {
   std::string out;
   for (const std::string& part : parts) {
@@ -258,7 +269,7 @@ std::string_view outcome_of(std::string_view reply_line) {
   if (rest.starts_with(kFault)) {
     rest.remove_prefix(kFault.size());
   }
-  return rest.substr(0, rest.find_first_of(" \n"));
+  return {rest.begin(), std::ranges::find_if(rest, [](char c) { return c == ' ' || c == '\n'; })};
 }
 
 NumberedReply refusal(const WireError& error) {

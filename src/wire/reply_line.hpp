@@ -96,6 +96,14 @@ inline constexpr std::size_t kFaultBytesMax = 1000;
 
 // Without the newline.
 [[nodiscard]] std::string reply_line(const NumberedReply& reply);
+// That of an Answer, with the newline, from texts that are at hand. Empty if they do not all fit.
+struct StateTexts {
+  std::string_view durable;
+  std::string_view boot;
+  std::string_view beats;
+  std::string_view tickets;
+};
+[[nodiscard]] std::string answer_line(std::uint32_t id, Verdict verdict, const StateTexts& state);
 // All of `parts`, which add_sealed() has made, as lines with their newlines.
 [[nodiscard]] std::string sealed_lines(std::uint32_t id, const std::vector<std::string>& parts,
                                        bool more);

@@ -149,7 +149,8 @@ void append_asked(std::string& out, const BriefBeats& asked) {
 // Reading.
 
 std::optional<std::string> parse_name(std::string_view text) {
-  return LockName::parse(text) ? std::optional(std::string(text)) : std::nullopt;
+  auto name = LockName::parse(text);
+  return name ? std::optional(std::move(*name).text()) : std::nullopt;
 }
 
 // Of a lock, or that of what follows the present epoch.
@@ -212,6 +213,11 @@ std::optional<std::optional<Ballot>> parse_next(std::string_view text) {
   return std::nullopt;
 }
 
+std::optional<Value> parse_value(std::string_view text) {
+  auto record = parse_record(text);
+  return record ? std::optional<Value>(std::in_place, std::move(*record)) : std::nullopt;
+}
+
 Request read_prepare(LineFields& fields) {
   Prepare prepare{.ballot = fields.next("ballot", parse_ballot),
                   .intent = fields.next("intent", kIntents)};
@@ -237,7 +243,7 @@ Request read_accept(LineFields& fields) {
   Accept accept{.ballot = fields.next("ballot", parse_ballot)};
   accept.next = fields.next("next ballot", parse_next);
   accept.open = fields.next("openness", kOpen);
-  accept.value = fields.next("record", parse_record);
+  accept.value = fields.next("record", parse_value);
   return accept;
 }
 

@@ -5,6 +5,7 @@
 
 #include "lock/fields.hpp"
 #include "wire/line_fields.hpp"
+#include "wire/parse_cache.hpp"
 
 namespace dexlock {
 
@@ -67,7 +68,7 @@ std::optional<std::vector<Ticket>> parse_tickets(std::string_view text) {
   }
   tickets.reserve(parts->size());
   for (const std::string_view part : *parts) {
-    auto ticket = parse_ticket(part);
+    auto ticket = ParseCache<Ticket, parse_ticket>::read(part);
     const auto same_client = [&ticket](const Ticket& other) {
       return other.claim.client == ticket->claim.client;
     };

@@ -31,7 +31,8 @@ inline constexpr std::size_t kBeatsMax = kHoldersMax + kPastBeatsMax;
 
 // As many of the senior ones as fit into `bytes_max` and kTicketsPerReplyMax: whoever is left out
 // is far from its turn, and a list of waiters may always be incomplete.
-[[nodiscard]] std::string tickets_text(const std::vector<Ticket>& tickets, std::size_t bytes_max);
+[[nodiscard]] std::string tickets_text(const std::vector<Ticket>& tickets,
+                                       std::size_t bytes_max = SIZE_MAX);
 [[nodiscard]] std::optional<std::vector<Ticket>> parse_tickets(std::string_view text);
 
 }  // namespace dexlock

@@ -26,7 +26,7 @@ class HoldFileTest : public testing::Test {
   std::filesystem::path path() const { return scratch_.path() / "history"; }
 
   // Grants and releases `count` times, from token 1 on.
-  static void use(HoldFile& file, std::string_view lock, std::uint64_t count) {
+  static void use(HoldFile& file, const std::string& lock, std::uint64_t count) {
     for (std::uint64_t token = 1; token <= count; ++token) {
       const milliseconds at(10 * token);
       file.note(lock, left(token - 1, EndKind::released), held(token), at);

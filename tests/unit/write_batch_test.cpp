@@ -450,5 +450,31 @@ TEST_F(EmbeddedStoreTest, KeptTurnsGoWithoutALogWhereThereIsNoRoomForOne) {
   ::umount2(disk.c_str(), MNT_DETACH);
 }
 
+TEST_F(EmbeddedStoreTest, KeptTurnsOfAKilledProcessKeepTheSoftTextsThatItEdited) {
+  Child killed([&](int out) {
+    const Store store = keep(path());
+    const std::array<std::string_view, 3> keys{"absent", "n", "n"};
+    const auto edit = [](std::size_t, std::string_view, std::string_view soft) {
+      return soft == "1" ? "10" : "11";
+    };
+    return increment(*store, "n", Part::durable) && increment(*store, "n", Part::soft) &&
+           store->edit_soft(keys, edit) && tell(out, "x") && ::raise(SIGKILL) == 0;
+  });
+  ASSERT_EQ(killed.read_text(1), "x");
+  const Store store = keep(path());
+  EXPECT_EQ(store->read("n")->soft, "11");
+  EXPECT_FALSE(store->read("absent")->soft);
+}
+
+TEST_F(EmbeddedStoreTest, KeptTurnsCountEachKeyOnceForTheRoomThatTheyNeed) {
+  ParsedCells cells;
+  cells.keep("known", std::make_shared<int>());
+  EXPECT_TRUE(cells.is_first_put("known"));
+  EXPECT_FALSE(cells.is_first_put("known"));
+  EXPECT_TRUE(cells.is_first_put("other"));
+  cells.begin_batch();
+  EXPECT_TRUE(cells.is_first_put("known"));
+}
+
 }  // namespace
 }  // namespace dexlock::embedded_store_fixture
