@@ -223,20 +223,18 @@ void Cluster::check() {
   }
 }
 
-void Cluster::request(std::size_t index, const std::string& name, Request request,
+void Cluster::request(std::size_t index, const std::string& name, const Request& request,
                       Link::ReplyHandler handler) {
   const bool reads = std::holds_alternative<Read>(request);
-  enqueue(
-      index,
-      {.name = name, .reads = reads, .request = std::move(request), .handler = std::move(handler)});
+  enqueue(index, {.name = name, .reads = reads, .handler = std::move(handler)}, &request);
 }
 
 void Cluster::request(std::size_t index, std::shared_ptr<const ManyBeats> beats,
                       Link::ReplyHandler on_fault) {
-  enqueue(index, {.beats = std::move(beats), .handler = std::move(on_fault)});
+  enqueue(index, {.beats = std::move(beats), .handler = std::move(on_fault)}, nullptr);
 }
 
-void Cluster::enqueue(std::size_t index, Pending&& asked) {
+void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request) {
   Server& server = servers_.at(index);
   if (server.pending.size() >= options_.pending_max) {
     boost::asio::post(
@@ -252,7 +250,9 @@ void Cluster::enqueue(std::size_t index, Pending&& asked) {
       server.pending.emplace_hint(server.pending.end(), id, std::move(asked))->second;
   pending.expires = Clock::now() + options_.request_limit;
   if (takes_requests(index)) {
-    send(index, id, pending);
+    send(index, id, pending, request);
+  } else if (request != nullptr) {
+    pending.request = std::make_unique<Request>(*request);
   }
   if (first) {
     schedule_timer();
@@ -295,7 +295,7 @@ void Cluster::flush(std::size_t index) {
   }
   for (auto& [id, pending] : servers_[index].pending) {
     if (!pending.sent) {
-      send(index, id, pending);
+      send(index, id, pending, pending.request.get());
     }
   }
   for (auto& [key, watched] : watched_) {
@@ -310,16 +310,16 @@ Where Cluster::place(std::size_t index) const {
   return {group.id, servers_[index].greeting->identity.incarnation, group.epoch};
 }
 
-void Cluster::send(std::size_t index, std::uint64_t id, Pending& pending) {
+void Cluster::send(std::size_t index, std::uint64_t id, Pending& pending, const Request* request) {
   pending.sent = true;
-  if (pending.beats) {
+  if (request == nullptr) {
     servers_[index].link->ask(BriefBeats{place(index), pending.beats->list},
                               [this, index, id](const Told& told) { on_noted(index, id, told); });
     return;
   }
-  servers_[index].link->request(
-      place(index), pending.name, std::move(pending.request),
-      [this, id](Reply&& reply) { on_reply(id % kServersMax, id, std::move(reply)); });
+  servers_[index].link->request(place(index), pending.name, *request, [this, id](Reply&& reply) {
+    on_reply(id % kServersMax, id, std::move(reply));
+  });
 }
 
 void Cluster::send(std::size_t index, const LockAndClient& key, Watched& watched) {

@@ -48,10 +48,10 @@ void JointRenewal::on_noted(const Members& members, std::size_t server, const Be
     if (!*alive) {
       continue;
     }
-    SessionOutput output = driver->session_.on_brief_reply(
+    const SessionOutput output = driver->session_.on_brief_reply(
         server, attempt, fits && noted.marks[at] == BeatsNoted::kYes, present);
     if (!output.events.empty() || !output.sends.empty()) {
-      driver->carry_out(std::move(output));
+      driver->carry_out(output);
       present = now();
     }
   }

@@ -80,7 +80,7 @@ LockDriver::LockDriver(boost::asio::io_context& loop, Cluster& cluster,
       listens_(options.listens),
       handlers_(std::move(handlers)),
       session_(setup_for(cluster, options)),
-      timer_(loop) {
+      timer_(loop, [this] { on_timer(); }) {
   if (remembered_ && remembered_->group != cluster.group()->id) {
     remembered_.reset();
   }
@@ -105,7 +105,6 @@ LockDriver::~LockDriver() {
 
 void LockDriver::on_new_members() {
   alive_.forget();
-  wakes_at_.reset();
   carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, now_()));
 }
 
@@ -193,13 +192,15 @@ SeenLock LockDriver::seen() const {
     seen.token = remembered_->token;
     seen.token.forgotten = seen.token.forgotten || set_back_;
   }
-  std::vector<std::string> greeted;
+  std::vector<IdText> greeted;
+  greeted.reserve(cluster_.size());
+  seen.earliest.reserve(cluster_.size());
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto& greeting = cluster_.greeting(server);
     if (!greeting) {
       continue;
     }
-    greeted.push_back(greeting->identity.incarnation);
+    greeted.emplace_back(greeting->identity.incarnation);
     if (const auto& sight = session_.earliest_sights()[server]) {
       seen.earliest.push_back({greeted.back(), *sight});
     }
@@ -211,7 +212,7 @@ SeenLock LockDriver::seen() const {
   }
   if (remembered_) {  // of servers that did not greet this time nothing new is known
     const auto is_silent = [&](const auto& known) {
-      return std::ranges::find(greeted, known.incarnation) == greeted.end();
+      return std::ranges::find(greeted, IdText(known.incarnation)) == greeted.end();
     };
     std::ranges::copy_if(remembered_->earliest, std::back_inserter(seen.earliest), is_silent);
     std::ranges::copy_if(remembered_->sights, std::back_inserter(seen.sights),
@@ -222,16 +223,16 @@ SeenLock LockDriver::seen() const {
   return seen;
 }
 
-void LockDriver::carry_out(SessionOutput output) {
+void LockDriver::carry_out(const SessionOutput& output) {
   if (output.save && handlers_.save) {
     if (const auto saved = handlers_.save(session_.saved()); !saved) {
       handlers_.on_save_failed(saved.error());
       return;
     }
   }
-  for (Send& send : output.sends) {
+  for (const Send& send : output.sends) {
     cluster_.request(
-        send.server, name_, std::move(send.request),
+        send.server, name_, send.request,
         alive_.only([this, server = send.server, attempt = send.attempt](const Reply& reply) {
           carry_out(session_.on_reply(server, attempt, reply, now_()));
         }));
@@ -256,26 +257,17 @@ void LockDriver::schedule_timer() {
   const auto at = session_.wake_at();
   if (!at) {
     timer_.cancel();
-    wakes_at_.reset();
     return;
   }
-  // Most answers leave the moment where it is, or put it off: the timer stays as it is set then.
-  if (wakes_at_ && *wakes_at_ <= *at) {
-    return;
-  }
-  wakes_at_ = at;
   // The timer's clock stands still in suspend: whoever relies on a lease reads the clock before
   // acting.
-  timer_.expires_after(std::max(*at - read_clock(CLOCK_BOOTTIME), Nanoseconds(0)));
-  timer_.async_wait(alive_.on_time([this] {
-    wakes_at_.reset();
-    if (session_.wake_at().value_or(Nanoseconds::max()) > read_clock(CLOCK_BOOTTIME)) {
-      schedule_timer();
-      return;
-    }
-    watch();
-    carry_out(session_.on_wake(now_()));
-  }));
+  const Nanoseconds left = std::max(*at - read_clock(CLOCK_BOOTTIME), Nanoseconds(0));
+  timer_.set(Wakeup::Clock::now() + left);
+}
+
+void LockDriver::on_timer() {
+  watch();
+  carry_out(session_.on_wake(now_()));
 }
 
 }  // namespace dexlock

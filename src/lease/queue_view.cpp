@@ -18,10 +18,13 @@ Instant nth_latest(std::vector<Instant> instants, std::size_t n) {
 void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now) {
   INVARIANT(server < lists_.size());
   looked_[server] = now;
-  if (tickets.empty() && lists_[server].empty()) {
+  std::vector<Listed>& listed = lists_[server];
+  const auto listed_of = [](const Ticket& one) { return Listed(one.claim.client, one.refresh); };
+  if (std::ranges::equal(listed, tickets, {}, {}, listed_of)) {
     return;
   }
-  lists_[server] = tickets;
+  listed.resize(tickets.size());
+  std::ranges::transform(tickets, listed.begin(), listed_of);
   for (const Ticket& ticket : tickets) {
     highest_number_ = std::max(highest_number_, ticket.number);
     const auto known = seen_.find(ticket.claim.client);
@@ -34,9 +37,8 @@ void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Inst
                            Seen{ticket, is_news ? now : recalled->second.since});
   }
   std::erase_if(seen_, [&](const auto& seen) {
-    return std::ranges::none_of(lists_, [&](const std::vector<Ticket>& list) {
-      return std::ranges::any_of(
-          list, [&](const Ticket& ticket) { return ticket.claim.client == seen.first; });
+    return std::ranges::none_of(lists_, [&](const std::vector<Listed>& list) {
+      return std::ranges::any_of(list, [&](const Listed& one) { return one.first == seen.first; });
     });
   });
 }

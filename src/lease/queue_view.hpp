@@ -53,6 +53,7 @@ class QueueView {
   [[nodiscard]] std::uint32_t highest_number() const { return highest_number_; }
 
  private:
+  using Listed = std::pair<ClientId, std::uint32_t>;  // with its refresh number
   struct Seen {
     Ticket ticket;
     Instant since;  // received then, and never seen renewed since
@@ -62,7 +63,7 @@ class QueueView {
   [[nodiscard]] std::vector<Ticket> others(bool left_behind) const;
 
   ClientId me_;
-  std::vector<std::vector<Ticket>> lists_;  // by server
+  std::vector<std::vector<Listed>> lists_;  // by server
   std::map<ClientId, Seen> seen_;
   std::map<ClientId, TicketSighting> recalled_;
   std::map<ClientId, std::uint32_t> granted_;  // the refresh numbers, of the latest clients

@@ -190,8 +190,11 @@ void Session::take(SessionOutput& output, ProposerOutput produced, Instant now) 
   if (!produced.sends.empty()) {
     before_sending(output, produced.sends.front().request, now);
   }
-  output.sends.insert(output.sends.end(), std::move_iterator(produced.sends.begin()),
-                      std::move_iterator(produced.sends.end()));
+  if (output.sends.empty()) {
+    output.sends = std::move(produced.sends);
+  } else {
+    std::ranges::move(produced.sends, std::back_inserter(output.sends));
+  }
   if (!proposer_.waits_for_fast_quorum()) {
     fast_until_.reset();
   } else if (!fast_until_) {

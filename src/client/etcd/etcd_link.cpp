@@ -104,7 +104,7 @@ class EtcdLink final : public Link {
     calls_.reset();
   }
 
-  void request(const Where& where, const std::string& name, Request request,
+  void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
     if (!calls_) {
       return;
@@ -115,7 +115,7 @@ class EtcdLink final : public Link {
     const bool member = group_.active && group_.group && group_.group->id == where.group &&
                         group_.incarnation == where.incarnation;
     if (member) {
-      requests_->ask(where, name, std::move(request), std::move(handler));
+      requests_->ask(where, name, request, std::move(handler));
     } else {
       post([handler = std::move(handler), shown = options_.shown] {
         handler(Fault{FaultKind::not_member, shown + ": serves another group"});

@@ -96,7 +96,7 @@ std::vector<SeenLock::Earliest> parse_earliest(std::string_view text) {
     const auto token =
         parts && parts->size() == kEarliestParts ? parse_number(parts->back(), kBig) : std::nullopt;
     if (token) {
-      earliest.push_back({std::string((*parts)[0]), {BootId{(*parts)[1]}, FencingToken{*token}}});
+      earliest.push_back({(*parts)[0], {BootId{(*parts)[1]}, FencingToken{*token}}});
     }
   }
   return earliest;

@@ -34,7 +34,7 @@ struct SeenLock {
   std::vector<Sight> sights;
   std::vector<TicketSighting> tickets;
   struct Earliest {
-    std::string incarnation;
+    IdText incarnation;
     EarliestSight sight;
   };
   std::vector<Earliest> earliest;
@@ -76,6 +76,9 @@ class HostMemory {
 
   [[nodiscard]] std::optional<SeenLock> seen(const std::string& lock_file) const;
   void remember_seen(const std::string& lock_file, const SeenLock& seen) const;
+  void remember_token(const std::string& lock_file, const KnownToken& token) const {
+    tokens_.note(lock_file, token);
+  }
 
  private:
   std::filesystem::path state_dir_;

@@ -68,10 +68,13 @@ std::string host_name() {
 
 std::string who_text(const WhoParts& parts) {
   const std::string_view short_host = std::string_view(parts.host).substr(0, parts.host.find('.'));
-  std::string who =
-      fmt::format("{}@{}", cut(parts.user, kNameBytesMax), cut(short_host, kNameBytesMax));
-  const std::string rest = fmt::format(" pid {} {}", parts.pid, parts.command);
-  who += cut(rest, kWhoBytesMax - escaped_size(who));
+  return with_command(fmt::format("{}@{} pid {} ", cut(parts.user, kNameBytesMax),
+                                  cut(short_host, kNameBytesMax), parts.pid),
+                      parts.command);
+}
+
+std::string with_command(std::string who, std::string_view command) {
+  who += cut(command, kWhoBytesMax - escaped_size(who));
   return who;
 }
 

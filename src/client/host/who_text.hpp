@@ -19,6 +19,8 @@ struct WhoParts {
 
 // Unescaped, cut at the end of a character so that its escaped form has at most kWhoBytesMax bytes.
 std::string who_text(const WhoParts& parts);
+// The same from the text of parts without a command.
+[[nodiscard]] std::string with_command(std::string who, std::string_view command);
 
 // This user and this host.
 WhoParts who_here(pid_t pid, std::string command);

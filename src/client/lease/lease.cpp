@@ -38,7 +38,7 @@ Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
                 "who stops the holder for a newer job takes its place: not with once, waiting_max "
                 "or a single try");
   }
-  if (escape_text(job.once).size() > kJobKeyBytesMax) {
+  if (escaped_size(job.once) > kJobKeyBytesMax) {
     return fail(Errc::bad_argument, "the key of the job is too long: at most " +
                                         std::to_string(kJobKeyBytesMax) +
                                         " bytes, of which any but A-Z a-z 0-9 . _ @ / + - count "
@@ -71,7 +71,7 @@ class HeldLock final : public Lease {
   using Done = LeaseLoop::Done;
 
   static Result<std::unique_ptr<HeldLock>> prepare(LeaseOptions options, JobOptions job = {}) {
-    const auto name = LockName::parse(options.name);
+    auto name = LockName::parse(options.name);
     if (!name) {
       return std::unexpected(name.error());
     }
@@ -86,8 +86,8 @@ class HeldLock final : public Lease {
       return std::unexpected(context.error());
     }
     try {
-      return std::unique_ptr<HeldLock>(
-          new HeldLock(std::move(*context), name->text(), std::move(options), std::move(job)));
+      return std::unique_ptr<HeldLock>(new HeldLock(std::move(*context), std::move(*name).text(),
+                                                    std::move(options), std::move(job)));
     } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
       return fail(Errc::io, std::string("cannot ask for a lock: ") + error.what());
     }
@@ -98,7 +98,9 @@ class HeldLock final : public Lease {
       if (holds()) {
         static_cast<void>(release(kTidyLimit));
       }
-      connections_->call([this] { loop_->close(); });
+      if (!closed_) {
+        connections_->call([this] { loop_->close(); });
+      }
     } else if (holds()) {  // nothing can be waited for here
       facts_->end("released");
       loop_->release(
@@ -195,7 +197,17 @@ class HeldLock final : public Lease {
     if (auto outside = check_thread(); !outside) {
       return outside;
     }
-    return outcome_of([&](Done done) { begin_release(limit, std::move(done)); });
+    return outcome_of([&](auto done) {
+      begin_release(limit, [this, done = std::move(done)](Result<void> released) {
+        // Where the holder cannot tell, the destructor need not wait for this thread once more.
+        const auto ending = released && !loop_->keeps_of_holder() ? loop_ : nullptr;
+        closed_ = ending != nullptr;
+        done(std::move(released));  // may be the end of this
+        if (ending) {
+          ending->close();
+        }
+      });
+    });
   }
 
  private:
@@ -226,9 +238,11 @@ class HeldLock final : public Lease {
         loop_(std::make_shared<LeaseLoop>(*connections_, std::move(context), name_,
                                           std::move(options), std::move(job), facts_)) {}
 
-  void post(std::function<void(LeaseLoop&)> what) {
+  template <class What>
+  void post(What what) {
     const auto connections = connections_;  // `what` may destroy this before post() has returned
-    boost::asio::post(connections->loop(), [loop = loop_, what = std::move(what)] { what(*loop); });
+    boost::asio::post(connections->loop(),
+                      [loop = loop_, what = std::move(what)]() mutable { what(*loop); });
   }
 
   template <class Begin>
@@ -244,6 +258,7 @@ class HeldLock final : public Lease {
   bool fences_;
   bool has_job_;
   std::atomic<bool> job_done_ = false;
+  std::atomic<bool> closed_ = false;
   std::shared_ptr<LeaseFacts> facts_;
   std::shared_ptr<Connections> connections_;
   std::shared_ptr<LeaseLoop> loop_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "lock/fields.hpp"
 #include "system/mutex.hpp"
 #include "system/of_this_process.hpp"
 
@@ -26,12 +27,14 @@ struct LatestContext {
 
 // What leads to the files. A program may change it between two locks.
 std::string surroundings() {
-  std::string all = std::to_string(::geteuid());
+  constexpr std::size_t kUsualBytes = 256;
+  std::string all;
+  all.reserve(kUsualBytes);
+  append(all, ::geteuid());
   for (const char* name :
        {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_STATE", "HOME", "XDG_CONFIG_HOME"}) {
     const char* value = std::getenv(name);
-    all += '\n';
-    all += value != nullptr ? '=' + std::string(value) : std::string();
+    append(all, value != nullptr ? "\n=" : "\n", value != nullptr ? value : "");
   }
   return all;
 }
@@ -52,7 +55,8 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
   if (!client) {
     return std::unexpected(client.error());
   }
-  auto context = std::make_shared<const LeaseContext>(std::move(*client), who_here(::getpid(), ""));
+  auto context =
+      std::make_shared<const LeaseContext>(std::move(*client), who_text(who_here(::getpid(), "")));
   const MutexLock lock(latest.mutex);
   latest.surroundings = std::move(present);
   latest.read_at = now;

@@ -14,7 +14,7 @@ namespace dexlock {
 
 struct LeaseContext {
   ClientContext client;
-  WhoParts who;  // without a command
+  std::string who;  // as who_text(), without a command
 };
 
 // Errors: as ClientContext::load().

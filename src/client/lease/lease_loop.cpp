@@ -22,11 +22,6 @@ using std::chrono::milliseconds;
 // Where the servers do not tell of changes, who listens hears of them with its renewals.
 constexpr std::chrono::seconds kListens{1};
 
-WhoParts with_command(WhoParts who, const std::string& command) {
-  who.command = command;
-  return who;
-}
-
 Result<void> unknown_value() {
   return fail(Errc::outcome_unknown,
               "the lock ended before a majority confirmed the value; it may be stored or not");
@@ -50,7 +45,7 @@ LeaseLoop::LeaseLoop(Connections& connections, std::shared_ptr<const LeaseContex
                 .claim = claim_of(draw_client_id(), options_.sharing),
                 .terms = {options_.timeout, options_.stop_timeout, claim_lease(options_.timeout),
                           kDriftPpm},
-                .who = who_text(with_command(context_->who, options_.command)),
+                .who = with_command(context_->who, options_.command),
                 .sticky_promises = !options_.fifo,
                 .fences = options_.fences,
                 .seen = connections.seen().find(seen_file_, context_->client.memory),
@@ -358,18 +353,27 @@ void LeaseLoop::on_alarm() {
 
 void LeaseLoop::remember() {
   const SeenLock seen = driver_->seen();
+  const auto due = connections_.seen().note(seen_file_, seen);
+  if (due == SeenLocks::Due::token) {
+    connections_.files().put_latest(seen_file_ + " token",
+                                    [context = context_, file = seen_file_, token = seen.token] {
+                                      context->client.memory.remember_token(file, token);
+                                      return SideThread::Answer();
+                                    });
+  }
+  if (due != SeenLocks::Due::all) {
+    return;
+  }
   std::string text = seen_text(seen);
   append(text, seen.token.token.value, seen.token.forgotten ? " forgotten" : "");
   if (text == remembered_) {
     return;
   }
   remembered_ = std::move(text);
-  if (connections_.seen().note(seen_file_, seen)) {
-    connections_.files().put_latest(seen_file_, [context = context_, file = seen_file_, seen] {
-      context->client.memory.remember_seen(file, seen);
-      return SideThread::Answer();
-    });
-  }
+  connections_.files().put_latest(seen_file_, [context = context_, file = seen_file_, seen] {
+    context->client.memory.remember_seen(file, seen);
+    return SideThread::Answer();
+  });
 }
 
 void LeaseLoop::settle(Result<void> outcome) { acquiring_->settle(std::move(outcome)); }

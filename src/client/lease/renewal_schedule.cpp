@@ -1,11 +1,11 @@
 #include "client/lease/renewal_schedule.hpp"
 
 #include <algorithm>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/intrusive/set.hpp>
 #include <chrono>
 
 #include "client/host/clock.hpp"
+#include "client/host/wakeup.hpp"
 #include "client/joint_renewal.hpp"
 
 namespace dexlock {
@@ -24,8 +24,13 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
  public:
   using Clock = std::chrono::steady_clock;
 
-  Cohort(RenewalSchedule& schedule, PeriodAndPhase key)
-      : schedule_(schedule), key_(std::move(key)), timer_(schedule.loop_) {}
+  Cohort(RenewalSchedule& schedule, PeriodAndPhase key, Clock::time_point due)
+      : schedule_(schedule),
+        key_(std::move(key)),
+        timer_(schedule.loop_, [this] { shared_from_this()->on_timer(); }),
+        due_(due) {
+    timer_.set(due);
+  }
   Cohort(const Cohort&) = delete;
   Cohort& operator=(const Cohort&) = delete;
   ~Cohort() {
@@ -50,15 +55,6 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
     }
   }
 
-  void begin_at(Clock::time_point due) {
-    wake(due, [this, due] {
-      const Nanoseconds period = key_.first;
-      again_ = due + ((Clock::now() - due) / period + 1) * period;
-      next_ = entries_.begin();
-      burst();
-    });
-  }
-
  private:
   struct ByName {
     bool operator()(const Entry& a, const Entry& b) const {
@@ -67,13 +63,22 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
   };
   using Entries = boost::intrusive::multiset<Entry, boost::intrusive::compare<ByName>>;
 
-  void wake(Clock::time_point at, std::function<void()> what) {
-    timer_.expires_at(at);
-    timer_.async_wait([weak = weak_from_this(), what = std::move(what)](const auto& error) {
-      if (const auto self = weak.lock(); self && !error) {
-        what();
-      }
-    });
+  void on_timer() {
+    const auto present = Clock::now();
+    if (next_ == entries_.end() && due_ <= present) {
+      const Nanoseconds period = key_.first;
+      due_ += ((present - due_) / period + 1) * period;
+      next_ = entries_.begin();
+      burst();
+    } else if (next_ != entries_.end() && may_go_on()) {
+      burst();
+    }
+    timer_.set(next_ == entries_.end() ? std::max(due_, present) : Clock::now() + kBetweenBursts);
+  }
+
+  // The timers of leases stand still in suspend: a renewal tells one that it has run out.
+  [[nodiscard]] bool may_go_on() const {
+    return schedule_.cluster_.has_answered(asked_) || !next_->driver_->session().holds(now());
   }
 
   // A renewal may end any lease, and so remove its entry.
@@ -91,31 +96,16 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
       }
     }
     joint.send();
-    if (next_ == entries_.end()) {
-      begin_at(again_);
-    } else {
-      burst_behind(cluster.asked());
-    }
-  }
-
-  void burst_behind(std::uint64_t asked) {
-    wake(Clock::now() + kBetweenBursts, [this, asked] {
-      // The timers of leases stand still in suspend: a renewal tells one that it has run out.
-      const bool lapsed = next_ != entries_.end() && !next_->driver_->session().holds(now());
-      if (lapsed || schedule_.cluster_.has_answered(asked)) {
-        burst();
-      } else {
-        burst_behind(asked);
-      }
-    });
+    asked_ = cluster.asked();
   }
 
   RenewalSchedule& schedule_;
   PeriodAndPhase key_;
-  boost::asio::steady_timer timer_;
+  Wakeup timer_;
   Entries entries_;
   Entries::iterator next_ = entries_.end();  // of this period
-  Clock::time_point again_;
+  Clock::time_point due_;                    // the next period
+  std::uint64_t asked_ = 0;                  // with the latest burst
 };
 
 void RenewalSchedule::Entry::leave() {
@@ -133,8 +123,7 @@ void RenewalSchedule::enter(Entry& entry, LockDriver& driver, Nanoseconds period
   const PeriodAndPhase key(period, due.time_since_epoch() % period);
   auto& cohort = cohorts_[key];
   if (!cohort) {
-    cohort = std::make_shared<Cohort>(*this, key);
-    cohort->begin_at(due);
+    cohort = std::make_shared<Cohort>(*this, key, due);
   }
   cohort->add(entry, driver);
 }

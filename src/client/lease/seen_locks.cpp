@@ -1,45 +1,73 @@
 #include "client/lease/seen_locks.hpp"
 
+#include <algorithm>
+
 namespace dexlock {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
 constexpr std::chrono::seconds kWrittenAgain{1};
-constexpr std::size_t kFreeMax = 10'000;  // beyond that they are read and written each time
+constexpr std::chrono::minutes kAllWrittenAgain{1};
+constexpr std::chrono::milliseconds kBusyWrittenAgain{100};
+constexpr std::size_t kLocksMax = 10'000;  // beyond that they are read and written each time
 
 }  // namespace
 
 std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemory& memory) {
+  std::optional<SeenLock> own;
   {
     const MutexLock lock(mutex_);
-    const auto at = free_.find(file);
-    if (at != free_.end() && Clock::now() - at->second.written < kWrittenAgain) {
-      return at->second.seen;
+    if (const auto at = free_.find(file); at != free_.end()) {
+      own = at->second.seen;
+      if (Clock::now() - at->second.written < kWrittenAgain) {
+        return own;
+      }
     }
   }
-  return memory.seen(file);
+  auto seen = memory.seen(file);
+  if (seen && own && seen->group == own->group) {
+    seen->round = std::max(seen->round, own->round);
+  }
+  return seen;
 }
 
-bool SeenLocks::note(const std::string& file, const SeenLock& seen) {
-  const auto now = Clock::now();
+SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
+                               Clock::time_point now) {
   const MutexLock lock(mutex_);
   const auto at = free_.find(file);
   if (!seen.sights.empty() || !seen.tickets.empty()) {
     if (at != free_.end()) {
       free_.erase(at);
     }
-    return true;
+    return note_busy(file, seen.token.token, now);
   }
-  if (at != free_.end() && now - at->second.written < kWrittenAgain) {
+  if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain) {
     at->second.seen = seen;
-    return false;
+    if (now - at->second.written < kWrittenAgain) {
+      return Due::nothing;
+    }
+    at->second.written = now;
+    return Due::token;
   }
-  if (free_.size() >= kFreeMax) {
+  if (free_.size() >= kLocksMax) {
     free_.clear();
   }
-  free_.insert_or_assign(file, Free{seen, now});
-  return true;
+  free_.insert_or_assign(file, Free{seen, now, now});
+  return Due::all;
+}
+
+// A sighting is worth something only of a holder that stays, and that one is seen again.
+SeenLocks::Due SeenLocks::note_busy(const std::string& file, FencingToken token,
+                                    Clock::time_point now) {
+  const auto at = busy_.find(file);
+  if (at != busy_.end() && token > at->second.token &&
+      now - at->second.written < kBusyWrittenAgain) {
+    return Due::token;
+  }
+  if (busy_.size() >= kLocksMax) {
+    busy_.clear();
+  }
+  busy_.insert_or_assign(file, Busy{token, now});
+  return Due::all;
 }
 
 }  // namespace dexlock

@@ -1,8 +1,10 @@
 // What the leases of this process have seen of locks lately. Whoever takes a free lock again and
 // again neither reads nor writes this host's memory of it each time.
 //
-// Invariants:  what is seen of holders and waiters is written at once; of a lock that was free, its
-//              latest token once a second: those of a program's last second may be missing there.
+// Invariants:  what is seen of holders and waiters is written at once, but of a lock that changes
+//              hands all the time ten times a second. Of a lock that was free, its latest token is
+//              written once a second: those of a program's last second may be missing there. The
+//              rest only saves others a round trip, and is written once a minute.
 // Threads:     any.
 #pragma once
 
@@ -18,18 +20,32 @@ namespace dexlock {
 
 class SeenLocks {
  public:
+  using Clock = std::chrono::steady_clock;
+
   // What was seen of the lock with this file, by whatever process of this host.
   [[nodiscard]] std::optional<SeenLock> find(const std::string& file, const HostMemory& memory);
-  // True if it is to be written now.
-  [[nodiscard]] bool note(const std::string& file, const SeenLock& seen);
+  // What of it is to be written now.
+  enum class Due { nothing, token, all };
+  [[nodiscard]] Due note(const std::string& file, const SeenLock& seen,
+                         Clock::time_point now = Clock::now());
 
  private:
   struct Free {
     SeenLock seen;
-    std::chrono::steady_clock::time_point written;
+    Clock::time_point written;  // the token
+    Clock::time_point all_written;
   };
 
+  struct Busy {
+    FencingToken token;
+    Clock::time_point written;
+  };
+
+  Due note_busy(const std::string& file, FencingToken token, Clock::time_point now)
+      REQUIRES(mutex_);
+
   Mutex mutex_;
+  std::unordered_map<std::string, Busy> busy_ GUARDED_BY(mutex_);
   std::unordered_map<std::string, Free> free_ GUARDED_BY(mutex_);
 };
 

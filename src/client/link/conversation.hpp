@@ -31,7 +31,7 @@ class Conversation {
   Conversation& operator=(const Conversation&) = delete;
   virtual ~Conversation() = default;
 
-  virtual void request(const Where& where, const std::string& name, Request request,
+  virtual void request(const Where& where, const std::string& name, const Request& request,
                        Link::ReplyHandler handler) = 0;
   virtual void change_group(const GroupStep& step, Link::GroupHandler handler) = 0;
   // As Link.

@@ -22,10 +22,10 @@ class ConversationLink : public Link {
       : loop_(loop), handlers_(std::move(handlers)) {}
   ~ConversationLink() override { forget(); }
 
-  void request(const Where& where, const std::string& name, Request request,
+  void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) final {
     if (conversation_) {
-      conversation_->request(where, name, std::move(request), std::move(handler));
+      conversation_->request(where, name, request, std::move(handler));
     }
   }
 

@@ -35,7 +35,7 @@ class FilesSession final : public Conversation {
     }
   }
 
-  void request(const Where& where, const std::string& name, Request request,
+  void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
     const std::string id = where_text(where) + '|' + name;
     Lock& lock = locks_[id];
@@ -51,7 +51,7 @@ class FilesSession final : public Conversation {
     if (name != kSuccessorKey) {
       latest_ = id;
     }
-    lock.waiting.push_back({std::move(request), std::move(handler)});
+    lock.waiting.push_back({request, std::move(handler)});
     if (lock.waiting.size() == 1) {
       advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
     }

@@ -81,7 +81,7 @@ class Link {
   virtual void keep() { close(); }
   // For a message that says that nothing has greeted yet: what came instead, and where to look.
   [[nodiscard]] virtual std::string instead_of_greeting() const { return {}; }
-  virtual void request(const Where& where, const std::string& name, Request request,
+  virtual void request(const Where& where, const std::string& name, const Request& request,
                        ReplyHandler handler) = 0;
   // `look` and `create` are answered without a group; then the server greets again.
   virtual void change_group(const GroupStep& step, GroupHandler handler) = 0;

@@ -59,10 +59,10 @@ class LocalLink final : public Link {
     }
   }
 
-  void request(const Where& where, const std::string& name, Request request,
+  void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
-    run([acceptor = acceptor_, where, name, request = std::move(request),
-         handler = std::move(handler), shown = options_.shown]() -> Answering {
+    run([acceptor = acceptor_, where, name, request, handler = std::move(handler),
+         shown = options_.shown]() -> Answering {
       Reply reply = (*acceptor)->serve(where, name, request);
       if (auto* fault = std::get_if<Fault>(&reply)) {
         fault->text = shown + ": " + fault->text;

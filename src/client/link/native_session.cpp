@@ -22,17 +22,10 @@ class NativeSession final : public Conversation {
     }
   }
 
-  void request(const Where& where, const std::string& name, Request request,
+  void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
-    const std::uint32_t id = expect([this, handler = std::move(handler)](ServerReply&& reply) {
-      if (auto* answer = std::get_if<Answer>(&reply)) {
-        handler(std::move(*answer));
-      } else if (const auto* fault = std::get_if<Fault>(&reply)) {
-        handler(Fault{fault->kind, server_ + ": " + fault->text});
-      } else {
-        handler(Fault{FaultKind::refused, server_ + ": answers another question"});
-      }
-    });
+    const std::uint32_t id = next_number();
+    requested_.insert_or_assign(requested_.end(), id, std::move(handler));
     write_(request_line(id, where, name, request));
   }
 
@@ -126,14 +119,27 @@ class NativeSession final : public Conversation {
     for (const auto& [id, _] : expected_) {
       unfinished.expected.push_back(id);
     }
+    for (const auto& [id, _] : requested_) {
+      unfinished.expected.push_back(id);
+    }
+    std::ranges::sort(unfinished.expected);
     return unfinished;
   }
 
   bool on_line(std::string_view line) override {
     auto parsed = parse_reply_line(line);
-    const std::uint32_t id = parsed ? parsed->id : parsed.error().id;
+    if (!parsed) {
+      parsed = NumberedReply{
+          parsed.error().id,
+          Fault{FaultKind::refused, "its answer cannot be understood: " + parsed.error().text}};
+    }
+    auto& [id, reply] = *parsed;
+    if (const auto requested = requested_.extract(id)) {
+      requested.mapped()(as_reply(std::move(reply)));
+      return true;
+    }
     if (const auto watch = watches_.find(id); watch != watches_.end()) {
-      const auto* answer = parsed ? std::get_if<Answer>(&parsed->reply) : nullptr;
+      const auto* answer = std::get_if<Answer>(&reply);
       if (answer != nullptr && watch->second) {
         const Link::AnswerHandler handler = watch->second;  // it may end the watch
         handler(*answer);
@@ -144,8 +150,8 @@ class NativeSession final : public Conversation {
     if (at == expected_.end()) {
       return false;
     }
-    const auto* keys = parsed ? std::get_if<Keys>(&parsed->reply) : nullptr;
-    const auto* sealed = parsed ? std::get_if<SealedRecords>(&parsed->reply) : nullptr;
+    const auto* keys = std::get_if<Keys>(&reply);
+    const auto* sealed = std::get_if<SealedRecords>(&reply);
     Handler handler;
     if ((keys != nullptr && keys->more) || (sealed != nullptr && sealed->part)) {
       handler = at->second;
@@ -153,11 +159,7 @@ class NativeSession final : public Conversation {
       handler = std::move(at->second);
       expected_.erase(at);
     }
-    if (parsed) {
-      handler(std::move(parsed->reply));
-    } else {
-      handler(Fault{FaultKind::refused, "its answer cannot be understood: " + parsed.error().text});
-    }
+    handler(std::move(reply));
     return true;
   }
 
@@ -171,6 +173,15 @@ class NativeSession final : public Conversation {
     std::optional<Fault> fault;
     Link::ToldHandler handler;
   };
+
+  [[nodiscard]] Reply as_reply(ServerReply&& reply) const {
+    if (auto* answer = std::get_if<Answer>(&reply)) {
+      return std::move(*answer);
+    }
+    const auto* fault = std::get_if<Fault>(&reply);
+    return fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
+                            : Fault{FaultKind::refused, server_ + ": answers another question"};
+  }
 
   // That this was all is said once everything is stored.
   void load_records(const LoadRecords& asked, Link::ToldHandler handler) {
@@ -254,8 +265,9 @@ class NativeSession final : public Conversation {
   std::string server_;
   std::uint32_t next_;
   bool changes_group_ = false;
-  std::map<std::uint32_t, Handler> expected_;
-  std::map<std::uint32_t, Link::AnswerHandler> watches_;  // empty: ended, its end not yet answered
+  std::map<std::uint32_t, Link::ReplyHandler> requested_;  // by request()
+  std::map<std::uint32_t, Handler> expected_;              // all else
+  std::map<std::uint32_t, Link::AnswerHandler> watches_;   // empty: ended, its end not yet answered
   std::map<std::pair<std::string, std::string>, std::uint32_t> watched_;  // by lock and client
 };
 
