@@ -81,7 +81,7 @@ void HoldFile::note(const std::string& lock, const Record& before, const Record&
     if (!lists(after, holder)) {
       auto& of_lock = noted_[lock];
       const auto granted = std::ranges::find_if(of_lock, [&](const Noted& one) {
-        return one.hold.token == holder.token && one.hold.who == holder.who;
+        return one.hold.token == holder.token && one.hold.who == holder.who && !one.hold.to;
       });
       Noted& ended = granted != of_lock.end() ? *granted : add(of_lock, holder);
       ended.order = ++order_;

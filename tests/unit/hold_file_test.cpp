@@ -64,6 +64,20 @@ TEST_F(HoldFileTest, OfAHandOverHasBothAndOfWhatWasMissedWhatIsKnown) {
   EXPECT_EQ(file_.holds_of("a")[1].state, HoldState::ended);
 }
 
+TEST_F(HoldFileTest, EndsTheLaterOfTwoHoldsOfOneProgramWithOneToken) {
+  use(file_, "other", 1);  // from here on nothing is flushed for a second
+  Record winner = held(1);
+  winner.holders.front().client = {"twin"};
+  winner.holders.front().op = {"twin"};
+  file_.note("a", {}, held(1), milliseconds(100));
+  file_.note("a", held(1), winner, milliseconds(101));
+  file_.note("a", winner, left(1, EndKind::released), milliseconds(102));
+  const auto holds = file_.holds_of("a");
+  ASSERT_EQ(holds.size(), 2U);
+  EXPECT_EQ(holds[0].to, milliseconds(102));
+  EXPECT_EQ(holds[1].to, milliseconds(101));
+}
+
 TEST_F(HoldFileTest, IsNotTouchedByWhatChangesNoHolder) {
   file_.note("a", held(1), held(1), milliseconds(100));
   EXPECT_FALSE(std::filesystem::exists(path()));
