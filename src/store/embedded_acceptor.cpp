@@ -193,7 +193,8 @@ std::variant<Fault, BeatsNoted> EmbeddedAcceptor::note(const BriefBeats& asked) 
     if (on_transaction_) {
       on_transaction_({.failed = done.error(), .accepted = {}});
     }
-    return fault_of(done.error());
+    // The whole heartbeats tell the fault. Here `refused` would mean that the request is unknown.
+    noted.marks.assign(names.size(), BeatsNoted::kNo);
   }
   return noted;
 }

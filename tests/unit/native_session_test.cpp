@@ -14,8 +14,10 @@ namespace {
 
 class NativeSessionTest : public ::testing::Test {
  protected:
-  void SetUp() override {
-    auto store = EmbeddedStore::open({.path = scratch_.path() / "store"});
+  void SetUp() override { open({.path = scratch_.path() / "store"}); }
+
+  void open(const EmbeddedStore::Options& options) {
+    auto store = EmbeddedStore::open(options);
     ASSERT_TRUE(store) << store.error().text;
     acceptor_.emplace(*store, false);
     session_ = make_native_session([this](std::string line) { sent_.push_back(std::move(line)); },
@@ -56,6 +58,19 @@ class NativeSessionTest : public ::testing::Test {
   Group group_;
   Where where_;
 };
+
+// A fault would pass for that of a version which does not know the request.
+TEST_F(NativeSessionTest, AStoreThatFailsNotesNoneOfManyHeartbeats) {
+  open({.path = scratch_.path() / "kept", .keeps_lock = true});
+  ASSERT_TRUE(change(GroupStep::Kind::enter));
+  ASSERT_TRUE(std::holds_alternative<Pong>(ask(LoadRecords{where_, {}, true})));
+  ASSERT_TRUE(change(GroupStep::Kind::begin));
+  ASSERT_TRUE(acceptor_->place());
+  std::filesystem::remove_all(scratch_.path() / "kept");
+  const Told told = ask(BriefBeats{where_, "a 1 1 op b 1 1 op"});
+  ASSERT_TRUE(std::holds_alternative<BeatsNoted>(told));
+  EXPECT_EQ(std::get<BeatsNoted>(told).marks, "00");
+}
 
 TEST_F(NativeSessionTest, TakesAServerFromOneEpochToTheNext) {
   ASSERT_EQ(change(GroupStep::Kind::enter).value(), group_);

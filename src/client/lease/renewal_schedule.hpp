@@ -2,8 +2,8 @@
 // of their period form a cohort: they share a timer, and go in the order of their names, in which
 // servers find them soonest.
 //
-// Invariants:  a large cohort goes in bursts, each when a majority has answered the one before: it
-//              never overflows what may wait for a server.
+// Invariants:  a large cohort goes in bursts, each when a majority has answered the one before. A
+//              burst takes a sixteenth of what may wait for a server.
 // Threads:     the event loop's.
 #pragma once
 
