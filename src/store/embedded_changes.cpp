@@ -227,6 +227,8 @@ Result<void> EmbeddedStore::let_go() {
   }
   INVARIANT(kept->thread == std::this_thread::get_id());
   if (kept->bytes == 0) {
+    parsed_ = std::move(kept->parsed);
+    parsed_.origin = origin_of(*kept->writing.table);
     return {};
   }
   auto& [lock, table, records, soft] = kept->writing;
