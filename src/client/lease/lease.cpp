@@ -197,17 +197,18 @@ class HeldLock final : public Lease {
     if (auto outside = check_thread(); !outside) {
       return outside;
     }
+    // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
     return outcome_of([&](auto done) {
       begin_release(limit, [this, done = std::move(done)](Result<void> released) {
         // Where the holder cannot tell, the destructor need not wait for this thread once more.
-        const auto ending = released && !loop_->keeps_of_holder() ? loop_ : nullptr;
-        closed_ = ending != nullptr;
-        done(std::move(released));  // may be the end of this
-        if (ending) {
-          ending->close();
+        if (released && !loop_->keeps_of_holder()) {
+          loop_->close();
+          closed_ = true;
         }
+        done(std::move(released));  // may be the end of this
       });
     });
+    // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
   }
 
  private:
