@@ -1,11 +1,11 @@
 #include "transport/socket_stream.hpp"
 
-#include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/write.hpp>
 #include <utility>
+#include <vector>
 
 #include "transport/socket_ring.hpp"
 
@@ -15,7 +15,10 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-constexpr std::size_t kReactorReadChunk = 8 * 1024;
+// A connection that was never busy takes little memory. A busy one is read in large parts: what
+// answers each part leaves together, and shares a flush of the server's disk.
+constexpr std::size_t kFirstReadBytes = 2 * 1024;
+constexpr std::size_t kReadBytesMax = 32 * 1024;
 
 class ReactorStream final : public SocketStream {
  public:
@@ -33,6 +36,9 @@ class ReactorStream final : public SocketStream {
                                                       const error_code& ec, std::size_t got) {
       reading_ = false;
       if (socket_.is_open()) {
+        if (got == chunk_.size() && got < kReadBytesMax) {
+          chunk_.resize(2 * got);
+        }
         user->on_read(ec, {chunk_.data(), got});
       }
     });
@@ -80,7 +86,7 @@ class ReactorStream final : public SocketStream {
   User& user_;
   asio::generic::stream_protocol::socket socket_;
   bool reading_ = false;
-  std::array<char, kReactorReadChunk> chunk_{};
+  std::vector<char> chunk_ = std::vector<char>(kFirstReadBytes);
   std::string sending_;
 };
 
