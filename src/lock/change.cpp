@@ -236,16 +236,16 @@ Change hand_over(const Record& base, const std::optional<ClientId>& heir, Releas
   return held && granted ? change : Change::decline(held ? Declined::held : Declined::not_held);
 }
 
+bool has_plain_release(const Record& base, FencingToken token) {
+  return base.version <= kRecordVersion && base.holders.size() == 1 && base.find(token) != nullptr;
+}
+
 Change plain_release(const Record& base, FencingToken token) {
-  if (base.version > kRecordVersion) {
-    return Change::decline(Declined::too_new);
+  if (!has_plain_release(base, token)) {
+    return Change::decline(base.version > kRecordVersion ? Declined::too_new : Declined::not_held);
   }
   Record next = base;
-  const bool removed = remove_holders(next, EndKind::released, false,
-                                      [&](const Holder& holder) { return holder.token == token; });
-  if (!removed || !next.is_free()) {
-    return Change::decline(Declined::not_held);
-  }
+  remove_holders(next, EndKind::released, false, [](const Holder&) { return true; });
   next.op = OpId{"release" + std::to_string(token.value)};
   return Change::write(std::move(next));
 }

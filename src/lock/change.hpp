@@ -106,6 +106,8 @@ enum class Lift { by_hand, arrived };
 // The release to FREE of `token` as a function of `base` alone, whoever computes it: what a saved
 // sticky promise may carry. Declines when the result would not be FREE.
 [[nodiscard]] Change plain_release(const Record& base, FencingToken token);
+// True unless that declines.
+[[nodiscard]] bool has_plain_release(const Record& base, FencingToken token);
 
 // Grants to whoever is next in line: to those of `waiting` (merged and senior first) that are
 // senior to `spec`'s client, else to that client; a client without a ticket there is the last. So

@@ -1,7 +1,9 @@
 #include "register/proposer.hpp"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -136,14 +138,16 @@ bool Proposer::waits_for_fast_quorum() const {
 
 // Chosen once a fast quorum has voted for one value at one ballot.
 ProposerOutput Proposer::on_fast_phase() {
-  std::vector<const State*> votes;
+  std::array<const State*, kServersMax> room{};
+  std::span<const State*> votes;
   std::size_t unheard = 0;
   std::size_t failed = 0;
   for (const auto& reply : replies_) {
     unheard += reply ? 0U : 1U;
     failed += reply && answer_of(reply) == nullptr ? 1U : 0U;
     if (is_fast_vote(reply, *operation_.fast)) {
-      votes.push_back(&answer_of(reply)->state);
+      votes = std::span(room).first(votes.size() + 1);
+      votes.back() = &answer_of(reply)->state;
     }
   }
   const auto equal_to = [&](const State* vote) {

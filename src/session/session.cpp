@@ -78,7 +78,7 @@ Saved Session::saved() const {
     // Where the promise may serve a hand-over, no copy of it may serve anything.
     // Elsewhere it is for one value only, a function of its base.
     const auto& sticky = sticky_ ? sticky_ : plain_sticky_;
-    if (!setup_.queues && sticky && plain_release(sticky->base, token_).next) {
+    if (!setup_.queues && sticky && has_plain_release(sticky->base, token_)) {
       saved.sticky = sticky;
     }
   }
