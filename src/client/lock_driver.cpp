@@ -29,6 +29,11 @@ bool is_etcd(const Cluster& cluster) {
   return greeting && greeting->format == "etcd";
 }
 
+// The count alone does not tell: in etcd it begins at the revision.
+bool shows_second_grant(const std::optional<State>& state) {
+  return state && record_of(*state).count > 1 && record_of(*state).last;
+}
+
 SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options) {
   INVARIANT(cluster.group().has_value());
   constexpr std::uint64_t kThirtyBits = (std::uint64_t{1} << 30U) - 1;
@@ -220,6 +225,8 @@ SeenLock LockDriver::seen() const {
                            return session_.observers().contains(sight.grant) && is_silent(sight);
                          });
   }
+  seen.first_use = seen.sights.empty() && seen.tickets.empty() &&
+                   std::ranges::none_of(session_.states(), shows_second_grant);
   return seen;
 }
 

@@ -2,6 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <thread>
+
+#include "dexlock/client.hpp"
+#include "dexlock/lease.hpp"
+#include "store_place.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -35,6 +41,35 @@ TEST(SeenLocks, WritesTheTokenEachSecondAndTheRestEachMinute) {
   EXPECT_EQ(due_at(1'000), SeenLocks::Due::token);
   EXPECT_EQ(due_at(1'999), SeenLocks::Due::nothing);
   EXPECT_EQ(due_at(60'000), SeenLocks::Due::all);
+}
+
+TEST(SeenLocks, WritesAllWhenAServerHasStartedAnew) {
+  SeenLocks locks;
+  const auto due_under = [&](const char* boot) {
+    SeenLock seen = free_lock(1);
+    seen.earliest = {{"server", {BootId{boot}, FencingToken{1}}}};
+    return locks.note("a", seen, {});
+  };
+  EXPECT_EQ(due_under("boot"), SeenLocks::Due::all);
+  EXPECT_EQ(due_under("boot"), SeenLocks::Due::nothing);
+  EXPECT_EQ(due_under("next"), SeenLocks::Due::all);
+}
+
+TEST(SeenLocks, AProgramWithANameForEachOrderLeavesFilesOfTheFirstOnesAndOfThoseThatComeBack) {
+  const StorePlace place;
+  const std::size_t orders = SeenLocks::kFirstUsesMax + 10;
+  const auto client = Client::connect();
+  for (std::size_t order = 1; order <= orders + 1; ++order) {
+    ASSERT_TRUE(Lease::try_acquire({.name = std::to_string(std::min(order, orders))}));
+  }
+  const auto seen = std::filesystem::path(std::getenv("DEXLOCK_STATE")) / "state/seen";
+  const auto until = SeenLocks::Clock::now() + std::chrono::minutes(1);
+  while (!exists(seen / std::to_string(orders))) {  // the last that is written
+    ASSERT_LT(SeenLocks::Clock::now(), until);
+    std::this_thread::yield();
+  }
+  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(seen), {}),
+            SeenLocks::kFirstUsesMax + 1);
 }
 
 TEST(SeenLocks, WritesOfHoldersThatChangeAllTheTimeTenInASecond) {

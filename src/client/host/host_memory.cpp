@@ -189,9 +189,9 @@ fs::path HostMemory::etcd_file() const { return group_file_.string() + ".etcd"; 
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
   const auto text = read_state_file(state_dir_ / "seen" / lock_file);
   auto seen = text ? parse_seen(*text) : std::nullopt;
-  if (const auto earliest = read_state_file(state_dir_ / "earliest" / lock_file);
-      seen && earliest) {
-    seen->earliest = parse_earliest(*earliest);
+  if (seen) {
+    seen->earliest =
+        parse_earliest(read_state_file(state_dir_ / "earliest" / lock_file).value_or(""));
   }
   if (auto token = tokens_.find(lock_file)) {
     if (!seen || seen->group != token->group) {

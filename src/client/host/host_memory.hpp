@@ -38,7 +38,8 @@ struct SeenLock {
     EarliestSight sight;
   };
   std::vector<Earliest> earliest;
-  KnownToken token{};  // unlike the rest kept over a reboot
+  KnownToken token{};      // unlike the rest kept over a reboot
+  bool first_use = false;  // nobody else has ever had the lock or waits for it; not kept
 };
 
 // Without the token and the earliest sights, which have files of their own: version 0.1.0 reads

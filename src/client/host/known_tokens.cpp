@@ -40,8 +40,11 @@ UniqueFd open_places(const std::filesystem::path& file, int flags) {
   return regular ? std::move(fd) : UniqueFd();
 }
 
-std::optional<KnownToken> parse_place(std::string_view text, std::string_view digest) {
-  if (!text.ends_with('\n')) {
+std::optional<KnownToken> read_place(const UniqueFd& fd, std::string_view digest) {
+  std::array<char, kPlaceBytes> bytes{};
+  const ssize_t got = ::pread(fd.get(), bytes.data(), bytes.size(), place_of(digest));
+  const std::string_view text(bytes.data(), bytes.size());
+  if (got != static_cast<ssize_t>(text.size()) || !text.ends_with('\n')) {
     return std::nullopt;
   }
   const auto parts = split_fields(text.substr(0, text.find("  ")), ' ', 4);
@@ -57,33 +60,30 @@ std::optional<KnownToken> parse_place(std::string_view text, std::string_view di
 }  // namespace
 
 std::optional<KnownToken> KnownTokens::find(std::string_view lock) const {
-  const std::string digest = digest_of(lock);
-  const UniqueFd fd = open_places(file_, O_RDONLY);
-  std::array<char, kPlaceBytes> text{};
-  const ssize_t got = ::pread(fd.get(), text.data(), text.size(), place_of(digest));
-  return got == static_cast<ssize_t>(text.size())
-             ? parse_place(std::string_view(text.data(), text.size()), digest)
-             : std::nullopt;
+  return read_place(open_places(file_, O_RDONLY), digest_of(lock));
 }
 
 void KnownTokens::note(std::string_view lock, KnownToken known) const {
-  const auto before = find(lock);
-  if (before && before->group == known.group && before->token > known.token) {
+  if (known.token == FencingToken{}) {
     return;
   }
-  if (before == known || known.token == FencingToken{}) {
-    return;
+  UniqueFd fd = open_places(file_, O_RDWR);
+  if (fd.get() < 0) {
+    std::error_code ignored;
+    std::filesystem::create_directories(file_.parent_path(), ignored);
+    fd = open_places(file_, O_RDWR | O_CREAT);
   }
   const std::string digest = digest_of(lock);
+  const auto before = read_place(fd, digest);
+  if (before == known || (before && before->group == known.group && before->token > known.token)) {
+    return;
+  }
   std::string text;
   append(text, digest, ' ', known.group, ' ', known.token.value, ' ',
          known.forgotten ? kForgotten : kKnown);
   INVARIANT(text.size() + 3 <= kPlaceBytes);
   text.resize(kPlaceBytes - 1, ' ');
   text += '\n';
-  std::error_code ignored;
-  std::filesystem::create_directories(file_.parent_path(), ignored);
-  const UniqueFd fd = open_places(file_, O_WRONLY | O_CREAT);
   // Where it fails, a check is missing.
   static_cast<void>(::pwrite(fd.get(), text.data(), text.size(), place_of(digest)) < 0);
 }

@@ -10,6 +10,15 @@ constexpr std::chrono::minutes kAllWrittenAgain{1};
 constexpr std::chrono::milliseconds kBusyWrittenAgain{100};
 constexpr std::size_t kLocksMax = 10'000;  // beyond that they are read and written each time
 
+// Without the earliest sight of a server's present boot, a dead heir costs the whole timeout.
+bool adds_a_witness(const SeenLock& seen, const SeenLock& before) {
+  return std::ranges::any_of(seen.earliest, [&](const auto& one) {
+    return std::ranges::none_of(before.earliest, [&](const auto& known) {
+      return known.incarnation == one.incarnation && known.sight.boot == one.sight.boot;
+    });
+  });
+}
+
 }  // namespace
 
 std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemory& memory) {
@@ -33,6 +42,9 @@ std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemor
 SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
                                Clock::time_point now) {
   const MutexLock lock(mutex_);
+  if (seen.first_use && ++first_uses_ > kFirstUsesMax) {
+    return Due::token;
+  }
   const auto at = free_.find(file);
   if (!seen.sights.empty() || !seen.tickets.empty()) {
     if (at != free_.end()) {
@@ -40,7 +52,8 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
     }
     return note_busy(file, seen.token.token, now);
   }
-  if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain) {
+  if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain &&
+      !adds_a_witness(seen, at->second.seen)) {
     at->second.seen = seen;
     if (now - at->second.written < kWrittenAgain) {
       return Due::nothing;
