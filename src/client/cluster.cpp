@@ -223,24 +223,22 @@ void Cluster::check() {
   }
 }
 
-void Cluster::request(std::size_t index, const std::string& name, const Request& request,
-                      Link::ReplyHandler handler) {
-  const bool reads = std::holds_alternative<Read>(request);
-  enqueue(index, {.name = name, .reads = reads, .handler = std::move(handler)}, &request);
+void Cluster::request(std::shared_ptr<const Asker> asker, const Send& send) {
+  const bool reads = std::holds_alternative<Read>(send.request);
+  enqueue(send.server, {.asker = std::move(asker), .attempt = send.attempt, .reads = reads},
+          &send.request);
 }
 
-void Cluster::request(std::size_t index, std::shared_ptr<const ManyBeats> beats,
-                      Link::ReplyHandler on_fault) {
-  enqueue(index, {.beats = std::move(beats), .handler = std::move(on_fault)}, nullptr);
+void Cluster::request(std::shared_ptr<const Asker> asker, std::size_t index,
+                      std::shared_ptr<const ManyBeats> beats) {
+  enqueue(index, {.asker = std::move(asker), .beats = std::move(beats)}, nullptr);
 }
 
 void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request) {
   Server& server = servers_.at(index);
   if (server.pending.size() >= options_.pending_max) {
-    boost::asio::post(
-        loop_, alive_.only([handler = std::move(asked.handler), shown = server.shown] {
-          handler(Fault{FaultKind::busy, shown + ": too many requests wait for this server"});
-        }));
+    fail_later(index, asked,
+               {FaultKind::busy, server.shown + ": too many requests wait for this server"});
     return;
   }
   // The id tells the server too: then the handler for the link needs no memory of its own.
@@ -317,9 +315,9 @@ void Cluster::send(std::size_t index, std::uint64_t id, Pending& pending, const 
                               [this, index, id](const Told& told) { on_noted(index, id, told); });
     return;
   }
-  servers_[index].link->request(place(index), pending.name, *request, [this, id](Reply&& reply) {
-    on_reply(id % kServersMax, id, std::move(reply));
-  });
+  servers_[index].link->request(
+      place(index), pending.asker->name, *request,
+      [this, id](const Reply& reply) { on_reply(id % kServersMax, id, reply); });
 }
 
 void Cluster::send(std::size_t index, const LockAndClient& key, Watched& watched) {
@@ -358,7 +356,7 @@ void Cluster::unwatch(const std::string& name, const ClientId& client) {
   watched_.erase(at);
 }
 
-void Cluster::on_reply(std::size_t index, std::uint64_t id, Reply&& reply) {
+void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) {
   Server& server = servers_[index];
   server.silent = 0;
   const auto at = server.pending.find(id);
@@ -367,9 +365,11 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, Reply&& reply) {
   }
   const auto taken = server.pending.extract(at);
   const Pending& pending = taken.mapped();
+  const auto& [name, tell] = *pending.asker;
   const auto* answer = std::get_if<Answer>(&reply);
   if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
-    pending.handler(Fault{FaultKind::corrupt, server.shown + ": answers for another epoch"});
+    tell(index, pending.attempt,
+         Fault{FaultKind::corrupt, server.shown + ": answers for another epoch"});
     return;
   }
   if (const auto* fault = std::get_if<Fault>(&reply)) {
@@ -381,14 +381,14 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, Reply&& reply) {
         }
       }));
     }
-    if (server.faults.size() >= kFaultsMax && !server.faults.contains(pending.name)) {
+    if (server.faults.size() >= kFaultsMax && !server.faults.contains(name)) {
       server.faults.erase(server.faults.begin());
     }
-    server.faults[pending.name] = *fault;
+    server.faults[name] = *fault;
   } else if (!pending.reads) {
-    server.faults.erase(pending.name);
+    server.faults.erase(name);
   }
-  pending.handler(std::move(reply));
+  tell(index, pending.attempt, reply);
 }
 
 // What a fault means for a lock, the answer to its own heartbeat tells.
@@ -403,21 +403,21 @@ void Cluster::on_noted(std::size_t index, std::uint64_t id, const Told& told) {
   }
 }
 
+void Cluster::fail_later(std::size_t index, const Pending& pending, Fault fault) {
+  boost::asio::post(
+      loop_, alive_.only([index, asker = pending.asker, attempt = pending.attempt,
+                          fault = std::move(fault)] { asker->on_reply(index, attempt, fault); }));
+}
+
 void Cluster::fail_pending(std::size_t index, bool only_expired, const std::string& why) {
   auto& pending = servers_[index].pending;
-  std::vector<Link::ReplyHandler> failed;
   const auto now = Clock::now();
   for (auto at = pending.begin(); at != pending.end();) {
     if (only_expired && at->second.expires > now) {
       break;
     }
-    failed.push_back(std::move(at->second.handler));
+    fail_later(index, at->second, {FaultKind::unreachable, why});
     at = pending.erase(at);
-  }
-  for (Link::ReplyHandler& handler : failed) {
-    boost::asio::post(loop_, alive_.only([handler = std::move(handler), why] {
-      handler(Fault{FaultKind::unreachable, why});
-    }));
   }
 }
 

@@ -32,9 +32,12 @@ void JointRenewal::send() {
       std::exchange(list_, {}), [members](std::size_t server, const BeatsNoted& noted) {
         on_noted(*members, server, noted);
       });
+  const auto asker = std::make_shared<const Cluster::Asker>(
+      "", [members](std::size_t server, AttemptId, const Reply& fault) {
+        on_fault(*members, server, fault);
+      });
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
-    cluster_.request(server, beats,
-                     [members, server](const Reply& fault) { on_fault(*members, server, fault); });
+    cluster_.request(asker, server, beats);
   }
 }
 

@@ -100,6 +100,7 @@ LockDriver::LockDriver(boost::asio::io_context& loop, Cluster& cluster,
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     recall(server);
   }
+  ask_anew();
   cluster_.enter(*this);
 }
 
@@ -108,8 +109,16 @@ LockDriver::~LockDriver() {
   cluster_.unwatch(name_, client_);
 }
 
+void LockDriver::ask_anew() {
+  asker_ = std::make_shared<const Cluster::Asker>(
+      name_, alive_.only([this](std::size_t server, AttemptId attempt, const Reply& reply) {
+        carry_out(session_.on_reply(server, attempt, reply, now_()));
+      }));
+}
+
 void LockDriver::on_new_members() {
   alive_.forget();
+  ask_anew();
   carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, now_()));
 }
 
@@ -238,11 +247,7 @@ void LockDriver::carry_out(const SessionOutput& output) {
     }
   }
   for (const Send& send : output.sends) {
-    cluster_.request(
-        send.server, name_, send.request,
-        alive_.only([this, server = send.server, attempt = send.attempt](const Reply& reply) {
-          carry_out(session_.on_reply(server, attempt, reply, now_()));
-        }));
+    cluster_.request(asker_, send);
   }
   schedule_timer();
   for (const auto alive = alive_.watch(); const Event& event : output.events) {

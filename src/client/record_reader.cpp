@@ -59,12 +59,11 @@ void RecordReader::look() {
 }
 
 void RecordReader::carry_out(ReadingOutput output) {
-  for (Send& send : output.sends) {
-    cluster_.request(
-        send.server, name_, std::move(send.request),
-        alive_.only([this, server = send.server, attempt = send.attempt](const Reply& reply) {
-          carry_out(reading_.on_reply(server, attempt, reply, now()));
-        }));
+  const auto on_reply = [this](std::size_t server, AttemptId attempt, const Reply& reply) {
+    carry_out(reading_.on_reply(server, attempt, reply, now()));
+  };
+  for (const Send& send : output.sends) {
+    cluster_.request(std::make_shared<const Cluster::Asker>(name_, alive_.only(on_reply)), send);
   }
   if (output.failed) {
     wait(kPause, [this] { look(); });

@@ -434,12 +434,12 @@ std::string request_line(const NumberedRequest& request) {
   return line;
 }
 
-std::string request_line(std::uint32_t id, const Where& where, const std::string& key,
-                         const Request& request) {
-  std::string line = numbered(id);
+void set_request_line(std::string& line, std::uint32_t id, const Where& where,
+                      const std::string& key, const Request& request) {
+  line.clear();
+  append(line, id, ' ');
   append_asked(line, where, key, request);
   INVARIANT(line.size() <= kLineBytesMax);
-  return line;
 }
 
 std::vector<std::string> request_lines(const Where& where, const std::vector<SealedRecord>& records,

@@ -131,10 +131,12 @@ TEST_F(ConnectionsTest, RememberWhatAServerCouldNotDoForALimitedNumberOfLocks) {
   std::latch answered(kLocks);
   all->call([&] {
     for (int i = 0; i < kLocks; ++i) {
-      all->cluster().request(0, name(i), Read{}, [&](const Reply& reply) {
+      const auto on_reply = [&](std::size_t, AttemptId, const Reply& reply) {
         EXPECT_TRUE(std::holds_alternative<Fault>(reply));
         answered.count_down();
-      });
+      };
+      all->cluster().request(std::make_shared<Cluster::Asker>(name(i), on_reply),
+                             {.request = Read{}});
     }
   });
   answered.wait();

@@ -19,7 +19,8 @@ TEST(OneShotCall, TellsNothingMoreOnceItIsOver) {
   bool told = false;
   {
     OneShotCall call(*context, "job", KeeperUse{.program = "/none", .version = "test"});
-    call.cluster().request(0, "job", Read{}, [&](const Reply&) { told = true; });
+    call.cluster().request(std::make_shared<Cluster::Asker>("job", [&](auto&&...) { told = true; }),
+                           {.request = Read{}});
     const bool finished = call.run(
         std::chrono::minutes(1),
         {.on_ready = [] {}, .on_event = [](const Event&) {}, .on_change = [&] { call.finish(); }});

@@ -24,7 +24,7 @@ struct Unfinished {
 
 class Conversation {
  public:
-  using Write = std::function<void(std::string line)>;  // without the newline
+  using Write = std::function<void(const std::string& line)>;  // without the newline
 
   Conversation() = default;
   Conversation(const Conversation&) = delete;

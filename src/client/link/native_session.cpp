@@ -26,7 +26,8 @@ class NativeSession final : public Conversation {
                Link::ReplyHandler handler) override {
     const std::uint32_t id = next_number();
     requested_.insert_or_assign(requested_.end(), id, std::move(handler));
-    write_(request_line(id, where, name, request));
+    set_request_line(line_, id, where, name, request);
+    write_(line_);
   }
 
   void change_group(const GroupStep& step, Link::GroupHandler handler) override {
@@ -263,6 +264,7 @@ class NativeSession final : public Conversation {
 
   Write write_;
   std::string server_;
+  std::string line_;  // the latest request; its room serves the next one
   std::uint32_t next_;
   bool changes_group_ = false;
   std::map<std::uint32_t, Link::ReplyHandler> requested_;  // by request()

@@ -77,9 +77,9 @@ class SocketLink final : public ConversationLink {
       return;
     }
     conversation_ = make_native_session(
-        [this](std::string text) {
-          text += '\n';
+        [this](const std::string& text) {
           socket_->write(text);
+          socket_->write("\n");
         },
         address_.shown);
     handlers_.on_greeting(told_greeting(*greeting));

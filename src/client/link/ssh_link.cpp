@@ -320,7 +320,7 @@ class SshLink final : public ConversationLink {
     const Greeting& greeting = *parsed;
     greeting_ = std::move(line);
     has_store_ = !greeting.incarnation.empty();
-    const auto write = [this](std::string text) { process_->write(text + "\n"); };
+    const auto write = [this](const std::string& text) { process_->write(text + "\n"); };
     if (greeting.format == "files") {
       // What a process writes has names of its own, also on a connection that others had before.
       conversation_ = make_files_session(write, {.boot = greeting.boot.value_or(BootId{"synced"}),
