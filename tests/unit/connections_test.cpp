@@ -129,10 +129,15 @@ TEST_F(ConnectionsTest, RememberWhatAServerCouldNotDoForALimitedNumberOfLocks) {
   const auto all = connections();
   place.lose_store();
   std::latch answered(kLocks);
+  int told = 0;
   all->call([&] {
     for (int i = 0; i < kLocks; ++i) {
-      const auto on_reply = [&](std::size_t, AttemptId, const Reply& reply) {
-        EXPECT_TRUE(std::holds_alternative<Fault>(reply));
+      // Later it may be forgotten: such a server is greeted anew after a second.
+      const auto on_reply = [&, i](std::size_t, AttemptId, const Reply& reply) {
+        if (const auto& fault = std::get<Fault>(reply); fault.kind != FaultKind::unreachable) {
+          EXPECT_EQ(all->cluster().view(0, name(i)).fault, fault.text);
+          ++told;
+        }
         answered.count_down();
       };
       all->cluster().request(std::make_shared<Cluster::Asker>(name(i), on_reply),
@@ -145,8 +150,8 @@ TEST_F(ConnectionsTest, RememberWhatAServerCouldNotDoForALimitedNumberOfLocks) {
     for (int i = 0; i < kLocks; ++i) {
       kept += all->cluster().view(0, name(i)).fault.empty() ? 0 : 1;
     }
-    EXPECT_NE(all->cluster().view(0, name(kLocks - 1)).fault, "");
   });
+  EXPECT_GT(told, 0);
   EXPECT_LE(kept, kLocks / 2);
 }
 
