@@ -4,7 +4,7 @@
 
 #include <thread>
 
-#include "dexlock/client.hpp"
+#include "client/lease/lease_context.hpp"
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 
@@ -57,19 +57,19 @@ TEST(SeenLocks, WritesAllWhenAServerHasStartedAnew) {
 
 TEST(SeenLocks, AProgramWithANameForEachOrderLeavesFilesOfTheFirstOnesAndOfThoseThatComeBack) {
   const StorePlace place;
-  const std::size_t orders = SeenLocks::kFirstUsesMax + 10;
-  const auto client = Client::connect();
-  for (std::size_t order = 1; order <= orders + 1; ++order) {
-    ASSERT_TRUE(Lease::try_acquire({.name = std::to_string(std::min(order, orders))}));
+  const std::size_t orders = kFirstUsesMax + 10;
+  for (std::size_t order = 1; order <= orders; ++order) {
+    ASSERT_TRUE(Lease::try_acquire({.name = std::to_string(order)}));
   }
+  const auto again = Lease::try_acquire({.name = std::to_string(orders)});
   const auto seen = std::filesystem::path(std::getenv("DEXLOCK_STATE")) / "state/seen";
   const auto until = SeenLocks::Clock::now() + std::chrono::minutes(1);
   while (!exists(seen / std::to_string(orders))) {  // the last that is written
     ASSERT_LT(SeenLocks::Clock::now(), until);
     std::this_thread::yield();
   }
-  EXPECT_EQ(std::distance(std::filesystem::directory_iterator(seen), {}),
-            SeenLocks::kFirstUsesMax + 1);
+  EXPECT_TRUE(exists(seen / std::to_string(kFirstUsesMax)));
+  EXPECT_FALSE(exists(seen / std::to_string(kFirstUsesMax + 1)));
 }
 
 TEST(SeenLocks, WritesOfHoldersThatChangeAllTheTimeTenInASecond) {

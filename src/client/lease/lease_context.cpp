@@ -55,9 +55,12 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
   if (!client) {
     return std::unexpected(client.error());
   }
-  auto context =
-      std::make_shared<const LeaseContext>(std::move(*client), who_text(who_here(::getpid(), "")));
+  auto context = std::make_shared<LeaseContext>(std::move(*client),
+                                                who_text(who_here(::getpid(), "")), nullptr);
   const MutexLock lock(latest.mutex);
+  context->first_uses = latest.surroundings == present
+                            ? latest.context->first_uses
+                            : std::make_shared<std::atomic<std::size_t>>();
   latest.surroundings = std::move(present);
   latest.read_at = now;
   latest.context = context;

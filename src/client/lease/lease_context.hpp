@@ -5,6 +5,8 @@
 // Threads: any.
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <memory>
 
 #include "client/client_context.hpp"
@@ -12,9 +14,15 @@
 
 namespace dexlock {
 
+// A program that takes more new locks has one for each order or upload, and most never come back.
+// Of their first use only the token is written, which takes no file of its own.
+inline constexpr std::size_t kFirstUsesMax = 100;
+
 struct LeaseContext {
   ClientContext client;
   std::string who;  // as who_text(), without a command
+  // Counts on when the files are read anew, and when connections end.
+  std::shared_ptr<std::atomic<std::size_t>> first_uses;
 };
 
 // Errors: as ClientContext::load().

@@ -353,7 +353,8 @@ void LeaseLoop::on_alarm() {
 
 void LeaseLoop::remember() {
   const SeenLock seen = driver_->seen();
-  const auto due = connections_.seen().note(seen_file_, seen);
+  const bool one_of_many = seen.first_use && ++*context_->first_uses > kFirstUsesMax;
+  const auto due = one_of_many ? SeenLocks::Due::token : connections_.seen().note(seen_file_, seen);
   if (due == SeenLocks::Due::token) {
     connections_.files().put_latest(seen_file_ + " token",
                                     [context = context_, file = seen_file_, token = seen.token] {

@@ -42,9 +42,6 @@ std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemor
 SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
                                Clock::time_point now) {
   const MutexLock lock(mutex_);
-  if (seen.first_use && ++first_uses_ > kFirstUsesMax) {
-    return Due::token;
-  }
   const auto at = free_.find(file);
   if (!seen.sights.empty() || !seen.tickets.empty()) {
     if (at != free_.end()) {

@@ -21,9 +21,6 @@ namespace dexlock {
 class SeenLocks {
  public:
   using Clock = std::chrono::steady_clock;
-  // A program that takes more new locks has one for each order or upload, and most never come back.
-  // Of their first use only the token is written, which takes no file of its own.
-  static constexpr std::size_t kFirstUsesMax = 100;
 
   // What was seen of the lock with this file, by whatever process of this host.
   [[nodiscard]] std::optional<SeenLock> find(const std::string& file, const HostMemory& memory);
@@ -48,7 +45,6 @@ class SeenLocks {
       REQUIRES(mutex_);
 
   Mutex mutex_;
-  std::size_t first_uses_ GUARDED_BY(mutex_) = 0;
   std::unordered_map<std::string, Busy> busy_ GUARDED_BY(mutex_);
   std::unordered_map<std::string, Free> free_ GUARDED_BY(mutex_);
 };
