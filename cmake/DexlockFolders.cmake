@@ -65,6 +65,9 @@ function(dexlock_folder name)
   target_link_libraries(dexlock_${name} PUBLIC dexlock_settings ${ARG_USES})
   if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT ARG_PURE)  # has threads: src/system/mutex.hpp
     target_compile_options(dexlock_${name} PRIVATE -Wthread-safety -Werror=thread-safety)
+    if(DEXLOCK_SANITIZE)  # the same checks in a third of the time to build; these wait more than they compute
+      target_compile_options(dexlock_${name} PRIVATE -O0)
+    endif()
   endif()
   if(name MATCHES "^(cli|compat|etcd|failover|keeper|server|tls)$")
     target_compile_options(dexlock_${name} PRIVATE ${DEXLOCK_UNFUZZED})

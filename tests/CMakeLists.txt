@@ -47,7 +47,7 @@ function(kind_of_tests kind seconds)
   endif()
   target_precompile_headers(${kind}_tests PRIVATE ${headers})
   if((DEXLOCK_SANITIZE OR CMAKE_CROSSCOMPILING) AND kind STREQUAL unit)
-    # The checks are the same, and a test compiles in half the time; what it tests stays optimised.
+    # The checks are the same, and a test compiles in half the time.
     target_compile_options(unit_tests PRIVATE -O0)
   endif()
   # Each test names its helpers as it likes.
