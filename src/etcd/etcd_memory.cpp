@@ -24,7 +24,7 @@ bool learn_record(Epoch epoch, const std::string& value, std::int64_t revision,
   const Record& record = *known.durable.value;
   const auto has_gone = [&](const auto& one) { return record.find(one.first) == nullptr; };
   std::erase_if(known.beat_keys, has_gone);
-  std::erase_if(known.soft.beats, has_gone);
+  known.soft.beats.erase_if(has_gone);
   std::erase_if(known.granted, has_gone);
   for (const Holder& holder : record.holders) {
     // With the grant came its heartbeat; where, only reading tells.

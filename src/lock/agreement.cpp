@@ -9,7 +9,7 @@ namespace dexlock {
 namespace {
 
 // With `plea` in its place, once.
-Change noted(const Record& base, std::optional<Plea> Record::*place, Plea plea, Epoch epoch) {
+Change noted(const Record& base, Boxed<Plea> Record::*place, Plea plea, Epoch epoch) {
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "lock/boxed.hpp"
 #include "lock/ids.hpp"
 
 namespace dexlock {
@@ -101,8 +102,8 @@ struct Record {
   std::string data;                       // value stored with the lock
   FencingToken data_token;                // of the holder that stored it; 0: nobody did
   std::vector<DoneJob> done;              // the latest first
-  std::optional<Plea> plea;               // the latest
-  std::optional<Plea> newer;              // the latest for work that is newer than the holder's
+  Boxed<Plea> plea;                       // the latest
+  Boxed<Plea> newer;                      // the latest for work that is newer than the holder's
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Record&, const Record&) = default;
 

@@ -236,7 +236,7 @@ void append_later(std::string& out, const std::vector<std::string>& parts) {
   }
 }
 
-void append_plea(std::string& out, std::string_view key, const std::optional<Plea>& plea) {
+void append_plea(std::string& out, std::string_view key, const Boxed<Plea>& plea) {
   if (plea) {
     append(out, key, plea->op.text, ':', plea->token.value, ':', Escaped{plea->who}, ':',
            Escaped{plea->message}, ':', Escaped{plea->answer});

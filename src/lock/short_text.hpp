@@ -33,12 +33,14 @@ class ShortText {
   [[nodiscard]] constexpr bool empty() const { return size_ == 0; }
   [[nodiscard]] constexpr std::size_t size() const { return size_; }
 
-  // Behind each text there are zeros, so that this is the order of the texts.
+  // Behind each text there are zeros, so that this is the order of the texts. Most ids differ in
+  // their first byte, which saves a call.
   friend std::strong_ordering operator<=>(const ShortText& a, const ShortText& b) {
-    return std::memcmp(a.bytes_.data(), b.bytes_.data(), N) <=> 0;
+    const int first = a.first() - b.first();
+    return (first != 0 ? first : std::memcmp(a.bytes_.data(), b.bytes_.data(), N)) <=> 0;
   }
   friend bool operator==(const ShortText& a, const ShortText& b) {
-    return std::memcmp(a.bytes_.data(), b.bytes_.data(), N) == 0;
+    return a.first() == b.first() && std::memcmp(a.bytes_.data(), b.bytes_.data(), N) == 0;
   }
   template <std::convertible_to<std::string_view> Text>
   requires(!std::same_as<Text, ShortText>) friend bool operator==(const ShortText& a,
@@ -53,6 +55,8 @@ class ShortText {
   }
 
  private:
+  [[nodiscard]] int first() const { return static_cast<unsigned char>(bytes_[0]); }
+
   static_assert(N < 256);
   std::array<char, N> bytes_{};
   std::uint8_t size_ = 0;

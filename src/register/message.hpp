@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +14,7 @@
 #include "lock/record.hpp"
 #include "lock/ticket.hpp"
 #include "register/ballot.hpp"
+#include "register/beats.hpp"
 #include "register/value.hpp"
 
 namespace dexlock {
@@ -104,7 +104,7 @@ struct State {
   bool open = true;
   bool copied = false;  // loaded from an earlier epoch: not a vote
   Value value;
-  std::map<FencingToken, std::uint32_t> beats;
+  Beats beats;
   BootId boot;
   std::vector<Ticket> tickets;
 };

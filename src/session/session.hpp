@@ -341,7 +341,7 @@ class Session {
 
   // session_agree.cpp: what others say by the record
   bool heed(SessionOutput& output, Instant now);
-  void hear(SessionOutput& output, const std::optional<Plea>& plea, bool newer);
+  void hear(SessionOutput& output, const Boxed<Plea>& plea, bool newer);
   void give_up(SessionOutput& output, Event why, Instant now);
 
   // session_amend.cpp: changes made on purpose, by the holder or by others

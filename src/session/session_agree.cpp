@@ -40,7 +40,7 @@ bool Session::heed(SessionOutput& output, Instant now) {
 }
 
 // Once, if this holder was asked and not one before it.
-void Session::hear(SessionOutput& output, const std::optional<Plea>& plea, bool newer) {
+void Session::hear(SessionOutput& output, const Boxed<Plea>& plea, bool newer) {
   if (setup_.listens && plea && plea->token >= token_ && heard_.insert(plea->op).second) {
     output.events.emplace_back(PleaHeard{*plea, newer});
   }

@@ -26,6 +26,7 @@ std::optional<Beats> parse_beats(std::string_view text) {
   if (!parts) {
     return std::nullopt;
   }
+  beats.reserve(parts->size());
   for (const std::string_view part : *parts) {
     const auto colon = part.find(':');
     if (colon == std::string_view::npos) {
@@ -36,7 +37,7 @@ std::optional<Beats> parse_beats(std::string_view text) {
     if (!token || !beat || (!beats.empty() && beats.rbegin()->first >= *token)) {
       return std::nullopt;
     }
-    beats.emplace_hint(beats.end(), *token, *beat);
+    beats[*token] = *beat;
   }
   return beats;
 }

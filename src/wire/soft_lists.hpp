@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,8 +19,6 @@
 #include "register/acceptor.hpp"
 
 namespace dexlock {
-
-using Beats = std::map<FencingToken, std::uint32_t>;
 
 // An acceptor keeps those of all present holders and of the newest past ones.
 inline constexpr std::size_t kBeatsMax = kHoldersMax + kPastBeatsMax;

@@ -126,7 +126,7 @@ class Script {
     }
     if (step.durable_changed) {
       durable_ = std::move(next);
-      std::erase_if(soft_.beats, [&](const auto& beat) {
+      soft_.beats.erase_if([&](const auto& beat) {
         return !durable_.value || durable_.value->find(beat.first) == nullptr;
       });
     }

@@ -11,8 +11,6 @@
 namespace dexlock {
 namespace {
 
-using Beats = std::map<FencingToken, std::uint32_t>;
-
 std::optional<State> shown(Beats beats) {
   State state;
   state.beats = std::move(beats);

@@ -35,7 +35,7 @@ TEST(ShellAcceptor, ReadsPointerNameAndContent) {
   const Reply reply = reply_to_read("= 3.2-wx1.0 n " + std::string(kFree) + "~1:57");
   const auto* answer = std::get_if<Answer>(&reply);
   ASSERT_NE(answer, nullptr);
-  EXPECT_EQ(answer->state.beats, (std::map<FencingToken, std::uint32_t>{{{1}, 57}}));
+  EXPECT_EQ(answer->state.beats, (Beats{{{1}, 57}}));
 }
 
 TEST(ShellAcceptor, RefusesAPointerThatIsNone) {
