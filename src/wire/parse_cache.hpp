@@ -1,4 +1,4 @@
-// Each server shows the same record and the same tickets, and shows them again with each answer: a
+// Each server shows the same record and the same lists, and shows them again with each answer: a
 // thread keeps what it has made of the latest texts.
 //
 // Threads: any; each has its own, of at most a few MB for each parser.
@@ -14,12 +14,12 @@
 
 namespace dexlock {
 
-template <class T, std::optional<T> (*parse)(std::string_view)>
+template <class T, std::optional<T> (*parse)(std::string_view), std::size_t kTextBytesMax = 1024>
 class ParseCache {
  public:
   // As parse(text).
   static std::optional<T> read(std::string_view text) {
-    if (over || text.empty() || text.size() > kTextBytesMax) {
+    if (over || text.size() <= 1 || text.size() > kTextBytesMax) {
       return parse(text);
     }
     thread_local ParseCache cache;
@@ -30,8 +30,7 @@ class ParseCache {
   ParseCache& operator=(const ParseCache&) = delete;
 
  private:
-  static constexpr std::size_t kSlotsMax = 1024;
-  static constexpr std::size_t kTextBytesMax = 1024;
+  static constexpr std::size_t kSlotsMax = (std::size_t{1} << 20U) / kTextBytesMax;
   struct Slot {
     std::string text;
     std::optional<T> value;

@@ -130,8 +130,9 @@ State read_state(LineFields& fields) {
               .copied = durable.copied,
               .value = std::move(durable.value)};
   state.boot = fields.next("boot id", parse_boot);
-  state.beats = fields.next("list of beats", parse_beats);
-  state.tickets = fields.next("list of tickets", parse_tickets);
+  state.beats = fields.next("list of beats", ParseCache<Beats, parse_beats>::read);
+  state.tickets = fields.next("list of tickets",
+                              ParseCache<std::vector<Ticket>, parse_tickets, kLineBytesMax>::read);
   return state;
 }
 
