@@ -242,13 +242,12 @@ void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request
     return;
   }
   // The id tells the server too: then the handler for the link needs no memory of its own.
-  const std::uint64_t id = next_id_++ * kServersMax + index;
+  asked.id = next_id_++ * kServersMax + index;
   const bool first = server.pending.empty();  // else one that expires sooner has set the timer
-  Pending& pending =
-      server.pending.emplace_hint(server.pending.end(), id, std::move(asked))->second;
+  Pending& pending = server.pending.emplace_back(std::move(asked));
   pending.expires = Clock::now() + options_.request_limit;
   if (takes_requests(index)) {
-    send(index, id, pending, request);
+    send(index, pending, request);
   } else if (request != nullptr) {
     pending.request = std::make_unique<Request>(*request);
   }
@@ -267,7 +266,7 @@ bool Cluster::takes_many_beats() const {
 bool Cluster::has_answered(std::uint64_t asked) const {
   const auto done = std::ranges::count_if(servers_, [asked](const Server& server) {
     return server.connected &&
-           (server.pending.empty() || server.pending.begin()->first / kServersMax >= asked);
+           (server.pending.empty() || server.pending.front().id / kServersMax >= asked);
   });
   return static_cast<std::size_t>(done) >= majority(servers_.size());
 }
@@ -291,9 +290,9 @@ void Cluster::flush(std::size_t index) {
   if (!takes_requests(index)) {
     return;
   }
-  for (auto& [id, pending] : servers_[index].pending) {
+  for (Pending& pending : servers_[index].pending) {
     if (!pending.sent) {
-      send(index, id, pending, pending.request.get());
+      send(index, pending, pending.request.get());
     }
   }
   for (auto& [key, watched] : watched_) {
@@ -308,7 +307,8 @@ Where Cluster::place(std::size_t index) const {
   return {group.id, servers_[index].greeting->identity.incarnation, group.epoch};
 }
 
-void Cluster::send(std::size_t index, std::uint64_t id, Pending& pending, const Request* request) {
+void Cluster::send(std::size_t index, Pending& pending, const Request* request) {
+  const std::uint64_t id = pending.id;
   pending.sent = true;
   if (request == nullptr) {
     servers_[index].link->ask(BriefBeats{place(index), pending.beats->list},
@@ -356,15 +356,27 @@ void Cluster::unwatch(const std::string& name, const ClientId& client) {
   watched_.erase(at);
 }
 
+std::optional<Cluster::Pending> Cluster::take_pending(std::size_t index, std::uint64_t id) {
+  auto& pending = servers_[index].pending;
+  const auto at = pending.empty() || pending.front().id == id
+                      ? pending.begin()
+                      : std::ranges::lower_bound(pending, id, {}, &Pending::id);
+  if (at == pending.end() || at->id != id) {
+    return std::nullopt;
+  }
+  Pending taken = std::move(*at);
+  pending.erase(at);
+  return taken;
+}
+
 void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) {
   Server& server = servers_[index];
   server.silent = 0;
-  const auto at = server.pending.find(id);
-  if (at == server.pending.end()) {
-    return;  // its deadline has passed: told as unknown already
+  const auto taken = take_pending(index, id);
+  if (!taken) {
+    return;
   }
-  const auto taken = server.pending.extract(at);
-  const Pending& pending = taken.mapped();
+  const Pending& pending = *taken;
   const auto& [name, tell] = *pending.asker;
   const auto* answer = std::get_if<Answer>(&reply);
   if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
@@ -397,9 +409,9 @@ void Cluster::on_noted(std::size_t index, std::uint64_t id, const Told& told) {
   server.silent = 0;
   const auto* fault = std::get_if<Fault>(&told);
   server.refuses_many_beats |= fault != nullptr && fault->kind == FaultKind::refused;
-  if (const auto taken = server.pending.extract(id)) {
+  if (const auto taken = take_pending(index, id)) {
     const auto* noted = std::get_if<BeatsNoted>(&told);
-    taken.mapped().beats->on_noted(index, noted != nullptr ? *noted : BeatsNoted{});
+    taken->beats->on_noted(index, noted != nullptr ? *noted : BeatsNoted{});
   }
 }
 
@@ -412,12 +424,9 @@ void Cluster::fail_later(std::size_t index, const Pending& pending, Fault fault)
 void Cluster::fail_pending(std::size_t index, bool only_expired, const std::string& why) {
   auto& pending = servers_[index].pending;
   const auto now = Clock::now();
-  for (auto at = pending.begin(); at != pending.end();) {
-    if (only_expired && at->second.expires > now) {
-      break;
-    }
-    fail_later(index, at->second, {FaultKind::unreachable, why});
-    at = pending.erase(at);
+  while (!pending.empty() && (!only_expired || pending.front().expires <= now)) {
+    fail_later(index, pending.front(), {FaultKind::unreachable, why});
+    pending.pop_front();
   }
 }
 
@@ -429,7 +438,7 @@ void Cluster::schedule_timer() {
       soonest = std::min(soonest, server.opening ? server.greet_by : server.open_again);
     }
     if (!server.pending.empty()) {
-      soonest = std::min(soonest, server.pending.begin()->second.expires);
+      soonest = std::min(soonest, server.pending.front().expires);
     }
     if (is_left_behind(index)) {
       soonest = std::min(soonest, server.opened + kLongestRetry);
@@ -464,10 +473,9 @@ void Cluster::on_timer() {
               Error{Errc::no_quorum, server.shown + ": connected, but no lock server greets" +
                                          server.link->instead_of_greeting()});
     }
-    const auto expired = static_cast<std::uint32_t>(
-        std::ranges::count_if(server.pending, [now](const auto& pending) {
-          return pending.second.sent && pending.second.expires <= now;
-        }));
+    const auto expired = static_cast<std::uint32_t>(std::ranges::count_if(
+        server.pending,
+        [now](const auto& pending) { return pending.sent && pending.expires <= now; }));
     fail_pending(index, true, server.shown + ": no answer in time");
     server.silent += expired;
     if (server.connected && server.silent >= kSilentMax) {

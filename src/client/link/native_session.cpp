@@ -1,6 +1,7 @@
 #include "client/link/native_session.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <map>
 #include <memory>
@@ -25,7 +26,7 @@ class NativeSession final : public Conversation {
   void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
     const std::uint32_t id = next_number();
-    requested_.insert_or_assign(requested_.end(), id, std::move(handler));
+    requested_.emplace_back(id, std::move(handler));
     set_request_line(line_, id, where, name, request);
     write_(line_);
   }
@@ -135,10 +136,6 @@ class NativeSession final : public Conversation {
           Fault{FaultKind::refused, "its answer cannot be understood: " + parsed.error().text}};
     }
     auto& [id, reply] = *parsed;
-    if (const auto requested = requested_.extract(id)) {
-      requested.mapped()(as_reply(std::move(reply)));
-      return true;
-    }
     if (const auto watch = watches_.find(id); watch != watches_.end()) {
       const auto* answer = std::get_if<Answer>(&reply);
       if (answer != nullptr && watch->second) {
@@ -149,7 +146,7 @@ class NativeSession final : public Conversation {
     }
     const auto at = expected_.find(id);
     if (at == expected_.end()) {
-      return false;
+      return on_reply(id, std::move(reply));
     }
     const auto* keys = std::get_if<Keys>(&reply);
     const auto* sealed = std::get_if<SealedRecords>(&reply);
@@ -166,6 +163,7 @@ class NativeSession final : public Conversation {
 
  private:
   using Handler = std::function<void(ServerReply&&)>;
+  using Requested = std::pair<std::uint32_t, Link::ReplyHandler>;
 
   struct Load {
     Where where;
@@ -174,6 +172,18 @@ class NativeSession final : public Conversation {
     std::optional<Fault> fault;
     Link::ToldHandler handler;
   };
+
+  // Servers answer these in order, unless they refuse one.
+  bool on_reply(std::uint32_t id, ServerReply&& reply) {
+    const auto at = std::ranges::find(requested_, id, &Requested::first);
+    if (at == requested_.end()) {
+      return false;
+    }
+    const Link::ReplyHandler handler = std::move(at->second);
+    requested_.erase(at);
+    handler(as_reply(std::move(reply)));
+    return true;
+  }
 
   [[nodiscard]] Reply as_reply(ServerReply&& reply) const {
     if (auto* answer = std::get_if<Answer>(&reply)) {
@@ -267,9 +277,9 @@ class NativeSession final : public Conversation {
   std::string line_;  // the latest request; its room serves the next one
   std::uint32_t next_;
   bool changes_group_ = false;
-  std::map<std::uint32_t, Link::ReplyHandler> requested_;  // by request()
-  std::map<std::uint32_t, Handler> expected_;              // all else
-  std::map<std::uint32_t, Link::AnswerHandler> watches_;   // empty: ended, its end not yet answered
+  std::deque<Requested> requested_;                       // by request()
+  std::map<std::uint32_t, Handler> expected_;             // all else
+  std::map<std::uint32_t, Link::AnswerHandler> watches_;  // empty: ended, its end not yet answered
   std::map<std::pair<std::string, std::string>, std::uint32_t> watched_;  // by lock and client
 };
 
