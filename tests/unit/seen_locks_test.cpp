@@ -82,6 +82,21 @@ TEST(SeenLocks, WritesOfHoldersThatChangeAllTheTimeTenInASecond) {
   EXPECT_EQ(locks.note("a", seen, began + std::chrono::milliseconds(100)), SeenLocks::Due::all);
 }
 
+TEST(SeenLocks, ReadsOfHoldersThatChangeAllTheTimeTenInASecond) {
+  SeenLocks locks;
+  const SeenLocks::Clock::time_point began;
+  const auto found_at = [&](int ms) {
+    return locks.find("a", HostMemory("/nowhere", ""), began + std::chrono::milliseconds(ms));
+  };
+  SeenLock seen = held_lock();
+  EXPECT_EQ(locks.note("a", seen, began), SeenLocks::Due::all);
+  EXPECT_FALSE(found_at(1)) << "others may know more of a holder that stays";
+  ++seen.token.token.value;
+  EXPECT_EQ(locks.note("a", seen, began), SeenLocks::Due::token);
+  EXPECT_EQ(found_at(99).value_or(SeenLock()).token.token, FencingToken{4});
+  EXPECT_FALSE(found_at(100));
+}
+
 TEST(SeenLocks, WritesWhatIsSeenOfHoldersAtOnce) {
   SeenLocks locks;
   EXPECT_EQ(locks.note("a", free_lock(1)), SeenLocks::Due::all);

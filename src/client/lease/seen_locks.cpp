@@ -21,15 +21,19 @@ bool adds_a_witness(const SeenLock& seen, const SeenLock& before) {
 
 }  // namespace
 
-std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemory& memory) {
+std::optional<SeenLock> SeenLocks::find(const std::string& file, const HostMemory& memory,
+                                        Clock::time_point now) {
   std::optional<SeenLock> own;
   {
     const MutexLock lock(mutex_);
     if (const auto at = free_.find(file); at != free_.end()) {
       own = at->second.seen;
-      if (Clock::now() - at->second.written < kWrittenAgain) {
+      if (now - at->second.written < kWrittenAgain) {
         return own;
       }
+    } else if (const auto busy = busy_.find(file); busy != busy_.end() && busy->second.unwritten &&
+                                                   now - busy->second.written < kBusyWrittenAgain) {
+      return busy->second.unwritten;
     }
   }
   auto seen = memory.seen(file);
@@ -47,7 +51,7 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
     if (at != free_.end()) {
       free_.erase(at);
     }
-    return note_busy(file, seen.token.token, now);
+    return note_busy(file, seen, now);
   }
   if (at != free_.end() && now - at->second.all_written < kAllWrittenAgain &&
       !adds_a_witness(seen, at->second.seen)) {
@@ -66,17 +70,19 @@ SeenLocks::Due SeenLocks::note(const std::string& file, const SeenLock& seen,
 }
 
 // A sighting is worth something only of a holder that stays, and that one is seen again.
-SeenLocks::Due SeenLocks::note_busy(const std::string& file, FencingToken token,
+SeenLocks::Due SeenLocks::note_busy(const std::string& file, const SeenLock& seen,
                                     Clock::time_point now) {
+  const FencingToken token = seen.token.token;
   const auto at = busy_.find(file);
   if (at != busy_.end() && token > at->second.token &&
       now - at->second.written < kBusyWrittenAgain) {
+    at->second.unwritten = seen;
     return Due::token;
   }
   if (busy_.size() >= kLocksMax) {
     busy_.clear();
   }
-  busy_.insert_or_assign(file, Busy{token, now});
+  busy_.insert_or_assign(file, Busy{token, now, std::nullopt});
   return Due::all;
 }
 

@@ -22,8 +22,10 @@ class SeenLocks {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // What was seen of the lock with this file, by whatever process of this host.
-  [[nodiscard]] std::optional<SeenLock> find(const std::string& file, const HostMemory& memory);
+  // What was seen of the lock with this file, by whatever process of this host; what others saw may
+  // be missing for as long as this one puts off writing.
+  [[nodiscard]] std::optional<SeenLock> find(const std::string& file, const HostMemory& memory,
+                                             Clock::time_point now = Clock::now());
   // What of it is to be written now.
   enum class Due { nothing, token, all };
   [[nodiscard]] Due note(const std::string& file, const SeenLock& seen,
@@ -39,9 +41,10 @@ class SeenLocks {
   struct Busy {
     FencingToken token;
     Clock::time_point written;
+    std::optional<SeenLock> unwritten;  // since then
   };
 
-  Due note_busy(const std::string& file, FencingToken token, Clock::time_point now)
+  Due note_busy(const std::string& file, const SeenLock& seen, Clock::time_point now)
       REQUIRES(mutex_);
 
   Mutex mutex_;
