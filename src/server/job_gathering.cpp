@@ -5,11 +5,17 @@
 #include <utility>
 
 namespace dexlock {
+namespace {
+
+// While so few are read hardly any more come, and a look at the sockets is a system call.
+constexpr std::size_t kReadInNoTime = 8;
+
+}  // namespace
 
 void JobGathering::add(StoreJob&& job) {
   jobs_.push_back(std::move(job));
   if (jobs_.size() == 1) {
-    wait(0);
+    wait(kReadInNoTime);
   }
 }
 

@@ -1,5 +1,5 @@
 // Gathers jobs for the store's next turn: that comes behind everything that is ready now, so what
-// has arrived on all connections shares one commit.
+// has arrived on all connections shares one commit. A few jobs go without another look for more.
 //
 // Invariants:  a turn is never empty. It waits for no more than a turn can commit at once, and for
 //              nothing that is not there yet.

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 #include <cerrno>
@@ -255,13 +256,17 @@ void SocketRing::look() {
     }
   }
   asked_.clear();
-  if (works && done_.empty() && !uring_->has_work()) {
-    watch();
-  } else if (works && exchange()) {
-    tell();
+  if (!works || (uring_->has_work() && !exchange())) {
+    break_off();
+    return;
+  }
+  const bool received = std::ranges::any_of(
+      done_, [](const Uring::Completion& done) { return (done.tag & Stream::kSends) == 0; });
+  tell();
+  if (received || uring_->has_work()) {
     look_soon();
   } else {
-    break_off();
+    watch();
   }
 }
 

@@ -5,7 +5,7 @@
 // A loop has none unless begin() was called: for the few sockets of a client the reactor is as
 // good, and costs no memory.
 //
-// Invariants:  a look at the ring that has brought something is followed by another one, behind all
+// Invariants:  a look at the ring that has brought bytes is followed by another one, behind all
 //              that is ready then. After one that has not, the reactor watches the ring.
 // Threads:     all on the thread that runs the event loop. A forked child must not run it.
 // Never does:  block.
