@@ -80,10 +80,15 @@ void HoldFile::note(const std::string& lock, const Record& before, const Record&
   for (const Holder& holder : before.holders) {
     if (!lists(after, holder)) {
       auto& of_lock = noted_[lock];
-      const auto granted = std::ranges::find_if(of_lock, [&](const Noted& one) {
+      const auto granted = std::find_if(of_lock.rbegin(), of_lock.rend(), [&](const Noted& one) {
         return one.hold.token == holder.token && one.hold.who == holder.who && !one.hold.to;
       });
-      Noted& ended = granted != of_lock.end() ? *granted : add(of_lock, holder);
+      if (granted != of_lock.rend()) {
+        of_lock.splice(of_lock.end(), of_lock, std::next(granted).base());
+      } else {
+        add(of_lock, holder);
+      }
+      Noted& ended = of_lock.back();
       ended.order = ++order_;
       ended.hold.to = now;
       ended.hold.state = how_ended(holder, after);
@@ -102,12 +107,14 @@ void HoldFile::note(const std::string& lock, const Record& before, const Record&
 }
 
 // In place of the oldest one, if the file would have no room for that.
-HoldFile::Noted& HoldFile::add(std::vector<Noted>& of_lock, const Holder& holder) {
+HoldFile::Noted& HoldFile::add(std::list<Noted>& of_lock, const Holder& holder) {
   if (of_lock.size() < kPastHoldsMax) {
     of_lock.emplace_back();
     ++count_;
+  } else {
+    of_lock.splice(of_lock.end(), of_lock, of_lock.begin());
   }
-  Noted& noted = *std::ranges::min_element(of_lock, {}, &Noted::order);
+  Noted& noted = of_lock.back();
   noted.order = ++order_;
   noted.hold = {.token = holder.token, .who = std::move(noted.hold.who.assign(holder.who))};
   return noted;

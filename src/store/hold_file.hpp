@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
+#include <list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -55,15 +56,16 @@ class HoldFile {
   };
   using Named = std::pair<std::string_view, const Noted*>;
 
-  Noted& add(std::vector<Noted>& of_lock, const Holder& holder);
+  Noted& add(std::list<Noted>& of_lock, const Holder& holder);
   void write(std::size_t slot, std::span<const Named> noted) const;
   [[nodiscard]] bool open(int flags);
   [[nodiscard]] std::string read_slot(std::size_t slot) const;
 
   std::filesystem::path path_;
   UniqueFd fd_;
-  std::unordered_map<std::string, std::vector<Noted>> noted_;  // by lock, at most kPastHoldsMax
-  std::size_t count_ = 0;                                      // of all locks
+  // By lock: at most kPastHoldsMax, in their order.
+  std::unordered_map<std::string, std::list<Noted>> noted_;
+  std::size_t count_ = 0;  // of all locks
   std::uint64_t order_ = 0;
   std::chrono::milliseconds flushed_at_{};
 };
