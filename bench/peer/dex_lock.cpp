@@ -8,7 +8,6 @@
 #include <stdexcept>
 #include <utility>
 
-#include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
 
 namespace dexlock::bench {
@@ -83,7 +82,8 @@ void hold_many(std::size_t locks) {
 
 }  // namespace
 
-ManyAtOnce::ManyAtOnce(std::size_t clients) : running_(clients) {
+ManyAtOnce::ManyAtOnce(std::size_t clients)
+    : client_(checked(Client::connect())), running_(clients) {
   for (std::size_t i = 0; i < clients; ++i) {
     begin(i);
   }

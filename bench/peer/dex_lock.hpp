@@ -8,6 +8,7 @@
 #include <cstddef>
 
 #include "bench/peer/lock_client.hpp"
+#include "dexlock/client.hpp"
 
 namespace dexlock::bench {
 
@@ -27,6 +28,7 @@ class ManyAtOnce {
   void begin(std::size_t client);
   void end();
 
+  Client client_;  // stays connected while no lock is under way
   std::atomic<std::size_t> cycles_ = 0;
   std::atomic<std::size_t> running_ = 0;
   std::atomic<bool> over_ = false;
