@@ -78,6 +78,21 @@ TEST_F(HoldFileTest, EndsTheLaterOfTwoHoldsOfOneProgramWithOneToken) {
   EXPECT_EQ(holds[1].to, milliseconds(101));
 }
 
+TEST_F(HoldFileTest, EndsTheEarlierOfTwoWhoShareALock) {
+  use(file_, "other", 1);  // from here on nothing is flushed for a second
+  Record both = held(1);
+  both.holders.push_back(held(2, "bob").holders.front());
+  Record rest = held(2, "bob");
+  rest.last = left(1, EndKind::released).last;
+  file_.note("a", {}, held(1), milliseconds(100));
+  file_.note("a", held(1), both, milliseconds(101));
+  file_.note("a", both, rest, milliseconds(102));
+  EXPECT_EQ(
+      file_.holds_of("a"),
+      (std::vector{PastHold{{1}, milliseconds(100), milliseconds(102), HoldState::released, "ann"},
+                   PastHold{{2}, milliseconds(101), {}, HoldState::holding, "bob"}}));
+}
+
 TEST_F(HoldFileTest, IsNotTouchedByWhatChangesNoHolder) {
   file_.note("a", held(1), held(1), milliseconds(100));
   EXPECT_FALSE(std::filesystem::exists(path()));

@@ -72,6 +72,19 @@ TEST_F(NativeSessionTest, AStoreThatFailsNotesNoneOfManyHeartbeats) {
   EXPECT_EQ(std::get<BeatsNoted>(told).marks, "00");
 }
 
+// A server refuses at once, before it answers what has come earlier.
+TEST_F(NativeSessionTest, TellsEachRequestItsOwnReplyInWhateverOrder) {
+  std::string told;
+  for (const std::string name : {"a", "b", "c"}) {
+    session_->request(where_, name, Read{}, [&told, name](const Reply&) { told += name; });
+  }
+  EXPECT_TRUE(session_->on_line("2 fault denied no"));
+  EXPECT_FALSE(session_->on_line("2 fault denied no"));
+  EXPECT_TRUE(session_->on_line("3 fault denied no"));
+  EXPECT_TRUE(session_->on_line("1 fault denied no"));
+  EXPECT_EQ(told, "bca");
+}
+
 TEST_F(NativeSessionTest, TakesAServerFromOneEpochToTheNext) {
   ASSERT_EQ(change(GroupStep::Kind::enter).value(), group_);
   EXPECT_FALSE(change(GroupStep::Kind::begin));
