@@ -67,6 +67,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.unbounded_clocks ? " --unbounded-clocks" : "";
   command += limits.only_forming ? " --forming" : "";
   command += limits.only_brief ? " --brief" : "";
+  command += limits.only_absences ? " --absences" : "";
   command += limits.only_jobs ? " --jobs" : "";
   command += limits.calm ? " --calm" : "";
   command += limits.only_judge.empty() ? "" : " --judge " + limits.only_judge;
@@ -278,6 +279,8 @@ int main_or_throw(int argc, char** argv) {
                     "Clocks beyond the bound: holds may overlap, tokens must still rise");
   run_app->add_flag("--forming", options.limits.only_forming,
                     "Only worlds in which groups of servers are formed");
+  run_app->add_flag("--absences", options.limits.only_absences,
+                    "As --brief, and one server is away again and again");
   run_app->add_flag("--brief", options.limits.only_brief,
                     "Only worlds in which many want the lock for a moment");
   run_app->add_flag("--jobs", options.limits.only_jobs,

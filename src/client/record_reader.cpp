@@ -54,8 +54,17 @@ void RecordReader::read() {
 }
 
 void RecordReader::look() {
-  wait(kGrace, [this] { carry_out(reading_.settle(now())); });
+  settle_soon();
   carry_out(reading_.look());
+}
+
+void RecordReader::settle_soon() {
+  wait(kGrace, [this] {
+    if (reading_.under_way()) {
+      settle_soon();
+      carry_out(reading_.settle(now()));
+    }
+  });
 }
 
 void RecordReader::carry_out(ReadingOutput output) {

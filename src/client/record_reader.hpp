@@ -32,6 +32,7 @@ class RecordReader final : private Cluster::Follower {
   void on_new_members() override;
   [[nodiscard]] Reading begin() const;
   void look();
+  void settle_soon();
   void carry_out(ReadingOutput output);
   void wait(std::chrono::milliseconds length, std::function<void()> then);
 

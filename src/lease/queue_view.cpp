@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "lock/invariant.hpp"
-#include "lock/quorum.hpp"
+#include "lock/ticket_lists.hpp"
 
 namespace dexlock {
 namespace {
@@ -18,6 +18,7 @@ Instant nth_latest(std::vector<Instant> instants, std::size_t n) {
 void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now) {
   INVARIANT(server < lists_.size());
   looked_[server] = now;
+  latest_.at(server) = ++received_;
   std::vector<Listed>& listed = lists_[server];
   const auto listed_of = [](const Ticket& one) { return Listed(one.claim.client, one.refresh); };
   if (std::ranges::equal(listed, tickets, {}, {}, listed_of)) {
@@ -25,22 +26,24 @@ void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Inst
   }
   listed.resize(tickets.size());
   std::ranges::transform(tickets, listed.begin(), listed_of);
+  for (auto& [_, seen] : seen_) {
+    seen.on.reset(server);
+  }
   for (const Ticket& ticket : tickets) {
     highest_number_ = std::max(highest_number_, ticket.number);
-    const auto known = seen_.find(ticket.claim.client);
-    if (known != seen_.end() && ticket.refresh <= known->second.ticket.refresh) {
+    const auto [at, is_new] = seen_.try_emplace(ticket.claim.client);
+    Seen& seen = at->second;
+    seen.on.set(server);
+    if (!is_new && ticket.refresh <= seen.ticket.refresh) {
       continue;
     }
     const auto recalled = recalled_.find(ticket.claim.client);
     const bool is_news = recalled == recalled_.end() || ticket.refresh > recalled->second.refresh;
-    seen_.insert_or_assign(ticket.claim.client,
-                           Seen{ticket, is_news ? now : recalled->second.since});
+    seen.ticket = ticket;
+    seen.list = received_;
+    seen.since = is_news ? now : recalled->second.since;
   }
-  std::erase_if(seen_, [&](const auto& seen) {
-    return std::ranges::none_of(lists_, [&](const std::vector<Listed>& list) {
-      return std::ranges::any_of(list, [&](const Listed& one) { return one.first == seen.first; });
-    });
-  });
+  std::erase_if(seen_, [](const auto& seen) { return seen.second.on.none(); });
 }
 
 std::vector<TicketSighting> QueueView::sightings() const {
@@ -88,6 +91,15 @@ bool QueueView::is_left_behind(const Seen& seen, const Instant& complete) const 
   return elapsed_for_observer(seen.since, complete) >= seen.ticket.ttl;
 }
 
+bool QueueView::is_incomplete(const Seen& seen) const {
+  std::size_t denying = 0;
+  for (std::size_t server = 0; server < lists_.size(); ++server) {
+    const bool is_newer = latest_.at(server) > seen.list;
+    denying += is_newer && !seen.on[server] && has_room(lists_[server].size()) ? 1U : 0U;
+  }
+  return standing(denying, denying, lists_.size()) == Standing::incomplete;
+}
+
 std::vector<Ticket> QueueView::others(bool left_behind) const {
   std::vector<Ticket> tickets;
   if (seen_.empty()) {
@@ -96,7 +108,8 @@ std::vector<Ticket> QueueView::others(bool left_behind) const {
   // A majority has been looked at since then.
   const Instant complete = nth_latest(looked_, majority(looked_.size()));
   for (const auto& [client, seen] : seen_) {
-    if (client != me_ && is_left_behind(seen, complete) == left_behind) {
+    if (client != me_ && is_left_behind(seen, complete) == left_behind &&
+        (left_behind || !is_incomplete(seen))) {
       tickets.push_back(seen.ticket);
     }
   }

@@ -7,12 +7,15 @@
 // Threads:     none; the owner serialises calls.      Never does: read a clock.
 #pragma once
 
+#include <array>
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include "lock/instant.hpp"
+#include "lock/quorum.hpp"
 #include "lock/ticket.hpp"
 
 namespace dexlock {
@@ -43,7 +46,8 @@ class QueueView {
   // That grant was never chosen.
   void not_granted(const ClientId& client, std::uint32_t refresh);
 
-  // The others who wait, senior first.
+  // The others who wait, senior first. Not those whose ticket stands on no majority, by lists that
+  // were received since it was seen.
   [[nodiscard]] std::vector<Ticket> waiting() const;
 
   // The others' tickets that were left behind, or are used up.
@@ -56,18 +60,23 @@ class QueueView {
   using Listed = std::pair<ClientId, std::uint32_t>;  // with its refresh number
   struct Seen {
     Ticket ticket;
-    Instant since;  // received then, and never seen renewed since
+    Instant since;                // received then, and never seen renewed since
+    std::bitset<kServersMax> on;  // the servers that list the client
+    std::uint64_t list = 0;       // the number of the first list that showed this refresh
   };
 
   [[nodiscard]] bool is_left_behind(const Seen& seen, const Instant& complete) const;
+  [[nodiscard]] bool is_incomplete(const Seen& seen) const;
   [[nodiscard]] std::vector<Ticket> others(bool left_behind) const;
 
   ClientId me_;
   std::vector<std::vector<Listed>> lists_;  // by server
   std::map<ClientId, Seen> seen_;
   std::map<ClientId, TicketSighting> recalled_;
-  std::map<ClientId, std::uint32_t> granted_;  // the refresh numbers, of the latest clients
-  std::vector<Instant> looked_;                // by server: when its latest list was received
+  std::map<ClientId, std::uint32_t> granted_;        // the refresh numbers, of the latest clients
+  std::vector<Instant> looked_;                      // by server: when its latest list was received
+  std::uint64_t received_ = 0;                       // lists
+  std::array<std::uint64_t, kServersMax> latest_{};  // by server: the number of its list
   std::uint32_t highest_number_ = 0;
 };
 

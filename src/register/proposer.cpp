@@ -2,17 +2,20 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "lock/invariant.hpp"
 #include "lock/quorum.hpp"
+#include "lock/ticket_lists.hpp"
 #include "register/choose.hpp"
 
 namespace dexlock {
 namespace {
+
+// With servers that could settle a doubt: a tenth of what an heir costs that is gone.
+constexpr Nanoseconds kPatience = std::chrono::milliseconds(300);
 
 const Answer* answer_of(const std::optional<Reply>& reply) {
   return reply ? std::get_if<Answer>(&*reply) : nullptr;
@@ -38,6 +41,40 @@ bool has_left_since(const Record& base, const State& shown, const Ticket& ticket
   return base.last && base.last->client == ticket.claim.client &&
          (make_token(Epoch{shown.accepted.epoch}, older.count) < base.last->token ||
           older.find(base.last->token) != nullptr);
+}
+
+// Who waits, senior first, by answers that may not be all.
+struct Queues {
+  std::vector<Ticket> sure;
+  std::vector<Ticket> likely;
+  std::vector<Ticket> possible;
+};
+
+// The ticket of `me` needs no witness.
+Queues queues_of(const std::vector<State>& promises, const Record& base, const TicketLists& lists,
+                 const ClientId& me) {
+  std::vector<Ticket> copies;
+  for (const State& promise : promises) {
+    copies.insert(copies.end(), promise.tickets.begin(), promise.tickets.end());
+  }
+  Queues queues;
+  for (const Ticket& ticket : merge_tickets(std::move(copies))) {
+    const Standing standing =
+        ticket.claim.client == me ? Standing::complete : lists.standing_of(ticket);
+    if (standing == Standing::incomplete) {
+      continue;
+    }
+    queues.possible.push_back(ticket);
+    if (std::ranges::any_of(promises, [&](const State& promise) {
+          return shows(promise.tickets, ticket) && !has_left_since(base, promise, ticket);
+        })) {
+      queues.likely.push_back(ticket);
+    }
+    if (standing == Standing::complete) {
+      queues.sure.push_back(ticket);
+    }
+  }
+  return queues;
 }
 
 }  // namespace
@@ -71,6 +108,8 @@ ProposerOutput Proposer::start(Operation operation, std::optional<Sticky> sticky
   INVARIANT(phase_ == Phase::idle);
   INVARIANT(operation.change != nullptr);
   operation_ = std::move(operation);
+  in_doubt_ = false;
+  doubts_until_ = now.boot + kPatience;
   replies_.assign(servers_, std::nullopt);
   if (sticky && operation_.intent != Intent::evict && operation_.intent != Intent::force &&
       sticky->ballot.round > round_used_) {
@@ -97,6 +136,7 @@ ProposerOutput Proposer::prepare() {
   ballot_ = Ballot{static_cast<std::uint32_t>(epoch_.value), round_used_, me_, 0};
   ++attempt_;
   phase_ = Phase::preparing;
+  in_doubt_ = false;
   replies_.assign(servers_, std::nullopt);
   ProposerOutput output;
   send_all(output, Prepare{ballot_, operation_.intent, operation_.claim, operation_.victim,
@@ -118,7 +158,7 @@ ProposerOutput Proposer::on_reply(std::size_t server, AttemptId attempt, const R
     case Phase::fast:
       return on_fast_phase();
     case Phase::preparing:
-      return on_promise_phase(server, reply, now);
+      return on_promise_phase(now);
     case Phase::accepting:
       return on_accept_phase(server, reply);
     case Phase::idle:
@@ -225,7 +265,7 @@ bool Proposer::prepare_is_hopeless() const {
   return (servers_ - not_promised < majority(servers_) && all_heard) || (heard && newest_refuses);
 }
 
-ProposerOutput Proposer::on_promise_phase(std::size_t, const Reply&, Instant now) {
+ProposerOutput Proposer::on_promise_phase(Instant now) {
   std::vector<State> promises;
   for (const auto& reply : replies_) {
     if (has_verdict(reply, Verdict::promise)) {
@@ -233,25 +273,65 @@ ProposerOutput Proposer::on_promise_phase(std::size_t, const Reply&, Instant now
     }
   }
   if (promises.size() >= majority(servers_)) {
-    const Record base = choose(promises, servers_, operation_.op);
-    std::vector<Ticket> queue;
-    for (const State& promise : promises) {
-      std::ranges::copy_if(promise.tickets, std::back_inserter(queue), [&](const Ticket& ticket) {
-        return !has_left_since(base, promise, ticket);
-      });
-    }
-    queue = merge_tickets(std::move(queue));
-    // A newer value may be less in the way: who gives way to these hears who has it, if it answers.
-    const bool newer_is_awaited =
-        newest_accepted() < operation_.shown &&
-        !std::ranges::all_of(replies_, [](const auto& reply) { return reply.has_value(); });
-    return newer_is_awaited && !operation_.change(base, queue).next ? ProposerOutput{}
-                                                                    : propose(base, queue, now);
+    return on_promises(promises, now);
   }
   if (prepare_is_hopeless()) {
     return finish(refused());
   }
   return {};
+}
+
+ProposerOutput Proposer::on_promises(const std::vector<State>& promises, Instant now) {
+  const Record base = choose(promises, servers_, operation_.op);
+  TicketLists lists(servers_);
+  for (const auto& reply : replies_) {
+    if (const Answer* answer = answer_of(reply)) {
+      lists.add(answer->state.tickets);
+    }
+  }
+  const Queues queues = queues_of(promises, base, lists, operation_.claim.client);
+  const auto depends_on_others = [&] {
+    // Who would give way hears them: a newer value, or one more vote, may be less in the way.
+    const bool unsure =
+        newest_accepted() < operation_.shown || (operation_.insists && newest_accepted().fast != 0);
+    if (!unsure && queues.sure.size() == queues.possible.size()) {
+      return false;
+    }
+    const std::optional<Record> next = operation_.change(base, queues.possible).next;
+    return (unsure && !next) || next != operation_.change(base, queues.sure).next;
+  };
+  const bool all_heard =
+      std::ranges::all_of(replies_, [](const auto& reply) { return reply.has_value(); });
+  in_doubt_ = !all_heard && doubts_until_ && depends_on_others();
+  return in_doubt_ ? ProposerOutput{} : propose(base, queues.likely, now);
+}
+
+Proposer::Wait Proposer::wait() const {
+  if (phase_ == Phase::idle || answers() < majority(servers_)) {
+    return Wait::none;
+  }
+  if (phase_ == Phase::fast) {
+    return Wait::brief;
+  }
+  // Asking again overcomes these refusals, but no others.
+  const bool split = std::ranges::any_of(replies_, [](const auto& reply) {
+    return has_verdict(reply, Verdict::low) || has_verdict(reply, Verdict::held);
+  });
+  return in_doubt_ || split ? Wait::as_long_again : Wait::none;
+}
+
+ProposerOutput Proposer::settle(Instant now) {
+  if (wait() == Wait::none) {
+    return {};
+  }
+  if (!in_doubt_) {
+    return phase_ == Phase::fast ? settle_fast() : abandon();
+  }
+  if (now.boot < doubts_until_) {
+    return prepare();
+  }
+  doubts_until_.reset();
+  return on_promise_phase(now);
 }
 
 ProposerOutput Proposer::propose(const Record& base, const std::vector<Ticket>& queue,

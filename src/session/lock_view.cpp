@@ -147,8 +147,10 @@ bool LockView::is_undecided() const {
       known.push_back(*state);
     }
   }
+  Ballot parent = newest->accepted;
+  parent.fast = 0;
   const bool can_decide = std::ranges::any_of(known, [&](const State& state) {
-    return state.accepted < newest->accepted || record_of(state).find(me_) != nullptr;
+    return state.accepted == parent || record_of(state).find(me_) != nullptr;
   });
   return can_decide && !may_be_chosen(known, *newest, states_.size());
 }

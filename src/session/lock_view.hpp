@@ -35,7 +35,8 @@ class LockView {
   // The highest token that a majority shows to have been granted.
   [[nodiscard]] FencingToken highest_token() const;
   // The newest value was voted for on a fast ballot and cannot be chosen there, and this client can
-  // decide who gets the lock: it has a vote, or some server has not voted (register/choose.hpp).
+  // decide who gets the lock: it has a vote, or some server shows what was voted on
+  // (register/choose.hpp).
   [[nodiscard]] bool is_undecided() const;
 
   // The proof that a holder in `record` is dead, after a silence of the observation time and of

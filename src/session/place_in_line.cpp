@@ -32,11 +32,6 @@ const Ticket* ticket_of(const ClientId& client, const State& state) {
   return at != state.tickets.end() ? &*at : nullptr;
 }
 
-// Written before the holding with this token has ended.
-bool is_before_end(const Record& record, FencingToken token) {
-  return record.count < count_of(token) || record.find(token) != nullptr;
-}
-
 // Whoever asks looks at a majority with that very question: a ticket that it shows as it was seen
 // too long ago is silent, also if an earlier process saw it. A grant that what has been chosen does
 // not know of used nothing up.
@@ -212,15 +207,6 @@ void PlaceInLine::note_successors(const State& state, const LockView& known) {
       continue;
     }
     note(holder.client, {*used, holder.token, state.accepted});
-  }
-  // Others may take over sooner on a server than the last words of who has left reach it.
-  if (const auto& last = record_of(state).last) {
-    for (const auto& shown : known.states()) {
-      const Ticket* ticket = shown ? ticket_of(last->client, *shown) : nullptr;
-      if (ticket != nullptr && is_before_end(record_of(*shown), last->token)) {
-        note(last->client, {ticket->refresh, last->token, state.accepted});
-      }
-    }
   }
   std::erase_if(successors_, [&](const auto& entry) {
     const auto& [client, one] = entry;

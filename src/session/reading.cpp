@@ -63,7 +63,7 @@ ReadingOutput Reading::on_reply(std::size_t server, AttemptId attempt, const Rep
 
 ReadingOutput Reading::settle(Instant now) {
   settled_ = true;
-  return looking_ ? decide(now) : ReadingOutput{};
+  return looking_ ? decide(now) : pass_on(proposer_.settle(now));
 }
 
 ReadingOutput Reading::decide(Instant now) {

@@ -32,8 +32,10 @@ class Reading {
   [[nodiscard]] ReadingOutput on_reply(std::size_t server, AttemptId attempt, const Reply& reply,
                                        Instant now);
 
-  // From here on a majority of answers is enough, whether they agree or not.
+  // From here on a majority of answers is enough, whether they agree or not. To be called
+  // again and again while it is under way: writing back may wait for the slow as well.
   [[nodiscard]] ReadingOutput settle(Instant now);
+  [[nodiscard]] bool under_way() const { return looking_ || !proposer_.idle(); }
 
  private:
   [[nodiscard]] ReadingOutput decide(Instant now);

@@ -16,6 +16,13 @@ constexpr std::int64_t kFastSpread = 6;
 constexpr Nanoseconds kShortestSpread = std::chrono::milliseconds(5);
 constexpr Nanoseconds kShortSpread = std::chrono::milliseconds(10);
 
+// For the last answers, when the attempt has taken `so_far`.
+Nanoseconds time_to_wait(Proposer::Wait wait, Nanoseconds so_far) {
+  return wait == Proposer::Wait::brief
+             ? std::max(so_far / kFastSpread, std::clamp(so_far, kShortestSpread, kShortSpread))
+             : std::max(so_far, kShortSpread);
+}
+
 // Attempts from here on are not the proposer's but heartbeats, looks and repairs.
 constexpr AttemptId kFirstSideAttempt = 0x40000000;
 constexpr AttemptId kNoAttempt = UINT32_MAX;
@@ -125,7 +132,7 @@ SessionOutput Session::follow(std::size_t servers, Epoch epoch, Instant now) {
   undisturbed_ = {};
   look_.reset();
   attempt_started_.reset();
-  fast_until_.reset();
+  last_heard_by_.reset();
   pause_until_.reset();
   sticky_.reset();
   plain_sticky_.reset();
@@ -158,9 +165,9 @@ SessionOutput Session::on_wake(Instant now) {
     on_look_failed(output, now);
   } else if (late) {
     take(output, proposer_.abandon(), now);
-  } else if (fast_until_ && now.boot >= *fast_until_) {
-    fast_until_.reset();
-    take(output, proposer_.settle_fast(), now);
+  } else if (last_heard_by_ && now.boot >= *last_heard_by_) {
+    last_heard_by_.reset();
+    take(output, proposer_.settle(now), now);
   }
   if (pause_until_ && now.boot >= *pause_until_) {
     pause_until_.reset();
@@ -177,7 +184,7 @@ std::optional<Nanoseconds> Session::wake_at() const {
     }
   };
   consider(attempt_started_, setup_.attempt_limit);
-  consider(fast_until_);
+  consider(last_heard_by_);
   consider(pause_until_);
   if (belief()) {
     consider(belief()->start().boot, belief()->lease());
@@ -195,13 +202,12 @@ void Session::take(SessionOutput& output, ProposerOutput produced, Instant now) 
   } else {
     std::ranges::move(produced.sends, std::back_inserter(output.sends));
   }
-  if (!proposer_.waits_for_fast_quorum()) {
-    fast_until_.reset();
-  } else if (!fast_until_) {
+  const Proposer::Wait wait = proposer_.wait();
+  if (wait == Proposer::Wait::none) {
+    last_heard_by_.reset();
+  } else if (!last_heard_by_) {
     INVARIANT(attempt_started_.has_value());
-    const Nanoseconds so_far = now.boot - *attempt_started_;
-    fast_until_ = now.boot +
-                  std::max(so_far / kFastSpread, std::clamp(so_far, kShortestSpread, kShortSpread));
+    last_heard_by_ = now.boot + time_to_wait(wait, now.boot - *attempt_started_);
   }
   if (produced.done) {
     on_done(output, *produced.done, now);

@@ -375,7 +375,7 @@ class Session {
 
   // Moments on the boot clock.
   std::optional<Nanoseconds> attempt_started_;  // of the proposal or look under way
-  std::optional<Nanoseconds> fast_until_;       // then a classic ballot follows
+  std::optional<Nanoseconds> last_heard_by_;    // then the proposer goes on with a majority
   std::optional<Nanoseconds> pause_until_;
   Nanoseconds round_trip_{};  // of the latest phase that got its majority
   std::uint32_t conflicts_ = 0;

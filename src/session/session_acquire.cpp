@@ -80,7 +80,8 @@ void Session::start_acquire(SessionOutput& output, Instant now) {
   acquiring.evicts = false;
   const bool takes_turn = in_line() || place_.has_ticket();
   Operation operation = granting(takes_turn ? acquire_in_turn : acquire_unless_waited_for, now);
-  operation.intent = std::exchange(acquiring.insists, false) ? Intent::plain : Intent::acquire;
+  operation.insists = std::exchange(acquiring.insists, false);
+  operation.intent = operation.insists ? Intent::plain : Intent::acquire;
   std::optional<Sticky> sticky = std::exchange(sticky_, std::nullopt);
   if (in_line() && rank() > 0) {
     sticky.reset();  // who is next is for the servers to say
@@ -137,6 +138,9 @@ void Session::on_grant(SessionOutput& output, const Chosen& chosen, Instant now)
   output.save = true;
   if (!place_.saved()) {  // else with the next call: this one's last words may not arrive
     post(output, place_.drop_ticket());
+  }
+  if (chosen.value->holders.size() == 1) {
+    sweep_queue(output);  // it may be long before somebody has to wait
   }
   if (!lapse(output, now)) {
     output.events.emplace_back(Granted{token_});

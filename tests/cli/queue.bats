@@ -201,3 +201,27 @@ EOF
   run -1 get-lock --owner r2 --shared job
   eventually grep -qx in w.out
 }
+
+waits_on_all() {
+  [ "$(dex-lock show-lock job | grep -c "$1")" -eq 3 ]
+}
+
+@test "a server that comes back has the lock handed to nobody who left while it was away" {
+  three_sockets
+  get-lock --owner first job 600
+  beside gone dex-lock run job -- true
+  eventually waits_on_all "pid ${PID[gone]} "
+  kill -KILL "${PID[a]}"
+  eventually test -s a.status
+  kill -TERM "${PID[gone]}"
+  eventually test -s gone.status
+  serve a --listen "unix:$PLACE/a.sock"
+  [ "$(dex-lock show-lock job | grep -c "pid ${PID[gone]} ")" -eq 1 ]
+  run -0 dex-lock list --json
+  [[ $output == *'"job"'* && $output != *"pid ${PID[gone]} "* ]]
+  beside next dex-lock run job -- sh -c 'echo "$DEXLOCK_TOKEN"'
+  eventually waits_on_all "pid ${PID[next]} "
+  release-lock --owner first job
+  [ "$(status_of next)" -eq 0 ]
+  [ "$(<next.out)" = 2 ]
+}

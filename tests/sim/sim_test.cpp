@@ -82,6 +82,27 @@ TEST(Simulator, LeavesNoLockIdleWhileSomebodyWaits) {
   }
 }
 
+TEST(Simulator, LeavesNoLockIdleWhenAServerComesBack) {
+  Campaign campaign({.only_absences = true});
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
+  }
+  EXPECT_GT(campaign.counts().of(Seen::process_restarts), 10U);
+}
+
+TEST(Simulator, DecidesAFastBallotOfManyRivalsSoon) {
+  for (const std::uint64_t seed : {2136U, 4719U}) {
+    const RunReport report =
+        run_seed(seed, {.servers = 5, .clients = 5, .only_brief = true}, false);
+    EXPECT_FALSE(report.finding) << "seed " << seed << ": " << report.finding->text;
+  }
+}
+
+TEST(Simulator, PassesNobodyOverWhoGaveUpItsFastVote) {
+  const RunReport report = run_seed(70007282, {.only_absences = true}, false);
+  EXPECT_FALSE(report.finding) << report.finding->text;
+}
+
 TEST(Simulator, FindsNothingWhereJobsAreDoneOnce) {
   Campaign campaign({.only_jobs = true});
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
@@ -126,7 +147,8 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"copies-counted", "grants"}, Expected{"former-majority-counted", nullptr},
         Expected{"loaded-again", "ballots"}, Expected{"loaded-by-first-answer", "chain"},
         Expected{"seal-in-memory", nullptr}, Expected{"release-asks-nobody", "queue"},
-        Expected{"tickets-kept", "idle"}, Expected{"package-wishes-assumed", "wishes"},
+        Expected{"tickets-kept", "idle"}, Expected{"ticket-of-one-server", "idle"},
+        Expected{"ticket-of-all-servers", "queue"}, Expected{"package-wishes-assumed", "wishes"},
         Expected{"package-first-look-old", "wishes"}, Expected{"package-seen-by-reports", "wishes"},
         Expected{"package-parts-forgotten", "holds"}, Expected{"done-job-forgotten", "jobs"},
         Expected{"failed-job-done", "jobs"}, Expected{"replaced-at-work", "holds"},

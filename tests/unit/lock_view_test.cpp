@@ -69,6 +69,19 @@ TEST_F(LockViewTest, OnlyARivalWithAVoteDecidesASplitFastBallot) {
   EXPECT_TRUE(view_.is_undecided());
 }
 
+TEST_F(LockViewTest, OrWhoIsShownTheValueThatWasVotedOn) {
+  State vote = held(2, "a", 2);
+  vote.accepted.fast = 1;
+  view_.saw(0, vote, at(0));
+  view_.saw(1, vote, at(0));
+  State other = held(1, "b");
+  view_.saw(2, other, at(0));
+  EXPECT_FALSE(view_.is_undecided()) << "nothing can be built on an older one";
+  other.accepted.round = 2;
+  view_.saw(2, other, at(0));
+  EXPECT_TRUE(view_.is_undecided());
+}
+
 TEST_F(LockViewTest, AnAnswerThatWasOvertakenReplacesNothing) {
   EXPECT_EQ(view_.newest(), nullptr);
   view_.saw(0, held(2, "b", 2), at(0));

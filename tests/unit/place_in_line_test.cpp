@@ -115,15 +115,15 @@ TEST_F(PlaceInLineTest, AVoteOfAFastBallotUsesNoTicketUp) {
   EXPECT_EQ(waiting(Record{.count = 1}, {ticket("a", 1, 5)}), "a");
 }
 
-TEST_F(PlaceInLineTest, WhoHasLeftLastHadTheTicketThatAnOlderRecordIsShownWith) {
+// A server that has refused a release shows the old record beside the next ticket of that client.
+TEST_F(PlaceInLineTest, WhoHasLeftLastMayWaitAnew) {
   show(0, {}, {ticket("a", 1, 5)});
   State later = handed_to(3, "b");
   later.value.edit().count = 2;
   later.value.edit().holders.front().token = {2};
   later.value.edit().last = Departed{.token = {1}, .client = {"a"}};
-  show(1, later);
-  EXPECT_EQ(waiting(*later.value, {ticket("a", 1, 5), ticket("c", 2, 5)}), "c");
-  EXPECT_EQ(waiting(*later.value, {ticket("a", 1, 6)}), "a") << "it waits anew";
+  show(1, later, {ticket("a", 1, 5)});
+  EXPECT_EQ(waiting(*later.value, {ticket("a", 1, 5), ticket("c", 2, 5)}), "ac");
 }
 
 TEST_F(PlaceInLineTest, AWaiterStandsInLineAlthoughAGrantOfItsOwnWasAcceptedSomewhere) {

@@ -25,7 +25,7 @@ std::string waiting(const QueueView& view) {
 }
 
 TEST(QueueView, ShowsWhoWaitsOnAnyServerSeniorFirst) {
-  QueueView view(2);
+  QueueView view(3);
   view.saw(0, {ticket("b", 2, 5)}, {});
   view.saw(1, {ticket("a", 1, 5), ticket("b", 2, 4)}, {});
   EXPECT_EQ(waiting(view), "ab");
@@ -56,8 +56,20 @@ TEST(QueueView, ATicketThatAnotherProcessSawLongAgoIsLeftBehind) {
     second.recall(sighting);
   }
   second.saw(1, {ticket("a", 1, 4), ticket("b", 2, 8)}, later);
-  second.saw(0, {ticket("a", 1, 5)}, later);
+  second.saw(0, {ticket("a", 1, 5), ticket("b", 2, 7)}, later);
   EXPECT_EQ(waiting(second), "b") << "a's has not been renewed";
+}
+
+TEST(QueueView, ATicketThatAMajorityLacksSinceItWasSeenIsNoWaiter) {
+  QueueView view(3);
+  view.saw(2, {}, {});
+  view.saw(0, {ticket("a", 1, 5)}, {});
+  view.saw(1, {}, {});
+  EXPECT_EQ(waiting(view), "a") << "the third may have got it since";
+  view.saw(2, {}, {});
+  EXPECT_EQ(waiting(view), "");
+  view.saw(2, {ticket("a", 1, 5)}, {});
+  EXPECT_EQ(waiting(view), "a");
 }
 
 TEST(QueueView, WhatAServerThatDoesNotAnswerMayHaveIsNotForgotten) {

@@ -109,6 +109,15 @@ TEST_F(ReadingTest, WaitsForTheSlowOneUntilToldNotTo) {
   EXPECT_EQ(servers[1].durable.value->data, "new") << "a majority has it now";
 }
 
+TEST_F(ReadingTest, GivesUpWhenARivalHasOneOfTheTwoThatAnswer) {
+  accept(0, 2, "new");
+  EXPECT_FALSE(run(reading.look().sends, {0, 1}).record);
+  accept(1, 7, "rival");
+  EXPECT_FALSE(run(reading.settle({}).sends, {0, 1}).failed);
+  EXPECT_TRUE(reading.settle({}).failed);
+  EXPECT_FALSE(reading.under_way());
+}
+
 TEST_F(ReadingTest, FailsWithoutAMajority) {
   const auto sends = reading.look().sends;
   EXPECT_FALSE(reading.on_reply(0, sends[0].attempt, Fault{}, {}).failed);

@@ -489,10 +489,10 @@ TEST_F(NewsFromTwoServers, AReleaseThatAsksDoesSoToo) {
   strict = true;
   hand_over_twice();
   cluster.release(second);
-  cluster.deliver_all([&](const FakeCluster::Message& m) {
-    return m.client == second && m.server != 1 && std::holds_alternative<Prepare>(m.request);
+  cluster.run_for(seconds(1), [&](const FakeCluster::Message& m) {
+    return m.client == second && m.server != 1;
   });
-  EXPECT_EQ(heir(), "third");
+  EXPECT_NE(cluster.server(0).durable.value->find(ClientId{"third"}), nullptr);
 }
 
 // Else it would ask for a grant of its own before it has heard that it need not.

@@ -12,7 +12,7 @@
 #include "lease/beat_number.hpp"
 #include "lease/timing.hpp"
 #include "lock/quorum.hpp"
-#include "lock/ticket.hpp"
+#include "lock/ticket_lists.hpp"
 #include "system/of_this_process.hpp"
 
 namespace dexlock {
@@ -148,13 +148,16 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
     sight.holders.push_back(holder_sight(record, holder, shown, servers, silence));
   }
   std::vector<Ticket> tickets;
+  TicketLists lists(servers);
   for (const ShownState& one : shown) {
     const State& state = one.state;
+    lists.add(state.tickets);
     tickets.insert(tickets.end(), state.tickets.begin(), state.tickets.end());
     sight.shown_by += state.accepted == newest.accepted && state.value == newest.value ? 1U : 0U;
   }
   for (const Ticket& ticket : merge_tickets(std::move(tickets))) {
-    if (record.find(ticket.claim.client) == nullptr) {  // else it has what it waited for
+    const bool has_it = record.find(ticket.claim.client) != nullptr;
+    if (!has_it && lists.standing_of(ticket) != Standing::incomplete) {
       sight.waiters.push_back({.number = ticket.number,
                                .who = who_or_id(ticket.who, ticket.claim.client),
                                .sharing = sharing_of(ticket.claim)});

@@ -33,6 +33,8 @@ enum class Plant : std::uint32_t {
   lost_promises_forgotten,
   lost_promises_accepted_below,
   tickets_kept,
+  ticket_of_one_server,
+  ticket_of_all_servers,
   // what a client counts wrong
   ack_counted_twice,
   majority_off_by_one,

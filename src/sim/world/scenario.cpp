@@ -146,6 +146,14 @@ void need_brief_holds(Scenario& scenario) {
   scenario.faulty = seconds(10);
 }
 
+// A server that comes back lists who waited when it went away.
+void need_absences(Scenario& scenario) {
+  need_brief_holds(scenario);
+  scenario.absences = true;
+  scenario.servers = std::max<std::size_t>(scenario.servers, 3);
+  scenario.process_restart_every = scenario.down_max = seconds(2);
+}
+
 // Waiters that come at one moment draw the same number, and the ticket of the junior may be the
 // only one that a holder has heard of.
 void need_ties(Scenario& scenario) {
@@ -358,6 +366,13 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::tickets_kept:
       need_brief_holds(scenario);
       break;
+    case Plant::ticket_of_one_server:
+      need_absences(scenario);
+      break;
+    case Plant::ticket_of_all_servers:
+      need_absences(scenario);
+      scenario.sticky_promises = false;
+      break;
     case Plant::package_stop_lies:
     case Plant::package_wishes_assumed:
     case Plant::package_first_look_old:
@@ -488,7 +503,11 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   constexpr std::uint64_t kBriefEvery = 16;
   constexpr std::uint64_t kBrief = 2;
   const bool brief = seed % kBriefEvery == kBrief && limits.plant == Plant::none;
-  if (limits.only_brief || (brief && !limits.unbounded_clocks)) {
+  const bool absences = brief && (seed / kBriefEvery) % 2 == 1 && limits.servers == 0 &&
+                        !limits.etcd && !limits.only_brief;
+  if (limits.only_absences || (absences && !limits.unbounded_clocks)) {
+    need_absences(scenario);
+  } else if (limits.only_brief || (brief && !limits.unbounded_clocks)) {
     need_brief_holds(scenario);
   }
   constexpr std::uint64_t kJobsEvery = 16;

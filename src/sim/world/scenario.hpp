@@ -92,6 +92,7 @@ struct Scenario {
   // Many want the lock for a moment, and are gone then. Links keep the order of what is sent, and
   // servers tell only those next in line, as real ones do: some hear of a grant late, or never.
   bool brief = false;
+  bool absences = false;  // of a brief world: its first server is restarted again and again
 
   // The only server is an etcd cluster of so many members; 0: it is none.
   std::size_t members = 0;
@@ -116,11 +117,12 @@ struct MixLimits {
   std::size_t clients = 0;
   bool etcd = false;  // an etcd cluster instead
   bool unbounded_clocks = false;
-  bool calm = false;          // no faults at all
-  bool one_epoch = false;     // the group keeps its members
-  bool only_forming = false;  // every seed forms groups
-  bool only_brief = false;    // in every world many want the lock for a moment
-  bool only_jobs = false;     // in every world clients come for jobs that are done once
+  bool calm = false;           // no faults at all
+  bool one_epoch = false;      // the group keeps its members
+  bool only_forming = false;   // every seed forms groups
+  bool only_brief = false;     // in every world many want the lock for a moment
+  bool only_absences = false;  // and one server is away again and again
+  bool only_jobs = false;      // in every world clients come for jobs that are done once
   std::string only_judge;
   Plant plant = Plant::none;
 };

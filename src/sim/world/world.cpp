@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lock/ticket_lists.hpp"
 #include "sim/base/draw.hpp"
 #include "sim/base/message_text.hpp"
 #include "sim/world/etcd_scenario.hpp"
@@ -197,6 +198,9 @@ void World::serve(const Packet& packet) {
     repair_later(scenario_.down_max, [&server] { server.set_up(true); });
     return;
   }
+  if (auto* answer = std::get_if<Answer>(&*reply)) {
+    plant_tickets(answer->state.tickets);
+  }
   if (context_.log.tracing()) {
     say(reply_text(*reply));
   }
@@ -210,6 +214,27 @@ void World::serve(const Packet& packet) {
     push(server, packet, *reply, took);
   }
   network_.send_reply(packet, std::move(*reply), took);
+}
+
+// Planted: each server shows the tickets that any of them lists, or those that all list.
+void World::plant_tickets(std::vector<Ticket>& shown) const {
+  const bool of_any = context_.planted(Plant::ticket_of_one_server);
+  if (!of_any && !context_.planted(Plant::ticket_of_all_servers)) {
+    return;
+  }
+  for (const auto& server : servers_.front()) {
+    const auto record = server->read();
+    if (!record) {
+      continue;
+    }
+    const std::vector<Ticket>& listed = record->tickets;
+    if (of_any) {
+      shown.insert(shown.end(), listed.begin(), listed.end());
+    } else {
+      std::erase_if(shown, [&](const Ticket& ticket) { return !shows(listed, ticket); });
+    }
+  }
+  shown = merge_tickets(std::move(shown));
 }
 
 // Who waits has looked or posted a ticket here; all of them hear of each value that is taken.

@@ -48,6 +48,7 @@ class World {
   void check_standstill();
   void deliver(std::uint32_t slot);
   void serve(const Packet& packet);
+  void plant_tickets(std::vector<Ticket>& shown) const;
   void push(const FakeServer& server, const Packet& packet, const Reply& reply, Nanoseconds took);
 
   void plan(FaultKind kind);

@@ -154,7 +154,7 @@ void World::cut_somewhere() {
 }
 
 void World::crash_server(bool machine) {
-  FakeServer& server = any_server();
+  FakeServer& server = scenario_.absences ? *servers_.front().front() : any_server();
   if (!server.up()) {
     return;
   }
