@@ -127,11 +127,8 @@ TEST_P(Planted, ErrorIsCaughtByTheJudgeOfItsRule) {
   const auto plant = plant_named(name);
   ASSERT_TRUE(plant);
   PlantTrial trial;
-  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 300 && !trial.caught; ++seed) {
     try_plant(*plant, seed, trial);
-    if (trial.caught && (judge == nullptr || trial.caught->judge == judge)) {
-      break;  // in some seeds another judge is quicker
-    }
   }
   ASSERT_TRUE(trial.caught);
   if (judge != nullptr) {  // else several have a rule that it breaks

@@ -489,7 +489,7 @@ TEST_F(NewsFromTwoServers, AReleaseThatAsksDoesSoToo) {
   strict = true;
   hand_over_twice();
   cluster.release(second);
-  cluster.run_for(seconds(1), [&](const FakeCluster::Message& m) {
+  cluster.run_for(milliseconds(350), [&](const FakeCluster::Message& m) {
     return m.client == second && m.server != 1;
   });
   EXPECT_NE(cluster.server(0).durable.value->find(ClientId{"third"}), nullptr);

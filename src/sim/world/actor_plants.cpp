@@ -85,7 +85,8 @@ void Actor::spoil(Request& request) const {
   }
   Record& value = accept->value.edit();
   const bool mine = value.find(claim_.client) != nullptr;
-  if (context_.planted(Plant::done_job_forgotten) && mine) {
+  const bool repairs = accept->ballot.proposer != setup_.proposer;  // with another's value
+  if (context_.planted(Plant::done_job_forgotten) && mine && !repairs) {
     value.done.clear();
   } else if (context_.planted(Plant::plea_takes_lock) && value.newer &&
              value.newer->op == value.op) {
