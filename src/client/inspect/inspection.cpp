@@ -8,6 +8,7 @@
 
 #include "client/server_link.hpp"
 #include "lock/invariant.hpp"
+#include "lock/quorum.hpp"
 
 namespace dexlock {
 namespace {
@@ -72,7 +73,7 @@ void Inspection::connect() {
   }
 }
 
-void Inspection::open_all() {
+void Inspection::start_connecting() {
   const auto now = Clock::now();
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     Server& server = servers_[index];
@@ -97,9 +98,42 @@ void Inspection::open_all() {
       server.link->open();
     }
   }
-  run_until([this, end = now + limits_.connect] {
-    return Clock::now() >= end || std::ranges::none_of(servers_, &Server::opening);
+}
+
+void Inspection::open_all() {
+  const auto start = Clock::now();
+  start_connecting();
+  std::optional<Clock::duration> grace;
+  run_until([&] {
+    const auto now = Clock::now();
+    if (limits_.grace && !grace && (majority_votes() || (memory_ && assembly_.moved_to()))) {
+      grace = grace_after(now - start);
+    }
+    return now >= start + limits_.connect || std::ranges::none_of(servers_, [&](const Server& one) {
+             return one.opening && (!grace || now - one.heard < *grace);
+           });
   });
+}
+
+Inspection::Clock::duration Inspection::grace_after(Clock::duration took) const {
+  return std::max<Clock::duration>(limits_.grace.value_or(milliseconds(0)), 2 * took);
+}
+
+bool Inspection::majority_votes() const {
+  std::size_t votes = 0;
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    votes += voter(index) ? 1U : 0U;
+  }
+  return votes >= majority(servers_.size());
+}
+
+bool Inspection::majority_has_answered() const {
+  std::size_t answered = 0;
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    const Server& server = servers_[index];
+    answered += voter(index) && server.answered && !server.faulted && server.asked == 0 ? 1U : 0U;
+  }
+  return answered >= majority(servers_.size());
 }
 
 void Inspection::on_greeting(std::size_t index, const LinkGreeting& greeting) {
@@ -147,9 +181,12 @@ milliseconds Inspection::limit_for(const Server& server) const {
 void Inspection::give_up(std::size_t index, const std::string& why) {
   const Server& server = servers_[index];
   const std::chrono::duration<double> limit = limit_for(server);
-  on_down(index, Error{Errc::no_quorum,
-                       fmt::format("{}: {} within {:g} s{}", server.shown, why, limit.count(),
-                                   server.opening ? server.link->instead_of_greeting() : "")});
+  drop(index, fmt::format("{} within {:g} s{}", why, limit.count(),
+                          server.opening ? server.link->instead_of_greeting() : ""));
+}
+
+void Inspection::drop(std::size_t index, const std::string& why) {
+  on_down(index, Error{Errc::no_quorum, servers_.at(index).shown + ": " + why});
 }
 
 void Inspection::ask(std::size_t index, Question question, ToldHandler handler) {
@@ -208,15 +245,32 @@ void Inspection::pump(std::size_t index) {
 void Inspection::on_answer(std::size_t index, const Fault* fault) {
   Server& server = servers_[index];
   --server.asked;
+  server.answered = true;
+  server.faulted = server.faulted || fault != nullptr;
   server.heard = Clock::now();
   server.outdated = server.outdated || (fault != nullptr && fault->kind == FaultKind::not_member);
 }
 
 void Inspection::settle() {
-  run_until([this] {
+  const auto start = Clock::now();
+  std::optional<Clock::duration> grace;
+  run_until([&] {
+    if (limits_.grace && majority_has_answered()) {
+      const auto now = Clock::now();
+      grace = grace.value_or(grace_after(now - start));
+      for (std::size_t index = 0; index < servers_.size(); ++index) {
+        if (servers_[index].asked > 0 && now - servers_[index].heard >= *grace) {
+          drop(index, "no answer yet; a majority has answered");
+        }
+      }
+    }
     return std::ranges::all_of(
         servers_, [](const Server& server) { return server.asked == 0 && server.waiting.empty(); });
   });
+  for (Server& server : servers_) {
+    server.answered = false;
+    server.faulted = false;
+  }
 }
 
 void Inspection::pause(milliseconds length) {

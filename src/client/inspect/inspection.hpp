@@ -40,6 +40,8 @@ class Inspection {
     bool connected = false;
     bool opening = false;
     bool outdated = false;  // it has refused what its greeting promised: it is to greet anew
+    bool answered = false;  // It has answered a request since the previous settle().
+    bool faulted = false;   // It has answered with a fault since the previous settle().
     std::optional<LinkGreeting> greeting;  // the latest
     std::optional<Error> down;
     std::optional<std::chrono::nanoseconds> greeted_after;
@@ -53,6 +55,10 @@ class Inspection {
     std::chrono::milliseconds answer;   // for a greeting, or the next answer
     std::chrono::milliseconds connect;  // so long connect() waits at most
     std::chrono::milliseconds login{};  // for a greeting, where that is longer
+    // If this is set, a majority is enough: once a majority of voters has responded, connect() and
+    // settle() do not wait for a server that has been unresponsive for this long, or for twice as
+    // long as the majority took. If it is not set, they wait for every server.
+    std::optional<std::chrono::milliseconds> grace{};
   };
   // `memory`: of this host, for whoever looks at the group as it is; without it the list is taken
   // as it stands. `pool`: gets the connections in the end; or null.
@@ -65,6 +71,13 @@ class Inspection {
   // Opens what is not connected, unless it was tried just now, and waits until each has greeted,
   // has failed, or is given up. Whoever is not waited for may still greet in settle() and pause().
   void connect();
+  // Opens the same links as connect(), but does not wait and does not follow a group that moved.
+  void start_connecting();
+  // Gives up on one server and closes its link. Its pending handlers are never called. The error
+  // is recorded as "SERVER: why". Do not call this from a handler of the same server.
+  void drop(std::size_t index, const std::string& why);
+  void set_limits(const Limits& limits) { limits_ = limits; }
+  [[nodiscard]] const Limits& limits() const { return limits_; }
 
   // What is answered in settle(). A server that is not connected, or is given up, answers nothing.
   using ToldHandler = std::function<void(const Told&)>;
@@ -77,6 +90,9 @@ class Inspection {
 
   // Until all is answered or given up.
   void settle();
+  // Runs the event loop until `done` holds or stop() is called. `done` is evaluated after every
+  // event, and at least every 50 ms. Servers that exceed the limits are given up meanwhile.
+  void run_until(const std::function<bool()>& done);
   void pause(std::chrono::milliseconds length);
   void stop();
 
@@ -105,7 +121,10 @@ class Inspection {
   void put(std::size_t index, std::function<void()> send);
   void pump(std::size_t index);
   void on_answer(std::size_t index, const Fault* fault);
-  void run_until(const std::function<bool()>& done);
+  // Returns how long a server may be unresponsive if a majority responded within `took`.
+  [[nodiscard]] Clock::duration grace_after(Clock::duration took) const;
+  [[nodiscard]] bool majority_votes() const;
+  [[nodiscard]] bool majority_has_answered() const;
   void look_at_clock();
 
   Config config_;
