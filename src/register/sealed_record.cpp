@@ -1,12 +1,20 @@
 #include "register/sealed_record.hpp"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
+#include "lock/change.hpp"
 #include "lock/invariant.hpp"
 #include "register/choose.hpp"
 
 namespace dexlock {
+namespace {
+
+constexpr std::string_view kQuarantineNote =
+    "reconfigure found this lock damaged; check that no job uses it, then unfreeze it";
+
+}  // namespace
 
 SealedRecord carried_over(const std::vector<SealedRecord>& sealed, std::size_t servers,
                           Epoch epoch) {
@@ -28,6 +36,30 @@ SealedRecord carried_over(const std::vector<SealedRecord>& sealed, std::size_t s
     next.durable.value = choose(states, servers);
     next.durable.open = false;
     next.durable.copied = true;
+  }
+  return next;
+}
+
+SealedRecord quarantined(const std::string& name, const std::vector<SealedRecord>& sound,
+                         Epoch last, Epoch epoch) {
+  SealedRecord next =
+      sound.empty() ? SealedRecord{.name = name, .durable = absent_record(epoch), .tickets = {}}
+                    : carried_over(sound, sound.size(), epoch);
+  if (!next.durable.value) {
+    next.durable.accepted = absent_record(last).accepted;
+    next.durable.open = false;
+    next.durable.copied = true;
+  }
+  Record& record = next.durable.value.edit();
+  if (record.gate.state != GateState::open) {
+    return next;
+  }
+  const OpId op{"quarantine"};
+  if (Change frozen = hold(record, std::string(kQuarantineNote), op); frozen.next) {
+    record = std::move(*frozen.next);
+  } else {  // The record has no room for the note.
+    record.gate.state = GateState::hold;
+    record.op = op;
   }
   return next;
 }

@@ -21,10 +21,14 @@ std::string_view take(std::string_view& rest) {
   return field;
 }
 
+std::string stored_text_of(const SealedRecord& record) {
+  return record.damaged ? std::string(kDamagedRecord) : durable_text(record.durable);
+}
+
 }  // namespace
 
 void add_sealed(std::vector<std::string>& parts, const SealedRecord& record) {
-  const std::string durable = durable_text(record.durable);
+  const std::string durable = stored_text_of(record);
   add_sealed(parts, record.name, durable,
              tickets_text(record.tickets,
                           kSealedTextBytesMax - record.name.size() - durable.size() - kBlanks));
@@ -48,7 +52,7 @@ void add_sealed(std::vector<std::string>& parts, std::string_view name, std::str
 std::string sealed_text(const std::vector<SealedRecord>& records) {
   std::string out;
   for (const SealedRecord& record : records) {
-    append(out, out.empty() ? "" : " ", record.name, ' ', durable_text(record.durable), ' ',
+    append(out, out.empty() ? "" : " ", record.name, ' ', stored_text_of(record), ' ',
            tickets_text(record.tickets, kSealedTextBytesMax));
   }
   return out.empty() ? "-" : out;
@@ -64,13 +68,15 @@ std::optional<std::vector<SealedRecord>> parse_sealed(std::string_view text) {
   }
   while (!text.empty()) {
     const std::string_view name = take(text);
-    auto durable = parse_durable(take(text));
+    const std::string_view stored = take(text);
+    const bool damaged = stored == kDamagedRecord;
+    auto durable = damaged ? std::optional(Durable()) : parse_durable(stored);
     const bool whole = !text.empty();
     auto tickets = parse_tickets(take(text));
     if (!LockName::parse(name) || !durable || !tickets || !whole) {
       return std::nullopt;
     }
-    records.push_back({std::string(name), std::move(*durable), std::move(*tickets)});
+    records.push_back({std::string(name), std::move(*durable), std::move(*tickets), damaged});
   }
   return records;
 }

@@ -2,6 +2,8 @@
 //
 //   NAME DURABLE TICKETS NAME DURABLE TICKETS ...       or - for none
 //
+// DURABLE is kDamagedRecord if the server has the lock but cannot read its record.
+//
 // Threads: pure functions. Hostile input yields nothing, never a guess.
 #pragma once
 
@@ -15,6 +17,8 @@
 #include "wire/line_fields.hpp"
 
 namespace dexlock {
+
+inline constexpr std::string_view kDamagedRecord = "damaged";
 
 // What stands in front takes the rest of the line.
 inline constexpr std::size_t kSealedTextBytesMax = kLineBytesMax - 128;
