@@ -161,6 +161,8 @@ class EtcdLink final : public Link {
     });
   }
 
+  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
+
   void ask(const Question& question, ToldHandler handler) override {
     if (!calls_) {
       return;
@@ -451,7 +453,10 @@ class EtcdLink final : public Link {
           keys->names.push_back(std::move(name));
         }
       }
-      if (kvs.size() < kEtcdNamesAtOnce || keys->names.size() >= kNamesToldMax) {
+      progress_ += kvs.size();
+      if (keys->names.size() > kNamesToldMax) {
+        handler(too_many_names(options_.shown));
+      } else if (kvs.size() < kEtcdNamesAtOnce) {
         handler(std::move(*keys));
       } else {
         ask_names(kvs.back().key + '\0', keys, handler);
@@ -466,6 +471,7 @@ class EtcdLink final : public Link {
   std::optional<EtcdAccess> found_;  // the last time
   EtcdCalls::Clock::time_point looked_at_access_;
   EtcdRemembered known_;
+  std::uint64_t progress_ = 0;
   EtcdCalls::Clock::time_point noted_ = EtcdCalls::Clock::now();
   std::shared_ptr<bool> alive_;
   std::unique_ptr<EtcdCalls> calls_;  // the last of these three to go

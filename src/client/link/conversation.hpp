@@ -36,6 +36,7 @@ class Conversation {
   virtual void change_group(const GroupStep& step, Link::GroupHandler handler) = 0;
   // As Link.
   virtual void ask(const Question& question, Link::ToldHandler handler) = 0;
+  [[nodiscard]] virtual std::uint64_t progress() const { return 0; }
   virtual void watch(const Where& /*where*/, const std::string& /*name*/,
                      const ClientId& /*client*/, Link::AnswerHandler /*handler*/) {}
   virtual void unwatch(const std::string& /*name*/, const ClientId& /*client*/) {}

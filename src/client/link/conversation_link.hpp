@@ -5,6 +5,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -45,6 +46,10 @@ class ConversationLink : public Link {
     if (conversation_) {
       conversation_->ask(question, std::move(handler));
     }
+  }
+
+  [[nodiscard]] std::uint64_t progress() const final {
+    return conversation_ ? conversation_->progress() : 0;
   }
 
   void watch(const Where& where, const std::string& name, const ClientId& client,

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -32,7 +33,7 @@ struct LinkGreeting {
 };
 
 // What is asked of a server by who looks on. TryCommit: how long one takes; only of a store in this
-// process.
+// process, or of plain files.
 struct TryCommit {};
 // How each endpoint of an etcd cluster is; of no other server.
 struct AskEndpoints {};
@@ -53,8 +54,12 @@ struct EndpointsTold {
   };
   std::vector<Endpoint> endpoints;
 };
-// However many names a server tells, no more are kept.
-inline constexpr std::size_t kNamesToldMax = 1'000'000;
+// This limit bounds the client's memory. A longer list of names is a fault, and is never cut short.
+inline constexpr std::size_t kNamesToldMax = 4'000'000;
+[[nodiscard]] inline Fault too_many_names(const std::string& server) {
+  return {FaultKind::refused, server + ": has more than " + std::to_string(kNamesToldMax) +
+                                  " lock names, which is more than a client can list"};
+}
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
 using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
                           EndpointsTold, SealedRecords, BeatsNoted>;
@@ -86,6 +91,8 @@ class Link {
   // `look` and `create` are answered without a group; then the server greets again.
   virtual void change_group(const GroupStep& step, GroupHandler handler) = 0;
   virtual void ask(const Question& question, ToldHandler handler) = 0;
+  // This number changes while a long answer, such as a list of names, is still arriving.
+  [[nodiscard]] virtual std::uint64_t progress() const { return 0; }
 
   // Tells when the lock has changed so that `client` may care, until the link goes down or
   // unwatch(); `handler` gets any number of answers. A hint: where servers cannot push it does

@@ -62,17 +62,20 @@ class NativeSession final : public Conversation {
                                  sealed = std::make_shared<SealedRecords>(),
                                  handler = std::move(handler)](ServerReply&& reply) {
       if (auto* some = std::get_if<SealedRecords>(&reply)) {
+        progress_ += some->records.size();
         std::ranges::move(some->records, std::back_inserter(sealed->records));
         if (!some->part) {
           sealed->more = some->more;
           handler(std::move(*sealed));
         }
-      } else if (const auto* keys = std::get_if<Keys>(&reply)) {
-        if (all->names.size() < kNamesToldMax) {
-          all->names.insert(all->names.end(), keys->names.begin(), keys->names.end());
+      } else if (auto* keys = std::get_if<Keys>(&reply)) {
+        if (all->names.size() <= kNamesToldMax) {
+          progress_ += keys->names.size();
+          std::ranges::move(keys->names, std::back_inserter(all->names));
         }
         if (!keys->more) {
-          handler(*all);
+          handler(all->names.size() <= kNamesToldMax ? Told(std::move(*all))
+                                                     : too_many_names(server_));
         }
       } else if (const auto* fault = std::get_if<Fault>(&reply)) {
         handler(Fault{fault->kind, server_ + ": " + fault->text});
@@ -91,6 +94,8 @@ class NativeSession final : public Conversation {
       }
     });
   }
+
+  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
 
   void watch(const Where& where, const std::string& name, const ClientId& client,
              Link::AnswerHandler handler) override {
@@ -276,6 +281,7 @@ class NativeSession final : public Conversation {
   std::string server_;
   std::string line_;  // the latest request; its room serves the next one
   std::uint32_t next_;
+  std::uint64_t progress_ = 0;
   bool changes_group_ = false;
   std::deque<Requested> requested_;                       // by request()
   std::map<std::uint32_t, Handler> expected_;             // all else
