@@ -58,11 +58,17 @@ void GroupMembers::note(const Group& group, bool moved) const {
   if (list_file_.empty()) {
     return;
   }
-  if (moved) {
+  // A list that reaches the group may still lack members, so it replaces the saved list only if
+  // the group confirms it.
+  const bool confirmed = !listed_.empty() && std::ranges::is_permutation(listed_, group.addresses);
+  if (confirmed) {
+    forget();
+  } else if (moved) {
     write(beside("instead"), group.addresses);
   }
-  if (moved || !of(group.id)) {
-    write(list_file_.parent_path() / (group.id + ".servers"), moved ? group.addresses : listed_);
+  if (moved || confirmed || !of(group.id)) {
+    write(list_file_.parent_path() / (group.id + ".servers"),
+          moved || confirmed ? group.addresses : listed_);
   }
 }
 

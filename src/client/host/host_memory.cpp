@@ -53,16 +53,6 @@ std::optional<SeenLock::Sight> parse_sight(const Fields& p) {
                          {static_cast<std::uint32_t>(*beat), BootId{p[4]}, Instant{*boot, *raw}}};
 }
 
-// Unlike the rest this must outlive a reboot, so it has no header of its boot.
-std::optional<std::string> group_in(const fs::path& file) {
-  const auto text = read_small(file, kGroupFileBytesMax);
-  if (!text || text->empty() || text->back() != '\n') {
-    return std::nullopt;
-  }
-  std::string group = text->substr(0, text->size() - 1);
-  return is_id_text(group) ? std::optional(group) : std::nullopt;
-}
-
 }  // namespace
 
 std::string seen_text(const SeenLock& seen) {
@@ -140,6 +130,16 @@ std::optional<SeenLock> parse_seen(std::string_view text) {
 
 fs::path HostMemory::group_file(const fs::path& state_dir, const std::string& servers) {
   return state_dir / "groups" / sha256_hex(servers).substr(0, 32);
+}
+
+// Unlike the rest this must outlive a reboot, so it has no header of its boot.
+std::optional<std::string> HostMemory::group_in(const fs::path& file) {
+  const auto text = read_small(file, kGroupFileBytesMax);
+  if (!text || text->empty() || text->back() != '\n') {
+    return std::nullopt;
+  }
+  std::string group = text->substr(0, text->size() - 1);
+  return is_id_text(group) ? std::optional(group) : std::nullopt;
 }
 
 HostMemory::HostMemory(fs::path state_dir, const std::string& servers,

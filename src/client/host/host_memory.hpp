@@ -60,6 +60,8 @@ class HostMemory {
   // Where the group that such a list led to is noted.
   [[nodiscard]] static std::filesystem::path group_file(const std::filesystem::path& state_dir,
                                                         const std::string& servers);
+  // Returns the group ID that such a file contains.
+  [[nodiscard]] static std::optional<std::string> group_in(const std::filesystem::path& file);
 
   [[nodiscard]] std::optional<std::string> group() const;
   // `moved`: it has other members than the list that led to it.

@@ -1,0 +1,123 @@
+#include "client/host/used_groups.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+#include <system_error>
+
+#include "client/host/group_members.hpp"
+#include "client/host/host_memory.hpp"
+#include "client/host/known_tokens.hpp"
+#include "client/host/replace_file.hpp"
+#include "store/shell_acceptor.hpp"
+#include "system/small_file.hpp"
+
+namespace dexlock {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::size_t kListDigestChars = 32;
+constexpr std::size_t kSeenFileBytesMax = std::size_t{256} * 1024;
+
+fs::path moved_marker(const LocalPaths& paths, const std::string& group) {
+  return paths.state_dir / "groups" / (group + ".moved");
+}
+
+bool is_local_store(const LocalPaths& paths, const std::vector<std::string>& servers) {
+  constexpr std::string_view kPrefix = "dir:";
+  if (servers.size() != 1 || !servers.front().starts_with(kPrefix)) {
+    return false;
+  }
+  const fs::path dir = servers.front().substr(kPrefix.size());
+  std::error_code ignored;
+  return dir == paths.store_dir || fs::equivalent(dir, paths.store_dir, ignored);
+}
+
+// Version 0.1.0 saved no lists, but the name of the group's file shows which list led to it.
+bool is_list_file_of_local_store(const LocalPaths& paths, const fs::path& file) {
+  return file == HostMemory::group_file(paths.state_dir,
+                                        ".dex-lock\ndir:" + paths.store_dir.native() + '\n');
+}
+
+}  // namespace
+
+std::vector<UsedGroup> other_groups(const LocalPaths& paths, const std::string& except) {
+  std::vector<UsedGroup> groups;
+  std::error_code error;
+  for (fs::directory_iterator at(paths.state_dir / "groups", error), end; !error && at != end;
+       at.increment(error)) {
+    const fs::path& file = at->path();
+    if (file.filename().native().size() != kListDigestChars || file.has_extension()) {
+      continue;
+    }
+    std::error_code ignored;
+    const auto id = HostMemory::group_in(file);
+    if (!id || *id == except || fs::exists(moved_marker(paths, *id), ignored)) {
+      continue;
+    }
+    auto group = std::ranges::find(groups, *id, &UsedGroup::id);
+    if (group == groups.end()) {
+      const auto servers = GroupMembers(file, {}, {}).of(*id);
+      group = groups.insert(group, {.id = *id,
+                                    .servers = servers.value_or(std::vector<std::string>()),
+                                    .is_local = servers ? is_local_store(paths, *servers)
+                                                        : is_list_file_of_local_store(paths, file),
+                                    .last_used = fs::file_time_type::min(),
+                                    .token_files = {}});
+    }
+    group->token_files.emplace_back(file.native() + ".tokens");
+    // A missing file has the earliest possible time.
+    for (const fs::path& written :
+         {file, group->token_files.back(), fs::path(file.native() + ".etcd")}) {
+      group->last_used = std::max(group->last_used, fs::last_write_time(written, ignored));
+    }
+  }
+  std::ranges::sort(groups, std::greater(), &UsedGroup::last_used);
+  return groups;
+}
+
+bool has_used_lock(const LocalPaths& paths, const UsedGroup& group, const std::string& name) {
+  const std::string lock_file = key_file_name(name);
+  bool moved = false;
+  for (const fs::path& file : group.token_files) {
+    const KnownTokens tokens(file);
+    if (const auto token = tokens.find(lock_file); token && token->group == group.id) {
+      return true;
+    }
+    moved = moved || tokens.has_moved(lock_file);
+  }
+  // No tokens are saved for etcd, and version 0.1.0 saved none. The group that this file names is
+  // still correct after a reboot, unlike the rest of the file.
+  const auto seen = read_small(paths.state_dir / "seen" / lock_file, kSeenFileBytesMax);
+  return !moved && seen && seen->contains("\ngroup " + group.id + ' ');
+}
+
+Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
+                              const std::string& to) {
+  std::error_code ignored;
+  fs::remove(moved_marker(paths, to), ignored);
+  return from == to ? Result<void>() : replace_file(moved_marker(paths, from), to + '\n');
+}
+
+void note_lock_moved(const LocalPaths& paths, const std::string& from, const std::string& name) {
+  for (const UsedGroup& group : other_groups(paths)) {
+    if (group.id == from) {
+      for (const fs::path& file : group.token_files) {
+        KnownTokens(file).note_moved(key_file_name(name), from);
+      }
+    }
+  }
+}
+
+std::string used_group_text(const UsedGroup& group) {
+  if (group.is_local) {
+    return "this user's local store";
+  }
+  return group.servers.empty() ? "group " + group.id
+                               : fmt::format("{}", fmt::join(group.servers, " "));
+}
+
+}  // namespace dexlock
