@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
+#include "client/exclusion_notice.hpp"
 #include "client/server_link.hpp"
 #include "lock/invariant.hpp"
 #include "lock/quorum.hpp"
@@ -153,6 +154,13 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   server.down.reset();
   server.faults.clear();
   take_steps(assembly_.on_identity(index, greeting.identity));
+  for (std::size_t other = 0; other < servers_.size(); ++other) {
+    if (servers_[other].connected &&
+        options_.config.servers[other].kind == ServerEntry::Kind::socket) {
+      notify_if_excluded(*servers_[other].link, *servers_[other].greeting, group(),
+                         options_.remembered_group);
+    }
+  }
   if (assembly_.is_between(index)) {
     greet_anew(index, has_majority() ? kLongestRetry : kBetweenEpochs);
   }
