@@ -25,8 +25,6 @@ using std::filesystem::path;
 
 constexpr std::string_view kFolder = "failover";
 constexpr std::string_view kEnding = ".conf";
-constexpr std::size_t kSettingsBytesMax = 64 * 1024;
-constexpr std::size_t kScriptBytesMax = 1 << 20;
 
 std::optional<path> folder() {
   const ConfigPlaces places = standard_config_places();
@@ -104,7 +102,7 @@ std::string digest_of_scripts(const PackageSettings& settings) {
   std::string all;
   for (const Resource& resource : settings.resources) {
     if (resource.kind == ResourceKind::script) {
-      all += digest_of(read_small(resource.name, kScriptBytesMax).value_or("")) + '\n';
+      all += digest_of(read_whole(resource.name).value_or("")) + '\n';
     }
   }
   return all;
@@ -123,16 +121,16 @@ Result<PackageSettings> read_package(const std::string& name) {
   }
   const path file = *place / (name + std::string(kEnding));
   const path script = *place / name;
-  const auto text = read_small(file, kSettingsBytesMax);
-  if (!text && text.error() != ENOENT) {
-    return std::unexpected(os_error(file, "cannot be read", text.error()));
+  const auto text = read_config_file(file);
+  if (!text) {
+    return std::unexpected(text.error());
   }
   std::error_code error;
-  if (!text && !std::filesystem::exists(script, error)) {
+  if (!*text && !std::filesystem::exists(script, error)) {
     return fail(Errc::bad_argument, "there is no package " + quoted_text(name) + ": neither " +
                                         file.native() + " nor " + script.native());
   }
-  const auto plain = config_text(file, text.value_or(""));
+  const auto plain = config_text(file, text->value_or(""));
   if (!plain) {
     return std::unexpected(plain.error());
   }

@@ -32,8 +32,7 @@ void write_to(const char* path, std::string_view text) {
 // The first line of a file of this process that `fits`, without its end.
 template <class Fits>
 std::optional<std::string> line_of(const char* path, const Fits& fits) {
-  constexpr std::size_t kBytesMax = 1U << 20U;
-  const std::string text = read_small(path, kBytesMax).value_or("");
+  const std::string text = read_whole(path).value_or("");
   for (std::size_t from = 0; from < text.size();) {
     const std::size_t end = std::min(text.find('\n', from), text.size());
     const std::string_view line = std::string_view(text).substr(from, end - from);

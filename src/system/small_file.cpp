@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <limits>
 
 namespace dexlock {
 namespace {
@@ -108,6 +109,10 @@ std::expected<std::string, int> read_small(int fd, std::size_t bytes_max) {
   }
   text.resize(length);
   return text;
+}
+
+std::expected<std::string, int> read_whole(const std::filesystem::path& path) {
+  return read_small(path, std::numeric_limits<std::size_t>::max());
 }
 
 Result<void> write_synced(const std::filesystem::path& path, std::string_view text) {

@@ -42,6 +42,9 @@ struct FileIdentity {
 [[nodiscard]] std::expected<std::string, int> read_small(const std::filesystem::path& path,
                                                          std::size_t bytes_max);
 [[nodiscard]] std::expected<std::string, int> read_small(int fd, std::size_t bytes_max);
+// The complete text of a file that has no size limit, such as a file in /proc. To read a file that
+// a user writes, use read_config_file(), which refuses a file that is too large.
+[[nodiscard]] std::expected<std::string, int> read_whole(const std::filesystem::path& path);
 // A new file with this text, synced; the directory is left to the caller.
 [[nodiscard]] Result<void> write_synced(const std::filesystem::path& path, std::string_view text);
 // Makes the names in this directory durable.

@@ -54,7 +54,9 @@ Result<void> check_pem(const TlsFiles& files) {
        {std::pair(PemKind::certificate, files.certificate), std::pair(PemKind::key, files.key),
         std::pair(PemKind::certificate, files.authority)}) {
     const auto text = read_small(file, kPemBytesMax);
-    const auto checked = text ? check_pem(kind, file, *text) : Result<void>();
+    // The TLS library reads the whole file, so the start of a larger file proves nothing.
+    const bool complete = text && text->size() < kPemBytesMax;
+    const auto checked = complete ? check_pem(kind, file, *text) : Result<void>();
     if (!checked) {
       return checked;
     }
