@@ -75,7 +75,7 @@ void EventLog::finish() {
     std::array<pollfd, 2> watched{pollfd{job_->end_fd(), POLLIN, 0},
                                   pollfd{job_->output_fd(), POLLIN, 0}};
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(
-        std::min(job_->deadline(), until) - boot_time());
+        std::min(job_->next_time(), until) - boot_time());
     ::poll(watched.data(), watched.size(),
            static_cast<int>(std::max<std::int64_t>(left.count(), 0)));
   }

@@ -37,7 +37,7 @@ class EventLog {
   [[nodiscard]] int end_fd() const { return job_ ? job_->end_fd() : -1; }
   [[nodiscard]] int output_fd() const { return job_ ? job_->output_fd() : -1; }
   [[nodiscard]] std::optional<std::chrono::nanoseconds> next_time() const {
-    return job_ ? std::optional(job_->deadline()) : std::nullopt;
+    return job_ ? std::optional(job_->next_time()) : std::nullopt;
   }
 
  private:

@@ -22,6 +22,7 @@
 #include "failover/package_tree.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_line.hpp"
+#include "process/stop_support.hpp"
 #include "system/boot_time.hpp"
 #include "system/boot_timer.hpp"
 #include "system/call_inbox.hpp"
@@ -247,12 +248,10 @@ class Guard {
   }
 
   void wait() {
-    timer_.set(next_time());
     std::vector<int> fds{supervisor_.listener_fd(),
                          supervisor_.fd(),
                          ended_.get(),
                          inbox_->fd(),
-                         timer_.fd(),
                          will_ ? -1 : lease_.loss_fd(),
                          will_ ? will_->end_fd() : -1,
                          will_ ? will_->output_fd() : -1};
@@ -262,7 +261,9 @@ class Guard {
     for (const int fd : fds) {
       watched.push_back({.fd = fd, .events = POLLIN, .revents = 0});
     }
-    ::poll(watched.data(), watched.size(), -1);
+    const nanoseconds next = next_time();
+    lease_.plan_wake_up(next);
+    timer_.poll_until(watched, next);
     signalfd_siginfo ignored{};
     while (::read(ended_.get(), &ignored, sizeof ignored) > 0) {
     }
@@ -297,6 +298,10 @@ class Guard {
 }  // namespace
 
 int guard_package(PackageGuardOptions options) {
+  if (const auto supported = check_stop_support(); !supported) {
+    say(supported.error().text);
+    return 1;
+  }
   // Who has inherited it would seem to be a guard that does not answer.
   ::fcntl(options.listener.get(), F_SETFD, FD_CLOEXEC);
   return Guard(std::move(options)).go();

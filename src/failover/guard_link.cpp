@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -159,17 +158,12 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
                     "written, or kill the processes 'dex-lock failover guard' of this "
                     "package and start again");
   }
-  link.process_ = UniqueFd(static_cast<int>(::syscall(SYS_pidfd_open, link.pid_, 0)));
+  link.process_ = ProcessHandle(link.pid_);
   return link;
 }
 
-void GuardLink::kill() const {
-  ::syscall(SYS_pidfd_send_signal, process_.get(), SIGKILL, nullptr, 0);
-}
+void GuardLink::kill() const { process_.signal(SIGKILL); }
 
-void GuardLink::wait_for_end() const {
-  pollfd end{.fd = process_.get(), .events = POLLIN, .revents = 0};
-  ::poll(&end, 1, static_cast<int>(kDeathLimit.count()));
-}
+void GuardLink::wait_for_end() const { static_cast<void>(process_.exits_within(kDeathLimit)); }
 
 }  // namespace dexlock

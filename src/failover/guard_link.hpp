@@ -15,6 +15,7 @@
 
 #include "dexlock/error.hpp"
 #include "failover/guard_message.hpp"
+#include "process/process_handle.hpp"
 #include "system/unique_fd.hpp"
 
 namespace dexlock {
@@ -53,7 +54,7 @@ class GuardLink {
   GuardLink() = default;
 
   UniqueFd socket_;
-  UniqueFd process_;
+  ProcessHandle process_;
   pid_t pid_ = 0;
   GuardGreeting greeting_;
 };

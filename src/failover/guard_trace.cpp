@@ -1,31 +1,27 @@
 #include "failover/guard_trace.hpp"
 
-#include <poll.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <fstream>
 #include <limits>
 #include <system_error>
 
 #include "failover/guard_message.hpp"
 #include "lock/fields.hpp"
+#include "process/process_handle.hpp"
 #include "process/process_tree.hpp"
 #include "system/small_file.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::string_view kFile = "guard-trace";
 constexpr std::string_view kNewFile = "guard-trace.new";
-constexpr std::size_t kBytesMax = 256 * 1024;
-constexpr int kDeathLimitMs = 5'000;
+constexpr std::chrono::milliseconds kDeathLimit{5'000};
 
-std::string boot_id() {
-  return read_small("/proc/sys/kernel/random/boot_id", kBytesMax).value_or("-\n");
-}
+std::string boot_id() { return read_whole("/proc/sys/kernel/random/boot_id").value_or("-\n"); }
 
 // NAME=PID.START
 std::optional<ProcessStat> guard_of(const GuardTrace& trace) {
@@ -49,7 +45,7 @@ std::optional<ProcessStat> guard_of(const GuardTrace& trace) {
 Result<void> leave_trace(const std::filesystem::path& directory, const GuardTrace& trace) {
   const std::string text = boot_id() + trace.mark + '\n' + trace.group + '\n' +
                            text_of(words_of(Will{.stop = trace.stop, .fence = {}}));
-  if (read_small(directory / kFile, kBytesMax) == text) {
+  if (read_whole(directory / kFile) == text) {
     return {};
   }
   std::ofstream file(directory / kNewFile);
@@ -75,7 +71,7 @@ void forget_trace(const std::filesystem::path& directory, const std::string& mar
 }
 
 std::optional<GuardTrace> read_trace(const std::filesystem::path& directory) {
-  const auto text = read_small(directory / kFile, kBytesMax);
+  const auto text = read_whole(directory / kFile);
   const std::string boot = boot_id();
   if (!text || !text->starts_with(boot)) {
     return std::nullopt;
@@ -102,13 +98,9 @@ bool kill_guard(const GuardTrace& trace) {
   if (!guard) {
     return true;
   }
-  const UniqueFd handle(static_cast<int>(::syscall(SYS_pidfd_open, guard->pid, 0)));
-  if (!guard_of(trace)) {  // the number was somebody else's by then, perhaps
-    return true;
-  }
-  ::syscall(SYS_pidfd_send_signal, handle.get(), SIGKILL, nullptr, 0);
-  pollfd end{.fd = handle.get(), .events = POLLIN, .revents = 0};
-  return ::poll(&end, 1, kDeathLimitMs) == 1;
+  const ProcessHandle handle(*guard);
+  handle.signal(SIGKILL);
+  return handle.exits_within(kDeathLimit);
 }
 
 }  // namespace dexlock

@@ -153,8 +153,8 @@ std::optional<std::string> GuardedLease::watch() {
     return std::nullopt;
   }
   if (!holds() || lease_->elapsed() >= ladder_.signal_at) {
-    const std::string why = lease_->loss();
-    return why.empty() ? "no majority of the lock servers confirmed the lock in time" : why;
+    const nanoseconds now = boot_time();
+    return pauses_.explain_loss(lease_->loss(), now, now - lease_->elapsed(), settings_.timeout);
   }
   feed();
   const nanoseconds term = boot_time() - lease_->elapsed();
@@ -164,6 +164,8 @@ std::optional<std::string> GuardedLease::watch() {
   }
   return std::nullopt;
 }
+
+void GuardedLease::plan_wake_up(nanoseconds at) { pauses_.plan(boot_time(), at); }
 
 void GuardedLease::feed() const {
   if (watchdog_ && holds() && may_feed(lease_->elapsed(), watchdog_->time(), ladder_)) {

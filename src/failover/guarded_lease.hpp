@@ -16,6 +16,7 @@
 #include "dexlock/lease.hpp"
 #include "failover/guard_message.hpp"
 #include "lease/timing.hpp"
+#include "process/pause_meter.hpp"
 #include "process/watchdog.hpp"
 #include "system/call_inbox.hpp"
 
@@ -54,6 +55,8 @@ class GuardedLease {
 
   // Why the package must be stopped now; nothing: the lease goes on, and its renewals are told.
   [[nodiscard]] std::optional<std::string> watch();
+  // Call this before each wait, so that watch() can report a pause as the cause of a loss.
+  void plan_wake_up(std::chrono::nanoseconds at);
   void feed() const;
   // When watch() will say that, without a renewal. Requires: has().
   [[nodiscard]] std::chrono::nanoseconds signal_at() const;
@@ -78,6 +81,7 @@ class GuardedLease {
   Tell tell_;
   LeaseOptions settings_;
   StopLadder ladder_{};
+  PauseMeter pauses_;
   std::string watchdog_device_;
   std::optional<Watchdog> watchdog_;
   std::unique_ptr<Lease> lease_;

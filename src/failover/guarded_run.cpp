@@ -140,7 +140,7 @@ std::optional<std::chrono::nanoseconds> GuardedRun::next_time() const {
   if (killing_) {
     return boot_time() + kKillPoll;
   }
-  return job_ ? std::optional(job_->deadline()) : std::nullopt;
+  return job_ ? std::optional(job_->next_time()) : std::nullopt;
 }
 
 std::vector<int> GuardedRun::fds() const {

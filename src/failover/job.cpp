@@ -2,15 +2,16 @@
 
 #include <fcntl.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <string_view>
 
+#include "process/process_handle.hpp"
 #include "system/boot_time.hpp"
 #include "system/start_child.hpp"
 
@@ -65,7 +66,7 @@ Job::Job(const PackageStep& step, const PackageTree& tree, const std::vector<std
   }
   pid_ = *started;
   children_.expect(pid_);
-  handle_ = UniqueFd(static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0)));
+  handle_ = open_exit_fd(pid_);
 }
 
 Job::~Job() {
@@ -73,6 +74,10 @@ Job::~Job() {
     kill();
   }
   children_.forget(pid_);
+}
+
+std::chrono::nanoseconds Job::next_time() const {
+  return handle_.get() >= 0 ? deadline_ : std::min(deadline_, boot_time() + kExitPoll);
 }
 
 void Job::kill() const {

@@ -45,7 +45,10 @@ class Job {
   [[nodiscard]] int output_fd() const { return output_.get(); }
   // What it has left behind may go on to speak there, and must not be kept from it.
   [[nodiscard]] UniqueFd take_output() { return std::move(output_); }
-  [[nodiscard]] std::chrono::nanoseconds deadline() const { return deadline_; }
+  // When to call ended() again at the latest.
+  [[nodiscard]] std::chrono::nanoseconds next_time() const;
+  // True until ended() has returned a result.
+  [[nodiscard]] bool is_running() const { return !end_; }
 
  private:
   void look();

@@ -158,7 +158,7 @@ void LastWill::give_up(const std::string& why) {
 }
 
 std::chrono::nanoseconds LastWill::next_time() const {
-  return job_ ? job_->deadline() : boot_time() + kSweepPoll;
+  return job_ ? job_->next_time() : boot_time() + kSweepPoll;
 }
 
 }  // namespace dexlock

@@ -66,8 +66,8 @@ Result<PackageSettings> PackageLoad::result() const {
 std::optional<std::chrono::nanoseconds> PackageLoad::next_time() const {
   std::optional<std::chrono::nanoseconds> next;
   for (const Question& question : questions_) {
-    if (question.job->end_fd() >= 0) {
-      const auto at = question.job->deadline();
+    if (question.job->is_running()) {
+      const auto at = question.job->next_time();
       next = std::min(next.value_or(at), at);
     }
   }
@@ -77,7 +77,7 @@ std::optional<std::chrono::nanoseconds> PackageLoad::next_time() const {
 std::vector<int> PackageLoad::fds() const {
   std::vector<int> all;
   for (const Question& question : questions_) {
-    if (question.job->end_fd() >= 0) {
+    if (question.job->is_running()) {
       all.push_back(question.job->end_fd());
       all.push_back(question.job->output_fd());
     }

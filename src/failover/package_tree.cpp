@@ -14,10 +14,8 @@
 namespace dexlock {
 namespace {
 
-constexpr std::size_t kEnvironmentBytesMax = 1 << 20;
-
 bool has_setting(pid_t pid, const std::string& setting) {
-  const auto text = read_small("/proc/" + std::to_string(pid) + "/environ", kEnvironmentBytesMax);
+  const auto text = read_whole("/proc/" + std::to_string(pid) + "/environ");
   return text && ('\0' + *text).find('\0' + setting + '\0') != std::string::npos;
 }
 
@@ -61,9 +59,7 @@ std::vector<ProcessStat> PackageTree::processes() const {
       std::ranges::for_each(processes_below(head.pid, nullptr), add);
     }
   }
-  std::erase_if(found, [](const ProcessStat& process) {
-    return process.state == 'Z' || process.state == 'X';
-  });
+  std::erase_if(found, has_ended);
   return found;
 }
 

@@ -23,7 +23,7 @@ StepEnd output_of(const PackageStep& step, const JobOutput& kept) {
     }
     std::array<pollfd, 2> watched{pollfd{job.end_fd(), POLLIN, 0},
                                   pollfd{job.output_fd(), POLLIN, 0}};
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(job.deadline() - boot_time());
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(job.next_time() - boot_time());
     ::poll(watched.data(), watched.size(),
            static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 1'000)));
   }

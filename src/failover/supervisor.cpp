@@ -58,6 +58,10 @@ class Supervisor {
   }
 
   Result<void> go() {
+    if (signals_.fd() < 0) {
+      return fail(Errc::io,
+                  "cannot receive signals: signalfd failed; raise the limit on open files");
+    }
     wish();
     if (const auto begun = package_.begin(); !begun) {
       return begun;
@@ -213,9 +217,8 @@ class Supervisor {
   }
 
   void wait() {
-    timer_.set(next_time());
-    std::vector<int> fds{package_.fd(), signals_.fd(),    watch_->fd(),
-                         timer_.fd(),   events_.end_fd(), events_.output_fd()};
+    std::vector<int> fds{package_.fd(), signals_.fd(), watch_->fd(), events_.end_fd(),
+                         events_.output_fd()};
     if (load_) {
       const std::vector<int> of_load = load_->fds();
       fds.insert(fds.end(), of_load.begin(), of_load.end());
@@ -224,7 +227,7 @@ class Supervisor {
     for (const int fd : fds) {
       watched.push_back({.fd = fd, .events = POLLIN, .revents = 0});
     }
-    ::poll(watched.data(), watched.size(), -1);
+    timer_.poll_until(watched, next_time());
     if (watched[0].revents != 0) {
       package_.hear();
     }

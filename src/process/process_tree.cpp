@@ -1,9 +1,5 @@
 #include "process/process_tree.hpp"
 
-#include <signal.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
@@ -11,7 +7,7 @@
 #include <string>
 #include <system_error>
 
-#include "system/unique_fd.hpp"
+#include "process/process_handle.hpp"
 
 namespace dexlock {
 namespace {
@@ -37,12 +33,12 @@ bool has_other_threads(pid_t pid) {
   return false;
 }
 
+}  // namespace
+
 bool has_ended(const ProcessStat& process) {
   const bool zombie = process.state == 'Z' || process.state == 'X';
   return zombie && !has_other_threads(process.pid);
 }
-
-}  // namespace
 
 std::vector<ProcessStat> all_processes() {
   std::vector<ProcessStat> found;
@@ -96,11 +92,7 @@ std::vector<ProcessStat> processes_below(pid_t root, const Cgroup* group,
 
 void signal_each(const std::vector<ProcessStat>& processes, int signal) {
   for (const ProcessStat& process : processes) {
-    const UniqueFd handle(static_cast<int>(::syscall(SYS_pidfd_open, process.pid, 0)));
-    const auto now = read_process_stat(process.pid);
-    if (handle.get() >= 0 && now && now->start == process.start) {
-      ::syscall(SYS_pidfd_send_signal, handle.get(), signal, nullptr, 0);
-    }
+    ProcessHandle(process).signal(signal);
   }
 }
 

@@ -15,6 +15,9 @@
 
 namespace dexlock {
 
+// Returns true for a zombie whose threads have all exited.
+[[nodiscard]] bool has_ended(const ProcessStat& process);
+
 // All of this machine that this process may see.
 [[nodiscard]] std::vector<ProcessStat> all_processes();
 

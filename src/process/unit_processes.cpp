@@ -111,7 +111,7 @@ std::vector<ProcessStat> processes_of_units(const std::set<std::string>& units) 
   };
   std::vector<ProcessStat> found = all_processes();
   std::erase_if(found, [&](const ProcessStat& process) {
-    return process.state == 'Z' || process.state == 'X' || !is_in(groups_of(process.pid));
+    return has_ended(process) || !is_in(groups_of(process.pid));
   });
   return found;
 }

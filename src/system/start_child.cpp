@@ -63,9 +63,14 @@ bool prepare(Start& start, bool moves) {
   if (moves && !enter(program.group) && !program.unwaited) {
     return false;
   }
-  program.apart ? ::setsid() : ::setpgid(0, 0);
+  // If a session is refused, a process group is enough to signal the child and its descendants.
+  if (!(program.apart && ::setsid() >= 0) && ::setpgid(0, 0) != 0) {
+    return false;
+  }
   if (program.dies_with_us) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) {
+      return false;
+    }
     if (::getppid() != start.parent) {
       ::_exit(kNotFound);  // it died before the line above
     }

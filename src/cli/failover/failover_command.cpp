@@ -22,6 +22,7 @@
 #include "cli/failover/failover_metrics.hpp"
 #include "cli/failover/failover_text.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "failover/guard.hpp"
@@ -31,6 +32,7 @@
 #include "failover/package_places.hpp"
 #include "failover/supervisor.hpp"
 #include "failover/supervisor_lock.hpp"
+#include "process/stop_support.hpp"
 
 namespace dexlock {
 namespace {
@@ -103,6 +105,9 @@ int signal_supervisor(const FailoverOptions& options, int signal) {
 
 int run_package(const FailoverOptions& options) {
   const std::string& name = options.names.front();
+  if (const auto supported = check_stop_support(); !supported) {
+    return failed_by(supported.error());
+  }
   auto settings = load_package(name);
   if (!settings) {
     return failed_by(settings.error());
@@ -287,7 +292,7 @@ int check_packages(const FailoverOptions& options) {
     if (findings.problems.empty()) {
       std::string text = fmt::format("package {}: fine\n", name);
       for (const std::string& note : findings.notes) {
-        text += "  " + note + '\n';
+        text += "  " + shown_text(note) + '\n';
       }
       if (settings->watchdog.empty()) {
         text +=

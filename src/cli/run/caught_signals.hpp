@@ -35,6 +35,9 @@ class CaughtSignals {
     }
     ::pthread_sigmask(SIG_BLOCK, &set, &before_);
     fd_ = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd_ < 0) {  // Blocked signals would be lost, so they keep their default action instead.
+      ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+    }
   }
   ~CaughtSignals() { ::close(fd_); }
   CaughtSignals(const CaughtSignals&) = delete;

@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +15,9 @@
 #include "cli/run/caught_signals.hpp"
 #include "cli/run/die_of.hpp"
 #include "cli/text/standard_streams.hpp"
+#include "process/stop_support.hpp"
+#include "system/boot_time.hpp"
+#include "system/boot_timer.hpp"
 
 namespace dexlock {
 namespace {
@@ -47,28 +49,26 @@ int wait_for(pid_t holder, int line, const CaughtSignals& signals) {
 }  // namespace
 
 void wait_until(std::chrono::nanoseconds moment, Lease& lease, const CaughtSignals& signals) {
-  const UniqueFd timer(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC));
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(moment);
-  const itimerspec at{
-      .it_interval = {},
-      .it_value = {.tv_sec = seconds.count(), .tv_nsec = (moment - seconds).count()}};
-  ::timerfd_settime(timer.get(), TFD_TIMER_ABSTIME, &at, nullptr);
-  std::array<pollfd, 3> watched{pollfd{timer.get(), POLLIN, 0}, pollfd{lease.loss_fd(), POLLIN, 0},
+  const BootTimer timer;
+  std::array<pollfd, 2> watched{pollfd{lease.loss_fd(), POLLIN, 0},
                                 pollfd{signals.fd(), POLLIN, 0}};
   while (true) {
-    ::poll(watched.data(), watched.size(), -1);
+    timer.poll_until(watched, moment);
     while (const auto signal = signals.next()) {
       if (ends_the_wait(*signal)) {
         return;
       }
     }
-    if (watched[0].revents != 0 || watched[1].revents != 0) {
+    if (watched[0].revents != 0 || boot_time() >= moment) {
       return;
     }
   }
 }
 
 Result<Front> Front::begin(std::optional<int>& status) {
+  if (const auto supported = check_stop_support(); !supported) {
+    return std::unexpected(supported.error());
+  }
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
     return fail(Errc::io, std::string("cannot make a pipe: ") + std::strerror(errno));
@@ -81,7 +81,9 @@ Result<Front> Front::begin(std::optional<int>& status) {
     return fail(Errc::io, std::string("cannot start a process: ") + std::strerror(errno));
   }
   if (holder == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) {
+      return fail(Errc::io, std::string("prctl(PR_SET_PDEATHSIG) failed: ") + std::strerror(errno));
+    }
     if (::getppid() != front) {
       ::_exit(1);  // it died before the line above
     }

@@ -56,7 +56,9 @@ bool is_end_of_sentinel(int error) { return error == EPIPE || error == ECONNRESE
 
 std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
     Sentinel& sentinel, const Sentinel::Program& program, std::chrono::nanoseconds deadline) {
-  ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // heir of what the sentinel might leave
+  if (::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {  // to adopt what a killed sentinel leaves behind
+    return std::unexpected(NotRun{errno});
+  }
   const bool foreground = in_foreground();
   sentinel.start(program, foreground, deadline);
   const auto patience = std::chrono::ceil<std::chrono::milliseconds>(deadline - boot_time());

@@ -2,11 +2,11 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/timerfd.h>
 
 #include <algorithm>
 #include <array>
 #include <string>
+#include <utility>
 
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
@@ -34,8 +34,7 @@ Guardian::Guardian(const Watched& watched, GuardedProcess& process,
       watchdog_(watchdog),
       started_at_(boot_time()),
       woke_at_(started_at_),
-      ladder_(ladder_of(options_)),
-      timer_(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)) {}
+      ladder_(ladder_of(options_)) {}
 
 void Guardian::watch() {
   while (!finished()) {
@@ -58,8 +57,8 @@ void Guardian::watch() {
   ended_at_ = elapsed();
   if (process_.overdue() && !stopping_) {
     complain_at_once("lock " + options_.lease.name +
-                     " is lost: this process was stopped for too long; the command was killed "
-                     "meanwhile");
+                     " is lost: this process was paused for too long (by a suspend, SIGSTOP or "
+                     "overload); the command was killed meanwhile");
   }
   if (!stopping_ && !too_long_ &&
       !process_.unguarded()) {  // else all that was left had to end as well
@@ -146,8 +145,15 @@ void Guardian::limit_time() {
     return;
   }
   const bool kill = age() >= *limit_ + (ladder_.kill_at - ladder_.signal_at);
-  if (kill || !too_long_) {
-    process_.signal_all(kill ? SIGKILL : options_.signal);
+  if (kill) {
+    process_.signal_all(SIGKILL);
+  } else if (options_.signals_command_alone && !process_.ended()) {
+    if (!too_long_) {
+      process_.signal_command(options_.signal);
+    }
+  } else if (!std::exchange(all_asked_to_stop_, true)) {
+    // With --signals-to command, this reaches the processes that the command has left behind.
+    process_.signal_all(options_.signal);
   }
   too_long_ = true;
 }
@@ -167,10 +173,9 @@ void Guardian::step_ladder() {
     process_.signal_all(SIGKILL);
   }
   if (begins) {
-    const std::string why = lease_.loss();
-    complain_at_once("lock " + options_.lease.name + " is lost: " +
-                     (why.empty() ? "no majority of the lock servers confirmed it in time" : why) +
-                     "; stopping the command");
+    const std::string why = pauses_.explain_loss(lease_.loss(), stopping_at_, stopping_at_ - so_far,
+                                                 options_.lease.timeout);
+    complain_at_once("lock " + options_.lease.name + " is lost: " + why + "; stopping the command");
     tell_who_refuses();
   }
 }
@@ -204,26 +209,25 @@ void Guardian::wait() {
     pause = next.count() > 0 ? std::min(pause, rest) : rest;
   }
   if (asked_) {
-    pause = std::clamp(asked_->time_left(), nanoseconds(1), pause);
+    pause = std::clamp(asked_->next_check(), nanoseconds(1), pause);
   }
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(pause);
-  const itimerspec spec{
-      .it_interval = {},
-      .it_value = {.tv_sec = seconds.count(), .tv_nsec = (pause - seconds).count()}};
-  ::timerfd_settime(timer_.get(), 0, &spec, nullptr);
-  std::array<pollfd, 6> watched{pollfd{watched_.signals.fd(), POLLIN, 0},
-                                pollfd{timer_.get(), POLLIN, 0},
+  std::array<pollfd, 5> watched{pollfd{watched_.signals.fd(), POLLIN, 0},
                                 pollfd{watched_.wanted.fd(), POLLIN, 0},
                                 pollfd{asked_ ? asked_->fd() : -1, POLLIN, 0},
                                 pollfd{stopping_ ? -1 : lease_.loss_fd(), POLLIN, 0},
                                 pollfd{process_.ended() ? -1 : process_.news_fd(), POLLIN, 0}};
-  ::poll(watched.data(), watched.size(), -1);
+  const nanoseconds now = boot_time();
+  pauses_.plan(now, now + pause);
+  timer_.poll_until(watched, now + pause);
   woke_at_ = boot_time();
 }
 
 void Guardian::pass_signals() {
   while (const auto signal = watched_.signals.next()) {
-    told_to_end_ = ends_the_wait(*signal) ? signal : told_to_end_;
+    // A job may survive SIGHUP and finish, so SIGHUP must not hide an earlier signal.
+    if (ends_the_wait(*signal) && (!told_to_end_ || *signal != SIGHUP)) {
+      told_to_end_ = signal;
+    }
     if (process_.reap()) {
       continue;
     }

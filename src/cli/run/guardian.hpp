@@ -16,8 +16,9 @@
 #include "cli/run/run_options.hpp"
 #include "cli/run/wanted_news.hpp"
 #include "dexlock/lease.hpp"
+#include "process/pause_meter.hpp"
 #include "process/watchdog.hpp"
-#include "system/unique_fd.hpp"
+#include "system/boot_timer.hpp"
 
 namespace dexlock {
 
@@ -83,9 +84,11 @@ class Guardian {
   std::optional<std::string> replaced_by_;
   bool warned_ = false;
   bool too_long_ = false;
+  bool all_asked_to_stop_ = false;  // because of --max-run or --replace
   std::optional<int> told_to_end_;
   StopLadder ladder_;
-  UniqueFd timer_;
+  BootTimer timer_;
+  PauseMeter pauses_;
   bool stopping_ = false;
   nanoseconds stopping_from_{};  // so far into the lease
   nanoseconds stopping_at_{};    // on the clock that runs through suspend

@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include "cli/run/die_of.hpp"
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
+#include "process/process_handle.hpp"
 #include "system/environment.hpp"
 #include "system/start_child.hpp"
 
@@ -38,7 +38,7 @@ Hook::Hook(std::string option, const std::string& command, const std::vector<std
     return;
   }
   pid_ = *started;
-  handle_ = UniqueFd(static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0)));
+  handle_ = open_exit_fd(pid_);
 }
 
 Hook::~Hook() { end(); }
@@ -54,6 +54,11 @@ void Hook::end() {
 
 std::chrono::nanoseconds Hook::time_left() const {
   return std::max(deadline_ - boot_time(), std::chrono::nanoseconds(0));
+}
+
+std::chrono::nanoseconds Hook::next_check() const {
+  return handle_.get() >= 0 ? time_left()
+                            : std::min<std::chrono::nanoseconds>(time_left(), kExitPoll);
 }
 
 std::optional<int> Hook::ended() {
@@ -74,7 +79,7 @@ std::optional<int> run_hook(Hook& hook, const CaughtSignals& signals, int& signa
       return status;
     }
     std::array<pollfd, 2> watched{pollfd{hook.fd(), POLLIN, 0}, pollfd{signals.fd(), POLLIN, 0}};
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(hook.time_left());
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(hook.next_check());
     ::poll(watched.data(), watched.size(), static_cast<int>(left.count()));
     while (const auto came = signals.next()) {
       if (ends_the_wait(*came)) {

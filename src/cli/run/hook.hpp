@@ -30,9 +30,11 @@ class Hook {
   [[nodiscard]] std::optional<int> ended();
   // Readable when it has ended.
   [[nodiscard]] int fd() const { return handle_.get(); }
-  [[nodiscard]] std::chrono::nanoseconds time_left() const;
+  // How long the caller may wait on fd() before it calls ended() again.
+  [[nodiscard]] std::chrono::nanoseconds next_check() const;
 
  private:
+  [[nodiscard]] std::chrono::nanoseconds time_left() const;
   void end();
 
   std::string option_;

@@ -6,8 +6,6 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
-#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -21,7 +19,10 @@
 
 #include "cli/run/terminal.hpp"
 #include "cli/text/standard_streams.hpp"
+#include "process/process_handle.hpp"
 #include "process/process_tree.hpp"
+#include "process/stop_support.hpp"
+#include "system/boot_timer.hpp"
 #include "system/environment.hpp"
 #include "system/start_child.hpp"
 
@@ -48,25 +49,28 @@ constexpr std::size_t kTextsAt = kWordsAt + sizeof(std::size_t);
 class Watch {
  public:
   Watch(int socket, std::span<const std::string> words) : socket_(socket), words_(words) {
-    ::setpgid(0, 0);  // no signal to the group of `run` is for it
-    ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+    require(::setpgid(0, 0) == 0);  // no signal to the group of `run` is for it
+    require(::prctl(PR_SET_CHILD_SUBREAPER, 1) == 0);
     ::signal(SIGCHLD, SIG_DFL);  // some start their jobs with it ignored
     sigset_t all;
     sigfillset(&all);
-    ::sigprocmask(SIG_SETMASK, &all, nullptr);
+    require(::sigprocmask(SIG_SETMASK, &all, nullptr) == 0);
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
     ended_ = ::signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
-    deadline_ = ::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
+    require(ended_ >= 0);
   }
 
   [[noreturn]] void go_on() {
     while (true) {
       const short hear_and_tell = unsent_ ? POLLIN | POLLOUT : POLLIN;
-      std::array<pollfd, 3> watched{pollfd{socket_, hear_and_tell, 0}, pollfd{ended_, POLLIN, 0},
-                                    pollfd{deadline_, POLLIN, 0}};
-      ::poll(watched.data(), watched.size(), -1);
+      std::array<pollfd, 2> watched{pollfd{socket_, hear_and_tell, 0}, pollfd{ended_, POLLIN, 0}};
+      if (armed_) {
+        timer_.poll_until(watched, latest_);
+      } else {
+        ::poll(watched.data(), watched.size(), -1);
+      }
       signalfd_siginfo ignored{};
       while (::read(ended_, &ignored, sizeof ignored) > 0) {
       }
@@ -76,7 +80,8 @@ class Watch {
       // What has been put off is heard first.
       if ((watched[0].revents & ~POLLOUT) != 0) {
         hear();
-      } else if (watched[2].revents != 0 && is_over()) {
+      } else if (armed_ && boot_time() >= latest_ && !has_unread_message()) {
+        armed_ = false;
         kill_all();
         overdue_ = true;
       }
@@ -85,6 +90,19 @@ class Watch {
   }
 
  private:
+  // The sentinel starts nothing if one of the calls that it depends on has failed.
+  void require(bool succeeded) {
+    if (!succeeded && setup_error_ == 0) {
+      setup_error_ = errno;
+    }
+  }
+
+  // A later deadline may have arrived while this process was stopped after its wait.
+  [[nodiscard]] bool has_unread_message() const {
+    pollfd message{.fd = socket_, .events = POLLIN, .revents = 0};
+    return ::poll(&message, 1, 0) == 1;
+  }
+
   void hear() {
     const ssize_t size = ::recv(socket_, nullptr, 0, MSG_PEEK | MSG_TRUNC);
     if (size < 0 && errno == EINTR) {
@@ -124,21 +142,17 @@ class Watch {
   void set_deadline(const std::string& said) {
     std::int64_t at = 0;
     std::memcpy(&at, said.data() + kDeadlineAt, std::min(sizeof at, said.size() - kDeadlineAt));
-    constexpr std::int64_t kSecond = 1'000'000'000;
-    const itimerspec spec{.it_interval = {},
-                          .it_value = {.tv_sec = at / kSecond, .tv_nsec = at % kSecond}};
     latest_ = std::chrono::nanoseconds(at);
-    ::timerfd_settime(deadline_, TFD_TIMER_ABSTIME, &spec, nullptr);
-  }
-
-  [[nodiscard]] bool is_over() const {
-    std::uint64_t times = 0;
-    return ::read(deadline_, &times, sizeof times) == sizeof times;
+    armed_ = true;
   }
 
   void start(std::span<const std::string> words, std::vector<std::string> settings,
              bool foreground) {
     overdue_ = false;
+    if (setup_error_ != 0) {
+      tell({Sentinel::News::Kind::not_run, 0, setup_error_, {}});
+      return;
+    }
     const ChildProgram program{.words = words,
                                .settings = std::move(settings),
                                .dies_with_us = true,
@@ -185,6 +199,13 @@ class Watch {
   // What is killed may have started something meanwhile. That the command has ended is told when
   // nothing is left.
   void kill_all() const {
+    // These two work even if /proc hides the processes or cannot be read at the moment.
+    if (command_pid_ != 0) {
+      ::kill(-command_pid_, SIGKILL);
+      if (group_) {
+        group_->kill();
+      }
+    }
     // Looked at twice: a process may have got a number that one look had passed already.
     int looks = 0;
     for (int empty = 0; empty < 2;) {
@@ -210,7 +231,9 @@ class Watch {
   std::span<const std::string> words_;
   std::optional<Cgroup> group_;  // since something was started there
   int ended_ = -1;
-  int deadline_ = -1;
+  int setup_error_ = 0;
+  BootTimer timer_;
+  bool armed_ = false;  // the deadline is set, and nothing has been killed for it yet
   std::chrono::nanoseconds latest_{};  // the deadline; none: nothing may be started
   bool overdue_ = false;
   std::optional<Sentinel::News> unsent_;
@@ -227,6 +250,9 @@ std::string with_deadline(char what, std::chrono::nanoseconds deadline) {
 }  // namespace
 
 Result<Sentinel> Sentinel::begin(std::span<const std::string> words) {
+  if (const auto supported = check_stop_support(); !supported) {
+    return std::unexpected(supported.error());
+  }
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) {
     return fail(Errc::io, std::string("cannot guard a command: ") + std::strerror(errno));
@@ -326,9 +352,7 @@ std::optional<Sentinel::News> Sentinel::next(std::chrono::milliseconds wait) {
 }
 
 bool Sentinel::ends_within(std::chrono::milliseconds limit) const {
-  const UniqueFd handle(static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0)));
-  pollfd end{.fd = handle.get(), .events = POLLIN, .revents = 0};
-  return ::poll(&end, 1, static_cast<int>(limit.count())) == 1;
+  return ProcessHandle(pid_).exits_within(limit);
 }
 
 void Sentinel::let_go() {

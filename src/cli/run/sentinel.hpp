@@ -47,7 +47,7 @@ class Sentinel {
   };
 
   // To be called early: each page of memory that was written before is copied when it is written
-  // again. io: it could not be made.
+  // again. io: it could not be made, or it could not stop a command on this system.
   [[nodiscard]] static Result<Sentinel> begin(std::span<const std::string> words);
   Sentinel(Sentinel&&) = default;
   Sentinel& operator=(Sentinel&&) = delete;

@@ -1,0 +1,15 @@
+// Checks that this process may use the system calls that stopping its work depends on. A seccomp
+// profile, a sandbox or an emulator can refuse any of them. The pidfd calls are not checked,
+// because ProcessHandle works without them.
+//
+// Threads: any.
+#pragma once
+
+#include "dexlock/error.hpp"
+
+namespace dexlock {
+
+// Tries each call in a way that changes nothing. Returns Errc::io for the first call that fails.
+[[nodiscard]] Result<void> check_stop_support();
+
+}  // namespace dexlock
