@@ -227,10 +227,15 @@ tell_quiet() {                                # seconds since the last heartbeat
   then=$(stat -c %Z "$lock/p.$pointer" || stat -f %c "$lock/p.$pointer"); now=$(date +%s); answer='! bad'
   case $now:$then in :*|*:|*[!0-9:]*) ;; *) test "$then" -gt "$now" || answer="= $((now - then))";; esac; }
 
+try_write() {                                 # as a change does; `proposed` serves while tmp is a file
+  new_temp; test -d "$dir/tmp" || temp=$dir/proposed/$temp_name; answer='! write'
+  test ! -d "$dir/$active" || test -w "$dir/$active" || return
+  mkdir "$temp" && echo test > "$temp/c" && { test "$sync_by" = all || flush "$temp/c"; } && answer=ok; rm -rf "$temp"; }
+
 # Names the fields of a request by its verb, and refuses what makes no sense.
 is_valid() {
   answer='! bad'; old=$field1
-  case $verb in [ABEFNOPRS]) return;; esac
+  case $verb in [ABEFNOPRSW]) return;; esac
   case $verb$key in X-) ;; X*) is_word "$key" || return;; ?*[!a-z0-9_%-]*) return 1;; esac
   test ${#key} -le 200 || return
   case $where in *[!a-z0-9.]*|*.*.*.*) return 1;; ?*".$incarnation.e"?*) ;; *) absent; return;; esac
@@ -252,7 +257,7 @@ while read -r id verb where key field1 field2 field3 field4 field5 rest; do
   case $id in ''|*[!0-9]*|??????????*) id=0 verb=;; esac
   # shellcheck disable=SC2086  # counts the fields: no globbing (set -f), split at blanks only
   set -- $where $key $field1 $field2 $field3 $field4 $field5 ${rest:+more}
-  case $verb$# in G2|Q2|D2|C7|H4|T4|L2|K1|X2|F3|A2|N0|S0|[ABEFOPR]?) ;; *) echo "$id ?"; continue;; esac
+  case $verb$# in G2|Q2|D2|C7|H4|T4|L2|K1|X2|F3|A2|N0|S0|W0|[ABEFOPR]?) ;; *) echo "$id ?"; continue;; esac
   lock=$dir/$where/$key after_reply=; if is_valid; then
     case $verb in [GDCHTLQ]) look;; esac
     case $verb$answer in
@@ -261,6 +266,7 @@ while read -r id verb where key field1 field2 field3 field4 field5 rest; do
     C-) test "$old" != - || create;;
     H=) test "$old" != "$pointer" || swap "$((version + 1)).$content.$beats" "$content";;
     Q=) tell_quiet;; T=) post_ticket;; L=) list_tickets;; K*) list_keys;; N*) answer=ok;; S*) tell_facts;;
+    W*) try_write;;
     P*) eval "$where $key $field1 $field2 $field3 $field4 $field5 $rest"; answer=ok;;
     [ABEFORX]*) change_group;; esac; fi
   reply; case $after_reply$answer in clean=|cleanok*) clean;; esac; done

@@ -352,6 +352,15 @@ Result<std::vector<std::string>> EmbeddedAcceptor::names(const Where& where) {
   return keys;
 }
 
+Result<std::vector<std::string>> EmbeddedAcceptor::names_after(const Where& where,
+                                                               std::string_view after,
+                                                               std::size_t most) {
+  if (const auto here = check_place(where); !here) {
+    return std::unexpected(here.error());
+  }
+  return store_->keys_after(after, most);
+}
+
 Result<std::vector<std::string>> EmbeddedAcceptor::close_to_new_names(const Where& where,
                                                                       const std::string& why) {
   if (auto here = names(where); !here) {

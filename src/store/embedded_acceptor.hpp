@@ -98,6 +98,10 @@ class EmbeddedAcceptor {
 
   // The names of all locks ever used here, sorted.
   [[nodiscard]] Result<std::vector<std::string>> names(const Where& where);
+  // Returns the first `most` of them after `after`. The list may include kSuccessorKey.
+  [[nodiscard]] Result<std::vector<std::string>> names_after(const Where& where,
+                                                             std::string_view after,
+                                                             std::size_t most);
 
   // From now on this store takes part in nothing about a lock that it has never heard of: the
   // answer is `why`. If that is empty it does again. The names of all locks that it has heard of.

@@ -298,6 +298,28 @@ Result<std::vector<std::string>> EmbeddedStore::keys() {
   return std::vector<std::string>(found.begin(), found.end());
 }
 
+Result<std::vector<std::string>> EmbeddedStore::keys_after(std::string_view after,
+                                                           std::size_t most) {
+  std::set<std::string> found;
+  const auto walk = [&](LmdbEnv::Txn& table) {
+    std::size_t taken = 0;
+    return table.walk_after(after, [&](std::string_view key, std::string_view) {
+      found.emplace(key);
+      return ++taken < most;
+    });
+  };
+  const auto done = read_with([&](LmdbEnv::Txn& records, LmdbEnv::Txn& soft, std::string_view) {
+    found.clear();
+    return sequence([&] { return walk(records); }, [&] { return walk(soft); });
+  });
+  if (!done) {
+    return std::unexpected(done.error());
+  }
+  std::vector<std::string> keys(found.begin(), found.end());
+  keys.resize(std::min(keys.size(), most));
+  return keys;
+}
+
 Result<std::vector<EmbeddedStore::Named>> EmbeddedStore::cells_after(std::string_view after,
                                                                      std::size_t most) {
   std::vector<Named> found;
