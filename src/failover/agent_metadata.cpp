@@ -80,13 +80,14 @@ Result<AgentMetadata> parse_agent_metadata(const std::string& xml) {
     return fail(Errc::bad_config, "its metadata describes no resource-agent");
   }
   AgentMetadata metadata;
-  const Tree parameters = root->get_child("parameters", Tree());
+  const Tree empty;  // Boost 1.85 and later refuse a temporary as the default.
+  const Tree& parameters = root->get_child("parameters", empty);
   for (const auto& [name, parameter] : parameters) {
     if (name == "parameter") {
       take_parameter(parameter, metadata);
     }
   }
-  const Tree actions = root->get_child("actions", Tree());
+  const Tree& actions = root->get_child("actions", empty);
   for (const auto& [name, action] : actions) {
     if (name == "action") {
       take_action(action, metadata);

@@ -26,6 +26,13 @@ void signal_pidfd(int pidfd, int signal) {
   ::syscall(SYS_pidfd_send_signal, pidfd, signal, nullptr, 0);
 }
 
+// glibc declares P_PIDFD only since 2.36. The kernel has known it since 5.4.
+#if defined(__GLIBC__) && __GLIBC__ == 2 && __GLIBC_MINOR__ < 36
+const auto kByPidfd = static_cast<idtype_t>(3);
+#else
+constexpr idtype_t kByPidfd = P_PIDFD;
+#endif
+
 id_t id_of(int pidfd) { return static_cast<id_t>(pidfd); }
 
 // The status of a child that has ended, reaping it; nothing while it runs.
@@ -33,7 +40,7 @@ std::optional<ChildStatus> reap_now(int pidfd) {
   siginfo_t info{};
   int rc = 0;
   do {
-    rc = ::waitid(P_PIDFD, id_of(pidfd), &info, WEXITED | WNOHANG);
+    rc = ::waitid(kByPidfd, id_of(pidfd), &info, WEXITED | WNOHANG);
   } while (rc != 0 && errno == EINTR);
   if (rc != 0) {
     return ChildStatus{};  // ECHILD: the program ignores SIGCHLD, or reaps every child itself
@@ -215,7 +222,7 @@ void ChildProcess::kill_group() {
     return;
   }
   siginfo_t info{};
-  if (::waitid(P_PIDFD, id_of(pidfd_.get()), &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+  if (::waitid(kByPidfd, id_of(pidfd_.get()), &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
     return;  // reaped by somebody else: the number may belong to a stranger by now
   }
   ::kill(-pid_, SIGKILL);

@@ -110,7 +110,7 @@ bool Uring::exchange(std::vector<Completion>& done) {
     }
     unsigned head = 0;
     unsigned taken = 0;
-    const io_uring_cqe* one = nullptr;
+    io_uring_cqe* one = nullptr;
     io_uring_for_each_cqe(&ring_, head, one) {
       ++taken;
       if (one->user_data != kNobody) {
