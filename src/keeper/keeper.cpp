@@ -76,7 +76,8 @@ class Keeper {
     std::vector<pollfd> watched;
     watched.push_back({.fd = place_.listener(), .events = POLLIN, .revents = 0});
     for (const Kept& kept : kept_) {
-      watched.push_back({.fd = kept.connection.process.get(), .events = POLLIN, .revents = 0});
+      const int process = is_login(kept) ? -1 : kept.connection.process.get();
+      watched.push_back({.fd = process, .events = POLLIN, .revents = 0});
     }
     for (const Caller& caller : callers_) {
       watched.push_back({.fd = caller.socket.get(), .events = POLLIN, .revents = 0});
@@ -159,11 +160,14 @@ class Keeper {
                          .given = Clock::now()});
   }
 
+  // A login is kept even if it fails, so that the next command can back off after a refusal.
+  static bool is_login(const Kept& kept) { return kept.connection.greeting == kNotGreeted; }
+
   // Its process has ended, or says no more. What it still has to say is for the next command.
   static bool has_ended(const Kept& kept) {
     pollfd ends[] = {{.fd = kept.connection.process.get(), .events = POLLIN, .revents = 0},
                      {.fd = kept.connection.output.get(), .events = 0, .revents = 0}};
-    return ::poll(ends, std::size(ends), 0) != 0;
+    return !is_login(kept) && ::poll(ends, std::size(ends), 0) != 0;
   }
 
   void take_callers() {

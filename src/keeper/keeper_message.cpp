@@ -77,9 +77,11 @@ Received receive_message(int socket, KeeperMessage& message) {
   header.msg_control = control.data();
   header.msg_controllen = control.size();
   ssize_t got = 0;
+  // A peer that closes without reading our last message causes one ECONNRESET. Its own messages
+  // are still queued behind that.
   do {
     got = ::recvmsg(socket, &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
-  } while (got < 0 && errno == EINTR);
+  } while (got < 0 && (errno == EINTR || errno == ECONNRESET));
   if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
     return Received::nothing;
   }

@@ -24,6 +24,8 @@
 namespace dexlock {
 
 inline constexpr std::string_view kKeeperHello = "dex-lock-keeper 1 ";
+// The GREETING of a connection whose login is still under way.
+inline constexpr std::string_view kNotGreeted = "-";
 inline constexpr std::size_t kKeeperMessageMax = 48 * 1024;
 inline constexpr std::size_t kConnectionFds = 4;
 

@@ -54,7 +54,7 @@ std::optional<ChildStatus> reap_now(int pidfd) {
   return ChildStatus{.signal = info.si_status};
 }
 
-// Children that were killed but had not yet ended when their owner went.
+// Children that had not yet exited when their owner went.
 class Unreaped {
  public:
   static Unreaped& instance() { return of_this_process<Unreaped>(); }
@@ -139,7 +139,16 @@ Result<void> check_words(const std::vector<std::string>& argv) {
 
 }  // namespace
 
-Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>& argv) {
+void reap_later(UniqueFd pidfd) {
+  if (lift_above_standard(pidfd)) {
+    Unreaped::instance().add(std::move(pidfd));
+  }
+}
+
+void reap_later(pid_t pid) { reap_later(UniqueFd(open_pidfd(pid))); }
+
+Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>& argv,
+                                                  bool with_stdin_reader) {
   Unreaped::instance().sweep();
   if (auto checked = check_words(argv); !checked) {
     return std::unexpected(checked.error());
@@ -172,7 +181,8 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
   }
   return Started{
       ChildProcess(pid, std::move(pidfd)),
-      ChildStreams{std::move(in.ours), std::move(out.ours), std::move(err.ours)},
+      ChildStreams{std::move(in.ours), std::move(out.ours), std::move(err.ours),
+                   with_stdin_reader ? std::move(in.childs) : UniqueFd()},
   };
 }
 

@@ -32,6 +32,7 @@ struct ChildStreams {
   UniqueFd stdin_socket;
   UniqueFd stdout_pipe;
   UniqueFd stderr_pipe;
+  UniqueFd stdin_reader{};  // The child's own end of stdin, if start() was asked for it.
 };
 
 class ChildProcess {
@@ -51,7 +52,8 @@ class ChildProcess {
   // Runs argv[0] (looked up in PATH) with no controlling terminal, default signal dispositions and
   // an empty signal mask. Errors: bad_argument for an empty argv or one with NUL bytes, bad_config
   // when the program is missing or may not be run, io for anything else.
-  static Result<Started> start(const std::vector<std::string>& argv);
+  static Result<Started> start(const std::vector<std::string>& argv,
+                               bool with_stdin_reader = false);
 
   // SIGKILL to the child's process group, also when the child itself has ended but is not reaped
   // yet. A descendant that made itself a session of its own (a daemon) is left alone.
@@ -79,5 +81,9 @@ struct ChildProcess::Started {
   ChildProcess child;
   ChildStreams streams;
 };
+
+// Leaves a child running. Once it has exited, a later start or end of any child reaps it.
+void reap_later(UniqueFd pidfd);
+void reap_later(pid_t pid);
 
 }  // namespace dexlock

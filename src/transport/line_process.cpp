@@ -1,6 +1,7 @@
 #include "transport/line_process.hpp"
 
 #include <fmt/format.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -63,6 +64,7 @@ class LineProcess::Impl : public std::enable_shared_from_this<Impl> {
   void write(std::string_view bytes);
   void stop();
   std::optional<DetachedProcess> detach();
+  std::optional<DetachedProcess> detach_silent();
   [[nodiscard]] const std::string& error_text() const { return error_text_; }
   [[nodiscard]] pid_t pid() const { return child_.pid(); }
 
@@ -101,12 +103,14 @@ class LineProcess::Impl : public std::enable_shared_from_this<Impl> {
   asio::posix::stream_descriptor err_;
   asio::posix::stream_descriptor exit_watch_;  // borrows the descriptor from child_
   asio::steady_timer grace_;
+  UniqueFd stdin_reader_;  // Of a recallable child, until it prints something.
 
   State state_ = State::running;
   bool in_on_line_ = false;
   bool grace_started_ = false;
   bool sending_now_ = false;
   bool reads_input_ = true;
+  bool has_printed_ = false;
   std::string partial_;  // the beginning of a line
   std::string queued_;
   std::string sending_;  // stays put while an operation reads from it
@@ -133,6 +137,7 @@ Result<void> LineProcess::Impl::begin(ChildStreams streams) {
   if (ec) {
     return cannot_watch(ec);
   }
+  stdin_reader_ = std::move(streams.stdin_reader);
   wait_output();
   wait_error_text();
   wait_exit();
@@ -262,6 +267,8 @@ ReadEnd LineProcess::Impl::read_error_text(std::size_t budget) {
 }
 
 void LineProcess::Impl::take_lines(std::string_view bytes) {
+  has_printed_ = true;
+  stdin_reader_.reset();
   while (!bytes.empty() && state_ == State::running) {
     const std::size_t newline = bytes.find('\n');
     const std::string_view part = bytes.substr(0, newline);
@@ -424,7 +431,25 @@ std::optional<DetachedProcess> LineProcess::Impl::detach() {
                           .stdout_pipe = UniqueFd(out_.release()),
                           .stderr_pipe = UniqueFd(err_.release()),
                           .pidfd = child_.let_go()};
+  stdin_reader_.reset();
   handlers_ = {};
+  return process;
+}
+
+std::optional<DetachedProcess> LineProcess::Impl::detach_silent() {
+  if (has_printed_) {
+    return std::nullopt;
+  }
+  const UniqueFd reader = std::move(stdin_reader_);
+  sending_now_ = false;
+  queued_.clear();
+  auto process = detach();
+  if (process) {
+    process->stdin_socket.reset();
+    std::array<char, kReadChunk> unread{};
+    while (::recv(reader.get(), unread.data(), unread.size(), MSG_DONTWAIT) > 0) {
+    }
+  }
   return process;
 }
 
@@ -433,6 +458,7 @@ void LineProcess::Impl::close_streams() {
   in_.close(ignored);
   out_.close(ignored);
   err_.close(ignored);
+  stdin_reader_.reset();
   grace_.cancel();
   partial_.clear();
   queued_.clear();
@@ -450,8 +476,8 @@ LineProcess::~LineProcess() { stop(); }
 
 Result<std::unique_ptr<LineProcess>> LineProcess::start(asio::io_context& io,
                                                         const std::vector<std::string>& argv,
-                                                        Handlers handlers) {
-  auto started = ChildProcess::start(argv);
+                                                        Handlers handlers, bool recallable) {
+  auto started = ChildProcess::start(argv, recallable);
   if (!started) {
     return std::unexpected(std::move(started.error()));
   }
@@ -482,6 +508,8 @@ Result<std::unique_ptr<LineProcess>> LineProcess::adopt(asio::io_context& io,
 }
 
 std::optional<DetachedProcess> LineProcess::detach() { return impl_->detach(); }
+
+std::optional<DetachedProcess> LineProcess::detach_silent() { return impl_->detach_silent(); }
 
 void LineProcess::write(std::string_view bytes) { impl_->write(bytes); }
 

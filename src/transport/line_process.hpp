@@ -70,10 +70,10 @@ class LineProcess {
 
   // Runs argv[0], looked up in PATH, in a session of its own: a Ctrl-C at the caller's terminal
   // does not reach it. The io_context must outlive the result. Errors as ChildProcess::start, and
-  // io.
+  // io. `recallable` lets detach_silent() take back the input.
   static Result<std::unique_ptr<LineProcess>> start(boost::asio::io_context& io,
                                                     const std::vector<std::string>& argv,
-                                                    Handlers handlers);
+                                                    Handlers handlers, bool recallable = false);
   // One that another process has started and detached.
   static Result<std::unique_ptr<LineProcess>> adopt(boost::asio::io_context& io,
                                                     DetachedProcess process, Handlers handlers);
@@ -84,6 +84,9 @@ class LineProcess {
   // Lets go of the child, which runs on; nothing if it does not run, or if a line has come or gone
   // in part only. Afterwards as after stop().
   std::optional<DetachedProcess> detach();
+  // As detach(), but only for a child that has printed nothing yet. Its stdin is closed. If it is
+  // recallable, it will not get the input that it has not read so far.
+  std::optional<DetachedProcess> detach_silent();
 
   // Queues bytes for the child's stdin, in order. Dropped once the child has ended or does not read
   // any more; on_end tells. More than kChildQueueMax unread bytes end the connection.

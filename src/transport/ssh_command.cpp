@@ -147,7 +147,8 @@ constexpr Row kRows[] = {
       "kex_exchange_identification"},
      Errc::no_quorum,
      "it closed the connection",
-     "look into sshd's log on {host}; common reasons are MaxStartups, a reboot, or a firewall"},
+     "look into sshd's log on {host}; common reasons are MaxStartups, PerSourcePenalties, a "
+     "reboot, or a firewall"},
 };
 
 // Without the control bytes and the blanks around it.
@@ -342,6 +343,27 @@ Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end, std::strin
   return {Errc::no_quorum,
           fmt::format("{}: the command there ended with status {}{}; see what {} says", server,
                       end.exit_status, said, by_hand)};
+}
+
+LoginRefusal login_refusal(std::string_view error_text) {
+  const auto has = [error_text](std::string_view words) { return error_text.contains(words); };
+  if (has("Permission denied (") || has("Too many authentication failures")) {
+    return LoginRefusal::credentials;
+  }
+  if (has("Host key verification failed") || has("Unable to negotiate")) {
+    return LoginRefusal::handshake;
+  }
+  return LoginRefusal::none;
+}
+
+Error explain_login_pause(const SshTarget& target, std::string_view error_text,
+                          std::chrono::seconds pause) {
+  Error error = explain_ssh_end(
+      target, {.exit_status = kSshOwnFailure, .error_text = std::string(error_text), .why = {}});
+  error.text +=
+      fmt::format(" (dex-lock waits {} s between attempts, so that sshd does not ban this host)",
+                  pause.count());
+  return error;
 }
 
 std::string explain_silence(const SshTarget& target, std::string_view printed,

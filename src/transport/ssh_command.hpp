@@ -59,6 +59,15 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
 Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end,
                       std::string_view printed = {});
 
+// The stage at which a login was refused, judging by ssh's raw error output. `none` covers all
+// other failures, such as a server that cannot be reached.
+enum class LoginRefusal { none, handshake, credentials };
+[[nodiscard]] LoginRefusal login_refusal(std::string_view error_text);
+
+// The error for a login that is not attempted because of an earlier refusal.
+[[nodiscard]] Error explain_login_pause(const SshTarget& target, std::string_view error_text,
+                                        std::chrono::seconds pause);
+
 // What to add to a message that says that nothing has greeted yet: what came instead, and where to
 // look. `error_text`: of ssh, raw.
 std::string explain_silence(const SshTarget& target, std::string_view printed,

@@ -42,6 +42,10 @@ three_connections() {
   [ "$(connections | wc -l)" -eq 3 ]
 }
 
+no_connections() {
+  [ -z "$(connections)" ]
+}
+
 kept() {
   one_keeper && three_connections
 }
@@ -138,7 +142,7 @@ END
   done
   dex-lock run y -- get-lock x 30
   no_keeper
-  [ -z "$(connections)" ]
+  wait_for 180 no_connections # A slow login may still be finishing.
 }
 
 @test "a keeper that is killed takes what it kept along, and the next call starts another" {

@@ -1,5 +1,8 @@
 #include "client/link/ssh_link.hpp"
 
+#include <poll.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
@@ -12,8 +15,10 @@
 #include <utility>
 
 #include "client/host/clock.hpp"
+#include "client/host/local_paths.hpp"
 #include "client/link/conversation_link.hpp"
 #include "client/link/files_session.hpp"
+#include "client/link/login_backoff.hpp"
 #include "client/link/native_session.hpp"
 #include "client/link/told_greeting.hpp"
 #include "lock/fields.hpp"
@@ -21,6 +26,7 @@
 #include "shell/store_text.hpp"
 #include "store/digest.hpp"
 #include "store/machine.hpp"
+#include "transport/background_login.hpp"
 #include "transport/greeting.hpp"
 #include "transport/line_process.hpp"
 #include "wire/greeting_line.hpp"
@@ -38,10 +44,12 @@ constexpr std::size_t kWriterBytes = 6;
 constexpr std::size_t kExpectedMax = 16;
 constexpr std::uint64_t kGreetSeconds = 15;
 constexpr std::uint64_t kOldestSeconds = 3600;
-constexpr std::string_view kNotGreeted = "-";
 // A login through the user's master connection needs no handshake. After this it is asked whether
 // there is one, and then another way is tried as well.
 constexpr std::chrono::seconds kMasterPatience{3};
+// The wait for the outcome of another process's login is limited, because it may be stopped.
+constexpr std::chrono::milliseconds kOtherLoginPoll{20};
+constexpr int kOtherLoginPollsMax = 100;
 
 std::uint64_t seconds_of_boot() {
   return static_cast<std::uint64_t>(
@@ -79,6 +87,33 @@ std::string pool_key(const std::vector<std::string>& argv, const SshLinkOptions&
   }
   text += '\0' + payload(options, {}, false);
   return sha256_hex(text);
+}
+
+// Equal for calls that log in to the same server with the same credentials.
+std::filesystem::path login_file(const std::vector<std::string>& argv) {
+  constexpr std::size_t kNameLength = 24;
+  std::string text = network_namespace();
+  for (const char* name : {"HOME", "SSH_AUTH_SOCK", "KRB5CCNAME"}) {
+    text += '\0' + environment(name);
+  }
+  for (const std::string& word : argv) {
+    text += '\0' + word;
+  }
+  const auto paths = local_paths();
+  return paths ? paths->state_dir / "logins" / sha256_hex(text).substr(0, kNameLength)
+               : std::filesystem::path();
+}
+
+// Returns ssh's error output if the login ended while the keeper had it.
+std::optional<std::string> failure_while_kept(const KeptConnection& kept) {
+  pollfd output{.fd = kept.output.get(), .events = 0, .revents = 0};
+  if (kept.greeting != kNotGreeted || ::poll(&output, 1, 0) == 0) {
+    return std::nullopt;
+  }
+  std::string text(kChildErrorTextMax, '\0');
+  const ssize_t got = ::read(kept.errors.get(), text.data(), text.size());
+  text.resize(got < 0 ? 0 : static_cast<std::size_t>(got));
+  return text;
 }
 
 // LAST:EXPECTED,EXPECTED|SEEN
@@ -127,9 +162,10 @@ class SshLink final : public ConversationLink {
   SshLink(boost::asio::io_context& loop, SshLinkOptions options, Handlers handlers)
       : ConversationLink(loop, std::move(handlers)),
         options_(std::move(options)),
-        master_patience_(loop) {}
+        master_patience_(loop),
+        other_login_(loop) {}
 
-  ~SshLink() override { *doubts_ = false; }
+  ~SshLink() override { close(); }
 
   void open() override {
     close();
@@ -140,22 +176,26 @@ class SshLink final : public ConversationLink {
       report_down(argv.error());
       return;
     }
-    if (take_kept(*argv)) {
-      return;
+    if (!backoff_) {
+      backoff_.emplace(login_file(*argv));
     }
-    auto process = connect(*argv, process_handlers());
-    if (!process) {
-      report_down(process.error());
-      return;
+    if (!take_kept(*argv)) {
+      log_in_when_allowed(*std::move(argv), kOtherLoginPollsMax);
     }
-    process_ = std::move(*process);
-    since_ = seconds_of_boot();
-    doubt_master(*std::move(argv));
   }
 
   void close() override {
     forget();
     greeting_.clear();
+    *awaits_turn_ = false;
+    other_login_.cancel();
+    if (logging_in_) {
+      let_login_finish(rival_ ? rival_ : process_);
+    }
+    logging_in_ = false;
+    if (backoff_) {
+      backoff_->end_turn();
+    }
     process_.reset();
     trust_master();
   }
@@ -177,9 +217,50 @@ class SshLink final : public ConversationLink {
   }
 
  private:
+  void log_in_when_allowed(std::vector<std::string> argv, int polls_left) {
+    using Kind = LoginBackoff::Decision::Kind;
+    const auto decision = backoff_->decide();
+    if (decision.kind == Kind::paused) {
+      report_down(explain_login_pause(options_.target, decision.error_text, decision.pause));
+    } else if (decision.kind == Kind::proceed || polls_left == 0) {
+      log_in(std::move(argv));
+    } else {
+      awaits_turn_ = std::make_shared<bool>(true);
+      other_login_.expires_after(kOtherLoginPoll);
+      other_login_.async_wait(
+          [this, awaits = awaits_turn_, argv = std::move(argv), polls_left](auto /*error*/) {
+            if (*awaits) {
+              log_in_when_allowed(argv, polls_left - 1);
+            }
+          });
+    }
+  }
+
+  void log_in(std::vector<std::string> argv) {
+    auto process = connect(argv, process_handlers());
+    if (!process) {
+      backoff_->end_turn();
+      report_down(process.error());
+      return;
+    }
+    process_ = std::move(*process);
+    logging_in_ = true;
+    since_ = seconds_of_boot();
+    doubt_master(std::move(argv));
+  }
+
+  void let_login_finish(const std::unique_ptr<LineProcess>& process) {
+    if (!process || seconds_of_boot() - since_ >= kGreetSeconds) {
+      return;
+    }
+    if (auto ssh = process->detach_silent()) {
+      finish_login_in_background(*std::move(ssh), backoff_->hand_over());
+    }
+  }
+
   Result<std::unique_ptr<LineProcess>> connect(const std::vector<std::string>& argv,
                                                LineProcess::Handlers handlers) {
-    auto process = LineProcess::start(loop_, argv, std::move(handlers));
+    auto process = LineProcess::start(loop_, argv, std::move(handlers), /*recallable=*/true);
     if (process) {
       (*process)->write(payload(options_, random_hex(kUniqueBytes), options_.looks));
     }
@@ -243,6 +324,10 @@ class SshLink final : public ConversationLink {
     }
     key_ = pool_key(argv, options_);
     auto kept = options_.pool->take(key_);
+    if (const auto failure = kept ? failure_while_kept(*kept) : std::nullopt) {
+      backoff_->failed(*failure);
+      return false;
+    }
     const auto before = kept ? parse_unfinished(kept->rest) : std::nullopt;
     if (!before) {
       return false;
@@ -259,7 +344,8 @@ class SshLink final : public ConversationLink {
     process_ = std::move(*process);
     since_ = kept->since;
     before_ = *before;
-    if (kept->greeting != kNotGreeted) {
+    logging_in_ = kept->greeting == kNotGreeted;
+    if (!logging_in_) {
       later([this, line = kept->greeting] { greet(line, true); });
     }
     return true;
@@ -270,6 +356,9 @@ class SshLink final : public ConversationLink {
     const std::uint64_t age = seconds_of_boot() - since_;
     if (options_.looks && (!conversation_ || !has_store_)) {
       return std::nullopt;  // others want one to be made
+    }
+    if (logging_in_ && backoff_->has_turn()) {
+      return std::nullopt;  // Other processes wait for its outcome, which a keeper does not report.
     }
     if (options_.pool == nullptr || !process_ || !unfinished ||
         unfinished->expected.size() > kExpectedMax ||
@@ -292,6 +381,9 @@ class SshLink final : public ConversationLink {
   }
 
   void on_line(std::string_view line) {
+    if (std::exchange(logging_in_, false)) {
+      backoff_->logged_in();
+    }
     if (conversation_) {
       if (!conversation_->on_line(line)) {
         handlers_.on_down(Error{Errc::store_damaged,
@@ -384,6 +476,9 @@ class SshLink final : public ConversationLink {
   }
 
   void on_end(const ProcessEnd& end) {
+    if (std::exchange(logging_in_, false)) {
+      backoff_->failed(end.error_text);
+    }
     handlers_.on_down(explain_ssh_end(
         options_.target, end, conversation_ ? "" : std::string_view(finder_->last_noise())));
   }
@@ -400,6 +495,10 @@ class SshLink final : public ConversationLink {
   std::shared_ptr<bool> doubts_ = std::make_shared<bool>(false);
   std::unique_ptr<LineProcess> master_check_;
   std::unique_ptr<LineProcess> rival_;  // of process_, until one of them has greeted
+  std::optional<LoginBackoff> backoff_;
+  bool logging_in_ = false;  // ssh is running, and no line has come from the server yet.
+  boost::asio::steady_timer other_login_;
+  std::shared_ptr<bool> awaits_turn_ = std::make_shared<bool>(false);
 };
 
 }  // namespace

@@ -1,0 +1,52 @@
+#include "transport/background_login.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <array>
+#include <string>
+#include <utility>
+
+#include "system/start_child.hpp"
+#include "transport/child_process.hpp"
+
+namespace dexlock {
+namespace {
+
+// Descriptors: 0 is ssh's output, 1 the report, 3 ssh's error output, 4 ssh's pidfd. The pid is
+// read from the pidfd, which shows -1 once the number could belong to another process.
+constexpr std::string_view kFinishLoginScript = R"(
+timeout 15 /bin/sh -c 'read -r line'
+status=$?
+while read -r field pid; do
+  [ "$field" = Pid: ] && [ "$pid" -gt 1 ] && kill -KILL "-$pid"
+done </proc/self/fdinfo/4
+if [ "$status" = 0 ]; then printf %s "$1"; else timeout 1 head -c 4096 <&3; fi
+)";
+
+void make_blocking(const UniqueFd& fd) {
+  ::fcntl(fd.get(), F_SETFL, ::fcntl(fd.get(), F_GETFL) & ~O_NONBLOCK);
+}
+
+}  // namespace
+
+void finish_login_in_background(DetachedProcess ssh, const UniqueFd& report) {
+  make_blocking(ssh.stdout_pipe);
+  make_blocking(ssh.stderr_pipe);
+  const std::array<std::string, 5> words{"/bin/sh", "-c", std::string(kFinishLoginScript),
+                                         "dex-lock-login", std::string(kLoggedInReport)};
+  const auto script = start_child({.words = words,
+                                   .descriptors = {ssh.stdout_pipe.get(), report.get(), kNothing,
+                                                   ssh.stderr_pipe.get(), ssh.pidfd.get()},
+                                   .apart = true,
+                                   .ready = [] { return ::chdir("/") == 0; }});
+  ChildProcess process = ChildProcess::adopted(std::move(ssh.pidfd));
+  if (script) {
+    reap_later(*script);
+  } else {
+    process.kill_group();
+  }
+  reap_later(process.let_go());
+}
+
+}  // namespace dexlock

@@ -1,0 +1,163 @@
+# OpenSSH 9.8 and later bans addresses whose logins are refused or dropped. These tests count such logins in the log of
+# whichever sshd is installed. The long ones need an sshd with PerSourcePenalties, which DEXLOCK_SSHD can name.
+bats_require_minimum_version 1.5.0
+
+setup() {
+  load locks.bash
+  SSHD_PROGRAM=${DEXLOCK_SSHD:-$SSHD_PROGRAM}
+  locks_setup
+  init-lock x
+  LOG=$SSHD_DIR/3/log
+}
+
+teardown() {
+  locks_teardown
+}
+
+# Restarts s3 with a list of keys that lacks the client's.
+revoke_key() {
+  sshd_stop 3
+  sed -i "s|^AuthorizedKeysFile .*|AuthorizedKeysFile $SSHD_DIR/3/keys|" "$SSHD_DIR/3/sshd_config"
+  : >"$SSHD_DIR/3/keys"
+  sshd_start 3
+  REVOKED_AT=$SECONDS
+}
+
+logged() {
+  grep -c "$1" "$LOG" || true
+}
+
+logged_at_least() {
+  [ "$(logged "$2")" -ge "$1" ]
+}
+
+# Two refusals may come in a row. After that, each one follows a pause of at least 10 s.
+refusals_are_few() {
+  wait_for 180 logins_are_over
+  [ "$(logged 'Failed publickey')" -ge 1 ]
+  [ "$(logged 'Failed publickey')" -le $((2 + (SECONDS - REVOKED_AT) / 10)) ]
+}
+
+logins_are_over() {
+  ! pgrep -f -- "-F $SSHD_DIR/ssh_config .* s3 " >/dev/null && [ -z "$(find "$DEXLOCK_STATE" -name '*.late' \
+    ! -exec flock --nonblock {} true \; -print)" ]
+}
+
+# Runs COMMAND while s3 hangs, so that its login to s3 is still under way when it exits.
+with_slow_login() {
+  kill -STOP "$(<"$SSHD_DIR/3/listener")"
+  within 60 "$@"
+  kill -CONT "$(<"$SSHD_DIR/3/listener")"
+  wait_for 180 logins_are_over
+}
+
+@test "a job does not repeat a refused login" {
+  revoke_key
+  within 60 dex-lock run x -- sh -c 'until grep -q "Failed publickey" "$1"; do sleep 0.1; done; sleep 2' - "$LOG"
+  refusals_are_few
+}
+
+@test "later commands know of a refused login, and say why they do not try" {
+  revoke_key
+  write_conf "$DEXLOCK_CONF" s3
+  for _ in 1 2 3 4; do
+    run -78 within 60 init-lock x
+  done
+  [[ $output == *"s3: it refused the login"*"s between attempts, so that sshd does not ban this host"* ]]
+  refusals_are_few
+}
+
+@test "a key that is added after one refusal works immediately" {
+  revoke_key
+  run within 60 dex-lock status
+  [[ $output == *"refused the login"* ]]
+  cp "$SSHD_DIR/client_key.pub" "$SSHD_DIR/3/keys"
+  run -0 within 60 dex-lock status
+  [[ $output == *"3 of 3 lock servers reachable"* ]]
+}
+
+@test "a refusal does not hold up a caller with other credentials" {
+  revoke_key
+  for _ in 1 2; do
+    run within 60 dex-lock status
+  done
+  cp "$SSHD_DIR/client_key.pub" "$SSHD_DIR/3/keys"
+  SSH_AUTH_SOCK=$BATS_TEST_TMPDIR/agent run -0 within 60 dex-lock status
+  [[ $output == *"3 of 3 lock servers reachable"* ]]
+}
+
+@test "a login finishes after its job has exited, and does nothing on the server" {
+  local before
+  before=$(logged 'Accepted publickey')
+  rm -r "$(server_home 3)/locks"
+  with_slow_login dex-lock run x -- true
+  wait_for 180 logged_at_least $((before + 1)) 'Accepted publickey'
+  [ "$(logged 'Connection \(closed\|reset\).*preauth\|kex_exchange_identification')" = 0 ]
+  [ ! -e "$(server_home 3)/locks" ]
+}
+
+@test "a login that is refused after its job has exited counts too" {
+  revoke_key
+  for _ in 1 2 3 4; do
+    with_slow_login dex-lock run x -- true
+  done
+  refusals_are_few
+}
+
+@test "a login that is refused while the keeper has it counts too" {
+  revoke_key
+  DEXLOCK_KEEPER_IDLE=5 wait_for 60 slow_call_reports_pause
+}
+
+slow_call_reports_pause() {
+  with_slow_login get-lock --verbose x 60 2>"$BATS_TEST_TMPDIR/errors"
+  grep -q 's3: it refused the login.*between attempts' "$BATS_TEST_TMPDIR/errors"
+}
+
+# bats test_tags=long
+@test "a login that hangs after its job has exited is killed" {
+  echo 'exec sleep 1d' | server_profile 3
+  within 60 dex-lock run x -- true
+  wait_for 180 logins_are_over
+}
+
+needs_penalties() {
+  "$SSHD_PROGRAM" -T -f "$SSHD_DIR/3/sshd_config" | grep -qi '^persourcepenalties.*noauth' ||
+    skip "needs OpenSSH 9.8 or later: set DEXLOCK_SSHD"
+}
+
+# Delays each connection to s3 by half a second after sshd has accepted it.
+make_far() {
+  cat >"$SSHD_DIR/far" <<'END'
+exec 3<>"/dev/tcp/127.0.0.1/$1"
+sleep 0.5
+cat <&3 &
+exec cat >&3
+END
+  printf 'Host s3\n  ProxyCommand bash %s/far %%p\n' "$SSHD_DIR" >>"$SSHD_DIR/ssh_config"
+}
+
+# bats test_tags=long
+@test "many short jobs with one far server cause no ban" {
+  needs_penalties
+  make_far
+  for _ in $(seq 40); do
+    within 60 dex-lock run x -- true
+  done
+  wait_for 180 logins_are_over
+  ssh -F "$SSHD_DIR/ssh_config" s3 true
+  [ "$(logged 'penalty')" = 0 ]
+}
+
+# bats test_tags=long
+@test "many short jobs whose key a far server does not know cause no ban" {
+  needs_penalties
+  make_far
+  revoke_key
+  for _ in $(seq 40); do
+    on_host new within 60 dex-lock run x -- true
+  done
+  cp "$SSHD_DIR/client_key.pub" "$SSHD_DIR/3/keys"
+  ssh -F "$SSHD_DIR/ssh_config" s3 true
+  [ "$(logged 'drop connection')" = 0 ]
+}
