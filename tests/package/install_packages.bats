@@ -1,0 +1,86 @@
+# packaging/install-packages and the start of ./quickstart, with stand-ins for the package managers of other systems.
+
+bats_require_minimum_version 1.5.0
+
+setup() {
+  TOP=$BATS_TEST_DIRNAME/../..
+  BIN=$BATS_TEST_TMPDIR/bin
+  export STAND_IN=$BATS_TEST_TMPDIR DPKG_ROOT=$BATS_TEST_TMPDIR/root
+  mkdir -p "$BIN" "$DPKG_ROOT/usr/sbin"
+  local tool
+  for tool in dirname grep tr tee chmod rm env cp; do
+    ln -s "$(command -v "$tool")" "$BIN/$tool"
+  done
+  : >"$STAND_IN/calls"
+  stand_in id 'echo 0'
+}
+
+stand_in() {
+  printf '#!/bin/sh\n%s\n' "$2" >"$BIN/$1"
+  chmod +x "$BIN/$1"
+}
+
+# A system with apt that has everything for building except Boost. Its lists offer the given packages after an update.
+apt_offers() {
+  awk '$1 == "build" && $2 !~ /boost/ { print $2 }' "$TOP/packaging/debian-packages.txt" >"$STAND_IN/installed"
+  printf '%s\n' "$@" >"$STAND_IN/archive"
+  : >"$STAND_IN/lists"
+  stand_in dpkg-query 'grep -qxF "$3" "$STAND_IN/installed" && printf installed'
+  stand_in apt-cache '! grep -qxF "$2" "$STAND_IN/lists" || echo "  Candidate: 1.0"'
+  stand_in apt-get 'echo "apt-get $*" >>"$STAND_IN/calls"; cp "$STAND_IN/archive" "$STAND_IN/lists"'
+}
+
+isolated() {
+  env PATH="$BIN" "$@"
+}
+
+@test "Debian 12 gets Boost 1.81, not its older default" {
+  apt_offers libboost-dev libboost1.81-dev
+  run -0 isolated "$TOP/packaging/install-packages"
+  [[ $(tail -n 1 "$STAND_IN/calls") == *" install "*"recommends libboost1.81-dev" ]]
+  [ ! -e "$DPKG_ROOT/usr/sbin/policy-rc.d" ]
+}
+
+@test "a later release gets its default Boost, and the next run does nothing" {
+  apt_offers libboost-dev
+  run -0 isolated "$TOP/packaging/install-packages"
+  [[ $(tail -n 1 "$STAND_IN/calls") == *" install "*"recommends libboost-dev" ]]
+  echo libboost-dev >>"$STAND_IN/installed"
+  : >"$STAND_IN/calls"
+  run -0 isolated "$TOP/packaging/install-packages"
+  [ -z "$output" ]
+  [ ! -s "$STAND_IN/calls" ]
+}
+
+@test "a package that is not offered is named, and the others are installed" {
+  apt_offers libboost-dev chromium
+  run -0 isolated "$TOP/packaging/install-packages" browser
+  [[ $output == *"does not offer chromium-driver;"* ]]
+  [[ $(tail -n 1 "$STAND_IN/calls") == *"recommends libboost-dev chromium" ]]
+}
+
+@test "a user without root is given the command" {
+  apt_offers libboost-dev
+  stand_in id 'echo 1000'
+  run -77 isolated "$TOP/packaging/install-packages"
+  [[ $output == *"as root: apt-get install libboost-dev" ]]
+  [ ! -s "$STAND_IN/calls" ]
+}
+
+@test "with another package manager, quickstart prints its command and goes on to CMake" {
+  stand_in cmake 'echo "cmake was run" >&2; exit 42'
+  stand_in dpkg-query 'exit 1' # Fedora and Arch can have dpkg without apt.
+  local manager
+  for manager in dnf pacman apk; do
+    stand_in "$manager" 'echo "$0" >>"$STAND_IN/calls"'
+    run -42 isolated "$TOP/quickstart"
+    [[ $output == *"  $manager "*boost*"cmake was run" ]]
+    rm "$BIN/$manager"
+  done
+  [ ! -s "$STAND_IN/calls" ]
+}
+
+@test "with no known package manager and no CMake, quickstart says what is missing" {
+  run -69 isolated "$TOP/quickstart"
+  [[ $output == *"no known package manager"*"cmake is missing"* ]]
+}
