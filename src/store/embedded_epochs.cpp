@@ -218,8 +218,9 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
   bool all = false;
   for (const LoadRecords* load : loads) {
     all |= load->all;
-    for (const auto& [name, durable, tickets] : load->records) {
-      if (durable.promised.epoch != where.epoch.value || (durable.value && !durable.copied)) {
+    for (const auto& [name, durable, tickets, damaged] : load->records) {
+      if (damaged || durable.promised.epoch != where.epoch.value ||
+          (durable.value && !durable.copied)) {
         return fail(Errc::bad_argument, "no lock begins an epoch so: " + name);
       }
       puts.push_back(
