@@ -8,9 +8,9 @@ import os
 import random
 import shutil
 import signal
-import time
 from dataclasses import replace
 
+import hosts
 import network
 import processes
 from workload import now
@@ -194,13 +194,12 @@ class Faults:
             stopped.reverse()
         pause = {"pid": running.pid, "from": now(), "to": None}
         self.pauses.append(pause)
+        running.pauses.append(pause)
         processes.send(stopped, signal.SIGSTOP)
-        since = time.monotonic()
 
         def heal():
             processes.send(stopped, signal.SIGCONT)
             pause["to"] = now()
-            running.paused += time.monotonic() - since
             self.busy.remove((running, "stopped"))
         return heal
 
@@ -209,19 +208,20 @@ class Faults:
         client = self.clients[fault.clients[0]]
         if not self._begin(client, "suspended"):
             return None
-        running = [worker.running for worker in self.workers]
-        running = [r for r in running if r and r.worker.client is client and self._begin(r, "stopped")]
-        pauses = [{"pid": r.pid, "from": now(), "to": None} for r in running]
-        self.pauses += pauses
-        stopped = processes.stop_all(client.host.pids)
-        since = time.monotonic()
+        with client.starting:  # Otherwise a new process could be stopped without a record of its pause.
+            running = [worker.running for worker in self.workers]
+            running = [r for r in running if r and r.worker.client is client and self._begin(r, "stopped")]
+            pauses = [{"pid": r.pid, "from": now(), "to": None} for r in running]
+            for one, pause in zip(running, pauses):
+                one.pauses.append(pause)
+            self.pauses += pauses
+            stopped = processes.stop_all(client.host.pids)
 
         def heal():
             random.Random(fault.draw).shuffle(stopped)
             processes.send(stopped, signal.SIGCONT)
             for one, pause in zip(running, pauses):
                 pause["to"] = now()
-                one.paused += time.monotonic() - since
                 self.busy.remove((one, "stopped"))
             self.busy.remove((client, "suspended"))
         return heal
@@ -234,8 +234,9 @@ class Faults:
             return None
         folder = os.path.join(server.home, "filler")
         record["takes"] = True
-        os.mkdir(folder)
+        shrink_disk(server)
         try:
+            os.mkdir(folder)
             if fault.how["what"] in ("bytes", "both"):
                 with open(os.path.join(folder, "block"), "wb", buffering=0) as file:
                     while True:
@@ -250,7 +251,8 @@ class Faults:
             pass
 
         def heal():
-            shutil.rmtree(folder)
+            shutil.rmtree(folder, ignore_errors=True)  # The disk may have had no room for it.
+            server.resize_disk(server.small)
             self.busy.remove((server, "disk"))
         return heal
 
@@ -272,6 +274,14 @@ class Faults:
         return lambda: None
 
 
+def shrink_disk(server):
+    """Leaves only a little free space on a large disk, which would take too long to fill."""
+    if server.small != hosts.SMALL_DISK:
+        disk = os.statvfs(server.home)
+        used = ((disk.f_blocks - disk.f_bfree) * disk.f_frsize, disk.f_files - disk.f_ffree)
+        server.resize_disk(tuple(one + room for one, room in zip(used, hosts.SMALL_DISK)))
+
+
 def is_holding(pid):
     """What works under a lock is written in Python, and nothing else on a client is."""
     return any(processes.name(below).startswith("python") for below in processes.descendants(pid))
@@ -279,10 +289,20 @@ def is_holding(pid):
 
 def damage(store, what, draw):
     """What was done."""
+    while True:
+        try:
+            return _damage_once(store, what, draw)
+        except FileNotFoundError:
+            if not os.path.isdir(store):
+                return what + ": nothing there"
+
+
+def _damage_once(store, what, draw):
+    """Raises FileNotFoundError if the server has just renamed or removed the chosen file."""
     if what == "wipe":
         gone = store + ".gone"
         os.rename(store, gone)  # all at once, under the feet of whoever is at work in it
-        shutil.rmtree(gone)
+        shutil.rmtree(gone, ignore_errors=True)
         return "wiped"
     verb, _, target = what.partition("-")
     names = {"incarnation": lambda path: path == "incarnation",
@@ -306,7 +326,7 @@ def damage(store, what, draw):
         os.truncate(whole, 0)
     elif target == "lock-directory":
         os.rename(whole, store + ".gone")
-        shutil.rmtree(store + ".gone")
+        shutil.rmtree(store + ".gone", ignore_errors=True)
     else:
         os.remove(whole)
     return what + " " + path

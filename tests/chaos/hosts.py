@@ -3,6 +3,8 @@
 import os
 import shutil
 import subprocess
+import tempfile
+import threading
 import time
 
 import network
@@ -11,7 +13,7 @@ import processes
 SSHD = shutil.which("sshd", path=os.environ.get("PATH", "") + ":/usr/sbin:/usr/local/sbin")
 FAKETIME = ["/usr/lib/%s/faketime/libfaketime.so.1" % triplet
             for triplet in ("x86_64-linux-gnu", "aarch64-linux-gnu")]
-SMALL_DISK = "size=2m,nr_inodes=4k"
+SMALL_DISK = (2 << 20, 4096)  # bytes and inodes
 START_PATIENCE = 60  # seconds
 PORT = 7411
 
@@ -31,6 +33,7 @@ PermitRootLogin yes
 StrictModes no
 UsePAM %(pam)s
 UseDNS no
+KexAlgorithms curve25519-sha256
 PermitUserRC no
 PrintMotd no
 MaxStartups 200
@@ -64,6 +67,11 @@ def write(path, text):
         file.write(text)
 
 
+def disk_for(names):
+    """Returns the bytes and inodes of a disk with room for a redo log and several epochs of this many locks."""
+    return (64 << 20) + names * (64 << 10), 8192 + names * 64
+
+
 def root_needs_pam():
     """Only PAM lets a key open an account whose password is locked."""
     with open("/etc/shadow", encoding="utf-8") as file:
@@ -71,7 +79,7 @@ def root_needs_pam():
 
 
 class Server:
-    """What a client needs to know of one is `entry`; `small` ones have a disk that can be filled."""
+    """What a client needs to know of one is `entry`; `small` is the size of a disk that can be filled, or None."""
 
     def __init__(self, host, top, small):
         self.host = host
@@ -84,8 +92,14 @@ class Server:
         os.makedirs(self.home)
         write(self.log, "")
         if small:
-            subprocess.run(["mount", "-t", "tmpfs", "-o", SMALL_DISK, "chaos", self.home], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=%d,nr_inodes=%d" % small, "chaos", self.home],
+                           check=True)
         self.listener = None
+
+    def resize_disk(self, size):
+        """Returns False if more than that is in use."""
+        return subprocess.run(["mount", "-o", "remount,size=%d,nr_inodes=%d" % size, self.home], check=False,
+                              stderr=subprocess.DEVNULL).returncode == 0
 
     def launch(self, command, *up):
         """Until its log has one of the words `up`; what it said before stays there."""
@@ -112,7 +126,13 @@ class Server:
     def renew(self):
         """It starts with an empty store, whatever it was before."""
         self.kill()
-        shutil.rmtree(self.store, ignore_errors=True)
+        if self.small:
+            shutil.rmtree(self.store, ignore_errors=True)
+        elif os.path.exists(self.store):
+            # Removing many files from a real disk would hold up the other faults.
+            trash = tempfile.mkdtemp(dir=self.folder)
+            os.rename(self.store, os.path.join(trash, "store"))
+            subprocess.run(["setsid", "--fork", "rm", "-rf", trash], check=True)
         self.start()
 
 
@@ -136,7 +156,7 @@ class SshServer(Server):
 
     def shells(self):
         """What serves the clients: everything on the host that is no sshd."""
-        return [pid for pid in self.host.pids() if processes.name(pid) != "sshd"]
+        return [pid for pid in self.host.pids() if not processes.name(pid).startswith("sshd")]
 
     def crashes(self):
         return []
@@ -171,6 +191,7 @@ class Client:
         self.name = host.name
         self.folder = os.path.join(top, host.name)
         self.binaries = binaries
+        self.starting = threading.Lock()  # A worker holds it until its new process is on record.
         os.makedirs(os.path.join(self.folder, "home"))
         os.makedirs(os.path.join(self.folder, "journal"))
         self.public = make_key(os.path.join(self.folder, "key"), host.name)
@@ -215,9 +236,9 @@ class Client:
         write(self.clock + ".new", "%+d\n" % offset)
         os.replace(self.clock + ".new", self.clock)
 
-    def start(self, command, output, errors):
+    def start(self, command, output, errors, source=subprocess.DEVNULL):
         return subprocess.Popen(self.host.inside(command), env=self.environment, cwd=self.folder,
-                                stdin=subprocess.DEVNULL, stdout=output, stderr=errors,
+                                stdin=source, stdout=output, stderr=errors,
                                 start_new_session=True)
 
     def run(self, command, patience):

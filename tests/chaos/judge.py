@@ -8,6 +8,7 @@ guardian that was stopped itself cannot stop its command.  Ticks from the stop u
 late then, not wrong, and a resource that compares tokens would refuse them; they are counted.
 """
 
+import re
 from dataclasses import dataclass, field
 
 SECOND = 1_000_000_000
@@ -140,6 +141,13 @@ def majority_lost(client, facts):
     return spans
 
 
+def moving_locks(facts):
+    """Returns the spans in which many locks may be on their way to other servers, so that none can be granted."""
+    if not facts.get("names"):
+        return []
+    return [(change["moving"], change["to"] or facts["end"]) for change in facts["changes"] if change.get("moving")]
+
+
 def judge_gaps(lock, holders, facts, verdict):
     held = [(holder.first, holder.last) for holder in holders]
     came = {run["pid"]: run["from"] for run in facts["runs"]}
@@ -150,11 +158,11 @@ def judge_gaps(lock, holders, facts, verdict):
                 if any(life.guardian == run["pid"] for life in holder.lives)]
         waits = [(run["from"], min(mine) if mine else run["to"])]
         away = facts["pauses"].get(run["pid"], []) + majority_lost(
-            facts["clients"].index(run["client"]), facts)
+            facts["clients"].index(run["client"]), facts) + moving_locks(facts)
         ready = subtract(waits, away)
         passed = sum(1 for holder in holders if came.get(holder.lives[0].guardian, 0) > run["from"] and
                      any(start <= holder.first < end for start, end in ready))
-        if passed > PASSED_MAX:
+        if passed > PASSED_MAX and facts.get("queues", True):
             verdict.findings.append("lock %s: %d who came later got it before run %d of %s" % (
                 lock, passed, run["pid"], run["client"]))
         bound = STARVED_AFTER + int((facts["longest_lease"]) * SECOND)
@@ -241,6 +249,9 @@ def judge_changes(facts, verdict):
             verdict.findings.append("hang: reconfigure of %(client)s from %(from)d; it said: %(said)s" % call)
         elif call["status"] not in CHANGE_STATUSES and not (call["killed"] and call["status"] == KILLED):
             verdict.findings.append("status %(status)s: reconfigure of %(client)s; it said: %(said)s" % call)
+        moved = re.search(r"^done: epoch \d+, (\d+) locks", call["said"], re.MULTILINE)
+        if moved and int(moved[1]) < facts.get("names", 0):
+            verdict.findings.append("reconfigure moved only %s of %d locks" % (moved[1], facts["names"]))
     for change in facts["changes"]:
         if change["to"] is None:
             verdict.findings.append("never replaced: %s, %s; reconfigure said: %s" % (
@@ -249,7 +260,8 @@ def judge_changes(facts, verdict):
 
 def judge(lives, facts):
     """facts: runs, pauses (pid -> spans), faults, clients (names), members (from when on which servers), changes of
-    these, calls of reconfigure for them, end, longest_lease (seconds), hangs, left_behind and crashes (texts)."""
+    these, calls of reconfigure for them, end, longest_lease (seconds), hangs, left_behind and crashes (texts).
+    Optional: names (how many locks were created beforehand) and queues (false if some servers keep no queue)."""
     verdict = Verdict()
     late = set()
     for lock in sorted({run["lock"] for run in facts["runs"]} | {life.lock for life in lives}):

@@ -87,6 +87,10 @@ class PackageFaults:
         for entry in list(self.healing):
             self._heal(entry)
 
+    def has_orders(self):
+        """Each order has a time limit of its own."""
+        return any(order.poll() is None for order in self.orders)
+
     def _heal(self, entry):
         self.healing.remove(entry)
         entry[1]()

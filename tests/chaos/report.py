@@ -1,5 +1,7 @@
 """What a run prints at its end; the last line is the verdict."""
 
+from collections import Counter
+
 MS = 1_000_000
 SECOND = 1_000_000_000
 
@@ -11,6 +13,10 @@ def passed(verdict):
 
 def counted(counts):
     return " ".join("%s:%d" % pair for pair in sorted(counts.items()))
+
+
+def damages(changes):
+    return Counter(change["damage"] for change in changes if change["flips"])
 
 
 def statuses(runs):
@@ -26,10 +32,10 @@ def show(seed, verdict, chaos, facts, frames, stall):
         print("finding: " + finding.strip().replace("\n", " | "))
     if verdict.grants == 0:
         print("finding: no lock was ever granted")
-    print("damaged: %s" % (chaos.damaged or "nothing"))
+    print("damaged: %s" % (chaos.damaged or counted(damages(facts["changes"])) or "nothing"))
     for change in facts["changes"]:
         print("replaced: %s, now %s; after %.1f s" % (
-            change["servers"][0] + " " + change["done"], " ".join(change["members"]),
+            " ".join(change["servers"] + [change["done"]]), " ".join(change["members"]),
             ((change["to"] or facts["end"]) - change["from"]) / SECOND))
     print("faults: %s" % counted(chaos.counts))
     print("frames: %s; worst stall of the driver %d ms" % (counted(frames), stall * 1000))

@@ -10,6 +10,7 @@ import subprocess
 import threading
 import time
 
+import names
 import processes
 from reader import SlowReader
 
@@ -26,11 +27,15 @@ LOOK = 0.05
 
 # How long a command works: within a lease, or for several.
 LIVES = ((0.2, 3.0), (6.0, 16.0))
+BRIEF_LIFE = (0.1, 0.5)
 CHILD_STATUS = 7
 
 # A job of one key is done once; another key comes up every few seconds, on all hosts at one moment.
 KEY_EVERY = 8  # seconds
 MANNERS = ("polite", "polite", "stubborn", "daemon", "stopped", "clogged")
+
+# The roaming workers all go on to the same other lock this often, so that they compete for it.
+ROAM_EVERY = 4  # seconds
 
 
 def now():
@@ -38,15 +43,20 @@ def now():
 
 
 class Running:
-    """A process of a worker; `paused` is how long faults have held it up, in seconds."""
+    """A process of a worker, and the `pauses` in which faults have held it up."""
 
     def __init__(self, worker, process):
         self.worker = worker
         self.process = process
         self.pid = process.pid
-        self.paused = 0.0
+        self.pauses = []
         self.killed = False
         self.told_to_end = False
+
+    @property
+    def paused(self):
+        """The seconds of all pauses, including one that is still going on."""
+        return sum((pause["to"] or now()) - pause["from"] for pause in self.pauses) / 1e9
 
 
 class Worker(threading.Thread):
@@ -58,6 +68,7 @@ class Worker(threading.Thread):
         self.manners = manners
         self.kind = kind
         self.lock = lock
+        self.errors_name = "errors.%s.%s" % (kind, lock)
         self.timeout, self.stop_timeout = times
         self.random = random.Random(seed)
         self.job = None
@@ -84,7 +95,7 @@ class Worker(threading.Thread):
             words = [LOOP, HOLDER, self.lock, str(self.timeout), str(self.stop_timeout), str(step),
                      str(rounds)]
             return words, 0, (rounds + 1) * ONE_SHOT_LIMIT, None
-        life = self.random.uniform(*self.random.choice(LIVES))
+        life = self.random.uniform(*(BRIEF_LIFE if self.manners == ("brief",) else self.random.choice(LIVES)))
         status = self.random.choice([0, 0, CHILD_STATUS])
         words = ["dex-lock", "run", "--timeout", str(self.timeout), "--stop-timeout",
                  str(self.stop_timeout)]
@@ -116,16 +127,17 @@ class Worker(threading.Thread):
     def once(self):
         self.job, self.gives_way = None, False
         words, status, limit, reader = self.command()
-        errors_path = os.path.join(self.client.folder, "errors.%s.%s" % (self.kind, self.lock))
+        errors_path = os.path.join(self.client.folder, self.errors_name)
         with open(errors_path, "ab") as errors:
             at = errors.tell()
             started = now()
             # A clogged pipe takes nothing that `run` itself has to say, either.
             streams = (reader.writer, reader.writer) if reader else (subprocess.DEVNULL, errors)
-            running = Running(self, self.client.start(words, *streams))
+            with self.client.starting:
+                running = Running(self, self.client.start(words, *streams))
+                self.running = running
             if reader:
                 reader.start()
-            self.running = running
             hung = self.watch(running, limit)
             self.running = None
         with open(errors_path, "rb") as errors:
@@ -161,6 +173,20 @@ class Worker(threading.Thread):
                 running.process.wait()
                 return "after %.1f s: %s" % (spent, about)
         return None
+
+
+class RoamingWorker(Worker):
+    """Runs short jobs under one of `count` lock names after another."""
+
+    def __init__(self, client, count, seed):
+        super().__init__(client, "limited", "names", (5, 1), "roaming %d %s" % (seed, client.name), ("brief",))
+        self.count = count
+        self.seed = seed
+
+    def once(self):
+        draw = random.Random("name %d %d" % (self.seed, now() // (ROAM_EVERY * 10**9)))
+        self.lock = names.name_of(draw.randrange(self.count))
+        super().once()
 
 
 class OneShotWatch(threading.Thread):
