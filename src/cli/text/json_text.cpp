@@ -22,6 +22,9 @@ std::string json_string(std::string_view text) {
       out += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
     } else if (bytes == 2 && text[0] == '\xc2' && static_cast<unsigned char>(text[1]) < 0xa0) {
       out += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[1]));  // a control character
+    } else if (text.starts_with("\xe2\x80\xa8") || text.starts_with("\xe2\x80\xa9")) {
+      // Some readers of JSON lines treat the Unicode separators as line breaks.
+      out += text[2] == '\xa8' ? "\\u2028" : "\\u2029";
     } else {
       out += text.substr(0, bytes);
     }
