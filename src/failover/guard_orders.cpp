@@ -37,8 +37,15 @@ void GuardOrders::is_down() {
 
 std::vector<PackageStep> GuardOrders::stops() const {
   std::vector<PackageStep> stops = steps_of(settings_, Verb::stop);
-  for (std::size_t at = 0; at < stops.size(); ++at) {  // the last is stopped first
-    stops[stops.size() - 1 - at].idle = looks_.idle_at(settings_.resources, at);
+  // Only scripts and agents have an idle status, and they are stopped in reverse order.
+  auto stop = stops.rbegin();
+  for (std::size_t at = 0; at < settings_.resources.size(); ++at) {
+    const Resource& resource = settings_.resources[at];
+    if (resource.kind != ResourceKind::unit) {
+      stop = std::ranges::find(stop, stops.rend(), step_of(settings_, resource, Verb::stop).words,
+                               &PackageStep::words);
+      (stop++)->idle = looks_.idle_at(settings_.resources, at);
+    }
   }
   return stops;
 }

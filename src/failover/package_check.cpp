@@ -4,24 +4,18 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <chrono>
-#include <map>
 #include <optional>
 #include <ranges>
 #include <set>
-#include <sstream>
 
 #include "failover/agent_metadata.hpp"
 #include "failover/package_places.hpp"
 #include "failover/program_output.hpp"
 #include "package/is_host.hpp"
 #include "package/package_records.hpp"
-#include "system/duration_text.hpp"
 
 namespace dexlock {
 namespace {
-
-using std::chrono::milliseconds;
 
 // Asked once. Where nothing of it runs, it must say so.
 void check_script(const PackageSettings& settings, const Resource& script, bool may_run,
@@ -48,59 +42,6 @@ void check_script(const PackageSettings& settings, const Resource& script, bool 
     findings.problems.push_back(said +
                                 ", from which nobody can tell whether it runs: 0 runs, 1 does not. "
                                 "A script for bash begins with #!/bin/bash");
-  }
-}
-
-// As systemd prints it: "1min 30s". Nothing: for ever.
-std::optional<milliseconds> systemd_time(const std::string& text) {
-  static const std::map<std::string, milliseconds, std::less<>> kUnits{
-      {"ms", milliseconds(1)},          {"s", std::chrono::seconds(1)},
-      {"min", std::chrono::minutes(1)}, {"h", std::chrono::hours(1)},
-      {"d", std::chrono::days(1)},      {"w", std::chrono::weeks(1)}};
-  std::istringstream words(text);
-  milliseconds sum{};
-  double count = 0;
-  for (std::string unit; words >> count >> unit;) {
-    const auto found = kUnits.find(unit);
-    if (found == kUnits.end()) {
-      return std::nullopt;
-    }
-    sum += std::chrono::duration_cast<milliseconds>(count * found->second);
-  }
-  return words.eof() && text != "infinity" ? std::optional(sum) : std::nullopt;
-}
-
-void check_unit(const Resource& unit, PackageFindings& findings) {
-  const PackageStep step{
-      .label = "show",
-      .words = {"systemctl", "show", "--property=LoadState,UnitFileState,TimeoutStopUSec", "--",
-                unit.name},
-      .limit = unit.times.status};
-  const StepEnd end = output_of(step, {});
-  if (end.timed_out || end.status != 0) {
-    return;  // whatever that means, a start will tell
-  }
-  std::map<std::string, std::string, std::less<>> shown;
-  std::istringstream lines(end.output);
-  for (std::string line; std::getline(lines, line);) {
-    const auto equals = std::min(line.find('='), line.size());
-    shown[line.substr(0, equals)] = line.substr(std::min(equals + 1, line.size()));
-  }
-  if (shown["LoadState"] == "not-found") {
-    findings.problems.push_back("there is no unit " + unit.name + " on this host: install it");
-    return;
-  }
-  if (shown["UnitFileState"] == "enabled") {
-    findings.problems.push_back(
-        unit.name + " is started at boot, whoever has the lock: systemctl disable " + unit.name);
-  }
-  const auto room = std::chrono::ceil<milliseconds>(unit.times.stop);
-  const std::string& own = shown["TimeoutStopUSec"];
-  if (const auto needs = systemd_time(own); !own.empty() && (!needs || *needs > room)) {
-    findings.notes.push_back(fmt::format(
-        "{} may take {} to stop (TimeoutStopSec); here it is killed after {}, or earlier if the "
-        "lock is lost: set stop_timeout if it needs more",
-        unit.name, needs ? duration_text(*needs) : "for ever", duration_text(room)));
   }
 }
 
@@ -148,7 +89,9 @@ void check_others(const PackageSettings& settings, const PackageView& view, cons
 
 PackageFindings check_package(const PackageSettings& settings, const PackageViews* views,
                               const std::string& host) {
-  PackageFindings findings;
+  PackageFindings findings{.problems = settings.units.hazards, .notes = settings.units.notes};
+  findings.problems.insert(findings.problems.end(), settings.units.problems.begin(),
+                           settings.units.problems.end());
   const PackageView* view = nullptr;
   if (views != nullptr && views->contains(settings.name)) {
     view = &views->at(settings.name);
@@ -166,8 +109,7 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
         check_script(settings, resource, may_run, findings);
         break;
       case ResourceKind::unit:
-        check_unit(resource, findings);
-        break;
+        break;  // The units were reviewed when the settings were loaded.
     }
   }
   if (const auto circle = circle_of(settings); !circle.empty()) {

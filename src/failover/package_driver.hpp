@@ -50,7 +50,7 @@ class PackageDriver {
   void forget_what_was_up();
   // Something that was taken out of the package's file may be up.
   [[nodiscard]] bool has_more_up() const {
-    return guard_.stops().size() > settings_.resources.size();
+    return guard_.stops().size() > steps_of(settings_, Verb::stop).size();
   }
   [[nodiscard]] bool is_late() const { return machine_.holds() && guard_.is_late(); }
   void on_message(const Words& words);

@@ -16,6 +16,7 @@ PackageLoad::PackageLoad(const std::string& name, Children& children)
   if (!settings_) {
     return;
   }
+  survey_.emplace(*settings_, children);
   for (std::size_t at = 0; at < settings_->resources.size(); ++at) {
     const Resource& resource = settings_->resources[at];
     if (resource.kind == ResourceKind::agent) {
@@ -28,6 +29,11 @@ PackageLoad::PackageLoad(const std::string& name, Children& children)
 
 std::optional<Result<PackageSettings>> PackageLoad::go_on() {
   bool all = true;
+  if (survey_) {
+    const auto review = survey_->go_on();
+    all = review.has_value();
+    settings_->units = review.value_or(UnitReview{});
+  }
   for (const Question& question : questions_) {
     all = question.job->ended().has_value() && all;
   }
@@ -64,7 +70,7 @@ Result<PackageSettings> PackageLoad::result() const {
 }
 
 std::optional<std::chrono::nanoseconds> PackageLoad::next_time() const {
-  std::optional<std::chrono::nanoseconds> next;
+  auto next = survey_ ? survey_->next_time() : std::nullopt;
   for (const Question& question : questions_) {
     if (question.job->is_running()) {
       const auto at = question.job->next_time();
@@ -75,7 +81,7 @@ std::optional<std::chrono::nanoseconds> PackageLoad::next_time() const {
 }
 
 std::vector<int> PackageLoad::fds() const {
-  std::vector<int> all;
+  auto all = survey_ ? survey_->fds() : std::vector<int>{};
   for (const Question& question : questions_) {
     if (question.job->is_running()) {
       all.push_back(question.job->end_fd());

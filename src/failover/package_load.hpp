@@ -1,5 +1,5 @@
-// Reads what a package is, and asks its agents about themselves: all at once, and without waiting
-// for any of them.
+// Reads the settings of a package, and queries its agents and systemd concurrently, without
+// blocking.
 //
 // Threads: one.
 #pragma once
@@ -16,6 +16,7 @@
 #include "failover/job.hpp"
 #include "failover/package_settings.hpp"
 #include "failover/package_tree.hpp"
+#include "failover/unit_survey.hpp"
 
 namespace dexlock {
 
@@ -44,6 +45,7 @@ class PackageLoad {
   Result<PackageSettings> settings_;
   PackageTree tree_;
   std::vector<Question> questions_;
+  std::optional<UnitSurvey> survey_;
 };
 
 // Waits for it: where nobody is kept waiting, and no other children are.

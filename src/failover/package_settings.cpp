@@ -111,6 +111,11 @@ Result<void> add_unit(PackageSettings& settings, std::string_view value) {
   if (!plain || value.find('.') == std::string_view::npos) {
     return fail(Errc::bad_config, "a unit is named as in nginx.service, not " + quoted_text(value));
   }
+  if (const auto dot = value.rfind('.'); dot > 0 && value[dot - 1] == '@') {
+    return fail(Errc::bad_config,
+                fmt::format("{} is a template; name one of its instances, such as {}main{}", value,
+                            value.substr(0, dot), value.substr(dot)));
+  }
   settings.resources.push_back({.kind = ResourceKind::unit, .name = std::string(value)});
   return {};
 }
@@ -252,6 +257,30 @@ Result<void> check_times(const PackageSettings& settings) {
                             seconds_text(settings.timeout)));
   }
   return {};
+}
+
+std::vector<Resource> stop_order(const PackageSettings& settings) {
+  std::vector<Resource> order;
+  std::set<std::string> units;
+  for (const Resource& resource : std::views::reverse(settings.resources)) {
+    if (resource.kind != ResourceKind::unit) {
+      order.push_back(resource);
+      continue;
+    }
+    const auto add = [&](const std::string& unit) {
+      if (units.insert(unit).second) {
+        order.push_back(resource);
+        order.back().name = unit;
+      }
+    };
+    const auto found = settings.units.attached.find(resource.name);
+    const AttachedUnits attached =
+        found == settings.units.attached.end() ? AttachedUnits{} : found->second;
+    std::ranges::for_each(attached.triggers, add);
+    add(resource.name);
+    std::ranges::for_each(attached.parts, add);
+  }
+  return order;
 }
 
 std::string joined(const std::vector<std::string>& words) {
@@ -406,11 +435,8 @@ PackageStep step_of(const PackageSettings& settings, const Resource& resource, V
 
 std::vector<PackageStep> steps_of(const PackageSettings& settings, Verb verb) {
   std::vector<PackageStep> steps;
-  for (const Resource& resource : settings.resources) {
+  for (const Resource& resource : verb == Verb::stop ? stop_order(settings) : settings.resources) {
     steps.push_back(step_of(settings, resource, verb));
-  }
-  if (verb == Verb::stop) {
-    std::ranges::reverse(steps);
   }
   return steps;
 }

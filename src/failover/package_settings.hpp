@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "failover/unit_review.hpp"
 #include "package/package_machine.hpp"
 #include "package/placement.hpp"
 #include "package/resource.hpp"
@@ -49,6 +50,7 @@ struct PackageSettings {
   std::string watchdog;                   // its device
   std::string ocf_root = "/usr/lib/ocf";  // where agents are installed
   std::string scripts{};                  // a digest of what its scripts are
+  UnitReview units{};                     // what systemd reports about its units on this host
 
   friend bool operator==(const PackageSettings&, const PackageSettings&) = default;
 
@@ -81,7 +83,8 @@ struct OwnTimes {
 [[nodiscard]] std::string digest_of(const PackageSettings& settings);
 [[nodiscard]] std::string digest_of(std::string_view text);
 
-// The steps of a verb in order; of stop the last first.
+// Returns the steps of a verb in order. A stop begins with the last resource, and also covers the
+// units that are attached to a resource.
 [[nodiscard]] std::vector<PackageStep> steps_of(const PackageSettings& settings, Verb verb);
 [[nodiscard]] PackageStep step_of(const PackageSettings& settings, const Resource& resource,
                                   Verb verb);

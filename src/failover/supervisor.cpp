@@ -9,6 +9,7 @@
 #include <ctime>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -16,11 +17,13 @@
 #include "failover/children.hpp"
 #include "failover/cluster_watch.hpp"
 #include "failover/event_log.hpp"
+#include "failover/guard_trace.hpp"
 #include "failover/package_driver.hpp"
 #include "failover/package_load.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_lock.hpp"
 #include "failover/supervisor_signals.hpp"
+#include "failover/unit_survey.hpp"
 #include "package/outlook.hpp"
 #include "system/boot_time.hpp"
 #include "system/boot_timer.hpp"
@@ -42,6 +45,23 @@ std::set<std::string> others_in(const PackageSettings& settings) {
     others.insert(list->begin(), list->end());
   }
   return others;
+}
+
+// Logs the findings that are new since the review `before`.
+void warn_about_units(const std::string& package, const UnitReview& review,
+                      const UnitReview& before) {
+  const auto warn = [&](std::vector<std::string> UnitReview::*findings) {
+    for (const std::string& text : review.*findings) {
+      if (std::ranges::find(before.*findings, text) == (before.*findings).end()) {
+        say(package + ": warning: " + text);
+      }
+    }
+  };
+  warn(&UnitReview::hazards);
+  warn(&UnitReview::problems);
+  if (!review.complete) {
+    warn(&UnitReview::notes);
+  }
 }
 
 class Supervisor {
@@ -76,6 +96,7 @@ class Supervisor {
       }
       package_.go_on();
       go_on_with_load();
+      review_units_again();
       place();
       report();
       events_.go_on();
@@ -123,6 +144,10 @@ class Supervisor {
 
   void on_change(PackageState from, PackageState to) {
     state_since_ = std::time(nullptr);
+    survey_.reset();
+    if (to == PackageState::running) {
+      survey_at_ = boot_time();  // systemd may have loaded more units for the start
+    }
     events_.add(from, to, package_.machine().error(), options_.settings.on_event);
     if (from == PackageState::standby) {
       wish();  // before the guard tells anything of the package
@@ -187,10 +212,43 @@ class Supervisor {
           " consists of cannot change where it is active; stop it first");
       return;
     }
+    if (settings->resources != options_.settings.resources && !settings->units.hazards.empty()) {
+      say("the settings stay as they were: " + settings->units.hazards.front());
+      return;
+    }
+    survey_.reset();
+    const bool keeps_units =
+        !settings->units.complete && settings->resources == options_.settings.resources;
+    const UnitReview units = keeps_units ? options_.settings.units : settings->units;
+    warn_about_units(options_.settings.name, units, options_.settings.units);
     options_.settings = *settings;
+    options_.settings.units = units;
     watch_->regard(others_in(options_.settings));
     package_.new_settings();
     say(options_.settings.name + ": the settings were read again");
+  }
+
+  // A software upgrade or an operator can enable a socket or add a unit at any time.
+  void review_units_again() {
+    const PackageState state = package_.machine().state();
+    const bool is_steady = state == PackageState::standby || state == PackageState::running ||
+                           state == PackageState::degraded;
+    if (!survey_ && is_steady && boot_time() >= survey_at_) {
+      survey_at_ = boot_time() + options_.settings.timeout;
+      survey_.emplace(options_.settings, children_);
+    }
+    const auto review = survey_ ? survey_->go_on() : std::nullopt;
+    if (!review) {
+      return;
+    }
+    survey_.reset();
+    if (review->complete) {
+      const UnitReview before = std::exchange(options_.settings.units, *review);
+      warn_about_units(options_.settings.name, *review, before);
+      if (before.attached != review->attached) {
+        package_.new_settings();
+      }
+    }
   }
 
   // The same process: whoever has started it sees nothing of it.
@@ -207,7 +265,8 @@ class Supervisor {
   [[nodiscard]] nanoseconds next_time() const {
     const nanoseconds now = boot_time();
     nanoseconds next = package_.next_time();
-    for (const auto& at : {events_.next_time(), load_ ? load_->next_time() : std::nullopt}) {
+    for (const auto& at : {events_.next_time(), load_ ? load_->next_time() : std::nullopt,
+                           survey_ ? survey_->next_time() : std::nullopt}) {
       next = at ? std::min(next, *at) : next;
     }
     if (const auto at = outlook_.next_time(); at && *at > now) {
@@ -222,6 +281,10 @@ class Supervisor {
     if (load_) {
       const std::vector<int> of_load = load_->fds();
       fds.insert(fds.end(), of_load.begin(), of_load.end());
+    }
+    if (survey_) {
+      const std::vector<int> of_survey = survey_->fds();
+      fds.insert(fds.end(), of_survey.begin(), of_survey.end());
     }
     std::vector<pollfd> watched;
     for (const int fd : fds) {
@@ -247,6 +310,8 @@ class Supervisor {
   std::optional<ClusterWatch> watch_;
   PackageDriver package_;
   std::optional<PackageLoad> load_;  // of settings that are read again
+  std::optional<UnitSurvey> survey_;
+  nanoseconds survey_at_ = boot_time() + options_.settings.timeout;
   std::int64_t state_since_ = std::time(nullptr);
   bool leave_ = false;
   bool restarts_ = false;  // once the settings have been read
@@ -261,6 +326,15 @@ Result<void> supervise(SupervisorOptions options) {
   if (!lock) {
     return std::unexpected(lock.error());
   }
+  // If an earlier guard has left a trace, the package may be running and needs its supervisor.
+  const UnitReview& units = options.settings.units;
+  if (!units.hazards.empty() && !read_trace(options.directory)) {
+    for (const std::string& hazard : units.hazards) {
+      say(options.settings.name + ": " + hazard);
+    }
+    return fail(Errc::bad_config, "refusing to start, because the package could run on two hosts");
+  }
+  warn_about_units(options.settings.name, units, {});
   if (const auto change = change_of_locks()) {
     say(*change);
   }

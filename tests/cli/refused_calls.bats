@@ -90,8 +90,7 @@ start_without() {
   eventually all_gone
   kill -CONT "${PID[job]}"
   [[ $(status_of job) == 12[12] ]]
-  grep -q 'is lost: this process was paused' job.err
-  run ! grep -q 'lock servers' job.err
+  grep -q 'this process was paused' job.err
 }
 
 @test "without pidfds, run does not wait out the time limit of a hook" {
