@@ -166,3 +166,30 @@ END
   dex-lock guard --name job --token 7 file -- true
   [ ! -e ran ]
 }
+
+# Version 0.2.0 wrote the next two stores. Each was one of three servers, and then became the only one.
+second_epoch_is_complete() {
+  wait_for "$PATIENCE" is_refused paused 'on hold: disk swap'
+  [ "$(dex-lock value import)" = offset-1000 ]
+  run -1 get-lock --owner other held
+  [ "$(token_of_run nightly)" = 1099511627781 ]
+}
+
+@test "a store of the format lmdb 3, whose server was killed" {
+  released lmdb-3 "$PLACE/store-a"
+  serve a --listen "unix:$PLACE/a.sock"
+  configured "unix:$PLACE/a.sock"
+  second_epoch_is_complete
+  listed | grep -q '^last held '
+  lock-server-init "$PLACE/store-a"
+}
+
+@test "a store of the format files 2" {
+  load sshd.bash
+  sshd_setup 1
+  export DEXLOCK_CONF=$PLACE/conf
+  write_conf "$DEXLOCK_CONF" s1
+  released files-2 "$(server_home 1)/locks"
+  second_epoch_is_complete
+  lock-server-init "$(server_home 1)/locks"
+}
