@@ -110,12 +110,16 @@ find_newest() {                               # the highest NUMBER for which the
     *) test "$file" -le "$newest" || newest=$file;; esac; done; }
 read_proposed() {                             # $at and $before: of a later epoch than the first
   find_newest "$dir/proposed/e"; file=$dir/proposed/members; test "$newest" = 0 || file=$dir/proposed/e$newest
-  at='' before='' end=''; read -r group epoch members at before end < "$file"; test "${end:-$at}" = end; }
+  at='' before='' end='' copy=''              # The second line is a copy. Released clients do not write it.
+  { read -r group epoch members at before end; read -r copy; } < "$file"
+  test "${end:-$at}" = end && case $copy in ''|"$group $epoch $members $at${end:+ $before $end}") ;; *) false;; esac; }
 proposed=- active=- more=; set +f; set -- "$dir"/*".$incarnation.e"*; set -f
 if test -d "$dir/proposed" || test -e "$1"; then
   read_proposed || die corrupt "$dir/proposed/members is missing or damaged"
   proposed=$group:$epoch:$members where=$group.$incarnation.e$epoch
   test ! -d "$dir/$where" || active=$where
+  set +f; set -- "$dir/$group".*".e$epoch"; set -f
+  test "$active" != - || test ! -d "$1" || die corrupt "$dir/incarnation is damaged: it does not match $1"
   test -z "$before" || { find_newest "$dir/sealed.$group.$incarnation.e"; more="at=$at before=$before "
     test "$newest" = 0 || more="${more}sealed=$newest "; }; fi
 printf '%s\n' \

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lock/fields.hpp"
+#include "store/content_checksum.hpp"
 #include "system/small_file.hpp"
 #include "wire/durable_text.hpp"
 
@@ -75,6 +76,9 @@ std::optional<std::string> damage(const fs::path& lock) {
     return "has no whole content file";
   }
   const std::string_view value = (*words)[1];
+  if (!content_is_intact((*parts)[1], (*words)[0], value)) {
+    return "has a content file that fails its checksum";
+  }
   if (!parse_durable(value.substr(0, value.find('~')))) {
     return "has a content file that cannot be understood";
   }

@@ -8,6 +8,7 @@
 #include "lock/invariant.hpp"
 #include "lock/lock_name.hpp"
 #include "store/closed_store.hpp"
+#include "store/content_checksum.hpp"
 #include "store/digest.hpp"
 #include "wire/durable_text.hpp"
 #include "wire/line_fields.hpp"
@@ -101,6 +102,13 @@ bool read_holder_beats(std::string_view text, const Durable& durable, SoftState&
     }
   }
   return true;
+}
+
+// Returns true if `result` is `= POINTER NAME CONTENT` with a checksum that does not match.
+bool fails_checksum(std::string_view result) {
+  const auto parts = split_fields(result, ' ', 4);
+  const auto pointer = parts && parts->size() == 4 ? parse_pointer((*parts)[1]) : std::nullopt;
+  return pointer && !content_is_intact((*pointer)[1], (*parts)[2], (*parts)[3]);
 }
 
 }  // namespace
@@ -233,6 +241,9 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
     static_cast<void>(learn(result));
     return answer(Verdict::state);
   }
+  if (fails_checksum(result)) {
+    return on_trouble("corrupt fails its checksum");
+  }
   if (asked == Asked::post || !learn(result)) {
     known_.reset();
     return fault(FaultKind::corrupt, "its store answers what cannot be understood; look at " +
@@ -288,10 +299,11 @@ bool ShellAcceptor::learn(std::string_view result) {
 }
 
 std::string ShellAcceptor::swap_line() {
+  const std::string content =
+      durable_text(proposed_->durable) + past_beats(proposed_->durable, proposed_->soft);
   return "C " + place_.key + ' ' + known_->pointer + ' ' + place_.writer + 'x' +
-         std::to_string(++writes_) + ' ' + beats_of_holders(proposed_->durable, proposed_->soft) +
-         ' ' + place_.name + ' ' + durable_text(proposed_->durable) +
-         past_beats(proposed_->durable, proposed_->soft);
+         std::to_string(++writes_) + content_checksum(place_.name, content) + ' ' +
+         beats_of_holders(proposed_->durable, proposed_->soft) + ' ' + place_.name + ' ' + content;
 }
 
 std::string ShellAcceptor::beat_line() const {
