@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <iterator>
 #include <utility>
 
 #include "lock/lock_name.hpp"
@@ -97,8 +98,16 @@ std::function<std::string(std::string_view)> with_origin(const Heartbeat& heartb
   };
 }
 
+// Such a key is not listed. Its checksum lists the lock under its real name.
+bool is_damaged_key(const std::string& key) {
+  return key != kSuccessorKey && !LockName::parse(key);
+}
+
 Fault corrupt(const std::string& name) {
-  return Fault{FaultKind::corrupt, "the record of lock " + name + " is damaged in this store"};
+  return Fault{FaultKind::corrupt,
+               "the record of lock " + name +
+                   " is damaged in this store, so this server cannot vote on that lock; check its "
+                   "disk, and replace the server with dex-lock reconfigure"};
 }
 
 }  // namespace
@@ -347,7 +356,8 @@ Result<std::vector<std::string>> EmbeddedAcceptor::names(const Where& where) {
   }
   auto keys = store_->keys();
   if (keys) {
-    std::erase(*keys, kSuccessorKey);
+    std::erase_if(
+        *keys, [](const std::string& key) { return key == kSuccessorKey || is_damaged_key(key); });
   }
   return keys;
 }
@@ -358,7 +368,20 @@ Result<std::vector<std::string>> EmbeddedAcceptor::names_after(const Where& wher
   if (const auto here = check_place(where); !here) {
     return std::unexpected(here.error());
   }
-  return store_->keys_after(after, most);
+  std::vector<std::string> names;
+  for (std::string last(after); names.size() < most;) {
+    const std::size_t wanted = most - names.size();
+    const auto keys = store_->keys_after(last, wanted);
+    if (!keys) {
+      return keys;
+    }
+    std::ranges::remove_copy_if(*keys, std::back_inserter(names), is_damaged_key);
+    if (keys->size() < wanted) {
+      break;
+    }
+    last = keys->back();
+  }
+  return names;
 }
 
 Result<std::vector<std::string>> EmbeddedAcceptor::close_to_new_names(const Where& where,

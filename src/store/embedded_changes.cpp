@@ -112,13 +112,18 @@ Result<bool> EmbeddedStore::recover(Writing& writing) {
   if (!missing) {
     return std::unexpected(missing.error());
   }
+  if (*missing == RedoLog::Replayed::soft_table_incomplete) {
+    writing.table->env().discard();
+    return true;
+  }
   // In a checkpoint that has passed only the volatile table can lack something.
+  const bool changed = *missing == RedoLog::Replayed::records_changed;
   const auto done =
-      *missing ? commit_both(writing.records, writing.soft, **checkpoint) : writing.soft.commit();
+      changed ? commit_both(writing.records, writing.soft, **checkpoint) : writing.soft.commit();
   if (!done) {
     return std::unexpected(done.error());
   }
-  log->clear();
+  log->clear(**checkpoint + (changed ? 1 : 0));
   if (!log->empty()) {
     return fail(Errc::io, fmt::format("{}: cannot be written; check the disk and the kernel's log",
                                       log->path().native()));
@@ -141,6 +146,15 @@ Result<bool> EmbeddedStore::keep_log() {
       sequence([&] { return directory_.add_log(); },
                [&] { return *checkpoint ? Result<void>() : commit_checkpoint(*txn, 1); });
   return done ? Result<bool>(true) : std::unexpected(done.error());
+}
+
+// A server checks and replays the log before it listens, so that it does not start on a damaged one.
+Result<void> EmbeddedStore::start_logging() {
+  const auto writing = begin();
+  if (!writing) {
+    return std::unexpected(writing.error());
+  }
+  return log()->note_start();
 }
 
 // Begins a batch, unless there is one; none where the disk has no room for it.
@@ -236,7 +250,7 @@ Result<void> EmbeddedStore::let_go() {
       !done) {
     return done;
   }
-  log()->clear();
+  log()->clear(kept->checkpoint + (kept->durable ? 1 : 0));
   parsed_ = std::move(kept->parsed);
   parsed_.origin = origin_of(*table);
   return {};

@@ -38,6 +38,9 @@ EmbeddedStore::~EmbeddedStore() {
   if (records_ != nullptr) {
     batch_.reset();
     const auto lock = write_lock_->take(std::min(options_.lock_wait, kClosingWaitMax));
+    if (const auto kept = log(); lock && kept && keeps_lock_ && still_there()) {
+      kept->note_clean_stop();
+    }
     table_.reset();
     records_.reset();
   }
@@ -82,6 +85,14 @@ Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open_anew(Options options,
   if (auto started = store->start(); !started) {
     return std::unexpected(started.error());
   }
+  if (store->keeps_lock_) {
+    // On a full disk the server starts anyway, and commits each change without the log.
+    const auto logging = store->start_logging();
+    store->keeps_lock_ = logging.has_value();
+    if (!logging && logging.error().code != Errc::store_full) {
+      return std::unexpected(logging.error());
+    }
+  }
   return std::shared_ptr<EmbeddedStore>(store.release(), [](EmbeddedStore* closed) {
     if (closed->pid_ != ::getpid()) {
       return;  // a forked child: what is mapped and open belongs to the parent, and is left alone
@@ -114,8 +125,8 @@ Result<void> EmbeddedStore::start() {
       !same) {
     return same;
   }
-  auto records =
-      LmdbEnv::open({.directory = directory_.records(), .map_bytes = options_.map_bytes});
+  auto records = LmdbEnv::open(
+      {.directory = directory_.records(), .map_bytes = options_.map_bytes, .check = place().check});
   if (!records) {
     return std::unexpected(records.error());
   }
@@ -168,7 +179,9 @@ std::shared_ptr<SoftTable> EmbeddedStore::table() const {
 }
 
 SoftTable::Place EmbeddedStore::place() const {
-  return {.store = directory_.path(), .machine_boot = machine_boot_};
+  return {.store = directory_.path(),
+          .machine_boot = machine_boot_,
+          .check = options_.keeps_lock ? PageCheck::full : PageCheck::quick};
 }
 
 Result<void> EmbeddedStore::usable() const {
@@ -355,9 +368,11 @@ Result<std::optional<std::string>> EmbeddedStore::meta(std::string_view name) {
   }
   Result<std::optional<std::string>> text;
   const auto done =
-      read_with([&](LmdbEnv::Txn& records, LmdbEnv::Txn&, std::string_view) -> Result<void> {
+      read_with([&](LmdbEnv::Txn& records, LmdbEnv::Txn&, std::string_view boot) -> Result<void> {
         text = records.get_own(meta_name(name));
-        return {};
+        // No lock can be read without the generation, so handshakes and health checks fail too.
+        const auto generation = generation_of(records, boot);
+        return generation ? Result<void>() : std::unexpected(generation.error());
       });
   return done ? std::move(text) : std::unexpected(done.error());
 }

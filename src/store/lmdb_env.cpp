@@ -17,13 +17,9 @@ constexpr MDB_dbi kMainDb =
     1;  // what mdb_dbi_open answers for the unnamed database; checked at open
 constexpr char kOwnMark = '\0';
 // What one transaction of ours can need at most, with pages of 4 KB: the texts of a whole batch
-// (EmbeddedStore::kItemsMax) or of a batch, the branches above them, the list of free pages.
-constexpr std::size_t kRoomBytes = std::size_t{16} << 20U;
+// (EmbeddedStore::kItemsMax) or of a batch, their checksums, the branches above them, the list of free pages.
+constexpr std::size_t kRoomBytes = std::size_t{24} << 20U;
 constexpr std::size_t kRoomPages = kRoomBytes / 4096;
-// A page that was allocated and freed in one transaction is not written, so the file may be a
-// little shorter than its highest page number says. More is missing pages, and reading those would
-// kill the process.
-constexpr std::size_t kPagesMissingMax = 16;
 constexpr unsigned kReadersMax =
     1022;  // processes that may have the store open and read without the write lock
 constexpr unsigned kWritesPerReaderCheck = 1024;
@@ -48,15 +44,6 @@ Result<void> reserve_lock_file(const std::filesystem::path& file) {
   return fail(Errc::store_full, file.native() + ": the disk is full; make room");
 }
 
-MDB_val value_of(std::string_view text) {
-  // LMDB does not write through it; its interface is C without const.
-  return {.mv_size = text.size(), .mv_data = const_cast<char*>(text.data())};
-}
-
-std::string_view view_of(const MDB_val& value) {
-  return {static_cast<const char*>(value.mv_data), value.mv_size};
-}
-
 std::size_t rounded_up(std::size_t bytes) {
   return (bytes + kMapGrain - 1) / kMapGrain * kMapGrain;
 }
@@ -76,6 +63,9 @@ LmdbEnv::~LmdbEnv() {
 }
 
 Result<std::unique_ptr<LmdbEnv>> LmdbEnv::open(Options options) {
+  if (auto sound = check_pages(options.directory / "data.mdb", options.check); !sound) {
+    return std::unexpected(sound.error());
+  }
   MDB_env* raw = nullptr;
   if (mdb_env_create(&raw) != MDB_SUCCESS) {
     return fail(Errc::io, "out of memory while opening a store");
@@ -111,9 +101,6 @@ Result<void> LmdbEnv::finish_open() {
     return std::unexpected(os_error(data_file_, "cannot look at it", opened.error()));
   }
   identity_ = *opened;
-  if (auto sound = check_length(); !sound) {
-    return sound;
-  }
   drop_dead_readers();
   // With a place reserved now, reading never takes LMDB's lock on the table of readers. No place
   // (too many readers, or a process of another container has our pid): reading is done under the
@@ -131,28 +118,26 @@ Result<void> LmdbEnv::finish_open() {
   return {};
 }
 
-Result<void> LmdbEnv::check_length() {
-  MDB_envinfo info{};
-  MDB_stat stat{};
-  mdb_env_info(env_, &info);
-  mdb_env_stat(env_, &stat);
-  struct ::stat file {};
-  int fd = -1;
-  mdb_env_get_fd(env_, &fd);
-  if (::fstat(fd, &file) != 0) {
-    return std::unexpected(os_error(data_file_, "cannot look at it", errno));
+// After a commit by a released program, the checksums are updated first. On a full disk that is put
+// off, so that the store can still be read.
+Result<LmdbEnv::Txn> LmdbEnv::begin_write() {
+  std::string next;
+  for (;;) {
+    auto txn = begin_write_as_is();
+    if (!txn || txn->entries_.is_current()) {
+      return txn;
+    }
+    if (const int code = txn->entries_.update_checksums(next); code != MDB_SUCCESS) {
+      return std::unexpected(error_of("cannot add checksums to it", code));
+    }
+    if (const auto done = txn->commit(); !done) {
+      return done.error().code == Errc::store_full ? begin_write_as_is()
+                                                   : std::unexpected(done.error());
+    }
   }
-  const std::size_t pages = static_cast<std::size_t>(file.st_size) / stat.ms_psize;
-  if (pages + kPagesMissingMax < info.me_last_pgno + 1) {
-    return fail(Errc::store_damaged,
-                fmt::format("{} is cut off: {} of {} pages are there; this store must not be used "
-                            "again, remove its directory and replace this lock server",
-                            data_file_.native(), pages, info.me_last_pgno + 1));
-  }
-  return {};
 }
 
-Result<LmdbEnv::Txn> LmdbEnv::begin_write() {
+Result<LmdbEnv::Txn> LmdbEnv::begin_write_as_is() {
   if (failed_) {
     return std::unexpected(error_of("cannot write it", MDB_PANIC));
   }
@@ -172,7 +157,7 @@ Result<LmdbEnv::Txn> LmdbEnv::begin_write() {
   }
   MDB_dbi dbi = 0;
   mdb_dbi_open(txn, nullptr, 0, &dbi);  // cannot fail for the unnamed one
-  return Txn(*this, txn, {});
+  return Txn(*this, txn, mdb_txn_id(txn) - 1, {});
 }
 
 std::optional<LmdbEnv::Txn> LmdbEnv::snapshot() {
@@ -181,7 +166,7 @@ std::optional<LmdbEnv::Txn> LmdbEnv::snapshot() {
   if (reader_ == nullptr || mdb_txn_renew(reader_) != MDB_SUCCESS) {
     return std::nullopt;
   }
-  return Txn(*this, reader_, std::move(reader));
+  return Txn(*this, reader_, mdb_txn_id(reader_), std::move(reader));
 }
 
 Result<LmdbEnv::Txn> LmdbEnv::begin_read() {
@@ -196,7 +181,7 @@ Result<LmdbEnv::Txn> LmdbEnv::begin_read() {
   if (code != MDB_SUCCESS) {
     return std::unexpected(error_of("cannot read it", code));
   }
-  return Txn(*this, txn, {});
+  return Txn(*this, txn, mdb_txn_id(txn), {});
 }
 
 // Pages that were changed are written to new places, of which at worst all lie behind the end. What
@@ -209,7 +194,9 @@ bool LmdbEnv::reserve() {
   mdb_env_info(env_, &info);
   mdb_env_stat(env_, &stat);
   constexpr std::size_t kGrain = std::size_t{1} << 20U;
-  const std::size_t most = kReservedPuts * stat.ms_psize + 2 * kReservedBytes;
+  // The checksums of the texts are on other pages, of which a small store has only a few.
+  const std::size_t pages = kReservedPuts + std::min(kReservedPuts, stat.ms_leaf_pages);
+  const std::size_t most = pages * stat.ms_psize + 2 * kReservedBytes;
   const std::size_t end = (info.me_last_pgno + 1) * stat.ms_psize;
   if (end + most <= reserved_) {
     return true;
@@ -339,6 +326,7 @@ Error LmdbEnv::error_of(std::string_view action, int code) const {
 LmdbEnv::Txn::Txn(Txn&& other) noexcept
     : env_(other.env_),
       txn_(std::exchange(other.txn_, nullptr)),
+      entries_(std::move(other.entries_)),
       reader_(std::move(other.reader_)),
       puts_(other.puts_),
       table_(other.table_) {}
@@ -355,22 +343,27 @@ LmdbEnv::Txn::~Txn() {
 }
 
 Result<std::optional<std::string>> LmdbEnv::Txn::get_raw(std::string_view key) {
-  MDB_val wanted = value_of(key);
-  MDB_val found{};
-  const int code = mdb_get(txn_, kMainDb, &wanted, &found);
+  std::string_view text;
+  const int code = entries_.get(key, text);
   if (code == MDB_NOTFOUND) {
     return std::nullopt;
   }
   if (code != MDB_SUCCESS) {
     return std::unexpected(env_->error_of("cannot read it", code));
   }
-  return std::string(view_of(found));
+  after_get(text);
+  return std::string(text);
+}
+
+// Losing an unsynced environment is always safe, so a damaged one is replaced as after a reboot.
+void LmdbEnv::Txn::after_get(std::string_view text) {
+  if (text == kDamagedText && env_->options_.sync == Sync::never) {
+    env_->discard();
+  }
 }
 
 Result<void> LmdbEnv::Txn::put_raw(std::string_view key, std::string_view text) {
-  MDB_val wanted = value_of(key);
-  MDB_val value = value_of(text);
-  return after_put(mdb_put(txn_, kMainDb, &wanted, &value, 0), key, text);
+  return after_put(entries_.put(key, text), key, text);
 }
 
 Result<void> LmdbEnv::Txn::after_put(int code, std::string_view key, std::string_view text) {
@@ -395,7 +388,15 @@ Result<void> LmdbEnv::Txn::redo(std::string_view noted_key, std::string_view tex
 Result<std::optional<std::string>> LmdbEnv::Txn::get(std::string_view key) { return get_raw(key); }
 
 Result<std::optional<std::string>> LmdbEnv::Txn::get_own(std::string_view name) {
-  return get_raw(own_key(name));
+  auto text = get_raw(own_key(name));
+  if (text && *text == kDamagedText) {
+    return fail(
+        Errc::store_damaged,
+        fmt::format("{} is damaged: its entry \"{}\" fails its checksum; this store must not "
+                    "be used again, remove its directory and replace this lock server",
+                    env_->data_file_.native(), name));
+  }
+  return text;
 }
 
 Result<void> LmdbEnv::Txn::put(std::string_view key, std::string_view text) {
@@ -407,35 +408,25 @@ Result<void> LmdbEnv::Txn::put_own(std::string_view name, std::string_view text)
 }
 
 Result<LmdbEnv::Txn::Cursor> LmdbEnv::Txn::cursor() {
-  MDB_cursor* raw = nullptr;
-  if (const int code = mdb_cursor_open(txn_, kMainDb, &raw); code != MDB_SUCCESS) {
+  std::optional<CheckedTable::Cursor> opened;
+  if (const int code = entries_.open_cursor(opened); code != MDB_SUCCESS) {
     return std::unexpected(env_->error_of("cannot read it", code));
   }
-  return Cursor(*this, raw);
+  return Cursor(*this, std::move(*opened));
 }
 
-LmdbEnv::Txn::Cursor::Cursor(Txn& txn, MDB_cursor* cursor)
-    : txn_(&txn), cursor_(cursor, &mdb_cursor_close) {}
-
 Result<std::string_view> LmdbEnv::Txn::Cursor::find(std::string_view key) {
-  MDB_val next{};
-  MDB_val found{};
-  if (mdb_cursor_get(cursor_.get(), &next, &found, MDB_NEXT) == MDB_SUCCESS &&
-      view_of(next) == key) {
-    return view_of(found);
-  }
-  MDB_val wanted = value_of(key);
-  const int code = mdb_cursor_get(cursor_.get(), &wanted, &found, MDB_SET);
+  std::string_view text;
+  const int code = cursor_.find(key, text);
   if (code != MDB_SUCCESS && code != MDB_NOTFOUND) {
     return std::unexpected(txn_->env_->error_of("cannot read it", code));
   }
-  return code == MDB_SUCCESS ? view_of(found) : std::string_view();
+  txn_->after_get(text);
+  return text;
 }
 
 Result<void> LmdbEnv::Txn::Cursor::replace(std::string_view key, std::string_view text) {
-  MDB_val wanted = value_of(key);
-  MDB_val value = value_of(text);
-  return txn_->after_put(mdb_cursor_put(cursor_.get(), &wanted, &value, MDB_CURRENT), key, text);
+  return txn_->after_put(cursor_.replace(key, text), key, text);
 }
 
 Result<void> LmdbEnv::Txn::walk(
@@ -449,29 +440,20 @@ Result<void> LmdbEnv::Txn::walk(
 Result<void> LmdbEnv::Txn::walk_after(
     std::string_view after,
     const std::function<bool(std::string_view key, std::string_view text)>& each) {
-  const auto opened = cursor();
-  if (!opened) {
-    return std::unexpected(opened.error());
-  }
-  MDB_cursor* raw = opened->cursor_.get();
-  MDB_val key = value_of(after);
-  MDB_val text{};
-  int code = mdb_cursor_get(raw, &key, &text, after.empty() ? MDB_FIRST : MDB_SET_RANGE);
-  for (; code == MDB_SUCCESS; code = mdb_cursor_get(raw, &key, &text, MDB_NEXT)) {
-    if (view_of(key).starts_with(kOwnMark) || view_of(key) == after) {
-      continue;
-    }
-    if (!each(view_of(key), view_of(text))) {
-      return {};
-    }
-  }
-  if (code != MDB_NOTFOUND) {
+  const int code = entries_.walk_after(after, [&](std::string_view key, std::string_view text) {
+    after_get(text);
+    return each(key, text);
+  });
+  if (code != MDB_SUCCESS) {
     return std::unexpected(env_->error_of("cannot read it", code));
   }
   return {};
 }
 
 Result<void> LmdbEnv::Txn::commit() {
+  if (const int stamped = entries_.stamp(); stamped != MDB_SUCCESS) {
+    return std::unexpected(env_->error_of("cannot write it", stamped));
+  }
   int code = mdb_txn_commit(std::exchange(txn_, nullptr));
   if (code == MDB_SUCCESS) {
     return {};

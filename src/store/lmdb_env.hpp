@@ -3,6 +3,9 @@
 //
 // Keys of callers and keys of the store's own are kept apart by a first byte 0 for the latter.
 //
+// Every text is verified when it is read (checked_table.hpp). A damaged text of a caller reads as
+// kDamagedText, and a damaged text of the store's own is the error store_damaged.
+//
 // Invariants:  one environment per directory and process (LMDB demands it; the owner sees to it).
 //              Nothing here ever waits for another process: all that takes one of LMDB's own locks,
 //              which have no deadline, is done under the write lock (see write_lock.hpp): opening,
@@ -21,12 +24,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "dexlock/error.hpp"
+#include "store/checked_table.hpp"
+#include "store/page_check.hpp"
 #include "store/redo_log.hpp"
 #include "system/small_file.hpp"
 
-struct MDB_cursor;
 struct MDB_env;
 struct MDB_txn;
 
@@ -48,6 +53,7 @@ class LmdbEnv {
     Sync sync = Sync::each_commit;
     std::size_t map_bytes = 0;  // to begin with; it grows as needed
     bool sealed = false;        // nobody writes it any more: only to read, and without any lock
+    PageCheck check = PageCheck::quick;
   };
 
   // One transaction. Without commit() nothing was changed, and nothing was synced.
@@ -80,9 +86,9 @@ class LmdbEnv {
 
      private:
       friend class Txn;
-      Cursor(Txn& txn, MDB_cursor* cursor);
+      Cursor(Txn& txn, CheckedTable::Cursor cursor) : txn_(&txn), cursor_(std::move(cursor)) {}
       Txn* txn_;
-      std::unique_ptr<MDB_cursor, void (*)(MDB_cursor*)> cursor_;
+      CheckedTable::Cursor cursor_;
     };
     Result<Cursor> cursor();
     // From now on all that is put is also added to `puts` (redo_log.hpp), which must outlive this.
@@ -96,15 +102,17 @@ class LmdbEnv {
 
    private:
     friend class LmdbEnv;
-    Txn(LmdbEnv& env, MDB_txn* txn, std::unique_lock<std::mutex> reader)
-        : env_(&env), txn_(txn), reader_(std::move(reader)) {}
+    Txn(LmdbEnv& env, MDB_txn* txn, std::size_t last_commit, std::unique_lock<std::mutex> reader)
+        : env_(&env), txn_(txn), entries_(txn, last_commit), reader_(std::move(reader)) {}
 
     Result<std::optional<std::string>> get_raw(std::string_view key);
     Result<void> put_raw(std::string_view key, std::string_view text);
+    void after_get(std::string_view text);
     Result<void> after_put(int code, std::string_view key, std::string_view text);
 
     LmdbEnv* env_;
     MDB_txn* txn_;
+    CheckedTable entries_;
     std::unique_lock<std::mutex> reader_;  // owned by a snapshot, which goes back to its place
     std::string* puts_ = nullptr;
     Table table_{};
@@ -140,6 +148,8 @@ class LmdbEnv {
   // True once the system has failed to write back what was committed without a sync: it may be
   // forgotten.
   [[nodiscard]] bool lost_writes();
+  // Makes lost_writes() true, for an unsynced environment that is damaged or incomplete.
+  void discard() { lost_writes_ = true; }
   // A write or a sync failed: whatever is read now may be gone after a crash. It stays so.
   [[nodiscard]] bool failed() const { return failed_; }
   void give_up() { failed_ = true; }
@@ -150,7 +160,7 @@ class LmdbEnv {
   LmdbEnv(Options options, MDB_env* env);
 
   Result<void> finish_open();
-  Result<void> check_length();
+  Result<Txn> begin_write_as_is();
   Result<void> make_room();
   bool is_dead();
   bool cannot_extend();

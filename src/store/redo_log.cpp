@@ -4,15 +4,12 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
-#include "lock/fields.hpp"
 #include "store/machine.hpp"
 
 namespace dexlock {
@@ -20,79 +17,10 @@ namespace {
 
 // More than a batch may write (EmbeddedStore), so that a large change on top finds room.
 constexpr std::size_t kLogBytes = std::size_t{2} << 20U;
-constexpr std::size_t kHeadBytesMax = 160;
-constexpr std::size_t kHeadFields = 6;
 constexpr std::size_t kBatchIdBytes = 8;
-
-std::uint64_t checksum(std::string_view head, std::string_view puts) {
-  return XXH3_64bits_withSeed(puts.data(), puts.size(), XXH3_64bits(head.data(), head.size()));
-}
-
-struct Entry {
-  std::uint64_t checkpoint = 0;
-  std::string_view batch;
-  std::uint64_t number = 0;
-  std::string_view table;
-  std::string_view puts;
-  std::size_t bytes = 0;  // with its head
-};
-
-// Nothing where there is none, or one that did not get to the disk whole.
-std::optional<Entry> entry_at(std::string_view log) {
-  const std::size_t line_end = log.substr(0, kHeadBytesMax).find('\n');
-  if (line_end == std::string_view::npos) {
-    return std::nullopt;
-  }
-  const std::string_view line = log.substr(0, line_end);
-  const auto fields = split_fields(line, ' ', kHeadFields);
-  if (!fields || fields->size() != kHeadFields) {
-    return std::nullopt;
-  }
-  const auto checkpoint = parse_number((*fields)[0], UINT64_MAX);
-  const auto number = parse_number((*fields)[2], UINT64_MAX);
-  const auto bytes = parse_number((*fields)[4], kLogBytes);
-  const auto sum = parse_number((*fields)[5], UINT64_MAX);
-  if (!checkpoint || !number || !bytes || !sum || log.size() - line_end - 1 < *bytes) {
-    return std::nullopt;
-  }
-  const std::string_view puts = log.substr(line_end + 1, *bytes);
-  if (checksum(line.substr(0, line.rfind(' ')), puts) != *sum) {
-    return std::nullopt;
-  }
-  return Entry{.checkpoint = *checkpoint,
-               .batch = (*fields)[1],
-               .number = *number,
-               .table = (*fields)[3],
-               .puts = puts,
-               .bytes = line_end + 1 + *bytes};
-}
-
-Result<void> redo_puts(std::string_view puts, bool records, bool soft, const RedoLog::Redo& redo) {
-  while (!puts.empty()) {
-    const std::size_t lengths_end = puts.size() < 2 ? std::string_view::npos : puts.find(' ', 2);
-    const std::size_t head_end =
-        lengths_end == std::string_view::npos ? lengths_end : puts.find(' ', lengths_end + 1);
-    const auto key = head_end == std::string_view::npos
-                         ? std::nullopt
-                         : parse_number(puts.substr(2, lengths_end - 2), kLogBytes);
-    const auto text =
-        key ? parse_number(puts.substr(lengths_end + 1, head_end - lengths_end - 1), kLogBytes)
-            : std::nullopt;
-    if (!text || puts.size() - head_end < *key + *text + 3) {
-      return fail(Errc::store_damaged, "the store's log holds what no program has written");
-    }
-    const auto table = static_cast<Table>(puts.front());
-    if (table == Table::records ? records : soft) {
-      if (auto done =
-              redo(table, puts.substr(head_end + 1, *key), puts.substr(head_end + 2 + *key, *text));
-          !done) {
-        return done;
-      }
-    }
-    puts.remove_prefix(head_end + *key + *text + 3);
-  }
-  return {};
-}
+// A log that was emptied or overwritten lacks these last bytes. Entries never reach them, even
+// those of released programs, because no head needs all of kLogEntryHeadBytesMax.
+constexpr std::string_view kLogEnd = "\nend of the log\n";
 
 bool write_all(int fd, std::string_view bytes, std::size_t at) {
   while (!bytes.empty()) {
@@ -108,11 +36,6 @@ bool write_all(int fd, std::string_view bytes, std::size_t at) {
 }
 
 }  // namespace
-
-void note_put(std::string& puts, Table table, std::string_view key, std::string_view text) {
-  append(puts, static_cast<char>(table), ' ', key.size(), ' ', text.size(), ' ', key, ' ', text,
-         '\n');
-}
 
 Result<void> RedoLog::create(const std::filesystem::path& path) {
   if (const auto there = identity_of(path); there || there.error() != ENOENT) {
@@ -148,76 +71,139 @@ Result<std::unique_ptr<RedoLog>> RedoLog::open(const std::filesystem::path& path
   return std::unique_ptr<RedoLog>(new RedoLog(path, std::move(fd), *identity));
 }
 
+RedoLog::RedoLog(std::filesystem::path path, UniqueFd fd, FileIdentity identity)
+    : path_(std::move(path)),
+      fd_(std::move(fd)),
+      identity_(identity),
+      state_file_(path_.native() + ".state") {}
+
 bool RedoLog::empty() const {
   char first = '\0';
-  return ::pread(fd_.get(), &first, 1, 0) == 1 && first == '\0';
+  return inspected_ && ::pread(fd_.get(), &first, 1, 0) == 1 && first == '\0' &&
+         state_file_.read().value_or(LogState{}).written == 0;
+}
+
+// The end of the log is synced first, because the state `running` demands it.
+Result<void> RedoLog::note_start() {
+  const off_t size = ::lseek(fd_.get(), 0, SEEK_END);
+  const std::size_t from = std::min(static_cast<std::size_t>(size), kLogBytes - kLogEnd.size());
+  const std::string rest = std::string(kLogBytes - kLogEnd.size() - from, '\0').append(kLogEnd);
+  if (!write_all(fd_.get(), rest, from) || ::fdatasync(fd_.get()) != 0) {
+    return std::unexpected(os_error(path_, "cannot write it", errno));
+  }
+  state_ = state_file_.read().value_or(state_);
+  state_.running = true;
+  if (!state_file_.write(state_) || !state_file_.sync()) {
+    return std::unexpected(os_error(path_.native() + ".state", "cannot write it", errno));
+  }
+  return sync_directory(path_.parent_path());
+}
+
+// This needs no sync: if a power cut undoes it, the next start only checks the log more strictly.
+void RedoLog::note_clean_stop() {
+  if (auto state = state_file_.read(); state && empty()) {
+    state->running = false;
+    state_file_.write(*state);
+  }
 }
 
 void RedoLog::begin(std::uint64_t checkpoint, std::string table) {
-  place_ = fmt::format("{} {}", checkpoint, random_hex(kBatchIdBytes));
-  table_ = std::move(table);
-  number_ = 0;
+  state_ = {.checkpoint = checkpoint,
+            .batch = random_hex(kBatchIdBytes),
+            .table = std::move(table),
+            .running = true};
   end_ = 0;
 }
 
 bool RedoLog::has_room_for(std::size_t puts_bytes) const {
-  return end_ + kHeadBytesMax + puts_bytes <= kLogBytes;
+  return end_ + kLogEntryHeadBytesMax + puts_bytes + kLogEnd.size() <= kLogBytes;
 }
 
 Result<void> RedoLog::append(std::string_view puts, bool sync) {
-  std::string entry;
-  entry.reserve(kHeadBytesMax + puts.size());
-  dexlock::append(entry, place_, ' ', number_, ' ', table_, ' ', puts.size());
-  dexlock::append(entry, ' ', checksum(entry, puts), '\n', puts);
+  const std::string entry = log_entry_text({.checkpoint = state_.checkpoint,
+                                            .batch = state_.batch,
+                                            .number = state_.written,
+                                            .table = state_.table,
+                                            .synced = state_.synced,
+                                            .puts = puts});
   if (!write_all(fd_.get(), entry, end_)) {
     return std::unexpected(os_error(path_, "cannot write it", errno));
   }
   if (sync && ::fdatasync(fd_.get()) != 0) {
     return fail(Errc::io, os_error(path_, "cannot sync it", errno).text);
   }
-  ++number_;
+  ++state_.written;
+  state_.synced = sync ? state_.written : state_.synced;
   end_ += entry.size();
+  state_file_.write(state_);  // If this fails, the older state is still true.
   return {};
 }
 
 // Not synced: should the crash of a machine undo it, what is found is of a checkpoint that has
-// passed, or has nothing for the records, and the volatile table is another one then.
-void RedoLog::clear() {
+// passed, or has nothing for the records, and the volatile table is another one then. The state
+// comes first, so that it never demands entries that are gone.
+void RedoLog::clear(std::uint64_t checkpoint) {
+  state_.checkpoint = checkpoint;
+  state_.written = state_.synced = 0;
+  state_file_.write(state_);
   static_cast<void>(write_all(fd_.get(), std::string_view("\0", 1), 0));
   end_ = 0;
+  inspected_ = true;
 }
 
-Result<bool> RedoLog::replay(std::uint64_t checkpoint, std::string_view table,
-                             const Redo& redo) const {
+std::unexpected<Error> RedoLog::refuse(std::string_view why) const {
+  return fail(Errc::store_damaged,
+              fmt::format("{} {}; remove the whole directory and replace this lock server",
+                          path_.native(), why));
+}
+
+Result<RedoLog::Replayed> RedoLog::replay(std::uint64_t checkpoint, std::string_view table,
+                                          const EachPut& redo) {
   const auto text = read_small(fd_.get(), kLogBytes);
   if (!text) {
     return std::unexpected(os_error(path_, "cannot read it", text.error()));
   }
-  std::string_view rest = *text;
-  const auto first = entry_at(rest);
-  if (!first) {
-    return false;
+  const auto noted = state_file_.read();
+  state_ = noted.value_or(LogState{});
+  std::vector<LogEntry> entries = leading_entries(*text);
+  const LogEntry first = entries.empty() ? LogEntry{} : entries.front();
+  // A checkpoint begins with a synced commit.
+  if (std::max(first.checkpoint, state_.checkpoint) > checkpoint) {
+    return refuse(
+        "was written over newer records than there are: an older state was restored, or the disk "
+        "has lost them");
   }
-  if (first->checkpoint > checkpoint) {  // a checkpoint begins with a synced commit
-    return fail(Errc::store_damaged,
-                fmt::format("{} was written over newer records than there are: an older state was "
-                            "restored, or the disk has lost them; remove the whole directory and "
-                            "replace this lock server",
-                            path_.native()));
+  if (noted ? noted->running && !text->ends_with(kLogEnd) : text->size() < kLogBytes) {
+    return refuse(
+        "is damaged: it was emptied or overwritten and its server did not stop cleanly, so votes "
+        "may be lost");
   }
-  const bool records = first->checkpoint == checkpoint;
-  const bool soft = (records || first->checkpoint + 1 == checkpoint) && first->table == table;
-  std::uint64_t number = 0;
-  for (auto entry = first; entry && entry->checkpoint == first->checkpoint &&
-                           entry->batch == first->batch && entry->number == number;
-       entry = entry_at(rest)) {
-    if (const auto done = redo_puts(entry->puts, records, soft, redo); !done) {
+  const std::size_t found = first.batch == state_.batch ? entries.size() : 0;
+  if ((state_.checkpoint == checkpoint && found < state_.synced) ||
+      later_entries_prove_damage(*text, entries, checkpoint, table)) {
+    return refuse(fmt::format("is damaged: entry {} cannot be read, so votes may be lost",
+                              entries.size() + 1));
+  }
+  if (state_.table == table && found < state_.written) {
+    return Replayed::soft_table_incomplete;
+  }
+  if (entries.empty() || (found > 0 && state_.written == 0)) {
+    return Replayed::records_complete;  // There is no batch, or it was applied before.
+  }
+  const bool records = first.checkpoint == checkpoint;
+  const bool soft = (records || first.checkpoint + 1 == checkpoint) && first.table == table;
+  for (const LogEntry& entry : entries) {
+    const auto done =
+        for_each_put(entry.puts, [&](Table into, std::string_view key, std::string_view value) {
+          return (into == Table::records ? records : soft) ? redo(into, key, value)
+                                                           : Result<void>();
+        });
+    if (!done) {
       return std::unexpected(done.error());
     }
-    rest.remove_prefix(entry->bytes);
-    ++number;
   }
-  return records;
+  state_.batch = first.batch;
+  return records ? Replayed::records_changed : Replayed::records_complete;
 }
 
 }  // namespace dexlock

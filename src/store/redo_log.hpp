@@ -2,10 +2,8 @@
 // there and synced once, and goes into the tables at the end of the batch, all at once. Whoever has
 // the write lock next finds here what a killed one did not bring there.
 //
-//   PATH/log   entries one behind another, over what older batches have left:
-//              "CHECKPOINT BATCH NUMBER TABLE BYTES CHECKSUM\n" and BYTES of puts, each
-//              "r KEY-BYTES TEXT-BYTES KEY TEXT\n" into the records, or with `s` into the volatile
-//              table TABLE
+//   PATH/log         entries one behind another, over what older batches have left (log_entry.hpp)
+//   PATH/log.state   how many entries there must be, and whether a server is running (log_state.hpp)
 //
 // The records say in which checkpoint they are (`log`), and go to the next one in the very commit
 // that brings a batch there. So an entry of their checkpoint is missing in them, and one of the
@@ -16,24 +14,20 @@
 // Threads:     only under the write lock; empty() any.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "dexlock/error.hpp"
+#include "store/log_entry.hpp"
+#include "store/log_state.hpp"
 #include "system/small_file.hpp"
 
 namespace dexlock {
-
-// Which of the two tables a text was put into.
-enum class Table : char { records = 'r', soft = 's' };
-
-// Adds a put to those of an entry.
-void note_put(std::string& puts, Table table, std::string_view key, std::string_view text);
 
 class RedoLog {
  public:
@@ -42,6 +36,7 @@ class RedoLog {
   //   store_damaged  it is missing
   static Result<std::unique_ptr<RedoLog>> open(const std::filesystem::path& path);
 
+  // Returns false until this process has replayed the log once, because a damaged log can look empty.
   [[nodiscard]] bool empty() const;
 
   // Where the next entries belong: over what is there.
@@ -51,31 +46,38 @@ class RedoLog {
   //   store_full  it is not there, and the batch must end
   //   io          it may be there or not
   Result<void> append(std::string_view puts, bool sync);
-  // After all of it is in the tables.
-  void clear();
+  // After all of it is in the tables. `checkpoint` is the one that the records have reached.
+  void clear(std::uint64_t checkpoint);
 
+  // Records durably that a server is using the log. Requires an empty log.
+  Result<void> note_start();
+  void note_clean_stop();
+
+  enum class Replayed {
+    records_complete,
+    records_changed,        // They must be committed with their next checkpoint.
+    soft_table_incomplete,  // Nothing was replayed. The volatile table must be replaced first.
+  };
   // Calls `redo` with every put that is missing in records of this checkpoint, or in this volatile
-  // table. True: the records lacked something, so that they must go to their next checkpoint with
-  // it.
-  //   store_damaged  the records are older than the log
-  using Redo =
-      std::function<Result<void>(Table table, std::string_view key, std::string_view text)>;
-  [[nodiscard]] Result<bool> replay(std::uint64_t checkpoint, std::string_view table,
-                                    const Redo& redo) const;
+  // table.
+  //   store_damaged  the log has lost entries that were synced, or the records are older than it
+  [[nodiscard]] Result<Replayed> replay(std::uint64_t checkpoint, std::string_view table,
+                                        const EachPut& redo);
 
   [[nodiscard]] const std::filesystem::path& path() const { return path_; }
   [[nodiscard]] const FileIdentity& identity() const { return identity_; }
 
  private:
-  RedoLog(std::filesystem::path path, UniqueFd fd, FileIdentity identity)
-      : path_(std::move(path)), fd_(std::move(fd)), identity_(identity) {}
+  RedoLog(std::filesystem::path path, UniqueFd fd, FileIdentity identity);
+
+  [[nodiscard]] std::unexpected<Error> refuse(std::string_view why) const;
 
   std::filesystem::path path_;
   UniqueFd fd_;
   FileIdentity identity_;
-  std::string place_;  // "LAP TURN" of the entries that are being written
-  std::string table_;
-  std::uint64_t number_ = 0;  // of the next one
+  LogStateFile state_file_;
+  LogState state_;
+  std::atomic<bool> inspected_ = false;
   std::size_t end_ = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lock/lock_name.hpp"
 #include "store/cell_access.hpp"
 #include "store/machine.hpp"
 #include "store/soft_table.hpp"
@@ -29,12 +30,24 @@ Result<std::optional<std::string>> SealedStore::meta(std::string_view name) {
 }
 
 Result<void> SealedStore::walk_after(std::string_view after, const Each& each) {
+  if (!pages_checked_) {
+    if (auto sound = check_pages(records_->data_file(), PageCheck::full); !sound) {
+      return sound;
+    }
+    if (soft_ && !check_pages(soft_->data_file(), PageCheck::full)) {
+      soft_.reset();  // Waiters lose their places in the queue, as after a reboot.
+    }
+    pages_checked_ = true;
+  }
   auto records = records_->begin_read();
   if (!records) {
     return std::unexpected(records.error());
   }
   auto soft = soft_ ? soft_->snapshot() : std::nullopt;
   return records->walk_after(after, [&](std::string_view key, std::string_view durable) {
+    if (durable == kDamagedText && !LockName::parse(key)) {
+      return true;  // The key itself is damaged. Its checksum reports the lock under its real name.
+    }
     const auto text = soft ? soft->get(key) : Result<std::optional<std::string>>();
     return each(key, durable, text.value_or(std::nullopt));
   });

@@ -23,9 +23,11 @@ fs::path directory_of(const fs::path& store, const std::string& id) {
   return store / (std::string(kPrefix) + id);
 }
 
-Result<std::unique_ptr<LmdbEnv>> open_env(const fs::path& directory) {
-  return LmdbEnv::open(
-      {.directory = directory, .sync = LmdbEnv::Sync::never, .map_bytes = kMapBytes});
+Result<std::unique_ptr<LmdbEnv>> open_env(const fs::path& directory, PageCheck check) {
+  return LmdbEnv::open({.directory = directory,
+                        .sync = LmdbEnv::Sync::never,
+                        .map_bytes = kMapBytes,
+                        .check = check});
 }
 
 // What the records say of the table in use; nothing before the first.
@@ -99,7 +101,7 @@ Result<std::shared_ptr<SoftTable>> SoftTable::current(LmdbEnv& records, const Pl
   if (id.empty()) {
     return make(records, place);
   }
-  auto env = open_env(directory_of(place.store, id));
+  auto env = open_env(directory_of(place.store, id), place.check);
   if (!env && env.error().code != Errc::store_damaged) {
     return std::unexpected(env.error());
   }
@@ -123,7 +125,7 @@ Result<std::shared_ptr<SoftTable>> SoftTable::make(LmdbEnv& records, const Place
     return std::unexpected(os_error(directory, "cannot create the volatile table", errno));
   }
   const auto steps = [&]() -> Result<std::shared_ptr<SoftTable>> {
-    auto env = open_env(directory);
+    auto env = open_env(directory, place.check);
     if (!env) {
       return std::unexpected(env.error());
     }

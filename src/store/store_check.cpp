@@ -17,6 +17,7 @@ namespace dexlock {
 namespace {
 
 constexpr char kAllRead = 'k';
+constexpr char kBadChecksum = 'c';
 
 // Touches every byte, in the child. Whatever goes wrong ends it without the word that all is read.
 [[noreturn]] void read_all(LmdbEnv::Txn& txn, int answer) {
@@ -28,25 +29,16 @@ constexpr char kAllRead = 'k';
   for (const int signal : {SIGBUS, SIGSEGV, SIGABRT}) {
     ::signal(signal, SIG_DFL);
   }
-  unsigned sum = 0;
-  std::string last;
-  bool sorted = true;
-  const auto done = txn.walk([&](std::string_view key, std::string_view text) {
-    sorted = sorted && last < key;
-    last = key;
-    for (const char c : text) {
-      sum += static_cast<unsigned char>(c);
-    }
-  });
-  const volatile unsigned used = sum;  // so that no byte is left out
-  static_cast<void>(used);
-  if (done && sorted) {
-    [[maybe_unused]] const ssize_t wrote = ::write(answer, &kAllRead, 1);
+  bool intact = true;
+  const auto done =
+      txn.walk([&](std::string_view, std::string_view text) { intact &= text != kDamagedText; });
+  if (done) {
+    [[maybe_unused]] const ssize_t wrote = ::write(answer, intact ? &kAllRead : &kBadChecksum, 1);
   }
   ::_exit(0);
 }
 
-enum class Outcome { all_read, died, too_slow };
+enum class Outcome { all_read, bad_checksum, died, too_slow };
 
 Outcome wait_for(pid_t child, int answer) {
   const auto deadline = std::chrono::steady_clock::now() + kCheckTimeMax;
@@ -68,7 +60,9 @@ Outcome wait_for(pid_t child, int answer) {
     if (got < 0 && errno == EINTR) {
       continue;
     }
-    outcome = got == 1 && word == kAllRead ? Outcome::all_read : Outcome::died;
+    outcome = got != 1           ? Outcome::died
+              : word == kAllRead ? Outcome::all_read
+                                 : Outcome::bad_checksum;
     break;
   }
   ::kill(child, SIGKILL);
@@ -92,6 +86,9 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
   if (!held) {
     return std::unexpected(held.error());
   }
+  if (auto sound = check_pages(env.data_file(), PageCheck::full); !sound) {
+    return sound;
+  }
   auto txn = begin_reading(env, *held);
   if (!txn) {
     return std::unexpected(txn.error());
@@ -113,6 +110,11 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
   switch (wait_for(child, answer.get())) {
     case Outcome::all_read:
       return {};
+    case Outcome::bad_checksum:
+      return fail(Errc::store_damaged,
+                  fmt::format("{} has damaged records, so this server cannot vote on those locks; "
+                              "run dex-lock doctor to see which, and replace this lock server",
+                              env.data_file().native()));
     case Outcome::too_slow:
       return fail(Errc::io, fmt::format("{}: reading it took over {} minutes; check the disk",
                                         env.data_file().native(), kCheckTimeMax.count()));
