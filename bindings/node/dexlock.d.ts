@@ -31,6 +31,8 @@ export interface LockOptions {
   waitingMax?: number;
   /** Whoever holds the lock is asked to stop for this newer work. Implies `replaceable`. */
   replace?: boolean;
+  /** With `replace`, a number such as a build number. A lower number than the latest one is `Superseded`. */
+  order?: number;
   /** While it waits, `Superseded` when somebody newer comes; while it is held, see `wanted`. */
   replaceable?: boolean;
   /** Is called each time that somebody asks for the lock while it is held. */

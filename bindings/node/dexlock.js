@@ -12,7 +12,8 @@ export {AlreadyDone, Busy, DexLockError, LineFull, Lost, Superseded};
 
 const TIMER_MAX = 2 ** 31 - 1; // ms
 const TIMES = {wait: "wait_ms", timeout: "timeout_ms", stopTimeout: "stop_timeout_ms"};
-const OTHERS = new Set(["shared", "permits", "of", "also", "any", "fifo", "fences", "once", "replace", "replaceable"]);
+const OTHERS = new Set(["shared", "permits", "of", "also", "any", "fifo", "fences", "once", "replace", "replaceable",
+  "order"]);
 
 class Lock {
   #agent = agent();
@@ -191,7 +192,10 @@ class Lock {
     clearTimeout(this.#timer);
     let unconfirmed; // then its lease runs out, and nobody here can do more
     try {
-      await this.#agent.call({do: "release", lock: this.#id, done: this.#jobDone});
+      const {warning} = await this.#agent.call({do: "release", lock: this.#id, done: this.#jobDone});
+      if (warning) {
+        process.emitWarning(warning, "DexLockWarning");
+      }
     } catch (error) {
       unconfirmed = error;
     }

@@ -33,8 +33,8 @@ struct JobOptions {
   // Done once, whoever comes for it: the key of the job, at most 100 bytes. Only for one lock that
   // is held alone.
   std::string once{};
-  // Wait only while fewer wait already; one that was killed counts for up to 6 s
-  // more. Plain ssh servers keep no line: there it has no effect.
+  // Wait only while fewer wait already, or while the holder is dead. A waiter that was killed
+  // counts for a few more renewals of the holder. SSH servers keep no queue and ignore this.
   std::optional<std::size_t> waiting_max{};
   // Asks whoever holds the lock to stop for this job, which is newer. Only for a lock that is held
   // alone, as the next; not with `once`, `waiting_max` or `try_once`.
@@ -43,6 +43,14 @@ struct JobOptions {
   bool replaceable = false;
   // While it is held, each time that somebody asks. On the background thread: as on_lost.
   std::function<void(const Wanted&)> on_wanted{};
+  // With `replace`, a number such as a build number. A job with a lower number than the latest one
+  // recorded is superseded, even after that job has finished. Otherwise the later start wins.
+  std::optional<std::uint64_t> order{};
+  // With `replace` or `replaceable`, when the job started. The default is the time of the call.
+  std::optional<std::chrono::steady_clock::time_point> started{};
+  // With `once`, receives the number of old keys that were dropped to record this job. Their jobs
+  // would run again. It is called on the background thread, before the release completes.
+  std::function<void(std::size_t)> on_keys_dropped{};
 };
 
 // Lease::acquire() for a job. Errors: as there, and done_already, superseded, line_full.
@@ -55,6 +63,8 @@ DEXLOCK_API void async_acquire_job(LeaseOptions lease, JobOptions job, Executor 
 // The release of `lease`, that of a job with `once`, will store in the same change that the job is
 // done. Without this call it is not, and the next one who comes for it tries. Then release() may
 // also fail with lease_lost: the lock was taken away before, and the job may be done once more.
+// Pass remaining() as the limit of release() to keep trying for as long as the lease lasts. The
+// destructor does that too.
 DEXLOCK_API void note_job_done(Lease& lease);
 
 // Answers who wants the lock; the text is shown to whoever asks until somebody else does. Errors:
@@ -74,14 +84,26 @@ struct JobDone {
 DEXLOCK_API [[nodiscard]] Result<std::vector<JobDone>> jobs_done(
     const std::string& name, std::chrono::milliseconds limit = std::chrono::seconds(10));
 
+// A lock remembers at least 256 finished jobs, but it keeps details only for the latest 16.
+struct JobList {
+  std::vector<JobDone> latest;  // The newest job comes first.
+  std::size_t older = 0;        // This counts the jobs without details.
+};
+
+// Returns the finished jobs, or only the job `key` if that is not empty. Errors: as read_value().
+DEXLOCK_API [[nodiscard]] Result<JobList> list_jobs(
+    const std::string& name, const std::string& key = {},
+    std::chrono::milliseconds limit = std::chrono::seconds(10));
+
 // From now on the job is not done; with an empty key, none is. Errors: no_quorum, outcome_unknown,
 // bad_config, bad_argument, io.
 DEXLOCK_API [[nodiscard]] Result<void> forget_jobs(const std::string& name, const std::string& key);
 
 struct AskOutcome {
-  bool free = false;   // nobody who was asked holds the lock any more
-  std::string holder;  // for people: who does now; empty: nobody did when this call came
-  std::string answer;  // of who holds it still; empty: none, it may not listen
+  bool free = false;     // nobody who was asked holds the lock any more
+  std::string holder;    // for people: who does now; empty: nobody did when this call came
+  std::string answer;    // of who holds it still; empty: none, it may not listen
+  std::string closed{};  // This says why a lock without a holder cannot be taken.
 };
 
 // Asks whoever holds the lock to let it go, and waits until it has, has answered, or `limit` is

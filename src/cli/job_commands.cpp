@@ -3,13 +3,11 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
-#include <charconv>
 #include <chrono>
-#include <cstdlib>
 #include <optional>
 
 #include "cli/args/parse.hpp"
+#include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
@@ -29,14 +27,8 @@ constexpr int kNot = static_cast<int>(ExitStatus::not_held);
 
 // By `dex-lock run` around this command, or by get-lock in the program that calls it.
 Result<std::uint64_t> held_token(const std::string& name, const std::optional<std::string>& owner) {
-  const char* const told = std::getenv("DEXLOCK_TOKENS");
-  const std::string tokens = ' ' + std::string(told == nullptr ? "" : told);
-  if (const auto at = tokens.find(' ' + name + '='); at != std::string::npos) {
-    const char* const begin = tokens.data() + at + name.size() + 2;
-    std::uint64_t token = 0;
-    if (std::from_chars(begin, tokens.data() + tokens.size(), token).ec == std::errc()) {
-      return token;
-    }
+  if (const auto token = enclosing_token(name)) {
+    return *token;
   }
   const auto own = own_hold(name, owner);
   if (!own) {
@@ -62,18 +54,23 @@ std::optional<milliseconds> since_1970(const JobDone& job) {
   return std::chrono::duration_cast<milliseconds>(job.at.time_since_epoch());
 }
 
-std::string table(const std::vector<JobDone>& jobs) {
+std::string table(const JobList& jobs, const std::string& key) {
   std::string text = fmt::format("{:<24}  {:>6}  {:<19}  {}\n", "KEY", "TOKEN", "AT", "WHO");
-  for (const JobDone& job : jobs) {
+  for (const JobDone& job : jobs.latest) {
     text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(job.key), job.token,
                         shown_moment(since_1970(job)), shown_text(job.who));
+  }
+  if (jobs.older > 0 && key.empty()) {
+    text += fmt::format("(and {} older, which can be checked by key)\n", jobs.older);
+  } else if (jobs.older > 0) {
+    text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(key), "-", "-", "-");
   }
   return text;
 }
 
-std::string json_of(const std::string& name, const std::vector<JobDone>& jobs) {
+std::string json_of(const std::string& name, const JobList& jobs) {
   std::vector<std::string> items;
-  for (const JobDone& job : jobs) {
+  for (const JobDone& job : jobs.latest) {
     items.push_back(JsonObject()
                         .add("key", job.key)
                         .add("token", job.token)
@@ -81,15 +78,21 @@ std::string json_of(const std::string& name, const std::vector<JobDone>& jobs) {
                         .add("who", job.who)
                         .text());
   }
-  return json_answer().add("name", name).add_json("done", json_array(items)).text() + '\n';
+  return json_answer()
+             .add("name", name)
+             .add_json("done", json_array(items))
+             .add("older", jobs.older)
+             .text() +
+         '\n';
 }
 
 }  // namespace
 
 int once_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows the latest 16 jobs that `dex-lock run --once` has done under the lock NAME. With KEY: "
-      "status 0 if that job is done, else 1.",
+      "Shows the jobs that `dex-lock run --once` has done under the lock NAME. A lock remembers at "
+      "least 256 keys, with details for the latest 16. With KEY: status 0 if that job is done, "
+      "else 1.",
       "dex-lock once");
   app.group("Hold a lock");
   app.footer(R"(examples:
@@ -116,17 +119,13 @@ int once_command(std::span<const std::string> words) {
   if (reset) {
     return job_ended(forget_jobs(name, key));
   }
-  auto jobs = jobs_done(name);
+  const auto jobs = list_jobs(name, key);
   if (!jobs) {
     return job_failed(jobs.error());
   }
-  if (!key.empty()) {
-    std::erase_if(*jobs, [&](const JobDone& job) { return job.key != key; });
-  }
-  const int said = json                            ? print(json_of(name, *jobs))
-                   : key.empty() || !jobs->empty() ? print(table(*jobs))
-                                                   : 0;
-  return said != 0 ? said : key.empty() || !jobs->empty() ? kOk : kNot;
+  const bool found = key.empty() || !jobs->latest.empty() || jobs->older > 0;
+  const int said = json ? print(json_of(name, *jobs)) : found ? print(table(*jobs, key)) : 0;
+  return said != 0 ? said : found ? kOk : kNot;
 }
 
 int value_command(std::span<const std::string> words) {
@@ -217,6 +216,11 @@ int ask_command(std::span<const std::string> words) {
   const auto outcome = ask_holder(name, message, limit);
   if (!outcome) {
     return job_failed(outcome.error());
+  }
+  if (outcome->free && !outcome->closed.empty()) {
+    complain((outcome->holder.empty() ? "nobody holds " + name : name + " was released") +
+             ", but it is " + shown_text(outcome->closed));
+    return kOk;
   }
   if (outcome->free) {
     complain(outcome->holder.empty() ? "nobody holds " + name

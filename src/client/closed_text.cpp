@@ -1,6 +1,9 @@
 #include "client/closed_text.hpp"
 
+#include <string>
 #include <utility>
+
+#include "store/shell_acceptor.hpp"
 
 namespace dexlock {
 
@@ -9,7 +12,11 @@ std::string closed_text(const Closed& closed) {
     case Declined::too_new:
       return "a newer version of dex-lock wrote the record of this lock; upgrade";
     case Declined::no_room:
-      return "the record of this lock has no room for another holder; wait until some have left";
+      return "the lock has " + std::to_string(closed.record.holders.size()) +
+             " holders and no room for another; the limits are " +
+             std::to_string(kFilesHoldersMax) + " holders on SSH servers, " +
+             std::to_string(kHoldersMax) + " on other servers, and " +
+             std::to_string(kRecordBytesMax) + " bytes per lock; wait until a holder has left";
     case Declined::used_up:
       return "all fencing tokens of this lock are used up; use another name";
     case Declined::set_back:

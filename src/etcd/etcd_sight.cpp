@@ -6,6 +6,7 @@
 
 #include "lock/change.hpp"
 #include "lock/fields.hpp"
+#include "lock/replacement.hpp"
 #include "wire/beat_origins.hpp"
 #include "wire/durable_text.hpp"
 
@@ -255,7 +256,7 @@ bool is_idle(const Durable& durable) {
   return record.is_free() && record.gate.state == GateState::open && record.note.empty() &&
          record.data.empty() && record.data_token.value == 0 && record.done.empty() &&
          record.later_fields.empty() && record.version == kRecordVersion &&
-         !is_unfenced(record.last);
+         !is_unfenced(record.last) && !has_order_number(record);
 }
 
 }  // namespace dexlock

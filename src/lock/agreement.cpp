@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <set>
 #include <utility>
+
+#include "lock/older_keys.hpp"
+#include "lock/record_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -30,14 +34,41 @@ const DoneJob* done_job(const Record& record, std::string_view key) {
   return at == record.done.end() ? nullptr : &*at;
 }
 
-void note_done(Record& record, std::vector<DoneJob> jobs) {
+bool is_done(const Record& record, std::string_view key) {
+  return done_job(record, key) != nullptr || has_older_key(record, key);
+}
+
+std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
+                      const std::vector<std::string>& older) {
   std::ranges::move(std::exchange(record.done, {}), std::back_inserter(jobs));
   std::ranges::sort(jobs, std::ranges::greater(), &DoneJob::token);
+  std::set<std::string> seen;
+  std::vector<std::string> hashes;
   for (DoneJob& job : jobs) {
-    if (record.done.size() < kDoneJobsMax && done_job(record, job.key) == nullptr) {
+    std::string hash = job_key_hash(job.key);
+    if (!seen.insert(hash).second) {
+      continue;
+    }
+    if (record.done.size() < kDoneJobsMax) {
       record.done.push_back(std::move(job));
+    } else {
+      hashes.push_back(std::move(hash));
     }
   }
+  const auto is_new = [&](const std::string& hash) { return seen.insert(hash).second; };
+  std::ranges::copy_if(older_keys(record), std::back_inserter(hashes), is_new);
+  std::ranges::copy_if(older, std::back_inserter(hashes), is_new);
+  const std::size_t wanted = hashes.size();
+  if (wanted > kOlderKeysMax) {
+    hashes.resize(kOlderKeysKept);
+  }
+  set_older_keys(record, hashes);
+  // Only fields from a later version can leave too little room. A release must succeed even then.
+  while (!hashes.empty() && record_text(record).size() + kIdBytesMax > kRecordBytesMax) {
+    hashes.pop_back();
+    set_older_keys(record, hashes);
+  }
+  return wanted - hashes.size();
 }
 
 Change forget_done(const Record& base, std::string_view key, const OpId& op) {
@@ -45,9 +76,11 @@ Change forget_done(const Record& base, std::string_view key, const OpId& op) {
     return Change::decline(Declined::too_new);
   }
   Record next = base;
-  const auto forgotten =
-      std::erase_if(next.done, [&](const DoneJob& job) { return key.empty() || job.key == key; });
-  if (forgotten == 0) {
+  std::erase_if(next.done, [&](const DoneJob& job) { return key.empty() || job.key == key; });
+  std::vector<std::string> hashes = key.empty() ? std::vector<std::string>() : older_keys(base);
+  std::erase(hashes, job_key_hash(key));
+  set_older_keys(next, hashes);
+  if (next == base) {
     return base.op.text.empty() ? Change::decline(Declined::not_held) : Change::write(base);
   }
   next.op = op;

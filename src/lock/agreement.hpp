@@ -4,6 +4,7 @@
 // Threads: pure functions.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,12 +13,17 @@
 
 namespace dexlock {
 
-// The entry of the job `key`; null: it is not done, or kDoneJobsMax others have been since.
+// Returns the entry of the job `key`, or null if it is not among the latest kDoneJobsMax.
 [[nodiscard]] const DoneJob* done_job(const Record& record, std::string_view key);
 
-// Adds them, and forgets the oldest. Of its own job a holder says so with its release, in the same
-// change: one whose holder died counts as not done.
-void note_done(Record& record, std::vector<DoneJob> jobs);
+// Returns true if the job is among the latest ones or among the older keys (older_keys.hpp).
+[[nodiscard]] bool is_done(const Record& record, std::string_view key);
+
+// Adds `jobs`, and the hashes `older` of jobs that finished earlier. Returns how many of the oldest
+// keys were dropped to make room. A holder records its own job in the change that releases the
+// lock, so a job whose holder died does not count as done.
+std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
+                      const std::vector<std::string>& older = {});
 
 // From now on `key` is not done; if it is empty, no job is.
 [[nodiscard]] Change forget_done(const Record& base, std::string_view key, const OpId& op);

@@ -156,7 +156,7 @@ Change acquire(const Record& base, const AcquireSpec& spec) {
   }
   const Holder* mine = base.find(spec.claim.client);
   const bool granted = mine != nullptr && mine->op == spec.op;
-  if (granted || done_job(base, spec.job) != nullptr) {
+  if (granted || is_done(base, spec.job)) {
     return Change::write(base);
   }
   Record next = base;

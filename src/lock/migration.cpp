@@ -6,6 +6,8 @@
 
 #include "lock/agreement.hpp"
 #include "lock/escape.hpp"
+#include "lock/older_keys.hpp"
+#include "lock/replacement.hpp"
 
 namespace dexlock {
 namespace {
@@ -132,7 +134,8 @@ Change inherit(const Record& base, const Record& old, bool same_epoch, const Mig
   if (old.last && (!base.last || old.last->token > base.last->token)) {
     next.last = old.last;
   }
-  note_done(next, old.done);
+  note_done(next, old.done, older_keys(old));
+  inherit_order_number(next, old);
   if (next == base) {
     return Change::write(base);
   }

@@ -107,7 +107,7 @@ struct PleaHeard {  // a majority has this plea, and it holds the lock
   bool newer = false;  // for newer work: it should stop
 };
 struct AlreadyDone {  // its job, by somebody else: it waits no more, and releases
-  DoneJob job;
+  DoneJob job;        // An older job has only its key.
 };
 struct Superseded {  // by who is newer: likewise
   Plea plea;
@@ -237,6 +237,8 @@ class Session {
   [[nodiscard]] const std::vector<std::optional<State>>& states() const { return view_.states(); }
   [[nodiscard]] std::uint32_t round_seen() const { return proposer_.round_seen(); }
   void start_above(std::uint32_t round) { proposer_.start_above(round); }
+  // The new limit applies from the next time the lock is found to be held.
+  void set_waiting_max(std::optional<std::size_t> limit) { setup_.waiting_max = limit; }
 
  private:
   // What is under way; the proposer works for that alone.

@@ -25,8 +25,9 @@ bool Session::heed(SessionOutput& output, Instant now) {
     hear(output, record.newer, true);
     return false;
   }
-  if (const DoneJob* done = done_job(record, setup_.job)) {
-    give_up(output, AlreadyDone{*done}, now);
+  if (is_done(record, setup_.job)) {
+    const DoneJob* done = done_job(record, setup_.job);
+    give_up(output, AlreadyDone{done != nullptr ? *done : DoneJob{.key = setup_.job}}, now);
     return true;
   }
   const OpId latest = record.newer ? record.newer->op : OpId{};

@@ -45,7 +45,7 @@ class AsyncLock(LockBase):
             raise RuntimeError("release of a lock that is not held: " + self.name)
         self._hold = None
         try:
-            await _answer(hold, "release", done=hold.job_done)
+            hold.on_released(await _answer(hold, "release", done=hold.job_done))
         except Error as error:
             hold.on_unconfirmed(error)
         finally:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import queue
+import warnings
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
 from ._agent import ANSWER_LIMIT, Agent, Event, OnEvent, now_ms
@@ -118,7 +119,7 @@ class Hold:
     def release(self) -> None:
         """The lock is free when this returns; or soon, if too few lock servers answer."""
         try:
-            self.call("release", done=self.job_done)
+            self.on_released(self.call("release", done=self.job_done))
         except Error as error:
             self.on_unconfirmed(error)
         except BaseException:  # Ctrl-C, perhaps before anything was sent
@@ -126,6 +127,11 @@ class Hold:
             raise
         finally:
             self.forget()
+
+    def on_released(self, event: Event) -> None:
+        """Passes on the agent's warning that the keys of old jobs were dropped."""
+        if event.get("warning"):
+            warnings.warn(event["warning"], RuntimeWarning)
 
     def on_unconfirmed(self, error: Error) -> None:
         """The release: the lease runs out, and nobody here can do more. But a job may be done once more."""

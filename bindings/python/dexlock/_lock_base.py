@@ -22,7 +22,8 @@ class LockBase:
                  on_lost: Optional[Callable[[str], None]] = None,
                  on_wait: Optional[Callable[[str], None]] = None,
                  once: Optional[str] = None, waiting_max: Optional[int] = None, replace: bool = False,
-                 replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], None]] = None) -> None:
+                 replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], None]] = None,
+                 order: Optional[int] = None) -> None:
         """Times are in seconds.
 
         wait           for the lock; 0: do not wait for a live holder; None: for ever
@@ -43,6 +44,7 @@ class LockBase:
         replace        whoever holds the lock is asked to stop for this newer work; implies `replaceable`
         replaceable    while it waits, Superseded when somebody newer comes; while it is held, see `wanted`
         on_wanted      is called with a Wanted each time that somebody asks for the lock while it is held
+        order          with `replace`, a number such as a build number; a lower one than the latest is Superseded
         """
         self.name = name
         self.wait = wait
@@ -59,6 +61,7 @@ class LockBase:
             "waiting_max": waiting_max,
             "replace": replace,
             "replaceable": replaceable,
+            "order": order,
             "listen": on_wanted is not None,
         }
         if of is not None:

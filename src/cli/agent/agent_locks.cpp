@@ -1,8 +1,10 @@
 #include "cli/agent/agent_locks.hpp"
 
+#include <algorithm>
 #include <system_error>
 #include <thread>
 
+#include "cli/text/dropped_keys_text.hpp"
 #include "system/boot_time.hpp"
 
 namespace dexlock {
@@ -50,6 +52,11 @@ void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
   if (request.listens) {
     request.job.on_wanted = [this, id, here = here_](const Wanted& wanted) {
       here([this, id, wanted] { on_wanted(id, wanted); });
+    };
+  }
+  if (!request.job.once.empty()) {
+    request.job.on_keys_dropped = [warning = lock.warning, name = lease.name](std::size_t count) {
+      *warning = dropped_keys_text(name, count);
     };
   }
   const auto done = [this, id](Outcome outcome) { on_acquired(id, std::move(outcome)); };
@@ -159,12 +166,16 @@ void AgentLocks::give_back(AgentId id, milliseconds limit,
 
 void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
   if (const Lock* lock = held(id, request.lock)) {
+    auto limit = request.limit;
     if (request.done) {
       note_job_done(*lock->lease);
+      limit = request.has_own_limit ? limit : std::max(limit, left_of(*lock->lease).remaining);
     }
-    give_back(request.lock, request.limit, [this, id](const Result<void>& released) {
-      output_.put(released ? plain_event("released", id) : refused_event(id, released.error()));
-    });
+    give_back(request.lock, limit,
+              [this, id, warning = lock->warning](const Result<void>& released) {
+                output_.put(released ? released_event(id, *warning)
+                                     : refused_event(id, released.error()));
+              });
   }
 }
 

@@ -49,7 +49,9 @@ class AgentLocks {
     std::chrono::milliseconds timeout{};
     std::chrono::milliseconds deadline{};  // as told
     std::string told_wait;
-    std::string early_loss;            // told once it is told that it was held
+    std::string early_loss;  // told once it is told that it was held
+    // The library's thread sets this warning before it reports the release.
+    std::shared_ptr<std::string> warning = std::make_shared<std::string>();
     int calls = 0;                     // that use the lease on threads of their own...
     std::function<void()> afterwards;  // ... and what waits for their end
   };

@@ -1,5 +1,6 @@
 #include "cli/agent/agent_request.hpp"
 
+#include <limits>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -125,7 +126,8 @@ JobOptions job_in(RequestKeys& keys) {
   return {.once = once.value_or(""),
           .waiting_max = waiting_max ? std::optional<std::size_t>(*waiting_max) : std::nullopt,
           .replace = keys.flag("replace"),
-          .replaceable = keys.flag("replaceable")};
+          .replaceable = keys.flag("replaceable"),
+          .order = keys.number("order", std::numeric_limits<std::uint64_t>::max())};
 }
 
 AcquireRequest acquire_in(RequestKeys& keys) {
@@ -133,7 +135,7 @@ AcquireRequest acquire_in(RequestKeys& keys) {
       .lease = {}, .job = job_in(keys), .also = keys.texts("also"), .any = keys.texts("any")};
   const JobOptions& job = request.job;
   request.listens = keys.flag("listen") || job.replace || job.replaceable;
-  const bool is_job = !job.once.empty() || job.waiting_max || request.listens;
+  const bool is_job = !job.once.empty() || job.waiting_max || job.order || request.listens;
   if (is_job && !(request.also.empty() && request.any.empty())) {
     keys.note("once, waiting_max, replace, replaceable and listen", "are for one lock");
   }
@@ -168,8 +170,10 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
       {"acquire", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
       {"release",
        [](RequestKeys& keys) -> What {
-         return ReleaseRequest{keys.id("lock"), keys.time("limit_ms").value_or(kUsualReleaseLimit),
-                               keys.flag("done")};
+         const AgentId lock = keys.id("lock");
+         const auto limit = keys.time("limit_ms");
+         return ReleaseRequest{lock, limit.value_or(kUsualReleaseLimit), keys.flag("done"),
+                               limit.has_value()};
        }},
       {"answer",
        [](RequestKeys& keys) -> What {

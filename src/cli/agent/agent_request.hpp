@@ -29,7 +29,8 @@ struct AcquireRequest {
 struct ReleaseRequest {
   AgentId lock;
   std::chrono::milliseconds limit;
-  bool done = false;  // its job
+  bool done = false;           // its job
+  bool has_own_limit = false;  // Without one, a finished job may use the rest of its lease.
 };
 struct AnswerRequest {
   AgentId lock;

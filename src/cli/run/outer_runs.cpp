@@ -4,8 +4,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <charconv>
 #include <cstdlib>
 #include <string_view>
+#include <system_error>
 
 namespace dexlock {
 namespace {
@@ -24,7 +26,36 @@ std::string_view held_around() {
   return held.starts_with(place()) ? held.substr(place().size()) : "";
 }
 
+// Returns NAME=TOKEN for the locks of all enclosing runs, the innermost first.
+std::string enclosing_tokens() {
+  std::string tokens;
+  for (const char* variable : {"DEXLOCK_TOKENS", "DEXLOCK_OUTER_TOKENS"}) {
+    if (const char* value = std::getenv(variable); value != nullptr && *value != '\0') {
+      tokens += (tokens.empty() ? "" : " ") + std::string(value);
+    }
+  }
+  return tokens;
+}
+
 }  // namespace
+
+std::string outer_tokens_setting() { return "DEXLOCK_OUTER_TOKENS=" + enclosing_tokens(); }
+
+std::optional<std::uint64_t> enclosing_token(const std::string& name) {
+  const std::string tokens = ' ' + enclosing_tokens();
+  const auto at = tokens.find(' ' + name + '=');
+  if (at == std::string::npos) {
+    return std::nullopt;
+  }
+  std::uint64_t token = 0;
+  const auto read =
+      std::from_chars(tokens.data() + at + name.size() + 2, tokens.data() + tokens.size(), token);
+  return read.ec == std::errc() ? std::optional(token) : std::nullopt;
+}
+
+bool is_held_by_outer_run(const std::string& name) {
+  return (' ' + std::string(held_around())).contains(' ' + name + '=');
+}
 
 std::string held_around_command(const std::string& tokens) {
   return "DEXLOCK_HELD=" + place() + tokens + ' ' + std::string(held_around());

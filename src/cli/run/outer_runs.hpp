@@ -6,6 +6,8 @@
 // Threads: any; reads the environment.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
 #include "dexlock/lease.hpp"
@@ -15,6 +17,16 @@ namespace dexlock {
 // The setting for a command that runs under the locks of `tokens`, NAME=TOKEN with blanks between,
 // as well.
 [[nodiscard]] std::string held_around_command(const std::string& tokens);
+
+// Returns the setting that passes the tokens of all enclosing runs on to a command. Unlike
+// DEXLOCK_HELD it also reaches background jobs, because the lock servers check each token.
+[[nodiscard]] std::string outer_tokens_setting();
+
+// Returns the token of the innermost enclosing run that took the lock `name`.
+[[nodiscard]] std::optional<std::uint64_t> enclosing_token(const std::string& name);
+
+// Returns true if a run that waits for this process holds a lock with this name.
+[[nodiscard]] bool is_held_by_outer_run(const std::string& name);
 
 // What is waited for is held by a `run` around this process, and nobody else can give it.
 [[nodiscard]] bool waits_for_outer_run(const Waiting& waiting, const Sharing& sharing);

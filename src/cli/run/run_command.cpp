@@ -5,7 +5,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <functional>
 #include <future>
@@ -26,6 +28,7 @@
 #include "cli/run/sentinel.hpp"
 #include "cli/run/waiting.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/dropped_keys_text.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
@@ -34,7 +37,9 @@
 #include "lock/lock_name.hpp"
 #include "process/cgroup.hpp"
 #include "process/watchdog.hpp"
+#include "system/duration_text.hpp"
 #include "system/environment.hpp"
+#include "system/signal_names.hpp"
 
 namespace dexlock {
 namespace {
@@ -43,6 +48,7 @@ using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
 constexpr milliseconds kReleaseLimit{5'000};
+constexpr milliseconds kSignalPoll{100};
 
 int run_status_of(const RunOptions& options, const Error& error) {
   switch (error.code) {
@@ -109,8 +115,8 @@ class Holding {
     }
     const int status =
         command.failed_by_time ? exit_with(*command.failed_by_time) : command.wait_status;
-    if (status == 0 && !command.told_to_end) {  // who was told to end may not have come to it
-      note_job_done(lease_);
+    if (status == 0 && !options_.job.once.empty()) {
+      finish_job(command.told_to_end);
     }
     if (!command.lost) {
       leave_streams({STDIN_FILENO, STDOUT_FILENO});  // errors are still to be told
@@ -140,9 +146,25 @@ class Holding {
     for (const auto& [name, token] : lease_.tokens()) {
       tokens += (tokens.empty() ? "" : " ") + name + '=' + std::to_string(token);
     }
-    return {"DEXLOCK_TOKENS=" + tokens, "DEXLOCK_TOKEN=" + std::to_string(lease_.token()),
-            "DEXLOCK_NAME=" + options_.lease.name, held_around_command(tokens),
+    return {"DEXLOCK_TOKENS=" + tokens,
+            "DEXLOCK_TOKEN=" + std::to_string(lease_.token()),
+            "DEXLOCK_NAME=" + options_.lease.name,
+            held_around_command(tokens),
+            outer_tokens_setting(),
             "DEXLOCK_DEADLINE_FILE=" + deadline_file_.path()};
+  }
+
+  // A command that was asked to terminate may exit with 0 before its work is complete. SIGHUP is
+  // different: a command that survives it has treated it as a request to reload.
+  void finish_job(std::optional<int> signal) {
+    if (signal && *signal != SIGHUP) {
+      complain_at_once("job " + options_.job.once +
+                       " does not count as done, because run received " + signal_name(*signal) +
+                       "; the next run will repeat it");
+      return;
+    }
+    note_job_done(lease_);
+    job_done_ = true;
   }
 
   // Runs one of the programs to its end, under the lock.
@@ -323,13 +345,37 @@ class Holding {
     const auto told = std::make_shared<std::promise<Result<void>>>();
     auto outcome = told->get_future();
     const auto at_once = [](const std::function<void()>& call) { call(); };
-    Lease::async_release(std::move(held_), kReleaseLimit, at_once,
+    const milliseconds limit =
+        std::max(kReleaseLimit,
+                 job_done_ ? std::chrono::ceil<milliseconds>(lease_.remaining()) : milliseconds(0));
+    Lease::async_release(std::move(held_), limit, at_once,
                          [told](Result<void> released) { told->set_value(std::move(released)); });
     sentinel_.end();
+    if (limit > kReleaseLimit && !wait_until_recorded(outcome, limit)) {
+      complain_at_once("interrupted before the job was recorded as done; it may run again");
+      return;
+    }
     if (const auto released = outcome.get(); !released && !lost_) {
-      const bool unsure = !options_.job.once.empty() && released.error().code == Errc::no_quorum;
+      const bool unsure = job_done_ && released.error().code == Errc::no_quorum;
       complain_at_once(released.error().text + (unsure ? "; the job may be done once more" : ""));
     }
+  }
+
+  // An outage can make this last for the rest of the lease. Returns false if a signal ends it.
+  bool wait_until_recorded(const std::future<Result<void>>& outcome, milliseconds limit) {
+    if (outcome.wait_for(kReleaseLimit) == std::future_status::ready) {
+      return true;
+    }
+    complain_at_once("cannot record job " + options_.job.once +
+                     " as done, because too few lock servers respond; retrying for up to " +
+                     duration_text(limit - kReleaseLimit));
+    while (outcome.wait_for(kSignalPoll) != std::future_status::ready) {
+      if (const auto signal = signals_.next();
+          signal && ends_the_wait(*signal) && *signal != SIGHUP) {
+        return false;
+      }
+    }
+    return true;
   }
 
   void tell_loss() {
@@ -351,6 +397,7 @@ class Holding {
   const Guardian::Watched watched_;
   nanoseconds granted_at_;  // on the clock that runs through suspend
   bool lost_ = false;
+  bool job_done_ = false;
 };
 
 // Nothing: it may ask for the lock.
@@ -425,6 +472,11 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   if (!options.hooks.on_wanted.empty() || options.job.replace || options.job.replaceable) {
     options.job.on_wanted = wanted.listener();
   }
+  if (!options.job.once.empty()) {
+    options.job.on_keys_dropped = [name = options.lease.name](std::size_t count) {
+      complain_at_once(dropped_keys_text(name, count));
+    };
+  }
   Acquired acquired = wait_for_lock(options, signals);
   if (acquired.signal) {
     if (acquired.lease) {
@@ -475,6 +527,7 @@ int run_command(std::span<const std::string> words) {
   auto sentinel = Sentinel::begin(words);
   outlive_readers();
   RunOptions options;
+  options.job.started = std::chrono::steady_clock::now();  // The time of --before counts too.
   if (const auto status = read_run_options(words, options)) {
     return *status;
   }

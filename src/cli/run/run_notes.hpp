@@ -13,6 +13,7 @@ inline constexpr std::string_view kRunNotes = R"(environment of COMMAND:
   DEXLOCK_TOKENS  the token of each lock, as `a=5 b=2`
   DEXLOCK_DEADLINE_FILE  for `dex-lock remaining`
   DEXLOCK_HELD  locks that a `run` inside COMMAND must not wait for
+  DEXLOCK_OUTER_TOKENS  the tokens of the enclosing `run` commands, for `value` and `ask`
 environment of hooks:
   DEXLOCK_NAME  and the others above; with `--before` this one only, empty with `--any`
   DEXLOCK_NAMES  for `--before`: all requested locks, separated by blanks

@@ -2,13 +2,17 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <cstdint>
+#include <limits>
 #include <map>
 
 #include "cli/args/parse.hpp"
 #include "cli/args/sharing_options.hpp"
+#include "cli/run/flock_options.hpp"
 #include "cli/run/run_notes.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/status_of.hpp"
+#include "lock/fields.hpp"
 #include "system/duration_text.hpp"
 #include "system/signal_names.hpp"
 
@@ -96,6 +100,13 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
              "stop whoever holds the lock with --replace or --replaceable, and take its place")
           ->excludes(once_option)
           ->excludes(try_flag);
+  std::string order;
+  app.add_option(
+         "--order", order,
+         "with --replace: the highest N wins, such as a build number; default: the run that "
+         "started last")
+      ->type_name("N")
+      ->needs(replace_flag);
   auto* replaceable_flag =
       app.add_flag("--replaceable", options.job.replaceable,
                    "stop COMMAND, with status 120, when a run with --replace comes");
@@ -181,6 +192,9 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
     command = app.add_option("COMMAND", pieces, "command and arguments, after --")->required();
     app.positionals_at_end();
   }
+  if (const auto advice = explain_flock_option(app, words)) {
+    return usage_error(*advice + "; see dex-lock run --help");
+  }
   if (const auto status = parse_words(app, {words.begin(), dashes})) {
     return status;
   }
@@ -196,6 +210,13 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   }
   if (with_plain_dashes(options.command.front()) == "--") {
     return usage_error("run: --" + std::string(kLongDash));
+  }
+  if (!order.empty()) {
+    order.erase(0, std::min(order.find_first_not_of('0'), order.size() - 1));
+    options.job.order = parse_number(order, std::numeric_limits<std::uint64_t>::max());
+    if (!options.job.order) {
+      return usage_error("run: --order must be a whole number from 0 to 18446744073709551615");
+    }
   }
   const auto shares = sharing.read();
   if (!shares) {

@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -183,7 +184,9 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   }
   std::stop_source stop;
   std::string for_itself;  // the lock; written before the outcome is there
-  if (options.any.empty()) {
+  // A pool can only wait for itself if enclosing runs hold all of its locks.
+  const auto pool = options.any.empty() ? std::vector<std::string>() : names_asked_for(options);
+  if (std::ranges::all_of(pool, is_held_by_outer_run)) {
     options.lease.on_wait = [&, sharing = options.lease.sharing,
                              told = std::move(options.lease.on_wait)](const Waiting& waiting) {
       if (waits_for_outer_run(waiting, sharing)) {
@@ -193,6 +196,12 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
         told(waiting);
       }
     };
+  }
+  // Replacing the enclosing run would stop this one too. A plain wait detects the mistake instead.
+  if (options.job.replace && is_held_by_outer_run(options.lease.name)) {
+    options.job.replace = false;
+    options.job.replaceable = true;
+    options.job.order.reset();
   }
   std::optional<int> ended_by;
   LockWait wait(options, stop.get_token());

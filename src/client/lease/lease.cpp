@@ -1,5 +1,6 @@
 #include "dexlock/lease.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <boost/asio/post.hpp>
 #include <future>
@@ -37,6 +38,9 @@ Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
     return fail(Errc::bad_argument,
                 "who stops the holder for a newer job takes its place: not with once, waiting_max "
                 "or a single try");
+  }
+  if (job.order && !job.replace) {
+    return fail(Errc::bad_argument, "order can only be used with replace");
   }
   if (escaped_size(job.once) > kJobKeyBytesMax) {
     return fail(Errc::bad_argument, "the key of the job is too long: at most " +
@@ -94,9 +98,12 @@ class HeldLock final : public Lease {
   }
 
   ~HeldLock() override {
+    // A finished job would run again if its release were given up, so the whole lease is used.
+    const milliseconds limit = std::max<milliseconds>(
+        kTidyLimit, job_done_ ? std::chrono::ceil<milliseconds>(remaining()) : milliseconds(0));
     if (!connections_->on_its_thread()) {
       if (holds()) {
-        static_cast<void>(release(kTidyLimit));
+        static_cast<void>(release(limit));
       }
       if (!closed_) {
         connections_->call([this] { loop_->close(); });
@@ -104,7 +111,7 @@ class HeldLock final : public Lease {
     } else if (holds()) {  // nothing can be waited for here
       facts_->end("released");
       loop_->release(
-          kTidyLimit, job_done_,
+          limit, job_done_,
           [loop = loop_, connections = connections_](const Result<void>&) { loop->close(); });
     } else {
       loop_->close();

@@ -10,6 +10,7 @@
 #include "client/host/who_text.hpp"
 #include "client/job_text.hpp"
 #include "lease/timing.hpp"
+#include "lock/agreement.hpp"
 #include "lock/fields.hpp"
 #include "lock/invariant.hpp"
 #include "store/shell_acceptor.hpp"
@@ -25,6 +26,21 @@ constexpr std::chrono::seconds kListens{1};
 Result<void> unknown_value() {
   return fail(Errc::outcome_unknown,
               "the lock ended before a majority confirmed the value; it may be stored or not");
+}
+
+// Only the holder adds keys, so the newest record it has seen shows what its release will drop.
+std::size_t keys_dropped_by(const Session& session, const std::string& key) {
+  const State* newest = nullptr;
+  for (const auto& state : session.states()) {
+    if (state && (newest == nullptr || state->accepted > newest->accepted)) {
+      newest = &*state;
+    }
+  }
+  if (newest == nullptr && !session.record()) {
+    return 0;
+  }
+  Record record = newest != nullptr ? record_of(*newest) : *session.record();
+  return note_done(record, {DoneJob{.key = key, .token = session.token()}});
 }
 
 }  // namespace
@@ -50,9 +66,10 @@ LeaseLoop::LeaseLoop(Connections& connections, std::shared_ptr<const LeaseContex
                 .fences = options_.fences,
                 .seen = connections.seen().find(seen_file_, context_->client.memory),
                 .job = job_.once,
-                .waiting_max = job_.waiting_max,
+                .waiting_max = options_.try_once ? std::nullopt : job_.waiting_max,
                 .listens = job_.on_wanted != nullptr,
-                .replaceable = job_.replaceable || job_.replace} {
+                .replaceable = job_.replaceable || job_.replace},
+      started_(job_.started.value_or(std::chrono::steady_clock::now())) {
   if (options_.work) {
     marks().leave(prepared_.claim.client, *options_.work);
   }
@@ -60,9 +77,9 @@ LeaseLoop::LeaseLoop(Connections& connections, std::shared_ptr<const LeaseContex
 
 void LeaseLoop::acquire(Done done) {
   acquiring_ = std::make_shared<PendingOutcome>(connections_.loop(), std::move(done));
+  asked_at_ = std::chrono::steady_clock::now();
   if (options_.wait) {
-    acquiring_->expire_after(*options_.wait,
-                             [self = shared_from_this()] { return self->not_in_time(); });
+    limit_wait(*options_.wait);
   }
   if (stopped_) {
     stop_waiting();
@@ -98,6 +115,7 @@ void LeaseLoop::close() {
   connections_.leave(*this);
   renewal_.leave();
   quiet_.reset();
+  side_driver_.reset();
   driver_.reset();
   options_ = {};
   job_ = {};
@@ -154,6 +172,9 @@ void LeaseLoop::on_event(const Event& event) {
     on_released(released->done);
   } else if (std::holds_alternative<Amended>(event) || std::holds_alternative<NotAmended>(event)) {
     asks_first_ = false;  // if it could not, it is told why it cannot have the lock
+    if (const auto* amended = std::get_if<Amended>(&event)) {
+      on_request_recorded(amended->record);
+    }
     boost::asio::post(connections_.loop(), [this, self = shared_from_this()] {
       if (driver_ && !given_up_) {
         ask();
@@ -165,15 +186,18 @@ void LeaseLoop::on_event(const Event& event) {
   } else if (const auto* already = std::get_if<AlreadyDone>(&event)) {
     on_turned_away({Errc::done_already, done_text(already->job)});
   } else if (const auto* superseded = std::get_if<Superseded>(&event)) {
-    on_turned_away({Errc::superseded, "a newer one is to have the lock: " + superseded->plea.who});
+    on_superseded(superseded->plea);
   } else if (std::holds_alternative<Crowded>(event)) {
-    on_turned_away({Errc::line_full, "as many as may wait do so already: " + last_reason_});
+    on_queue_full();
   } else if (std::holds_alternative<AlarmRaised>(event)) {
     on_alarm();
   }
 }
 
 void LeaseLoop::on_granted(const Granted& granted) {
+  if (const auto& record = driver_->session().record(); record && is_superseded_in(*record)) {
+    on_superseded(*record->newer);
+  }
   if (given_up_) {
     remember();
     driver_->release();
@@ -320,6 +344,7 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
   on_stored(unknown_value());
   if (driver_ && job_done && !job_done_) {
     job_done_ = true;
+    keys_to_drop_ = keys_dropped_by(driver_->session(), job_.once);
     driver_->finish();
   } else if (driver_) {
     driver_->release();
@@ -329,6 +354,10 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
 }
 
 void LeaseLoop::on_released(bool job_done) {
+  if (const std::size_t dropped = std::exchange(keys_to_drop_, 0);
+      job_done && dropped > 0 && job_.on_keys_dropped) {
+    job_.on_keys_dropped(dropped);
+  }
   if (job_done_ && !job_done) {
     settle_release(fail(Errc::lease_lost,
                         "the lock was taken away before the lock servers knew "
@@ -337,7 +366,12 @@ void LeaseLoop::on_released(bool job_done) {
     settle_release({});
   } else if (!options_.try_once) {
     boost::asio::post(connections_.loop(), [this, self = shared_from_this()] {
-      if (driver_ && !given_up_) {
+      if (!driver_ || given_up_) {
+        return;
+      }
+      if (queue_ == Queue::leaving) {
+        check_holder_of_full_queue();
+      } else {
         driver_->acquire(Patience::wait);
       }
     });

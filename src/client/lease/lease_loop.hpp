@@ -6,6 +6,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,7 +44,8 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   void close();
   // Until close(): a function, or the mark of its work.
   [[nodiscard]] bool keeps_of_holder() const {
-    return options_.on_wait || options_.on_lost || options_.work || job_.on_wanted;
+    return options_.on_wait || options_.on_lost || options_.work || job_.on_wanted ||
+           job_.on_keys_dropped;
   }
 
  private:
@@ -51,7 +54,27 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   void on_change(std::size_t server) override;
   bool settle_refusal();
   void ask();
+
+  // These are in lease_replace.cpp.
+  [[nodiscard]] OpId request_id() const { return OpId{prepared_.claim.client.text}; }
+  void request_to_replace();
+  void on_request_recorded(const Record& record);
+  void address_deferred_request(const Record& record);
+  [[nodiscard]] bool is_superseded_in(const Record& record) const;
+  void on_superseded(const Plea& newer);
+
+  // These are in lease_takeover.cpp.
+  void ask_if_dead(const Record& record, std::function<void(bool)> answer);
+  void find_dead_on_this_host(const Record& record, std::function<void()> none);
   void outlast(const Record& record, const std::string& why);
+  void on_queue_full();
+  void check_holder_of_full_queue();
+  void refuse_for_full_queue();
+  void extend_short_wait(const Record& record);
+  void suspend_limits(const Record& record);
+  void restore_limits(const Record& record);
+  [[nodiscard]] std::chrono::milliseconds wait_left() const;
+  void limit_wait(std::chrono::milliseconds limit);
 
   void on_event(const Event& event);
   void on_granted(const Granted& granted);
@@ -104,6 +127,21 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   std::vector<std::shared_ptr<PendingOutcome>> releasing_;
   std::optional<Result<void>> released_;
   bool job_done_ = false;
+  std::size_t keys_to_drop_ = 0;  // Recording the job drops this many old keys.
+
+  std::chrono::steady_clock::time_point started_;
+  bool requested_ = false;            // The request to replace the holder is recorded.
+  bool request_is_deferred_ = false;  // It was recorded during a freeze and has stopped no holder.
+  std::unique_ptr<LockDriver> side_driver_;
+
+  // A lease that finds the queue full leaves it, and then checks whether the holder is dead.
+  enum class Queue { open, leaving, checking };
+  Queue queue_ = Queue::open;
+  Record blocking_;  // With `waiting_max`, this is the latest record that made the lease wait.
+  std::vector<FencingToken> checked_for_queue_;
+  bool checked_for_wait_ = false;
+  std::vector<FencingToken> presumed_dead_;  // The limits are suspended while these hold the lock.
+  std::chrono::steady_clock::time_point asked_at_;
 };
 
 }  // namespace dexlock

@@ -6,21 +6,17 @@
 #include "client/closed_text.hpp"
 #include "client/held_text.hpp"
 #include "client/lease/lease_loop.hpp"
-#include "lock/agreement.hpp"
 #include "lock/migration.hpp"
 #include "lock/quorum.hpp"
 
 namespace dexlock {
 
 void LeaseLoop::ask() {
-  if (!asks_first_) {
+  if (asks_first_) {
+    request_to_replace();
+  } else {
     driver_->acquire(options_.try_once ? Patience::once : Patience::wait);
-    return;
   }
-  const auto change = [who = prepared_.who](const Record& base, const ReleaseSpec& as) {
-    return make_way(base, {.op = as.op, .who = who}, as.epoch);
-  };
-  driver_->amend(Alter{.change = change, .opens = true});
 }
 
 void LeaseLoop::has_no_majority(const std::string& why) {
@@ -80,35 +76,17 @@ void LeaseLoop::on_busy(const Busy& busy) {
   if (given_up_) {
     return;
   }
-  if (!dead_) {
-    dead_ = std::make_unique<DeadHolders>(connections_, marks(), name_, [this] {
-      if (options_.try_once && !outlasts_ && !given_up_ && !taken_) {
-        ask();
-      }
-    });
+  if (job_.waiting_max) {
+    blocking_ = busy.record;
   }
-  dead_->look(busy.record, [this, why, record = busy.record] {
+  address_deferred_request(busy.record);
+  restore_limits(busy.record);
+  extend_short_wait(busy.record);
+  find_dead_on_this_host(busy.record, [this, why, record = busy.record] {
     if (options_.try_once) {
       outlast(record, why);
     }
   });
-}
-
-// Who does not wait for a live holder waits for a dead one, until it may be evicted.
-void LeaseLoop::outlast(const Record& record, const std::string& why) {
-  if (record.is_free()) {
-    settle(fail(Errc::held_by_other, why));
-    return;
-  }
-  quiet_ = std::make_unique<QuietHolders>(
-      connections_.loop(), cluster_, name_, record, [this, why](bool quiet) {
-        if (!quiet) {
-          settle(fail(Errc::held_by_other, why));
-        } else if (!taken_ && !given_up_ && !std::exchange(outlasts_, true)) {
-          shown_when_quiet_ = driver_->session().states();
-          driver_->acquire(Patience::wait);
-        }
-      });
 }
 
 void LeaseLoop::on_closed(const Closed& closed) {

@@ -36,6 +36,8 @@ class PendingOutcome : public std::enable_shared_from_this<PendingOutcome> {
     });
   }
 
+  [[nodiscard]] bool settled() const { return !done_; }
+
   // True for the first outcome, which is the one that counts.
   bool settle(Result<void> outcome) {
     if (!done_) {

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
-#include <iterator>
 #include <optional>
 #include <utility>
 
+#include "client/closed_text.hpp"
 #include "client/held_text.hpp"
 #include "client/host/who_text.hpp"
 #include "client/job_text.hpp"
@@ -17,6 +17,8 @@
 #include "client/one_shot/stored_value.hpp"
 #include "dexlock/job.hpp"
 #include "lock/agreement.hpp"
+#include "lock/migration.hpp"
+#include "lock/older_keys.hpp"
 
 namespace dexlock {
 namespace {
@@ -61,6 +63,18 @@ Result<void> change_record(const std::string& name, RecordChange change) {
   return record ? Result<void>() : std::unexpected(record.error());
 }
 
+std::string why_closed(const std::string& name, const Record& record) {
+  const Gate& gate = record.gate;
+  if (gate.state == GateState::open) {
+    return "";
+  }
+  if (gate.state == GateState::moved || is_note_of_migration(gate.note)) {
+    return gate_text(gate);
+  }
+  return "frozen" + (gate.note.empty() ? "" : ": " + gate.note) + "; dex-lock unfreeze " + name +
+         " opens it";
+}
+
 bool is_asked(const Record& record, const Plea& plea) {
   return std::ranges::any_of(record.holders,
                              [&](const Holder& holder) { return holder.token <= plea.token; });
@@ -71,6 +85,7 @@ class AnswerWait {
  public:
   AnswerWait(OneShotCall& call, const std::string& name, Plea plea)
       : call_(call),
+        name_(name),
         plea_(std::move(plea)),
         reader_(call.loop(), call.cluster(), name,
                 [this](const std::optional<Record>& record) { on_record(record); }),
@@ -82,7 +97,8 @@ class AnswerWait {
         limit, [this] { reader_.read(); }, [](const Event&) {});
     return AskOutcome{.free = !is_asked(latest_, plea_),
                       .holder = held_text(latest_),
-                      .answer = has_answer() ? latest_.plea->answer : ""};
+                      .answer = has_answer() ? latest_.plea->answer : "",
+                      .closed = latest_.is_free() ? why_closed(name_, latest_) : ""};
   }
 
  private:
@@ -107,6 +123,7 @@ class AnswerWait {
   }
 
   OneShotCall& call_;
+  std::string name_;
   Plea plea_;
   Record latest_;
   RecordReader reader_;
@@ -115,14 +132,31 @@ class AnswerWait {
 
 }  // namespace
 
-Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds limit) {
+Result<JobList> list_jobs(const std::string& name, const std::string& key, milliseconds limit) {
   const auto record = read_record(name, limit);
   if (!record) {
     return std::unexpected(record.error());
   }
-  std::vector<JobDone> jobs;
-  std::ranges::transform(record->done, std::back_inserter(jobs), job_of);
+  JobList jobs;
+  for (const DoneJob& job : record->done) {
+    if (key.empty() || job.key == key) {
+      jobs.latest.push_back(job_of(job));
+    }
+  }
+  if (key.empty()) {
+    jobs.older = older_keys(*record).size();
+  } else if (jobs.latest.empty() && has_older_key(*record, key)) {
+    jobs.older = 1;
+  }
   return jobs;
+}
+
+Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds limit) {
+  auto jobs = list_jobs(name, "", limit);
+  if (!jobs) {
+    return std::unexpected(jobs.error());
+  }
+  return std::move(jobs->latest);
 }
 
 Result<void> forget_jobs(const std::string& name, const std::string& key) {
@@ -149,7 +183,8 @@ Result<AskOutcome> ask_holder(const std::string& name, const std::string& messag
   const auto outcome = change_once(**call, change);
   const auto* declined = outcome ? std::get_if<NotAmended>(&*outcome) : nullptr;
   if (declined != nullptr && declined->declined == Declined::not_held) {
-    return AskOutcome{.free = true, .holder = {}, .answer = {}};
+    return AskOutcome{
+        .free = true, .holder = {}, .answer = {}, .closed = why_closed(name, declined->record)};
   }
   auto record = changed(outcome);
   if (!record) {
