@@ -124,8 +124,8 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   std::string signals_to = "all";
   app.add_option(
          "--signals-to", signals_to,
-         "who gets the signals that are sent to `run`: all that COMMAND started, or COMMAND "
-         "alone")
+         "who gets the signals that are sent to `run`, and the first signal of --replace and "
+         "--max-run: all that COMMAND started, or COMMAND alone")
       ->type_name("all|command")
       ->check(CLI::IsMember({"all", "command"}))
       ->capture_default_str();
