@@ -50,7 +50,7 @@ TEST(OlderKeys, PreventAGrantUntilTheyAreReset) {
 
 TEST(OlderKeys, MoveWithAMigratedLock) {
   const Record source = after_steps(40);
-  const Migration migration{.id = "move", .from = "a", .to = "b"};
+  const Migration migration{.from = "a", .to = "b", .id = "move"};
   const Record arriving = *arrive(Record{}, migration, {"move"}).next;
   const Record target = *inherit(arriving, source, true, migration, {"copy"}).next;
   EXPECT_TRUE(is_done(target, step_key(1)));

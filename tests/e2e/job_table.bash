@@ -1,0 +1,311 @@
+# A table of `dex-lock run` options and of events that can happen to a lock.
+#
+# A row is one option or a pair of options, such as "once+try". Each row has its own lock, and each run has an empty
+# state directory, as in a new container. An event is applied to several rows at the same time.
+#
+#   table_setup KIND    starts lock servers of the kind local, native, ssh or etcd
+#   table_teardown
+#   all_rows            prints every option and every pair of options that `run` accepts
+#   check EVENT ROW...  applies an event to these rows; the event_* functions below say what is expected
+#
+# Load this file after ../cli/place.bash and sshd.bash.
+# shellcheck shell=bash disable=SC2154  # PLACE, PID and PATIENCE come from place.bash.
+
+# LOCK stands for the lock of the row. The time of --wait is shorter than the timeout of a dead holder.
+declare -gA OPTION=(
+  [once]="--once key" [replace]="--replace" [order]="--replace --order 7" [replaceable]="--replaceable"
+  [max0]="--waiting-max 0" [max1]="--waiting-max 1" [try]="--try" [wait]="--wait 2" [fifo]="--fifo"
+  [shared]="--shared" [of]="--of 2" [also]="--also LOCK-extra" [any]="--any LOCK-spare"
+  [fence]="--fence-previous true" [minhold]="--min-hold 0.1" [maxrun]="--max-run 600" [wanted]="--on-wanted true"
+  [signals]="--signals-to command"
+)
+DEAD_TIMEOUT=3
+BATCH=6
+
+table_setup() {
+  KIND=$1
+  place_setup
+  export DEXLOCK_KEEPER_IDLE=0
+  case $KIND in
+    local) one_store ;;
+    native) three_sockets ;;
+    ssh) sshd_setup 3 && write_conf "$PLACE/conf" s1 s2 s3 && export DEXLOCK_CONF=$PLACE/conf ;;
+    etcd)
+      command -v etcd >/dev/null || skip "etcd is not installed"
+      [ -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd.so" ] || skip "built without etcd"
+      read -r ETCD_PORT ETCD_PEER < <(python3 -c 'import socket
+both = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
+print(*(one.getsockname()[1] for one in both))')
+      start_servers
+      configured "etcd://127.0.0.1:$ETCD_PORT"
+      ;;
+  esac
+  eventually dex-lock run --try first -- true
+}
+
+table_teardown() {
+  sshd_teardown
+  place_teardown
+}
+
+stop_servers() {
+  case $KIND in
+    local) freeze_store "$PLACE/store" ;;
+    native) kill -KILL "${PID[a]}" "${PID[b]}" && status_of a && status_of b ;;
+    ssh) sshd_stop 1 && sshd_stop 2 ;;
+    etcd) kill -KILL "${PID[etcd]}" && status_of etcd ;;
+  esac
+}
+
+start_servers() {
+  case $KIND in
+    local) thaw_store ;;
+    native) serve a --listen "unix:$PLACE/a.sock" && serve b --listen "unix:$PLACE/b.sock" ;;
+    ssh) sshd_start 1 && sshd_start 2 ;;
+    etcd)
+      beside etcd env ETCD_UNSUPPORTED_ARCH=arm64 etcd --name one --data-dir "$PLACE/etcd" --log-level error \
+        --listen-client-urls "http://127.0.0.1:$ETCD_PORT" --advertise-client-urls "http://127.0.0.1:$ETCD_PORT" \
+        --listen-peer-urls "http://127.0.0.1:$ETCD_PEER" --initial-advertise-peer-urls "http://127.0.0.1:$ETCD_PEER" \
+        --initial-cluster "one=http://127.0.0.1:$ETCD_PEER"
+      ;;
+  esac
+}
+
+# Moves the locks to servers that have never seen a heartbeat. On SSH servers, one member is removed.
+change_members() {
+  local name
+  cp -r conf new
+  case $KIND in
+    local) echo "dir:$PLACE/store2" >new/lock_servers ;;
+    native)
+      for name in d e f; do serve "$name" --listen "unix:$PLACE/$name.sock"; done
+      echo "unix:$PLACE/"{d,e,f}.sock >new/lock_servers
+      ;;
+    ssh) echo s1 s2 >new/lock_servers ;;
+  esac
+  DEXLOCK_CONF=$PLACE/new within "$PATIENCE" dex-lock reconfigure --yes --from "$(<conf/lock_servers)"
+  export DEXLOCK_CONF=$PLACE/new
+}
+
+has() {
+  [[ +$1+ =~ \+($2)\+ ]]
+}
+
+# Sets ARGS to the options and the lock of ROW.
+arguments() { # ROW LOCK
+  local option text=
+  for option in ${1//+/ }; do text+=" ${OPTION[$option]}"; done
+  read -ra ARGS <<<"${text//LOCK/$2}"
+  ARGS=("$2" "${ARGS[@]}")
+}
+
+all_rows() {
+  local names i j row status
+  mapfile -t names < <(printf '%s\n' "${!OPTION[@]}" | sort)
+  for ((i = 0; i < ${#names[@]}; i++)); do
+    for ((j = i; j < ${#names[@]}; j++)); do
+      row=${names[i]}
+      ((i == j)) || row+=+${names[j]}
+      if [ "$KIND" = ssh ] && has "$row" fifo; then continue; fi
+      arguments "$row" "probe-$row"
+      status=0
+      DEXLOCK_CONF='' DEXLOCK_SERVERS=dir:$PLACE/probe on_host probe dex-lock run "${ARGS[@]}" -- true 2>/dev/null || status=$?
+      [ "$status" -eq 64 ] || echo "$row"
+    done
+  done
+}
+
+# Prints the exit status of ROW when it cannot have the lock, or nothing if it waits.
+impatient_status() { # ROW
+  if has "$1" try; then
+    echo 124
+  elif has "$1" max0 && [ "$KIND" != ssh ] && [ "$EVENT" != outage ]; then
+    if has "$1" wait; then echo '119|124'; else echo 119; fi
+  elif has "$1" wait; then
+    echo 124
+  fi
+}
+
+# Prints the locks that must be unavailable to block ROW.
+locks_of() { # ROW
+  echo "$EVENT-$1"
+  if has "$1" any; then echo "$EVENT-$1-spare"; fi
+}
+
+# Starts ROW on a new host. Its command adds a line to the file ROW.ran.
+start_row() { # ROW
+  local id=$EVENT-$1
+  arguments "$1" "$id"
+  rm -rf "$PLACE/host-$id"
+  # shellcheck disable=SC2016
+  on_host "$id" beside "$id" dex-lock run --verbose "${ARGS[@]}" -- sh -c 'echo ran >>"$0"' "$id.ran"
+}
+
+failed() { # ROW TEXT
+  echo "$KIND servers, $EVENT, $1: $2" >&2
+  cat "$EVENT-$1.err" >&2
+  return 1
+}
+
+is_waiting_or_ended() {
+  grep -q 'waiting: ' "$1.err" || ! runs "$1"
+}
+
+# Starts the rows. Each one must wait or give up, and must not run its command.
+are_blocked() {
+  local row expected
+  for row; do start_row "$row"; done
+  for row; do
+    expected=$(impatient_status "$row")
+    if [ -n "$expected" ]; then
+      [[ $(status_of "$EVENT-$row") =~ ^($expected)$ ]] || failed "$row" "it did not exit with $expected"
+    else
+      eventually is_waiting_or_ended "$EVENT-$row" || failed "$row" "it does not report that it waits"
+      runs "$EVENT-$row" || failed "$row" "it did not wait"
+    fi
+    [ ! -e "$EVENT-$row.ran" ] || failed "$row" "it ran too early"
+  done
+}
+
+# A row that gives up is started again on another new host, as its scheduler would do.
+has_succeeded() { # ROW
+  local id=$EVENT-$1
+  ! runs "$id" || return 1
+  if has "$1" 'try|wait|max0' && [[ $(<"$id.status") =~ ^(119|124)$ ]]; then
+    start_row "$1"
+    return 1
+  fi
+}
+
+# Each row must run its command exactly once.
+get_through() {
+  local row
+  for row; do
+    eventually has_succeeded "$row" || failed "$row" "it never got the lock"
+    [ "$(<"$EVENT-$row.status")" -eq 0 ] || failed "$row" "it exited with $(<"$EVENT-$row.status")"
+    [ "$(<"$EVENT-$row.ran")" = ran ] || failed "$row" "it did not run exactly once"
+  done
+}
+
+# Takes LOCK on another host. A holder with a short timeout can lose it on a busy machine, and is then started again.
+is_held() { # LOCK TIMEOUT
+  [ ! -s "holder-$1.out" ] || return 0
+  if [ -z "${PID[holder-$1]-}" ] || ! runs "holder-$1"; then
+    on_host "holder-$1" beside "holder-$1" dex-lock run --no-cgroup --timeout "$2" "$1" -- sh -c 'echo held; exec sleep 1d'
+  fi
+  return 1
+}
+
+hold_all() { # TIMEOUT ROW...
+  local timeout=$1 row lock
+  shift
+  LOCKS=()
+  for row; do mapfile -t -O "${#LOCKS[@]}" LOCKS < <(locks_of "$row"); done
+  for lock in "${LOCKS[@]}"; do is_held "$lock" "$timeout" || true; done
+  for lock in "${LOCKS[@]}"; do eventually is_held "$lock" "$timeout"; done
+}
+
+signal_holders() {
+  local lock
+  for lock in "${LOCKS[@]}"; do kill "-$1" "${PID[holder-$lock]}" 2>/dev/null || true; done
+  for lock in "${LOCKS[@]}"; do status_of "holder-$lock" >/dev/null; done
+}
+
+for_locks() { # COMMAND ROW...
+  local command=$1 row lock
+  shift
+  for row; do
+    for lock in $(locks_of "$row"); do dex-lock "$command" "$lock"; done
+  done
+}
+
+event_freeze() {
+  for_locks freeze "$@"
+  are_blocked "$@"
+  for_locks unfreeze "$@"
+  get_through "$@"
+}
+
+event_outage() {
+  stop_servers
+  are_blocked "$@"
+  start_servers
+  get_through "$@"
+}
+
+# A client without saved state must not mistake a live holder for a dead one.
+event_live() {
+  hold_all 600 "$@"
+  are_blocked "$@"
+  signal_holders TERM
+  get_through "$@"
+}
+
+leave_dead_holders() {
+  hold_all "$DEAD_TIMEOUT" "$@"
+  signal_holders KILL
+}
+
+take_over() {
+  local row
+  for row; do start_row "$row"; done
+  get_through "$@"
+}
+
+event_dead() {
+  leave_dead_holders "$@"
+  take_over "$@"
+}
+
+# The outer lock must be usable from inside another run, and a run must not wait for the run around it.
+event_nesting() {
+  local row id
+  write_script nested <<'END'
+exclusive=$1 lock=$DEXLOCK_NAME
+shift
+if $exclusive; then
+  dex-lock run "inner-$lock" -- sh -c 'dex-lock value "$0" --set 1 && dex-lock ask "$0" --answer later' "$lock" || exit
+  [ "$(dex-lock value "$lock")" = 1 ] || exit
+  dex-lock run "$@" -- false
+  status=$?
+  [ $status -eq 124 ] || [ $status -eq 119 ] || exit 1
+fi
+END
+  for row; do
+    id=$EVENT-$row
+    arguments "$row" "$id"
+    eventually nest "$row" "$id" || failed "$row" "it never got the lock"
+    [ "$NESTED" -eq 0 ] || failed "$row" "it exited with $NESTED"
+  done
+}
+
+nest() { # ROW LOCK
+  local exclusive=true inner=("${ARGS[@]}")
+  if has "$1" 'shared|of'; then exclusive=false; fi
+  # An inner run on the same pool would rightly take the other lock.
+  if has "$1" any; then inner=(--try "$2" --also "$2-spare"); fi
+  NESTED=0
+  on_host "$2" within "$PATIENCE" dex-lock run "${ARGS[@]}" -- nested "$exclusive" "${inner[@]}" 2>"$2.err" || NESTED=$?
+  [ "$NESTED" -ne 124 ] || ! has "$1" wait
+}
+
+in_batches() { # FUNCTION ROW...
+  local function=$1
+  shift
+  while (($# > 0)); do
+    "$function" "${@:1:BATCH}"
+    shift $(($# < BATCH ? $# : BATCH))
+  done
+}
+
+check() {
+  EVENT=$1
+  shift
+  if [ "$EVENT" = membership ]; then
+    in_batches leave_dead_holders "$@"
+    change_members
+    in_batches take_over "$@"
+  else
+    in_batches "event_$EVENT" "$@"
+  fi
+}

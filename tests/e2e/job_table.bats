@@ -1,0 +1,33 @@
+# Options of `dex-lock run` against events, for each kind of lock server. See job_table.bash.
+bats_require_minimum_version 1.5.0
+load ../cli/place.bash
+load sshd.bash
+load job_table.bash
+
+teardown() {
+  table_teardown
+}
+
+@test "native servers: a slice of the table" {
+  table_setup native
+  check freeze order+fifo once+max0
+  check outage replace once+try
+  check live once+max0 replace+wanted
+  check nesting replace
+  check membership once+max0 shared+wait any+try
+}
+
+@test "a local store: a slice of the table" {
+  table_setup local
+  check dead max0+replaceable also+wait
+}
+
+@test "SSH servers: a slice of the table" {
+  table_setup ssh
+  check dead once+try
+}
+
+@test "etcd: a slice of the table" {
+  table_setup etcd
+  check dead once+max0
+}

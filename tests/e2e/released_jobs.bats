@@ -1,0 +1,73 @@
+# Clients and servers of version 0.2.0 keep what this version adds to a lock's record.
+#
+# DEXLOCK_RELEASED_BIN names a directory with the programs of 0.2.0. Without it they are built from the git history.
+# bats file_tags=long
+bats_require_minimum_version 1.5.0
+load ../cli/place.bash
+
+setup_file() {
+  local tree=$BATS_FILE_TMPDIR/released top=$BATS_TEST_DIRNAME/../..
+  [ -z "${DEXLOCK_RELEASED_BIN-}" ] || return 0
+  git -C "$top" cat-file -e 'e91007d^{commit}' 2>/dev/null || return 0
+  mkdir "$tree"
+  git -C "$top" archive e91007d | tar -x -C "$tree"
+  cmake -S "$tree" -B "$tree/build" -G Ninja -DCMAKE_BUILD_TYPE=None -DCMAKE_UNITY_BUILD=ON -DDEXLOCK_TESTS=OFF
+  cmake --build "$tree/build" --target dex-lock --parallel 2
+  export DEXLOCK_RELEASED_BIN=$tree/build/bin
+}
+
+setup() {
+  [ -n "${DEXLOCK_RELEASED_BIN-}" ] || skip "needs the git history or DEXLOCK_RELEASED_BIN"
+  place_setup
+  OLD=$DEXLOCK_RELEASED_BIN/dex-lock
+  [[ $("$OLD" --version) == *0.2.0* ]]
+}
+
+teardown() {
+  place_teardown
+}
+
+old() {
+  on_host old "$OLD" "$@"
+}
+
+# The keys and the value have their maximum length.
+share_a_full_record() {
+  local step long
+  long=$(printf %096d 0)
+  dex-lock run migrate -- dex-lock value migrate --set "$(printf %02048d 0)"
+  for step in {101..420}; do dex-lock run --once "$long$step" migrate -- true; done
+  dex-lock run --replace --order 42 migrate -- true
+  old run migrate -- "$OLD" value migrate --set "$(printf %02048d 1)"
+  old freeze migrate --note "$(printf %0200d 0)"
+  old unfreeze migrate
+  run -9 old run --once "${long}420" --done-exit-code 9 migrate -- true
+  for step in {101..420}; do
+    run -9 dex-lock run --once "$long$step" --done-exit-code 9 migrate -- true
+  done
+  run -120 dex-lock run --replace --order 41 migrate -- true
+  # A job of the old client leaves the older keys alone.
+  old run --once from-old migrate -- true
+  dex-lock once migrate from-old
+  dex-lock once migrate "${long}101"
+}
+
+@test "servers and clients of 0.2.0 keep 320 keys and the order" {
+  PATH=$DEXLOCK_RELEASED_BIN:$PATH three_sockets
+  share_a_full_record
+}
+
+@test "clients of 0.2.0 keep 320 keys and the order on current servers" {
+  three_sockets
+  share_a_full_record
+}
+
+@test "runs of 0.2.0 and of this version replace each other" {
+  three_sockets
+  on_host old beside first "$OLD" run --replace site -- sh -c 'touch first; exec sleep 1d'
+  eventually test -e first
+  beside second dex-lock run --replace --order 42 site -- sh -c 'touch second; exec sleep 1d'
+  eventually test -e second
+  old run --replace site -- true
+  [ "$(status_of first) $(status_of second)" = "120 120" ]
+}
