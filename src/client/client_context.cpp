@@ -1,10 +1,37 @@
 #include "client/client_context.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "client/host/used_groups.hpp"
 #include "client/remembered_servers.hpp"
+#include "client/server_link.hpp"
+#include "client/warn.hpp"
 
 namespace dexlock {
+namespace {
+
+std::optional<std::string> second_group_warning(const ClientContext& context, const Group& group) {
+  // The local store and another directory on the same servers have warnings of their own.
+  if (context.config.embedded_default || context.memory.group() || context.memory.news()) {
+    return std::nullopt;
+  }
+  const auto used = other_groups(context.paths);
+  if (used.empty() || std::ranges::find(used, group.id, &UsedGroup::id) != used.end()) {
+    return std::nullopt;
+  }
+  return fmt::format(
+      "warning: the locks on {} are separate from those on {}, which this host has used before, so "
+      "the same lock can be held on both. If the new servers were meant to take over those locks, "
+      "stop the jobs that use the new list and run dex-lock reconfigure for the next steps",
+      fmt::join(shown_names(context.config), " "), used_group_text(used.front()));
+}
+
+}  // namespace
 
 Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   auto config = load_config(places);
@@ -16,7 +43,29 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
     return std::unexpected(paths.error());
   }
   HostMemory memory = memory_of_servers(paths->state_dir, *config);
-  return ClientContext{std::move(*config), std::move(*paths), std::move(memory)};
+  ClientContext context{std::move(*config), std::move(*paths), std::move(memory)};
+  // After reconfigure has moved the local store to servers, the default leads to those servers.
+  if (context.config.embedded_default && !places.local &&
+      !context.memory.members().instead_of_listed()) {
+    context.fallback = LocalFallback(context.paths, context.memory.group().value_or(""));
+  }
+  return context;
+}
+
+Result<ClientContext> ClientContext::load_for(const std::string& name) {
+  auto context = load();
+  if (const auto admitted = context ? context->admit(name) : Result<void>(); !admitted) {
+    return std::unexpected(admitted.error());
+  }
+  return context;
+}
+
+Result<void> ClientContext::admit(const std::string& name) const {
+  auto allowed = fallback.check(name);
+  if (const auto warning = allowed ? fallback.warning() : std::nullopt) {
+    warn_once(*warning);
+  }
+  return allowed;
 }
 
 Config ClientContext::present_config() const {
@@ -31,9 +80,28 @@ ClusterOptions ClientContext::cluster_options() const {
   if (begins_anew) {
     return {.config = config, .remembered_group = {}, .etcd_file = {}};
   }
-  return {.config = present_config(),
-          .remembered_group = memory.group(),
-          .etcd_file = memory.etcd_file()};
+  ClusterOptions options{.config = present_config(),
+                         .remembered_group = memory.group(),
+                         .etcd_file = memory.etcd_file(),
+                         .listed = config.servers};
+  if (options.config.servers != config.servers) {
+    options.known_epoch = memory.members().epoch_of_instead();
+  }
+  return options;
+}
+
+Result<std::vector<std::string>> ClientContext::remember(const ReachedGroup& reached) const {
+  std::vector<std::string> warnings;
+  if (auto warning = second_group_warning(*this, reached.group)) {
+    warnings.push_back(std::move(*warning));
+  }
+  if (reached.formed && is_single_network_address(config)) {
+    warnings.push_back(single_server_warning(config.servers.front()));
+  }
+  if (const auto noted = memory.remember_group(reached.group, reached.moved); !noted) {
+    return std::unexpected(noted.error());
+  }
+  return warnings;
 }
 
 }  // namespace dexlock

@@ -35,7 +35,16 @@ Cluster::Cluster(boost::asio::io_context& loop, ClusterOptions options, Handlers
       options_(std::move(options)),
       handlers_(std::move(handlers)),
       assembly_(shown_names(options_.config), options_.remembered_group, group_digest),
+      search_(loop, options_.config,
+              {.on_found = [this](const ServerEntry& entry, const ServerIdentity& found,
+                                  Clock::duration took) { on_found(entry, found, took); },
+               .on_settled = [this] { on_search_settled(); }}),
       timer_(loop, Clock::time_point::max()) {
+  pool_.pool = options_.pool;
+  if (options_.listed.empty()) {
+    options_.listed = options_.config.servers;
+  }
+  add_known_addresses(options_.listed);
   make_links();
 }
 
@@ -48,13 +57,29 @@ void Cluster::make_links() {
   servers_ = std::vector<Server>(options_.config.servers.size());
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     servers_[index].shown = options_.config.servers[index].shown;
-    servers_[index].link = make_server_link(
-        loop_, options_.config, index,
-        {.on_greeting = [this,
-                         index](const LinkGreeting& greeting) { on_greeting(index, greeting); },
-         .on_down = [this, index](Error why) { on_down(index, std::move(why)); }},
-        {.pool = options_.pool, .etcd_file = options_.etcd_file, .looks = !options_.forms_group});
+    servers_[index].link = make_link(index);
   }
+  add_known_addresses(options_.config.servers);
+}
+
+std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
+  return make_server_link(
+      loop_, options_.config, index,
+      {.on_greeting = [this, index](const LinkGreeting& greeting) { on_greeting(index, greeting); },
+       .on_down = [this, index](Error why) { on_link_down(index, std::move(why)); }},
+      {.pool = options_.pool != nullptr ? &pool_ : nullptr,
+       .etcd_file = options_.etcd_file,
+       .looks = !options_.forms_group});
+}
+
+std::optional<KeptConnection> Cluster::WatchedPool::take(const std::string& key) {
+  auto connection = pool->take(key);
+  taken = connection.has_value();
+  return connection;
+}
+
+void Cluster::WatchedPool::keep(const std::string& key, KeptConnection connection) {
+  pool->keep(key, std::move(connection));
 }
 
 void Cluster::open() {
@@ -68,7 +93,20 @@ void Cluster::open(Server& server) {
   server.opening = true;
   server.opened = Clock::now();
   server.greet_by = server.opened + options_.greeting_limit;
+  pool_.taken = false;
   server.link->open();
+  server.kept = pool_.taken;
+}
+
+void Cluster::disconnect(std::size_t index) {
+  Server& server = servers_[index];
+  server.connected = false;
+  server.opening = false;
+  server.group_steps = 0;
+  server.link->close();
+  for (auto& [_, watched] : watched_) {
+    watched.asked[index] = false;
+  }
 }
 
 void Cluster::hand_back_connections() {
@@ -81,6 +119,7 @@ void Cluster::hand_back_connections() {
 
 void Cluster::forget_requests() {
   alive_.forget();
+  search_.probe({});
   for (Server& server : servers_) {
     server.pending.clear();
   }
@@ -99,6 +138,9 @@ void Cluster::reconnect_now() {
 Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) const {
   const Server& server = servers_.at(index);
   ServerView view{server.shown, server.greeting, server.down, assembly_.votes(index), "", ""};
+  if (may_be_replaced(index)) {
+    view.down.reset();  // The member may answer at another address in a moment.
+  }
   if (server.opening) {
     view.instead_of_greeting = server.link->instead_of_greeting();
   }
@@ -138,13 +180,25 @@ bool Cluster::all_up() const {
 }
 
 bool Cluster::settled() const {
-  return std::ranges::all_of(servers_, [](const Server& server) {
-    return (server.connected || server.down) && server.group_steps == 0;
-  });
+  return !moves_ && !search_.is_under_way() &&
+         std::ranges::all_of(servers_, [](const Server& server) {
+           return (server.connected || server.down) && server.group_steps == 0 &&
+                  !server.replacement;
+         });
 }
 
 void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   Server& server = servers_[index];
+  if (is_outdated(index, greeting.identity)) {
+    greet_anew(index, {});
+    return;
+  }
+  if (has_replaced_addresses_ && is_reached_elsewhere(index, greeting.identity.incarnation)) {
+    on_down(index, Error{Errc::no_quorum,
+                         server.shown + ": is a server that is already used at another address"});
+    return;
+  }
+  server.replacement.reset();
   server.connected = true;
   server.opening = false;
   server.refuses_many_beats = false;
@@ -164,24 +218,54 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   if (assembly_.is_between(index)) {
     greet_anew(index, has_majority() ? kLongestRetry : kBetweenEpochs);
   }
+  if (!moves_ && (server.connected || has_majority())) {
+    fail_held_back(index);
+  }
+}
+
+// A connection from the pool repeats the greeting that an earlier process received. If that names a
+// group of another size, it is probably from before a membership change.
+bool Cluster::is_outdated(std::size_t index, const ServerIdentity& identity) const {
+  return servers_[index].kept && identity.active && identity.proposed &&
+         identity.proposed->members.size() != servers_.size();
+}
+
+// The end of a connection from the pool says nothing about the server: its epoch may be over.
+void Cluster::on_link_down(std::size_t index, Error why) {
+  if (servers_[index].kept && servers_[index].connected) {
+    hold_back_sent(index, why.text);
+    greet_anew(index, {});
+  } else {
+    on_down(index, std::move(why));
+  }
 }
 
 void Cluster::on_down(std::size_t index, Error why) {
   Server& server = servers_[index];
-  server.connected = false;
-  server.opening = false;
-  server.group_steps = 0;
-  server.link->close();
-  assembly_.on_down(index, why.text);
-  for (auto& [_, watched] : watched_) {
-    watched.asked[index] = false;
+  disconnect(index);
+  if (server.replacement) {
+    replace_address(index, *server.replacement);
+    if (server.opening) {
+      return;
+    }
   }
+  assembly_.on_down(index, why.text);
   const auto wait =
       std::min(kLongestRetry, kFirstRetry * (1U << std::min(server.failures, kRetryDoublings)));
   ++server.failures;
   server.open_again = Clock::now() + wait;
   server.down = std::move(why);
-  fail_pending(index, false, server.down->text);
+  follow_group();
+  // Requests wait for a better address only if they could not succeed without this server.
+  std::size_t usable = 0;
+  for (std::size_t other = 0; other < servers_.size(); ++other) {
+    usable += takes_requests(other) ? 1U : 0U;
+  }
+  if (may_be_replaced(index) && usable < majority(servers_.size())) {
+    hold_back_sent(index, server.down->text);
+  } else {
+    fail_pending(index, false, server.down->text);
+  }
   check();
   schedule_timer();
   handlers_.on_change(index);
@@ -191,7 +275,12 @@ void Cluster::take_steps(std::vector<GroupStep> steps) {
   if (!options_.forms_group) {
     std::erase_if(steps, [](const auto& step) { return step.kind != GroupStep::Kind::look; });
   }
+  if (!steps.empty() && steps.front().kind == GroupStep::Kind::propose && !address_checked_ &&
+      is_single_network_address(options_.config)) {
+    check_address(std::exchange(steps, {}));
+  }
   for (const GroupStep& step : steps) {
+    formed_ = formed_ || step.kind == GroupStep::Kind::propose;
     ++servers_[step.server].group_steps;
     servers_[step.server].link->change_group(step, [this, step](const Result<Group>& stands) {
       Server& server = servers_[step.server];
@@ -211,11 +300,32 @@ void Cluster::take_steps(std::vector<GroupStep> steps) {
   follow_group();
   check();
   for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (takes_requests(index)) {
+      servers_[index].member = servers_[index].greeting->identity.incarnation;
+    }
     flush(index);
   }
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     handlers_.on_change(index);
   }
+}
+
+void Cluster::check_address(std::vector<GroupStep> proposals) {
+  ++servers_.front().group_steps;
+  address_check_ = std::make_unique<SingleAddressCheck>(
+      loop_, options_.config, servers_.front().greeting->identity.incarnation,
+      options_.greeting_limit,
+      [this, proposals = std::move(proposals),
+       opened = servers_.front().opened](const Result<void>& same) {
+        Server& server = servers_.front();
+        if (!same && !std::exchange(told_fatal_, true)) {
+          handlers_.on_fatal(same.error());
+        } else if (!told_fatal_ && server.connected && server.opened == opened) {
+          --server.group_steps;
+          address_checked_ = true;
+          take_steps(proposals);
+        }
+      });
 }
 
 // Tells at most once that the group is ready, or that this list must not be used.
@@ -299,7 +409,7 @@ void Cluster::flush(std::size_t index) {
     return;
   }
   for (Pending& pending : servers_[index].pending) {
-    if (!pending.sent) {
+    if (!pending.sent && !pending.held_back) {
       send(index, pending, pending.request.get());
     }
   }
@@ -377,9 +487,62 @@ std::optional<Cluster::Pending> Cluster::take_pending(std::size_t index, std::ui
   return taken;
 }
 
+// A server that refuses the epoch is reconnected, to learn which epoch it is in now.
+bool Cluster::holds_back(std::size_t index, std::uint64_t id, const Fault& fault) {
+  Server& server = servers_[index];
+  if (fault.kind != FaultKind::not_member) {
+    return false;
+  }
+  const bool has_epochs = options_.config.servers[index].kind != ServerEntry::Kind::etcd;
+  const auto least = pushes() ? kBetweenEpochs : kHurry;  // a login takes its time
+  if (Clock::now() - server.opened < least &&
+      (!has_epochs || (server.reconnected && !server.kept))) {
+    return false;
+  }
+  boost::asio::post(loop_, alive_.only([this, index, opened = server.opened] {
+    if (index < servers_.size() && servers_[index].opened == opened) {
+      servers_[index].reconnected = true;
+      greet_anew(index, {});
+    }
+  }));
+  const auto at = std::ranges::lower_bound(server.pending, id, {}, &Pending::id);
+  if (!has_epochs || at == server.pending.end() || at->id != id) {
+    return false;
+  }
+  at->sent = false;
+  at->held_back = std::make_unique<Fault>(fault);
+  return true;
+}
+
+void Cluster::hold_back_sent(std::size_t index, const std::string& why) {
+  for (Pending& pending : servers_[index].pending) {
+    if (std::exchange(pending.sent, false)) {
+      pending.held_back = std::make_unique<Fault>(Fault{FaultKind::unreachable, why});
+    }
+  }
+}
+
+void Cluster::fail_held_back(std::size_t index) {
+  Server& server = servers_[index];
+  for (const Pending& pending : server.pending) {
+    if (pending.held_back) {
+      if (server.faults.size() < kFaultsMax) {
+        server.faults[pending.asker->name] = *pending.held_back;
+      }
+      fail_later(index, pending, *pending.held_back);
+    }
+  }
+  std::erase_if(server.pending,
+                [](const Pending& pending) { return pending.held_back != nullptr; });
+}
+
 void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) {
   Server& server = servers_[index];
   server.silent = 0;
+  if (const auto* fault = std::get_if<Fault>(&reply);
+      fault != nullptr && holds_back(index, id, *fault)) {
+    return;
+  }
   const auto taken = take_pending(index, id);
   if (!taken) {
     return;
@@ -393,14 +556,6 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
     return;
   }
   if (const auto* fault = std::get_if<Fault>(&reply)) {
-    const auto least = pushes() ? kBetweenEpochs : kHurry;  // a login takes its time
-    if (fault->kind == FaultKind::not_member && Clock::now() - server.opened >= least) {
-      boost::asio::post(loop_, alive_.only([this, index, opened = server.opened] {
-        if (index < servers_.size() && servers_[index].opened == opened) {
-          greet_anew(index, {});
-        }
-      }));
-    }
     if (server.faults.size() >= kFaultsMax && !server.faults.contains(name)) {
       server.faults.erase(server.faults.begin());
     }
@@ -444,6 +599,9 @@ void Cluster::schedule_timer() {
     const Server& server = servers_[index];
     if (!server.connected) {
       soonest = std::min(soonest, server.opening ? server.greet_by : server.open_again);
+    }
+    if (server.opening && known_addresses_.size() > servers_.size() && !is_missing(index)) {
+      soonest = std::min(soonest, server.opened + kSlowConnection);
     }
     if (!server.pending.empty()) {
       soonest = std::min(soonest, server.pending.front().expires);
@@ -491,6 +649,7 @@ void Cluster::on_timer() {
       on_down(index, Error{Errc::no_quorum, server.shown + ": hangs; connecting again"});
     }
   }
+  search_addresses();
   schedule_timer();
 }
 

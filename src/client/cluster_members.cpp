@@ -1,4 +1,5 @@
 // How a cluster follows its group to other members, and completes a change that was left half-way.
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <system_error>
 #include <utility>
@@ -14,7 +15,7 @@ namespace {
 // So long, and up to so much more, others may take to complete a change of the members.
 constexpr std::chrono::milliseconds kChangePatience{1500};
 constexpr std::uint32_t kChangeSpread = 1500;
-constexpr std::chrono::milliseconds kChangeLimit{15'000};
+constexpr std::uint32_t kChangeDoublings = 3;  // The pause doubles after each failed attempt.
 
 std::uint32_t draw_below(std::uint32_t limit) {
   return static_cast<std::uint32_t>(std::stoul(random_hex(3), nullptr, 16)) % limit;
@@ -25,15 +26,9 @@ std::uint32_t draw_below(std::uint32_t limit) {
 // For what a server says of itself by now.
 void Cluster::greet_anew(std::size_t index, std::chrono::milliseconds pause) {
   Server& server = servers_[index];
-  server.connected = false;
-  server.opening = false;
-  server.group_steps = 0;
-  server.link->close();
-  for (auto& [_, watched] : watched_) {
-    watched.asked[index] = false;
-  }
+  disconnect(index);
   server.open_again = Clock::now() + pause;
-  fail_pending(index, false, server.shown + ": its group is being given other members");
+  hold_back_sent(index, server.shown + ": its group is being given other members");
   schedule_timer();
 }
 
@@ -42,15 +37,33 @@ void Cluster::greet_anew(std::size_t index, std::chrono::milliseconds pause) {
 void Cluster::follow_group() {
   if (!assembly_.half_entered() || !options_.complete_change || has_majority()) {
     complete_at_.reset();
-  } else if (!complete_at_) {
-    complete_at_ =
-        Clock::now() + kChangePatience + std::chrono::milliseconds(draw_below(kChangeSpread));
+    completions_ = 0;
+  } else if (!complete_at_ && !completer_) {
+    complete_at_ = Clock::now() +
+                   kChangePatience * (1U << std::min(completions_, kChangeDoublings)) +
+                   std::chrono::milliseconds(draw_below(kChangeSpread));
   }
   if (const auto there = assembly_.moved_to(); there && !std::exchange(moves_, true)) {
     boost::asio::post(loop_, alive_.only([this, there = *there] { move_to(there); }));
   } else if (!moves_) {
     tell_epoch(false);
   }
+  search_addresses();
+  schedule_timer();
+}
+
+ReachedGroup Cluster::reached() const {
+  ReachedGroup found{.group = *group(), .moved = has_moved_, .formed = formed_};
+  if (has_moved_) {
+    found.group.addresses = shown_names(options_.config);
+  }
+  return found;
+}
+
+bool Cluster::may_learn_of_members() const {
+  return !group() && std::ranges::any_of(servers_, [](const Server& server) {
+    return !server.greeting && !server.down;
+  });
 }
 
 bool Cluster::has_majority() const {
@@ -66,21 +79,31 @@ bool Cluster::is_left_behind(std::size_t index) const {
          !assembly_.votes(index);
 }
 
+// An attempt can take minutes. The next one is only scheduled when it has ended.
 void Cluster::complete_change() {
-  complete_at_ = Clock::now() + kChangeLimit;  // for another try
+  complete_at_.reset();
   const auto next = assembly_.half_entered();
   if (!next) {
     return;
   }
+  ++completions_;
   try {
     completer_ = std::make_unique<SideThread>(loop_);
   } catch (const std::system_error&) {
-    return;  // no thread: somebody else may have one
+    follow_group();  // no thread: somebody else may have one
+    return;
   }
-  completer_->put([complete = options_.complete_change, config = options_.config, next = *next] {
+  completer_->put([complete = options_.complete_change, config = options_.config, next = *next,
+                   ended = SideThread::Answer(alive_.only([this] { on_completion_ended(); }))] {
     complete(config, next);  // the servers tell what came of it
-    return SideThread::Answer();
+    return ended;
   });
+}
+
+void Cluster::on_completion_ended() {
+  completer_.reset();
+  reconnect_now();
+  follow_group();
 }
 
 void Cluster::move_to(const Group& group) {
@@ -110,6 +133,8 @@ void Cluster::tell_epoch(bool moved) {
   }
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     servers_[index].pending.clear();
+    servers_[index].member.clear();
+    servers_[index].reconnected = false;
     if (servers_[index].connected && !assembly_.votes(index)) {
       greet_anew(index, {});  // it greeted in an earlier epoch, and is asked nothing there
     } else if (!servers_[index].connected && !servers_[index].opening) {

@@ -15,6 +15,10 @@ std::optional<Epoch> ServerIdentity::voted_before(const Group& next) const {
   return active && proposed->epoch < next.epoch ? std::optional(proposed->epoch) : sealed;
 }
 
+bool is_retirement_marker(const Group& proposed) {
+  return proposed.members.size() == 1 && proposed.members.front() == kRetiredMember;
+}
+
 Assembly::Assembly(std::vector<std::string> names, std::optional<std::string> remembered,
                    Digest digest)
     : names_(std::move(names)),
@@ -81,6 +85,41 @@ void Assembly::on_down(std::size_t index, std::string why) {
   servers_.at(index).asked_for_store = false;
   servers_.at(index).asked_to_activate = false;
   servers_.at(index).asked_to_propose = false;
+  check_list_length();
+}
+
+void Assembly::on_new_address(std::size_t index, std::string name) {
+  std::erase_if(problems_, [&](const AssemblyProblem& problem) {
+    return !problem.fatal && problem.text.starts_with(names_.at(index) + ": ");
+  });
+  names_.at(index) = std::move(name);
+  servers_.at(index) = {};
+}
+
+// A server that missed a membership change still reports the size of the first epoch. The list is
+// only wrong if no listed server knows of a later epoch.
+void Assembly::check_list_length() {
+  if (wrong_length_.empty() || group_ || elsewhere_) {
+    return;
+  }
+  std::size_t confirming = 0;
+  std::size_t members = 0;
+  for (const Server& server : servers_) {
+    if (!server.identity) {
+      if (server.down.empty()) {
+        return;
+      }
+    } else if (const auto& proposed = server.identity->proposed;
+               proposed && proposed->epoch.value > 1) {
+      return;
+    } else if (proposed && server.identity->active) {
+      ++confirming;
+      members = proposed->members.size();
+    }
+  }
+  if (complete() || confirming >= majority(members)) {
+    report(true, wrong_length_);
+  }
 }
 
 void Assembly::check_same_store(std::size_t index) {
@@ -97,6 +136,7 @@ void Assembly::check_same_store(std::size_t index) {
 }
 
 std::vector<GroupStep> Assembly::advance() {
+  wrong_length_.clear();
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     Server& server = servers_[index];
     if (is_between(index)) {
@@ -114,7 +154,8 @@ std::vector<GroupStep> Assembly::advance() {
       }
     }
   }
-  if (fatal_problem() != nullptr) {
+  check_list_length();
+  if (fatal_problem() != nullptr || (!group_ && !wrong_length_.empty())) {
     return {};
   }
   return group_ ? complete_activation() : form();
@@ -172,9 +213,9 @@ void Assembly::adopt(std::size_t index, const Group& group) {
   }
   const bool fits = group.members.size() == servers_.size();
   if (!fits && group.epoch == Epoch{1}) {
-    report(true, names_[index] + " belongs to a group of " + std::to_string(group.members.size()) +
-                     " servers, but lock_servers lists " + std::to_string(servers_.size()) +
-                     ": use the same list on every client");
+    wrong_length_ = names_[index] + " belongs to a group of " +
+                    std::to_string(group.members.size()) + " servers, but lock_servers lists " +
+                    std::to_string(servers_.size()) + ": use the same list on every client";
     return;
   }
   if (!fits || (group_ && group_->epoch < group.epoch)) {
@@ -228,26 +269,72 @@ std::optional<Group> Assembly::moved_to() const {
     return std::nullopt;
   }
   if (elsewhere_) {
-    return elsewhere_;
+    return with_listed_names(*elsewhere_);
   }
   // Those who have left know where the others are.
   const auto votes = static_cast<std::size_t>(std::ranges::count_if(servers_, &Server::active));
   if (const Group* left_for = latest_of_retired();
       left_for != nullptr && votes + unheard < majority(servers_.size())) {
-    return *left_for;
+    return with_listed_names(*left_for);
   }
-  if (!group_ || group_->addresses.empty()) {
-    return std::nullopt;
+  const std::size_t unlisted = unlisted_members();
+  std::size_t former = 0;
+  for (std::size_t index = 0; unlisted > 0 && index < servers_.size(); ++index) {
+    former += is_former_member(index) ? 1U : 0U;
   }
-  const bool lacks_member = std::ranges::any_of(group_->addresses, [&](const std::string& address) {
-    return std::ranges::find(names_, address) == names_.end();
-  });
-  const bool lists_another = std::ranges::any_of(servers_, [&](const Server& server) {
-    return server.identity
-               ? !std::ranges::binary_search(group_->members, server.identity->incarnation)
-               : !server.down.empty();
-  });
-  return lacks_member && lists_another ? group_ : std::nullopt;
+  return unlisted > 0 && former >= unlisted ? std::optional(with_listed_names(*group_))
+                                            : std::nullopt;
+}
+
+std::optional<std::size_t> Assembly::index_of(const std::string& incarnation) const {
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (servers_[index].identity && servers_[index].identity->incarnation == incarnation) {
+      return index;
+    }
+  }
+  return std::nullopt;
+}
+
+Group Assembly::with_listed_names(Group group) const {
+  std::vector<std::string> names = group.addresses;
+  for (std::size_t member = 0; member < names.size(); ++member) {
+    if (const auto index = index_of(group.members[member])) {
+      names[member] = names_[*index];
+    }
+  }
+  // A member may have taken over the recorded address of another one.
+  if (std::ranges::all_of(names,
+                          [&](const auto& name) { return std::ranges::count(names, name) == 1; })) {
+    group.addresses = std::move(names);
+  }
+  return group;
+}
+
+std::size_t Assembly::unlisted_members() const {
+  std::size_t unlisted = 0;
+  for (std::size_t member = 0; group_ && member < group_->addresses.size(); ++member) {
+    const bool listed = index_of(group_->members[member]) ||
+                        std::ranges::find(names_, group_->addresses[member]) != names_.end();
+    unlisted += listed ? 0U : 1U;
+  }
+  return unlisted;
+}
+
+// A name that the group has never recorded may be this host's own name for a current member.
+bool Assembly::is_former_member(std::size_t index) const {
+  const Server& server = servers_[index];
+  const auto has_name = [&](const std::vector<std::string>& addresses) {
+    return std::ranges::find(addresses, names_[index]) != addresses.end();
+  };
+  if (has_name(group_->addresses)) {
+    return false;
+  }
+  if (!server.identity) {
+    return !server.down.empty() && has_name(group_->before);
+  }
+  const auto& proposed = server.identity->proposed;
+  return !std::ranges::binary_search(group_->members, server.identity->incarnation) &&
+         (has_name(group_->before) || (proposed && proposed->id == group_->id));
 }
 
 // The latest epoch that one of these servers has entered as no member.
@@ -311,6 +398,14 @@ bool Assembly::complete() const {
 std::vector<GroupStep> Assembly::form() {
   if (!complete() || elsewhere_ || half_entered()) {
     return {};
+  }
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (const auto& proposed = servers_[index].identity->proposed;
+        proposed && is_retirement_marker(*proposed)) {
+      report(true, names_[index] + " was retired with dex-lock retire, so this list of lock " +
+                       "servers is outdated. Copy the current list from another client");
+      return {};
+    }
   }
   if (remembered_) {
     report(true,
@@ -398,7 +493,7 @@ std::string Assembly::lost_majority() const {
     }
   }
   if (servers_.size() - lost >= majority(servers_.size()) || fatal_problem() != nullptr ||
-      moved_to()) {
+      moved_to() || unlisted_members() > 0) {
     return "";
   }
   return std::to_string(lost) + " of " + std::to_string(servers_.size()) +
@@ -427,6 +522,9 @@ std::string Assembly::waiting_for() const {
           (missing.empty() ? "" : "; ") +
           (servers_[index].down.empty() ? names_[index] + ": no answer yet" : servers_[index].down);
     }
+  }
+  if (!wrong_length_.empty()) {
+    return wrong_length_ + (missing.empty() ? "" : ", unless it missed a change; " + missing);
   }
   if (remembered_ && !missing.empty()) {
     return std::to_string(majority(servers_.size())) + " of " + std::to_string(servers_.size()) +

@@ -39,6 +39,12 @@ struct ServerIdentity {
   [[nodiscard]] std::optional<Epoch> voted_before(const Group& next) const;
 };
 
+// `dex-lock retire` proposes a group with only this member to an empty store. No store has this
+// ID, so that group never becomes active, and no version can form another group with the store.
+inline constexpr std::string_view kRetiredMember = "retired";
+
+[[nodiscard]] bool is_retirement_marker(const Group& proposed);
+
 struct GroupStep {  // to be sent to one server
   // look: greet again; create: make a blank store, and greet again. Both only where there was none.
   // enter: leave every earlier epoch for that of `group`, which is the one decided to follow: from
@@ -69,12 +75,16 @@ class Assembly {
   [[nodiscard]] std::vector<GroupStep> on_proposed(std::size_t index, const Group& stands);
   [[nodiscard]] std::vector<GroupStep> on_activated(std::size_t index);
   void on_down(std::size_t index, std::string why);
+  // From now on `index` stands for another address. What was known about the old one is dropped.
+  void on_new_address(std::size_t index, std::string name);
 
   // The group of this list, once it is known to be active.
   [[nodiscard]] const std::optional<Group>& group() const { return group_; }
   // True once `server` is an active member: its answers count.
   [[nodiscard]] bool votes(std::size_t index) const { return group_ && servers_[index].active; }
-  // The group has members that this list lacks: what to connect to instead.
+  // Returns the group if this list is certainly outdated. Its addresses are those to connect to
+  // instead: the listed name of each member that has answered, and the recorded address of every
+  // other member. A server that is merely down never makes a list outdated.
   [[nodiscard]] std::optional<Group> moved_to() const;
   // An epoch that was entered here and has not begun anywhere, as far as these servers tell: if
   // whoever brings the group there has gone, anybody may complete it.
@@ -106,6 +116,12 @@ class Assembly {
   [[nodiscard]] bool is_up_to_date(const Group& group) const;
   void check_same_store(std::size_t index);
   void check_membership(std::size_t index);
+  void check_list_length();
+  [[nodiscard]] std::optional<std::size_t> index_of(const std::string& incarnation) const;
+  [[nodiscard]] Group with_listed_names(Group group) const;
+  // Counts the members that have not answered and whose recorded address is not listed.
+  [[nodiscard]] std::size_t unlisted_members() const;
+  [[nodiscard]] bool is_former_member(std::size_t index) const;
   void report(bool fatal, std::string text);
   [[nodiscard]] const Group* latest_of_retired() const;
   [[nodiscard]] bool complete() const;
@@ -123,6 +139,7 @@ class Assembly {
   std::vector<Server> servers_;
   std::optional<Group> group_;
   std::optional<Group> elsewhere_;  // a later epoch, of another number of members than are listed
+  std::string wrong_length_;        // Set while a server is in a first epoch of another size.
   std::vector<AssemblyProblem> problems_;
 };
 

@@ -24,6 +24,7 @@ inline constexpr std::string_view kOverview =
     "environment:\n"
     "  DEXLOCK_CONF  the directory of the configuration, instead of the others under FILES\n"
     "  DEXLOCK_SERVERS  the lock servers, instead of those in the file lock_servers\n"
+    "  DEXLOCK_LOCAL  1 selects this user's local locks, even if lock servers are configured\n"
     "  DEXLOCK_STATE  the directory of this user's state, an absolute path\n"
     "  DEXLOCK_OWNER  name of the holder, instead of the calling program, like `--owner`\n"
     "  DEXLOCK_KEEPER_IDLE  how long ssh connections stay open for the next call, in seconds; 0: "

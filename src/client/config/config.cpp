@@ -275,9 +275,7 @@ void add_warnings(Config& config) {
   const std::size_t count = config.servers.size();
   if (count == 1 && config.servers.front().kind != ServerEntry::Kind::dir &&
       config.servers.front().endpoints.size() < 3) {
-    config.warnings.push_back(
-        fmt::format("only one lock server ({}): while it is down nobody gets a lock; use 3",
-                    quoted_text(config.servers.front().shown)));
+    config.warnings.push_back(single_server_warning(config.servers.front()));
   }
   if (count % 2 == 0) {
     config.warnings.push_back(fmt::format(
@@ -333,6 +331,11 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
 
 }  // namespace
 
+std::string single_server_warning(const ServerEntry& server) {
+  return fmt::format("only one lock server ({}): while it is down nobody gets a lock; use 3",
+                     quoted_text(server.shown));
+}
+
 Result<Config> embedded_config() {
   const auto paths = local_paths();
   if (!paths) {
@@ -378,9 +381,21 @@ Result<Config> explicit_config(const ConfigPlaces& places) {
   return config_from(dir, *texts);
 }
 
-}  // namespace
+Result<Config> local_config(const ConfigPlaces& places) {
+  if (*places.local != "1") {
+    return fail(Errc::bad_config,
+                fmt::format("DEXLOCK_LOCAL is {}, but must be 1 or 0", quoted_text(*places.local)));
+  }
+  if (places.servers || places.explicit_dir) {
+    return fail(
+        Errc::bad_config,
+        fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too. Unset one of them",
+                    places.servers ? kServersVariable : "DEXLOCK_CONF"));
+  }
+  return embedded_config();
+}
 
-Result<Config> load_config(const ConfigPlaces& places) {
+Result<Config> first_config(const ConfigPlaces& places) {
   if (places.explicit_dir) {
     return explicit_config(places);
   }
@@ -407,7 +422,23 @@ Result<Config> load_config(const ConfigPlaces& places) {
     take_servers(places, texts);
     return config_from({}, texts);
   }
+  if (places.misnamed) {
+    return fail(Errc::bad_config, *places.misnamed + ", or set DEXLOCK_LOCAL=1 to use local locks");
+  }
   return embedded_config();
+}
+
+}  // namespace
+
+Result<Config> load_config(const ConfigPlaces& places) {
+  if (places.local) {
+    return local_config(places);
+  }
+  auto config = first_config(places);
+  if (config && places.misnamed) {
+    config->warnings.push_back(*places.misnamed);
+  }
+  return config;
 }
 
 }  // namespace dexlock

@@ -48,6 +48,9 @@ Result<Config> load_config(const ConfigPlaces& places);
 // That of who has configured nothing: this user's own store on this machine.
 Result<Config> embedded_config();
 
+// Returns the warning that a group of this one server has no redundancy.
+std::string single_server_warning(const ServerEntry& server);
+
 // A list as the file lock_servers has it. `source`: for the error, what it stands in.
 Result<std::vector<ServerEntry>> parse_servers(const std::filesystem::path& source,
                                                std::string_view text);

@@ -1,8 +1,10 @@
 #include "client/config/config_places.hpp"
 
 #include <cstdlib>
+#include <string_view>
 #include <system_error>
 
+#include "client/config/misnamed_variable.hpp"
 #include "client/host/home_directory.hpp"
 
 namespace dexlock {
@@ -42,6 +44,11 @@ ConfigPlaces standard_config_places() {
   if (const char* servers = std::getenv("DEXLOCK_SERVERS"); servers != nullptr) {
     places.servers = servers;
   }
+  if (const char* local = std::getenv("DEXLOCK_LOCAL");
+      local != nullptr && *local != '\0' && std::string_view(local) != "0") {
+    places.local = local;
+  }
+  places.misnamed = misnamed_variable_text();
   return places;
 }
 

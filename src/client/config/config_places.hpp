@@ -15,8 +15,10 @@ struct ConfigPlaces {
   std::filesystem::path installation_dir;  // an empty path is not looked at
   std::filesystem::path user_dir;
   std::filesystem::path system_dir;
-  std::filesystem::path program_dir;     // no configuration is read there
-  std::optional<std::string> servers{};  // $DEXLOCK_SERVERS, in place of the file lock_servers
+  std::filesystem::path program_dir;      // no configuration is read there
+  std::optional<std::string> servers{};   // $DEXLOCK_SERVERS, in place of the file lock_servers
+  std::optional<std::string> local{};     // $DEXLOCK_LOCAL, unless it is empty or 0.
+  std::optional<std::string> misnamed{};  // A message about a variable with a nearly correct name.
 };
 
 // $DEXLOCK_CONF; conf/ beside the directory of the running program; $XDG_CONFIG_HOME/dex-lock or

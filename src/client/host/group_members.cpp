@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdint>
+#include <limits>
 #include <system_error>
 #include <utility>
 
@@ -51,7 +53,14 @@ std::optional<Addresses> GroupMembers::of(const std::string& group) const {
 
 std::optional<Addresses> GroupMembers::instead_of_listed() const {
   auto instead = read(beside("instead"));
-  return instead && *instead != listed_ ? instead : std::nullopt;
+  return instead && !std::ranges::is_permutation(*instead, listed_) ? instead : std::nullopt;
+}
+
+std::optional<Epoch> GroupMembers::epoch_of_instead() const {
+  const auto lines = read(beside("epoch"));
+  const auto epoch =
+      lines ? parse_number(lines->front(), std::numeric_limits<std::int64_t>::max()) : std::nullopt;
+  return epoch ? std::optional(Epoch{*epoch}) : std::nullopt;
 }
 
 void GroupMembers::note(const Group& group, bool moved) const {
@@ -64,6 +73,7 @@ void GroupMembers::note(const Group& group, bool moved) const {
   if (confirmed) {
     forget();
   } else if (moved) {
+    write(beside("epoch"), {std::to_string(group.epoch.value)});
     write(beside("instead"), group.addresses);
   }
   if (moved || confirmed || !of(group.id)) {
@@ -76,6 +86,7 @@ void GroupMembers::forget() const {
   std::error_code ignored;
   fs::remove(beside("instead"), ignored);
   fs::remove(beside("told"), ignored);
+  fs::remove(beside("epoch"), ignored);
 }
 
 std::optional<std::string> GroupMembers::advice() const {
@@ -91,7 +102,8 @@ std::optional<std::string> GroupMembers::advice() const {
 
 std::optional<std::string> GroupMembers::news() const {
   const auto instead = instead_of_listed();
-  if (!instead || read(beside("told")) == instead) {
+  if (!instead ||
+      std::ranges::is_permutation(read(beside("told")).value_or(Addresses()), *instead)) {
     return std::nullopt;
   }
   write(beside("told"), *instead);

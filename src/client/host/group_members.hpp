@@ -26,6 +26,8 @@ class GroupMembers {
   [[nodiscard]] std::optional<std::vector<std::string>> of(const std::string& group) const;
   // What the configured list led to, if that has lost or gained members.
   [[nodiscard]] std::optional<std::vector<std::string>> instead_of_listed() const;
+  // Returns the epoch in which that list was saved. Version 0.2.0 did not save it.
+  [[nodiscard]] std::optional<Epoch> epoch_of_instead() const;
   // Not being able to is no harm: the servers tell it again. `moved`: the list is outdated.
   void note(const Group& group, bool moved) const;
   // The configured list is right again: a new group is made of it.

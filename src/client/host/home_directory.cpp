@@ -20,21 +20,29 @@ std::optional<path> home_of_environment() {
   return home != nullptr && *home == '/' ? std::optional<path>(home) : std::nullopt;
 }
 
-std::optional<path> home_of_user_database() {
+// `lookup` is getpwuid_r or getpwnam_r.
+template <class Lookup, class Key>
+std::optional<UserAccount> look_up_account(Lookup lookup, Key key) {
   for (std::size_t size = 4096; size <= kPasswordEntryBytesMax; size *= 4) {
     std::vector<char> buffer(size);
     passwd entry{};
     passwd* found = nullptr;
-    const int error = ::getpwuid_r(::geteuid(), &entry, buffer.data(), buffer.size(), &found);
+    const int error = lookup(key, &entry, buffer.data(), buffer.size(), &found);
     if (error == ERANGE) {
       continue;
     }
-    if (error != 0 || found == nullptr || found->pw_dir == nullptr || *found->pw_dir != '/') {
+    if (error != 0 || found == nullptr) {
       return std::nullopt;
     }
-    return path(found->pw_dir);
+    const bool has_home = found->pw_dir != nullptr && *found->pw_dir == '/';
+    return UserAccount{found->pw_uid, has_home ? std::optional<path>(found->pw_dir) : std::nullopt};
   }
   return std::nullopt;
+}
+
+std::optional<path> home_of_user_database() {
+  const auto account = look_up_account(::getpwuid_r, ::geteuid());
+  return account ? account->home : std::nullopt;
 }
 
 bool is_own_directory(const path& dir) {
@@ -44,6 +52,10 @@ bool is_own_directory(const path& dir) {
 }
 
 }  // namespace
+
+std::optional<UserAccount> user_account(const std::string& name) {
+  return look_up_account(::getpwnam_r, name.c_str());
+}
 
 std::optional<path> home_directory() {
   auto home = home_of_environment();

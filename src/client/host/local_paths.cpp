@@ -245,6 +245,36 @@ LocalPlaces standard_local_places() {
   return places;
 }
 
+std::vector<LocalPaths> local_paths_of_user(const std::string& name) {
+  const auto account = user_account(name);
+  LocalPlaces places = standard_local_places();
+  if (!account || account->uid == places.uid) {
+    return {};
+  }
+  places.uid = account->uid;
+  std::vector<path> dirs{temporary_dir(places)};
+  if (account->uid == 0) {
+    dirs.emplace_back("/var/lib/dex-lock");
+  }
+  // Depending on its settings, sudo leaves $HOME as the caller had it.
+  for (const auto& home : {account->home, home_directory()}) {
+    if (home) {
+      dirs.push_back(*home / ".local" / "state" / "dex-lock");
+    }
+  }
+  std::vector<LocalPaths> found;
+  for (const path& dir : dirs) {
+    const LocalPaths paths{.state_dir = dir / places.machine / "state",
+                           .store_dir = dir / places.machine / "store"};
+    struct stat status {};
+    if (::stat(paths.state_dir.c_str(), &status) == 0 && status.st_uid == account->uid &&
+        std::ranges::find(found, paths) == found.end()) {
+      found.push_back(paths);
+    }
+  }
+  return found;
+}
+
 Result<LocalPaths> local_paths() { return local_paths_in(standard_local_places()); }
 
 }  // namespace dexlock

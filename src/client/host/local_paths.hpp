@@ -16,6 +16,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "dexlock/error.hpp"
 
@@ -43,5 +44,9 @@ LocalPlaces standard_local_places();
 // bad_config or io: one line that names the directory and the remedy.
 Result<LocalPaths> local_paths_in(const LocalPlaces& places);
 Result<LocalPaths> local_paths();
+
+// Returns the standard places in which another user has state. Nothing is created, and the places
+// are only to be read. Returns nothing for this user and for an unknown one.
+std::vector<LocalPaths> local_paths_of_user(const std::string& name);
 
 }  // namespace dexlock

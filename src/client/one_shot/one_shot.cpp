@@ -324,6 +324,7 @@ void tell_holder(OwnedLock& prepared, const std::optional<KeeperUse>& keeper, Re
                                                   call.finish();
                                                 }
                                               }});
+  call.collect_warnings(remarks);
   if (!told || call.driver() == nullptr) {
     return;
   }
@@ -404,7 +405,16 @@ Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
     remarks.warnings.push_back(lapsed_text(prepared->saved, at));
     return GetOutcome{.reason = remarks.warnings.back()};
   }
+  const LocalFallback& fallback = prepared->context.fallback;
+  if (!is_holding(prepared->saved, now())) {  // Refusing a renewal would only stop running work.
+    if (const auto allowed = fallback.check(prepared->name); !allowed) {
+      return std::unexpected(allowed.error());
+    }
+  }
   if (!prepared->state.is_known()) {
+    if (auto warning = fallback.warning()) {
+      remarks.warnings.push_back(std::move(*warning));
+    }
     if (const auto saved = prepared->state.save(prepared->saved); !saved) {
       return std::unexpected(saved.error());
     }
@@ -425,6 +435,9 @@ Result<void> release_lock(const OneShotOptions& options, Remarks& remarks) {
     return std::unexpected(prepared.error());
   }
   if (!prepared->state.is_known()) {
+    if (auto warning = prepared->context.fallback.warning()) {
+      remarks.warnings.push_back(std::move(*warning));
+    }
     tell_holder(*prepared, options.keeper, remarks);
     return {};
   }
@@ -443,6 +456,9 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   }
   const Config& config = prepared->context.config;
   remarks.warnings = config.warnings;
+  if (auto warning = prepared->context.fallback.warning()) {
+    remarks.warnings.push_back(std::move(*warning));
+  }
   if (config.embedded_default) {
     remarks.notes.push_back("the locks are those of " + lock_scope_text(config));
   }

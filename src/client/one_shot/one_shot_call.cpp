@@ -29,31 +29,31 @@ OneShotCall::OneShotCall(const ClientContext& context, std::string name,
   if (keeper) {
     options.pool = &pool_.emplace(*keeper, context.paths.state_dir);
   }
-  cluster_ = std::make_unique<Cluster>(
-      loop_, std::move(options),
-      Cluster::Handlers{
-          .on_ready =
-              [this, aim] {
-                const auto noted =
-                    aim == Aim::look
-                        ? Result<void>()
-                        : context_.memory.remember_group(*cluster_->group(), cluster_->has_moved());
-                if (!noted) {
-                  fail_with(noted.error());
-                  return;
-                }
-                handlers_.on_ready();
-              },
-          .on_fatal = [this](const Error& error) { fail_with(error); },
-          .on_change =
-              [this](std::size_t server) {
-                if (driver_) {
-                  driver_->recall(server);
-                  look_at_witnesses();
-                }
-                handlers_.on_change();
-              },
-      });
+  cluster_ =
+      std::make_unique<Cluster>(loop_, std::move(options),
+                                Cluster::Handlers{
+                                    .on_ready =
+                                        [this, aim] {
+                                          if (aim == Aim::lock) {
+                                            auto noted = context_.remember(cluster_->reached());
+                                            if (!noted) {
+                                              fail_with(noted.error());
+                                              return;
+                                            }
+                                            warnings_ = std::move(*noted);
+                                          }
+                                          handlers_.on_ready();
+                                        },
+                                    .on_fatal = [this](const Error& error) { fail_with(error); },
+                                    .on_change =
+                                        [this](std::size_t server) {
+                                          if (driver_) {
+                                            driver_->recall(server);
+                                            look_at_witnesses();
+                                          }
+                                          handlers_.on_change();
+                                        },
+                                });
 }
 
 OneShotCall::~OneShotCall() {
@@ -174,6 +174,9 @@ LockDriver& OneShotCall::drive(LockDriverOptions options,
 }
 
 bool OneShotCall::hopeless() const {
+  if (cluster_->may_learn_of_members()) {
+    return false;
+  }
   std::size_t down = 0;
   for (std::size_t server = 0; server < cluster_->size(); ++server) {
     down += cluster_->view(server, name_).down ? 1U : 0U;
@@ -237,9 +240,14 @@ Error OneShotCall::why_no_quorum() const {
   return Error{code, needed + (down.empty() ? ", and too few answer in time" : ": " + down)};
 }
 
+void OneShotCall::collect_warnings(Remarks& remarks) const {
+  remarks.warnings.insert(remarks.warnings.end(), warnings_.begin(), warnings_.end());
+}
+
 void OneShotCall::collect_remarks(Remarks& remarks) const {
-  if (cluster_->has_moved() && !news_) {
-    static_cast<void>(context_.memory.remember_group(*cluster_->group(), true));
+  collect_warnings(remarks);
+  if (cluster_->has_moved() && cluster_->group()) {
+    static_cast<void>(context_.remember(cluster_->reached()));
   }
   if (const auto news = news_ ? news_ : context_.memory.members().news();
       news && cluster_->group()) {  // once: now they are remembered

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/client_context.hpp"
 #include "client/cluster.hpp"
@@ -70,6 +71,7 @@ class OneShotCall {
   [[nodiscard]] Error why_no_quorum() const;
   // True once no majority of the servers can be had without connecting again.
   [[nodiscard]] bool hopeless() const;
+  void collect_warnings(Remarks& remarks) const;
   void collect_remarks(Remarks& remarks) const;
   void remember() const;
 
@@ -81,7 +83,8 @@ class OneShotCall {
 
   const ClientContext& context_;
   std::string name_;
-  std::optional<std::string> news_;  // of this host's memory, before this call
+  std::optional<std::string> news_;    // of this host's memory, before this call
+  std::vector<std::string> warnings_;  // About the first use of the group.
   boost::asio::io_context loop_;
   boost::asio::steady_timer deadline_;
   std::optional<KeeperPool> pool_;

@@ -15,7 +15,7 @@ Result<Record> read_record(const std::string& name, std::chrono::milliseconds li
   if (!parsed) {
     return std::unexpected(parsed.error());
   }
-  const auto context = ClientContext::load();
+  const auto context = ClientContext::load_for(parsed->text());
   if (!context) {
     return std::unexpected(context.error());
   }

@@ -1,0 +1,72 @@
+#include "client/single_address_check.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/server_link.hpp"
+
+namespace dexlock {
+namespace {
+
+// A balancer that picks one of three servers at random passes 16 connections once in 43 million
+// tries. By default, sshd starts to drop logins when 10 are in progress, so it gets fewer.
+constexpr std::size_t kSocketConnections = 16;
+constexpr std::size_t kSshConnections = 4;
+
+}  // namespace
+
+bool is_single_network_address(const Config& config) {
+  if (config.servers.size() != 1) {
+    return false;
+  }
+  const ServerEntry& entry = config.servers.front();
+  return entry.kind == ServerEntry::Kind::ssh ||
+         (entry.kind == ServerEntry::Kind::socket &&
+          entry.socket.kind != SocketAddress::Kind::unix_socket);
+}
+
+SingleAddressCheck::SingleAddressCheck(boost::asio::io_context& loop, const Config& config,
+                                       std::string incarnation, std::chrono::milliseconds limit,
+                                       Done done)
+    : address_(config.servers.front().shown),
+      incarnation_(std::move(incarnation)),
+      done_(std::move(done)),
+      answered_(config.servers.front().kind == ServerEntry::Kind::ssh ? kSshConnections
+                                                                      : kSocketConnections),
+      timer_(loop, limit) {
+  for (std::size_t index = 0; index < answered_.size(); ++index) {
+    const auto on_greeting = [this, index](const LinkGreeting& greeting) {
+      on_answer(index, greeting.identity.incarnation == incarnation_);
+    };
+    const auto on_down = [this, index](const Error&) { on_answer(index, true); };
+    links_.push_back(make_server_link(
+        loop, config, 0, {.on_greeting = on_greeting, .on_down = on_down}, {.looks = true}));
+    links_.back()->open();
+  }
+  timer_.async_wait(alive_.on_time([this] { finish({}); }));
+}
+
+void SingleAddressCheck::on_answer(std::size_t index, bool same) {
+  answered_[index] = true;
+  if (!same) {
+    finish(fail(Errc::bad_config,
+                address_ +
+                    " reaches more than one lock server, as a load balancer or a Kubernetes "
+                    "Service does. Each of them would grant the same lock, so no group was formed. "
+                    "Give each server its own address, and list all of the addresses"));
+  } else if (std::ranges::find(answered_, false) == answered_.end()) {
+    finish({});
+  }
+}
+
+void SingleAddressCheck::finish(const Result<void>& result) {
+  timer_.cancel();
+  for (const auto& link : links_) {
+    link->close();
+  }
+  if (const Done done = std::exchange(done_, nullptr)) {
+    done(result);
+  }
+}
+
+}  // namespace dexlock
