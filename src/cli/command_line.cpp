@@ -29,6 +29,7 @@
 #include "cli/look/top_command.hpp"
 #include "cli/one_shot_commands.hpp"
 #include "cli/reconfigure_command.hpp"
+#include "cli/retire_command.hpp"
 #include "cli/run/remaining_command.hpp"
 #include "cli/run/run_command.hpp"
 #include "cli/serve_command.hpp"
@@ -57,6 +58,7 @@ constexpr std::array kCommands{
     Command{"handover", handover_command, false, "hand a lock to a waiter"},
     Command{"migrate", migrate_command, false, "move locks to other lock servers"},
     Command{"reconfigure", reconfigure_command, false, "replace, add or retire lock servers"},
+    Command{"retire", retire_command, false, "stop a former server from forming a group"},
     Command{"show", show_command, false, "the same as show-lock; with --json for programs"},
     Command{"list", list_command, false, "list locks, who holds them, how many wait"},
     Command{"history", history_command, false, "show the latest holders of a lock"},
