@@ -13,6 +13,7 @@
 #include "client/host/quiet_thread.hpp"
 #include "client/host/side_thread.hpp"
 #include "client/inspect/succession.hpp"
+#include "client/warn.hpp"
 #include "system/longest_wait.hpp"
 #include "system/mutex.hpp"
 #include "system/of_this_process.hpp"
@@ -83,16 +84,29 @@ class Connections::Core final : private Cluster::Follower {
       on_noted({});
       return;
     }
-    files.put([this, memory = context_.memory, group, moved = cluster.has_moved()] {
-      return [this, noted = memory.remember_group(group, moved)] { on_noted(noted); };
+    files.put([this, context = context_, reached = cluster.reached()] {
+      return [this, noted = remember(context, reached)] { on_noted(noted); };
     });
   }
 
-  void on_new_members() override {
-    files.put([memory = context_.memory, group = *cluster.group(), moved = cluster.has_moved()] {
-      static_cast<void>(memory.remember_group(group, moved));
-      return SideThread::Answer();
-    });
+  void on_new_members() override { on_new_address(); }
+
+  void on_new_address() override {
+    if (cluster.group()) {
+      files.put([context = context_, reached = cluster.reached()] {
+        static_cast<void>(remember(context, reached));
+        return SideThread::Answer();
+      });
+    }
+  }
+
+  static Result<void> remember(const ClientContext& context, const ReachedGroup& reached) {
+    const auto warnings = context.remember(reached);
+    if (!warnings) {
+      return std::unexpected(warnings.error());
+    }
+    std::ranges::for_each(*warnings, warn_once);
+    return {};
   }
 
   void on_noted(const Result<void>& noted) {

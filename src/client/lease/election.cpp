@@ -139,7 +139,7 @@ Result<std::unique_ptr<Election>> Election::observe(std::string name, OnChange o
   if (!parsed) {
     return std::unexpected(parsed.error());
   }
-  auto context = ClientContext::load();
+  auto context = ClientContext::load_for(parsed->text());
   if (!context) {
     return std::unexpected(context.error());
   }

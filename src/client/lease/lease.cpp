@@ -89,6 +89,9 @@ class HeldLock final : public Lease {
     if (!context) {
       return std::unexpected(context.error());
     }
+    if (const auto admitted = (*context)->client.admit(name->text()); !admitted) {
+      return std::unexpected(admitted.error());
+    }
     try {
       return std::unique_ptr<HeldLock>(new HeldLock(std::move(*context), std::move(*name).text(),
                                                     std::move(options), std::move(job)));

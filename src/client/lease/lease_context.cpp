@@ -31,8 +31,8 @@ std::string surroundings() {
   std::string all;
   all.reserve(kUsualBytes);
   append(all, ::geteuid());
-  for (const char* name :
-       {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_STATE", "HOME", "XDG_CONFIG_HOME"}) {
+  for (const char* name : {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_LOCAL", "DEXLOCK_STATE",
+                           "HOME", "XDG_CONFIG_HOME"}) {
     const char* value = std::getenv(name);
     append(all, value != nullptr ? "\n=" : "\n", value != nullptr ? value : "");
   }
