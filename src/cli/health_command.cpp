@@ -5,6 +5,7 @@
 #include <boost/asio/local/stream_protocol.hpp>
 #include <chrono>
 #include <iterator>
+#include <string_view>
 
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
@@ -19,25 +20,31 @@ constexpr std::chrono::seconds kPatience{10};  // the page takes up to three, wh
 
 // All that the server sends; nothing if it does not answer.
 template <typename Protocol, typename... Place>
-std::string reply_from(const Place&... place) {
+std::string reply_from(std::string_view path, const Place&... place) {
   boost::asio::basic_socket_iostream<Protocol> page;
   page.expires_after(kPatience);
   page.connect(place...);
-  page << "GET /health HTTP/1.0\r\n\r\n" << std::flush;
+  page << "GET " << path << " HTTP/1.0\r\n\r\n" << std::flush;
   return {std::istreambuf_iterator<char>(page), {}};
 }
 
 }  // namespace
 
 int health_command(std::span<const std::string> words) {
-  CLI::App app("Asks a lock server whether it is well: 0 and \"ok\", or 1 and what is wrong.",
-               "dex-lock health");
+  CLI::App app(
+      "Checks whether a lock server can vote and accept clients. Prints \"ok\" and exits with 0, "
+      "or prints the problem and exits with 1.",
+      "dex-lock health");
   app.group("Run a lock server");
   app.footer(R"(examples:
   # of a server that was started with --metrics 7412
   dex-lock health
   dex-lock health unix:/run/dex-lock/health
+  # for an orchestrator that restarts the server when the check fails
+  dex-lock health --live
 )");
+  bool live = false;
+  app.add_flag("--live", live, "check only that the server is running and not stuck");
   std::string where = "7412";
   app.add_option("ADDRESS", where, "PORT, ADDRESS:PORT or unix:/PATH, as `serve --metrics` has it")
       ->capture_default_str()
@@ -49,16 +56,20 @@ int health_command(std::span<const std::string> words) {
   if (!address) {
     return failed_by(address.error());
   }
+  const std::string_view path = live ? "/live" : "/health";
   const std::string reply =
       address->kind == SocketAddress::Kind::unix_socket
           ? reply_from<boost::asio::local::stream_protocol>(
-                boost::asio::local::stream_protocol::endpoint(address->path))
-          : reply_from<boost::asio::ip::tcp>(address->host, std::to_string(address->port));
+                path, boost::asio::local::stream_protocol::endpoint(address->path))
+          : reply_from<boost::asio::ip::tcp>(path, address->host, std::to_string(address->port));
   constexpr std::string_view kHeaderEnd = "\r\n\r\n";
   const std::size_t header = reply.find(kHeaderEnd);
   if (!reply.starts_with("HTTP/1.") || header == std::string::npos) {
     complain("no lock server answers at " + where + "; is it running with --metrics?");
     return static_cast<int>(ExitStatus::not_held);
+  }
+  if (live && reply.ends_with("here are /health /metrics\n")) {
+    return print("ok\n");  // A released server has no /live page, but it has answered.
   }
   const int printed = print(reply.substr(header + kHeaderEnd.size()));
   return reply.substr(0, header).contains(" 200 ") ? printed

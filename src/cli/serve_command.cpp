@@ -65,7 +65,10 @@ struct ServeWords {
 };
 
 std::optional<int> read_words(std::span<const std::string> words, ServeWords& out) {
-  CLI::App app("Runs a lock server for many clients, until SIGTERM or SIGINT.", "dex-lock serve");
+  CLI::App app(
+      "Runs a lock server for many clients, until SIGTERM or SIGINT. SIGHUP reloads the "
+      "certificates and permissions.",
+      "dex-lock serve");
   app.group("Run a lock server");
   app.footer(R"(examples:
   # for the programs of this machine
@@ -98,7 +101,7 @@ std::optional<int> read_words(std::span<const std::string> words, ServeWords& ou
       ->check(CLI::Range(1, 1'000'000));
   app.add_option("--metrics", out.metrics,
                  "serve HTTP at PORT (this machine only), ADDRESS:PORT or unix:/PATH: GET /metrics "
-                 "(Prometheus) and GET /health")
+                 "(Prometheus), GET /health and GET /live")
       ->type_name("ADDRESS");
   CLI::Option* log = app.add_option("--log", out.log,
                                     "quiet: problems only; changes: locks and connections, too; "
@@ -156,6 +159,7 @@ Result<LockServerOptions> options_from(const ServeWords& words) {
       return std::unexpected(permissions.error());
     }
     options.permissions = std::move(*permissions);
+    options.permissions_file = words.permissions;
   }
   if (!words.metrics.empty()) {
     auto address = parse_http_address(words.metrics, "--metrics");
@@ -180,6 +184,15 @@ void raise_open_files(std::size_t connections) {
                     "hard limit (ulimit -Hn, LimitNOFILE) or lower --connections",
                     files.rlim_max, connections));
   }
+}
+
+void reload_on(boost::asio::signal_set& signals, LockServer& server) {
+  signals.async_wait([&](const boost::system::error_code& ec, int) {
+    if (!ec) {
+      server.reload();
+      reload_on(signals, server);
+    }
+  });
 }
 
 }  // namespace
@@ -219,6 +232,7 @@ int serve_command(std::span<const std::string> words) {
   raise_open_files(options->limits.connections);
   boost::asio::io_context loop(1);
   boost::asio::signal_set signals(loop, SIGTERM, SIGINT);
+  boost::asio::signal_set hangups(loop, SIGHUP);
   auto server = LockServer::open(loop, std::move(*options));
   if (!server) {
     return failed_by(server.error());
@@ -234,6 +248,7 @@ int serve_command(std::span<const std::string> words) {
       stop();
     }
   });
+  reload_on(hangups, **server);
   notify_manager("READY=1");
   loop.run();
   server->reset();

@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "lock/lock_name.hpp"
+#include "server/vote_problem.hpp"
 #include "wire/greeting_line.hpp"
 #include "wire/line_fields.hpp"
 #include "wire/reply_line.hpp"
@@ -16,6 +18,9 @@ namespace {
 
 constexpr int kEnded = 0;
 constexpr int kFailed = 74;
+
+// Other requests wait while one slice of names is read.
+constexpr std::size_t kNamesInSlice = 1000;
 
 // What one read takes at most; requests that came together are answered together.
 constexpr std::size_t kReadBytes = 64 * 1024;
@@ -194,10 +199,12 @@ std::string LineServer::answer_other(const NumberedRequest& request) {
         id, {.kind = GroupStep::Kind::activate, .group = {activated->group, activated->epoch, {}}});
   }
   if (const auto* listed = std::get_if<ListKeys>(&request.line)) {
-    return list_keys(id, acceptor_.names(listed->where));
+    return list_keys(request, listed->where);
   }
   if (const auto* closed = std::get_if<CloseToNewNames>(&request.line)) {
-    return list_keys(id, acceptor_.close_to_new_names(closed->where, closed->where_to));
+    const auto done = acceptor_.close_to_new_names(closed->where, closed->where_to);
+    return done ? list_keys(request, closed->where)
+                : reply_line({id, Fault{FaultKind::not_member, done.error().text}}) + '\n';
   }
   if (const auto* asked = std::get_if<ListHolds>(&request.line)) {
     return list_holds(id, *asked);
@@ -210,17 +217,61 @@ std::string LineServer::answer_other(const NumberedRequest& request) {
     return std::visit(line_of, acceptor_.note(*asked));
   }
   if (std::holds_alternative<AskFacts>(request.line)) {
-    return reply_line({id, acceptor_.facts()}) + '\n';
+    const SelfReport report = check_health();
+    ServerFacts facts = acceptor_.facts();
+    add_self_report(facts, report);
+    return reply_line({id, std::move(facts)}) + '\n';
   }
   return reply_line({id, Pong{}}) + '\n';
 }
 
-std::string LineServer::list_keys(std::uint32_t id, Result<std::vector<std::string>> names) {
+SelfReport LineServer::check_health() {
+  SelfReport report = report_ ? report_() : SelfReport();
+  if (std::string problem = store_problem(); !problem.empty()) {
+    report.problem = std::move(problem);
+  }
+  return report;
+}
+
+std::string LineServer::store_problem() {
+  const auto identity = acceptor_.identity();
+  const auto writable = identity ? writes_.check(acceptor_) : std::unexpected(identity.error());
+  return writable ? vote_problem(*identity, expected_) : writable.error().text;
+}
+
+std::string LineServer::list_keys(const NumberedRequest& request, const Where& where) {
+  std::optional<NameListing> listing = NameListing{request.id, where, ""};
+  std::string out = next_names(listing);
+  while (listing && !in_slices_) {
+    out += next_names(listing);
+  }
+  if (listing) {
+    listings_.insert_or_assign(&request, std::move(*listing));
+  }
+  return out;
+}
+
+std::optional<NameListing> LineServer::take_listing(const NumberedRequest& request) {
+  auto found = listings_.extract(&request);
+  return found ? std::optional(std::move(found.mapped())) : std::nullopt;
+}
+
+std::string LineServer::next_names(std::optional<NameListing>& listing) {
+  const std::uint32_t id = listing->id;
+  auto names = acceptor_.names_after(listing->where, listing->after, kNamesInSlice);
   if (!names) {
+    listing.reset();
     return reply_line({id, Fault{FaultKind::not_member, names.error().text}}) + '\n';
   }
+  if (names->size() == kNamesInSlice) {
+    listing->after = names->back();
+  } else {
+    listing.reset();
+  }
+  std::erase(*names, kSuccessorKey);
   std::string out;
   for (Keys& keys : keys_in_lines(std::move(*names))) {
+    keys.more = keys.more || listing.has_value();
     out += reply_line({id, std::move(keys)}) + '\n';
   }
   return out;

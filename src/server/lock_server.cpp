@@ -7,6 +7,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <iterator>
+#include <list>
 #include <unordered_map>
 #include <utility>
 
@@ -15,6 +18,7 @@
 #include "server/lock_log.hpp"
 #include "server/status_thread.hpp"
 #include "server/store_turns.hpp"
+#include "transport/certificate_expiry.hpp"
 #include "transport/line_socket.hpp"
 #include "transport/socket_ring.hpp"
 #include "wire/brief_beats.hpp"
@@ -29,6 +33,7 @@ using boost::system::error_code;
 constexpr std::chrono::seconds kStopLimit{3};  // for replies to leave
 // How long another process waits for a store that has nothing to do here.
 constexpr std::chrono::milliseconds kRestPause{5};
+constexpr std::chrono::hours kCertificateReminder{24};
 
 std::string_view transport_word(SocketAddress::Kind kind) {
   switch (kind) {
@@ -75,8 +80,10 @@ struct Connection {
   std::unique_ptr<LineSocket> socket;
   SocketAddress::Kind kind{};
   bool open = false;
-  std::string client;       // from its certificate
-  std::size_t waiting = 0;  // requests without their replies
+  std::string client;               // from its certificate
+  std::size_t waiting = 0;          // requests without their replies
+  std::list<NameListing> listings;  // These continue when the client has read the previous slice.
+  bool continues_listing = false;   // The store has been asked for a slice.
 };
 
 class Server final : public LockServer {
@@ -88,13 +95,15 @@ class Server final : public LockServer {
         tls_(std::move(tls)),
         stopping_(loop),
         resting_(loop),
+        reminder_(loop),
         gathered_(loop, [this](std::vector<StoreJob> jobs) { take_turn(std::move(jobs)); }),
         store_(options_.store, std::move(store),
                {.watches = options_.limits.watches,
                 .watches_of_one = options_.limits.requests,
                 .news_bytes = options_.limits.unread_bytes},
                {.changes = static_cast<bool>(options_.on_lock),
-                .requests = options_.on_lock && options_.log_requests}) {
+                .requests = options_.on_lock && options_.log_requests},
+               [this] { return access_report(); }) {
     board_.write([&](ServerMetrics& metrics) {
       metrics.version = options_.version;
       metrics.started =
@@ -118,8 +127,9 @@ class Server final : public LockServer {
            .on_trouble =
                [this](const std::string& why) {
                  refused("system");
-                 complain(fmt::format(
-                     "cannot take a connection: {}; raise ulimit -n or lower --connections", why));
+                 refusing_ = fmt::format(
+                     "cannot take a connection: {}; raise ulimit -n or lower --connections", why);
+                 complain(refusing_);
                }});
       if (!listener) {
         return std::unexpected(listener.error());
@@ -145,7 +155,22 @@ class Server final : public LockServer {
       tell(fmt::format("listening on {}", address.shown));
     }
     tell(*io);
+    watch_certificates();
     return {};
+  }
+
+  void reload() override {
+    const auto loaded = load_files();
+    board_.write([&](ServerMetrics& metrics) { metrics.reload_failed = !loaded; });
+    if (!loaded) {
+      complain("reload failed, so the previous certificates and permissions stay in use: " +
+               loaded.error().text);
+      return;
+    }
+    tell(tls_ || options_.permissions
+             ? "reloaded the certificates and permissions"
+             : "nothing to reload: this server uses no certificates or permissions");
+    watch_certificates();
   }
 
   void stop(std::function<void()> done) override {
@@ -181,16 +206,88 @@ class Server final : public LockServer {
     }
   }
 
+  Result<void> load_files() {
+    auto tls = options_.tls ? make_tls(TlsSide::server, *options_.tls) : TlsContext();
+    if (!tls) {
+      return std::unexpected(tls.error());
+    }
+    if (*tls && !judge(tls_).unusable) {
+      if (const auto found = judge(*tls); found.unusable) {
+        return fail(Errc::bad_config, found.text);
+      }
+    }
+    if (!options_.permissions_file.empty()) {
+      auto permissions = NamePermissions::read(options_.permissions_file);
+      if (!permissions) {
+        return std::unexpected(permissions.error());
+      }
+      use_permissions(std::move(*permissions));
+    }
+    tls_ = std::move(*tls);
+    return {};
+  }
+
+  void use_permissions(NamePermissions permissions) {
+    for (const auto& [id, connection] : connections_) {
+      if (connection.kind == SocketAddress::Kind::tls && options_.permissions &&
+          !permissions.same_for(connection.client, *options_.permissions)) {
+        gathered_.add({id, Gone{}});  // Its watches end, and the client falls back to polling.
+      }
+    }
+    options_.permissions = std::move(permissions);
+  }
+
+  [[nodiscard]] static CertificateFinding judge(const TlsContext& tls) {
+    return tls ? judge_certificates(TlsSide::server, tls->dates(), std::chrono::system_clock::now())
+               : CertificateFinding();
+  }
+
+  // Exports the dates, and logs once a day if a certificate needs attention.
+  void watch_certificates() {
+    if (!tls_) {
+      return;
+    }
+    board_.write([dates = tls_->dates()](ServerMetrics& metrics) {
+      metrics.certificate_expiry = {
+          {"authority", dates.authority_expires.time_since_epoch().count()},
+          {"certificate", dates.expires.time_since_epoch().count()}};
+    });
+    if (const auto found = judge(tls_); !found.text.empty()) {
+      complain(found.text);
+    }
+    reminder_.expires_after(kCertificateReminder);
+    reminder_.async_wait([this, alive = alive_](const error_code& ec) {
+      if (*alive && !ec) {
+        watch_certificates();
+      }
+    });
+  }
+
+  // Reports what keeps new clients out, whatever the state of the store.
+  [[nodiscard]] SelfReport access_report() const {
+    const CertificateFinding found = judge(tls_);
+    return found.unusable ? SelfReport{found.text, ""} : SelfReport{refusing_, found.text};
+  }
+
+  [[nodiscard]] bool is_full() const { return connections_.size() >= options_.limits.connections; }
+
+  [[nodiscard]] std::string limit_problem() const {
+    return fmt::format("the limit of {} connections is reached; raise --connections",
+                       options_.limits.connections);
+  }
+
   void refused(std::string_view why) {
     board_.write([&](ServerMetrics& metrics) { ++metrics.connections_refused[why]; });
   }
 
   void take(asio::generic::stream_protocol::socket socket, SocketAddress::Kind kind) {
     const bool tls = kind == SocketAddress::Kind::tls;
-    if (connections_.size() >= options_.limits.connections) {
+    if (is_full()) {
+      refusing_ = limit_problem();
       refuse(std::move(socket), tls);
       return;
     }
+    refusing_.clear();
     board_.write([&](ServerMetrics& metrics) {
       ++metrics.connections_taken[transport_word(kind)];
       ++metrics.connections[transport_word(kind)];
@@ -246,10 +343,17 @@ class Server final : public LockServer {
       refuse_line(connection, refusal(parsed.error()));
       return;
     }
-    if (const std::string denied = denial(connection, *parsed); !denied.empty()) {
-      board_.write([](ServerMetrics& metrics) { ++metrics.requests_refused["denied"]; });
-      if (options_.on_lock) {
-        options_.on_lock(line_of_denial(parsed->line, connection.client));
+    const std::string denied = denial(connection, *parsed);
+    // This is how a client reports a missing vote (client/exclusion_notice.hpp). A client with
+    // restricted permissions cannot make a server fail its health check while that server votes.
+    const auto* listing = std::get_if<ListKeys>(&parsed->line);
+    const bool notice = listing != nullptr && listing->where != store_.place();
+    if (notice && (denied.empty() || !store_.place())) {
+      store_.note_expected(listing->where);
+    }
+    if (!denied.empty()) {
+      if (!notice) {
+        report_denial(connection, parsed->line);
       }
       refuse_line(connection, {parsed->id, Fault{FaultKind::denied, denied}});
       return;
@@ -258,6 +362,13 @@ class Server final : public LockServer {
     ++connection.waiting;
     ++waiting_;
     hold_if_much_waits(connection);
+  }
+
+  void report_denial(const Connection& connection, const ClientLine& line) {
+    board_.write([](ServerMetrics& metrics) { ++metrics.requests_refused["denied"]; });
+    if (options_.on_lock) {
+      options_.on_lock(line_of_denial(line, connection.client));
+    }
   }
 
   void refuse_line(const Connection& connection, const NumberedReply& reply) const {
@@ -337,6 +448,8 @@ class Server final : public LockServer {
       at->second.waiting -= said.replies;
       waiting_ -= said.replies;
       at->second.socket->write(said.text);
+      std::ranges::copy(said.listings, std::back_inserter(at->second.listings));
+      at->second.continues_listing = at->second.continues_listing && !said.continued;
       if (!said.news.empty() && at->second.socket->unsent() < options_.limits.unread_bytes) {
         at->second.socket->write(said.news);
       }
@@ -358,10 +471,13 @@ class Server final : public LockServer {
       count(done, metrics);
       if (done.probed) {  // somebody wants to know
         metrics.unsent_bytes = unsent();
+        metrics.voting = store_.place().has_value();
       }
     });
     if (done.probed) {
-      pages_->tell([probed = *done.probed](StatusPages& status) { status.on_probed(probed); });
+      // A client that holds the last connection does not see the limit as a problem. This does.
+      pages_->tell([problem = done.probed->empty() && is_full() ? limit_problem() : *done.probed](
+                       StatusPages& status) { status.on_probed(problem); });
     }
     if (done.counted) {
       pages_->tell([slice = *done.counted](StatusPages& status) { status.on_counted(slice); });
@@ -393,7 +509,17 @@ class Server final : public LockServer {
         socket.unsent() <= options_.limits.unread_bytes / 2) {
       socket.hold_reading(false);
     }
+    continue_listing(id, at->second);
     try_stop();
+  }
+
+  void continue_listing(ConnectionId id, Connection& connection) {
+    if (!connection.listings.empty() && !connection.continues_listing &&
+        connection.socket->unsent() <= options_.limits.unread_bytes / 2) {
+      connection.continues_listing = true;
+      gathered_.add({id, std::move(connection.listings.front())});
+      connection.listings.pop_front();
+    }
   }
 
   void forget(ConnectionId id) {
@@ -402,6 +528,7 @@ class Server final : public LockServer {
     board_.write(
         [&](ServerMetrics& metrics) { --metrics.connections[transport_word(at->second.kind)]; });
     connections_.erase(at);
+    refusing_.clear();
     std::erase(ending_, id);
     gathered_.add({id, Gone{}});  // behind what it asked
   }
@@ -441,6 +568,8 @@ class Server final : public LockServer {
   std::function<void()> stopped_;
   asio::steady_timer stopping_;
   asio::steady_timer resting_;
+  asio::steady_timer reminder_;
+  std::string refusing_;  // why the latest connection was refused, until there is room again
   bool rests_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // touched on the loop only
   StatusBoard board_;

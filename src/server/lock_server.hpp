@@ -47,7 +47,7 @@ struct LockServerOptions {
   std::optional<NamePermissions> permissions;  // of those who come with a certificate
   ServerLimits limits;
   ServerIo io = ServerIo::automatic;     // io_uring where the kernel has it for us
-  std::optional<SocketAddress> metrics;  // HTTP: GET /metrics and GET /health
+  std::optional<SocketAddress> metrics;  // HTTP: GET /metrics, /health and /live
   std::string version;
   // Each one line for the operator; may be empty. They must not wait for anybody.
   std::function<void(const std::string&)> on_news;
@@ -56,6 +56,7 @@ struct LockServerOptions {
   bool log_requests = false;                        // on_lock hears of every request as well
   // The store is of no use to this process any more, but may be to the next one; called once.
   std::function<void(const std::string& why)> on_store_failed;
+  std::filesystem::path permissions_file{};  // reload() reads it, unless it is empty
 };
 
 class LockServer {
@@ -70,6 +71,9 @@ class LockServer {
   LockServer& operator=(const LockServer&) = delete;
   virtual ~LockServer() = default;
 
+  // Reads the TLS files and the permissions again. If any of them cannot be used, the server logs
+  // why and keeps all of the old ones. Connections stay open.
+  virtual void reload() = 0;
   // Takes no more requests; what was taken is answered. `done` comes from the loop.
   virtual void stop(std::function<void()> done) = 0;
 

@@ -85,6 +85,15 @@ bool NamePermissions::may_use(const std::string& client, std::string_view lock) 
          });
 }
 
+bool NamePermissions::same_for(const std::string& client, const NamePermissions& other) const {
+  const auto here = prefixes_.find(client);
+  const auto there = other.prefixes_.find(client);
+  if (here == prefixes_.end() || there == other.prefixes_.end()) {
+    return here == prefixes_.end() && there == other.prefixes_.end();
+  }
+  return here->second == there->second;
+}
+
 bool NamePermissions::may_list(const std::string& client) const {
   const auto at = prefixes_.find(client);
   return at != prefixes_.end() && std::ranges::find(at->second, kAll) != at->second.end();

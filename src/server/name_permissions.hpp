@@ -29,6 +29,8 @@ class NamePermissions {
   [[nodiscard]] bool may_use(const std::string& client, std::string_view lock) const;
   // May use all of them, and so see their names.
   [[nodiscard]] bool may_list(const std::string& client) const;
+  // Returns true if `other` gives this client the same prefixes.
+  [[nodiscard]] bool same_for(const std::string& client, const NamePermissions& other) const;
 
  private:
   std::map<std::string, std::vector<std::string>> prefixes_;

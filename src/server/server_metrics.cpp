@@ -21,8 +21,9 @@ void write_requests(MetricsWriter& out, const ServerMetrics& metrics) {
 }
 
 void write_store(MetricsWriter& out, const ServerMetrics& metrics) {
-  out.single("healthy", Kind::gauge, "1 if the store answers and can commit, as GET /health.",
-             metrics.healthy ? 1 : 0);
+  out.single("healthy", Kind::gauge, "1 if GET /health would succeed.", metrics.healthy ? 1 : 0);
+  out.single("voting", Kind::gauge, "1 if the store is an active member of a group.",
+             metrics.voting ? 1 : 0);
   out.histogram("commit_seconds", "Time of a commit that was synced.", metrics.commit_seconds);
   out.histogram("commit_changes", "Changes of records that shared a synced commit.",
                 metrics.commit_changes);
@@ -57,6 +58,12 @@ std::string metrics_text(const ServerMetrics& metrics) {
   out.sample("", metric_labels({{"version", metrics.version}}), 1);
   out.single("start_time_seconds", Kind::gauge, "When the server was started, since 1970.",
              fmt::format("{:.3f}", metrics.started));
+  out.single("reload_failed", Kind::gauge, "1 if the latest SIGHUP could not load the files.",
+             metrics.reload_failed ? 1 : 0);
+  if (!metrics.certificate_expiry.empty()) {
+    out.counts("certificate_expiry_time_seconds", Kind::gauge, "file",
+               "When the certificate in use expires, since 1970.", metrics.certificate_expiry);
+  }
   write_requests(out, metrics);
   write_store(out, metrics);
   write_connections(out, metrics);

@@ -60,7 +60,11 @@ struct ServerMetrics {
   std::size_t requests_waiting = 0;
   std::size_t unsent_bytes = 0;  // when the store was last well enough to be asked
 
+  std::map<std::string_view, std::int64_t> certificate_expiry;  // seconds since 1970, by file
+  bool reload_failed = false;
+
   bool healthy = false;
+  bool voting = false;
   std::size_t records = 0;
   std::size_t held = 0;
   std::size_t tickets = 0;

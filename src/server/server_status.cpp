@@ -8,9 +8,11 @@
 
 namespace dexlock {
 
-StatusPages::StatusPages(boost::asio::io_context& loop, StatusBoard& board, Ask ask)
+StatusPages::StatusPages(boost::asio::io_context& loop, StatusBoard& board, Ask ask,
+                         std::chrono::milliseconds live_limit)
     : board_(board),
       ask_(std::move(ask)),
+      live_limit_(live_limit),
       health_(loop, &StatusPages::health_page),
       count_(loop, &StatusPages::metrics_page) {}
 
@@ -20,14 +22,20 @@ HttpPages::Pages StatusPages::pages() {
                 [this](const HttpRequest&, HttpPages::Answer answer) {
                   ask(health_, {0, Probe{}}, std::move(answer));
                 }}},
+          {"/live",
+           {.on_get =
+                [this](const HttpRequest&, const HttpPages::Answer& answer) {
+                  answer(live_page());
+                  begin(health_, {0, Probe{}});
+                }}},
           {"/metrics", {.on_get = [this](const HttpRequest&, HttpPages::Answer answer) {
              begin(health_, {0, Probe{}});
              ask(count_, {0, CountSlice{{}, kTallySlice}}, std::move(answer));
            }}}};
 }
 
-void StatusPages::on_probed(const Result<void>& probed) {
-  probed_ = probed;
+void StatusPages::on_probed(std::string problem) {
+  problem_ = std::move(problem);
   finish(health_);
 }
 
@@ -102,8 +110,18 @@ HttpReply StatusPages::health_page() {
             .body = fmt::format("the store has not answered for {} s\n",
                                 std::chrono::duration_cast<std::chrono::seconds>(silent).count())};
   }
-  if (!probed_) {
-    return {.status = 503, .body = probed_.error().text + '\n'};
+  if (!problem_.empty()) {
+    return {.status = 503, .body = problem_ + '\n'};
+  }
+  return {.body = "ok\n"};
+}
+
+// A restart cures none of the other problems, and would hide that clients miss this server's vote.
+HttpReply StatusPages::live_page() const {
+  if (const auto silent = store_silent_for(); silent >= live_limit_) {
+    return {.status = 503,
+            .body = fmt::format("the server has been stuck for {} s\n",
+                                std::chrono::duration_cast<std::chrono::seconds>(silent).count())};
   }
   return {.body = "ok\n"};
 }

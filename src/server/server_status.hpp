@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "server/http_pages.hpp"
@@ -22,22 +23,25 @@
 namespace dexlock {
 
 inline constexpr std::chrono::seconds kStoreLimit{3};  // then the store counts as stuck
+// After this long without an answer from the event loop, a restart is worth trying.
+inline constexpr std::chrono::seconds kLiveLimit{60};
 inline constexpr std::size_t kTallySlice = 500;
 
 class StatusPages {
  public:
   using Ask = std::function<void(StoreJob)>;  // the store, which may answer later
 
-  StatusPages(boost::asio::io_context& loop, StatusBoard& board, Ask ask);
+  StatusPages(boost::asio::io_context& loop, StatusBoard& board, Ask ask,
+              std::chrono::milliseconds live_limit = kLiveLimit);
   StatusPages(const StatusPages&) = delete;
   StatusPages& operator=(const StatusPages&) = delete;
 
   // What the store has answered.
-  void on_probed(const Result<void>& probed);
+  void on_probed(std::string problem);
   void on_counted(const Result<EmbeddedAcceptor::Tally>& slice);
   void stopping() { stopping_ = true; }
 
-  // GET /metrics and GET /health.
+  // GET /metrics, GET /health and GET /live.
   [[nodiscard]] HttpPages::Pages pages();
 
  private:
@@ -63,12 +67,14 @@ class StatusPages {
   [[nodiscard]] Clock::duration store_silent_for() const;
 
   [[nodiscard]] HttpReply health_page();
+  [[nodiscard]] HttpReply live_page() const;
   [[nodiscard]] HttpReply metrics_page();
 
   StatusBoard& board_;
   Ask ask_;
+  std::chrono::milliseconds live_limit_;
   EmbeddedAcceptor::Tally tally_;  // of the count that goes on
-  Result<void> probed_;
+  std::string problem_;            // that the latest probe found
   bool stopping_ = false;
   Round health_;
   Round count_;

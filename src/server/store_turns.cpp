@@ -30,13 +30,13 @@ std::string_view failure_word(Errc code) {
 }  // namespace
 
 StoreTurns::StoreTurns(std::filesystem::path path, std::shared_ptr<EmbeddedStore> store,
-                       const Limits& limits, Logs logs)
+                       const Limits& limits, Logs logs, LineServer::Report report)
     : path_(std::move(path)),
       limits_(limits),
       logs_(logs),
       acceptor_(std::move(store), false,
                 [this](auto transaction) { on_transaction(std::move(transaction)); }),
-      server_(acceptor_),
+      server_(acceptor_, std::move(report)),
       watches_(limits.watches, limits.watches_of_one) {}
 
 // Where it fails the next server goes by the ceiling instead.
@@ -58,7 +58,9 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
     if (std::holds_alternative<Gone>(job.what)) {
       gone.push_back(job.connection);
     } else if (std::holds_alternative<Probe>(job.what)) {
-      done.probed = probe();
+      done.probed = server_.check_health().problem;
+    } else if (auto* listing = std::get_if<NameListing>(&job.what)) {
+      continue_listing(done.said[job.connection], std::move(*listing));
     } else if (const auto* count = std::get_if<CountSlice>(&job.what)) {
       done.counted = acceptor_.tally(count->after, count->most);
     } else {
@@ -68,8 +70,10 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
       said.end = !greeted.usable;
     }
   }
-  if (const auto here = acceptor_.place(); here && watched_in_ != *here) {
-    watched_in_ = *here;
+  const auto here = acceptor_.place();
+  place_ = here ? std::optional(*here) : std::nullopt;
+  if (place_ && watched_in_ != place_) {
+    watched_in_ = place_;
     watches_.clear();
   }
   answer_requests(done, requests, from);
@@ -87,7 +91,11 @@ void StoreTurns::answer_requests(Done& done, const std::vector<NumberedRequest>&
   for (std::size_t i = 0; i < lines.size(); ++i) {
     Said& said = done.said[from[i]];
     said.text += lines[i];
-    ++said.replies;
+    if (auto listing = server_.take_listing(requests[i])) {
+      said.listings.push_back(std::move(*listing));
+    } else {
+      ++said.replies;
+    }
     const std::string_view outcome = outcome_of(lines[i]);
     const std::string_view verb = verb_of(requests[i].line);
     if (i == 0 || counted->first.first != verb || counted->first.second != outcome) {
@@ -110,20 +118,19 @@ void StoreTurns::answer_requests(Done& done, const std::vector<NumberedRequest>&
 }
 
 void StoreTurns::on_transaction(EmbeddedAcceptor::Transaction transaction) {
-  failing_ = transaction.failed.has_value();
+  server_.note(transaction);
   transactions_.push_back(std::move(transaction));
 }
 
-// After a failure it tries: who waits for a commit of a client to tell that there is room again
-// would wait for long.
-Result<void> StoreTurns::probe() {
-  if (failing_) {
-    auto tried = acceptor_.try_commit();
-    failing_ = !tried.has_value();
-    return tried;
+void StoreTurns::continue_listing(Said& said, NameListing listing) {
+  std::optional rest(std::move(listing));
+  said.text += server_.next_names(rest);
+  said.continued = true;
+  if (rest) {
+    said.listings.push_back(std::move(*rest));
+  } else {
+    ++said.replies;
   }
-  const auto identity = acceptor_.identity();
-  return identity ? Result<void>() : std::unexpected(identity.error());
 }
 
 void StoreTurns::keep_watch(ConnectionId connection, const NumberedRequest& request) {

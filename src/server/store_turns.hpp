@@ -40,7 +40,7 @@ struct CountSlice {
 };
 struct StoreJob {
   ConnectionId connection = 0;
-  std::variant<Greet, NumberedRequest, Gone, Probe, CountSlice> what;
+  std::variant<Greet, NumberedRequest, Gone, Probe, CountSlice, NameListing> what;
 };
 
 // What a turn has for a connection.
@@ -49,6 +49,8 @@ struct Said {
   std::size_t replies = 0;
   std::string news;  // of what it watches: not worth memory if it does not read
   bool end = false;
+  std::vector<NameListing> listings;  // These requests are not counted in `replies` yet.
+  bool continued = false;             // The NameListing job of this connection was run.
 };
 
 // What has become of the jobs of a turn.
@@ -58,7 +60,7 @@ struct Done {
   std::vector<EmbeddedAcceptor::Transaction> transactions;
   std::vector<std::string> log;  // lines, as wished for
   std::size_t watches = 0;
-  std::optional<Result<void>> probed;
+  std::optional<std::string> probed;  // the problem, or an empty string
   std::optional<Result<EmbeddedAcceptor::Tally>> counted;
 };
 
@@ -77,7 +79,7 @@ class StoreTurns {
   };
 
   StoreTurns(std::filesystem::path path, std::shared_ptr<EmbeddedStore> store, const Limits& limits,
-             Logs logs);
+             Logs logs, LineServer::Report report = {});
   StoreTurns(const StoreTurns&) = delete;
   StoreTurns& operator=(const StoreTurns&) = delete;
   ~StoreTurns();
@@ -87,14 +89,17 @@ class StoreTurns {
   [[nodiscard]] bool has_failed() const { return acceptor_.store().has_failed(); }
   // As EmbeddedStore::rest().
   bool rest() { return acceptor_.rest(); }
+  // Returns where the store votes, if it does.
+  [[nodiscard]] const std::optional<Where>& place() const { return place_; }
+  void note_expected(const Where& where) { server_.note_expected(where); }
 
  private:
+  void continue_listing(Said& said, NameListing listing);
   void answer_requests(Done& done, const std::vector<NumberedRequest>& requests,
                        const std::vector<ConnectionId>& from);
   void keep_watch(ConnectionId connection, const NumberedRequest& request);
   void tell_watchers(Done& done);
   void on_transaction(EmbeddedAcceptor::Transaction transaction);
-  Result<void> probe();
 
   std::filesystem::path path_;
   Limits limits_;
@@ -102,9 +107,9 @@ class StoreTurns {
   EmbeddedAcceptor acceptor_;
   LineServer server_;
   Watches watches_;
+  std::optional<Where> place_;  // as of the latest turn
   std::optional<Where> watched_in_;
   std::vector<EmbeddedAcceptor::Transaction> transactions_;  // of this turn
-  bool failing_ = false;                                     // the last commit failed
 };
 
 }  // namespace dexlock

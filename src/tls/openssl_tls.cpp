@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <ctime>
 #include <functional>
 #include <limits>
 
@@ -126,8 +128,11 @@ class OpensslSession final : public TlsSession {
 
 class OpensslSessions final : public TlsSessions {
  public:
-  OpensslSessions(std::unique_ptr<SSL_CTX, Free> context, TlsSide side)
-      : context_(std::move(context)), side_(side) {}
+  OpensslSessions(std::unique_ptr<SSL_CTX, Free> context, TlsSide side,
+                  const CertificateDates& dates)
+      : context_(std::move(context)), side_(side), dates_(dates) {}
+
+  [[nodiscard]] CertificateDates dates() const override { return dates_; }
 
   [[nodiscard]] std::unique_ptr<TlsSession> begin(const std::string& host) const override {
     std::unique_ptr<SSL, Free> ssl(SSL_new(context_.get()));
@@ -163,6 +168,7 @@ class OpensslSessions final : public TlsSessions {
 
   std::unique_ptr<SSL_CTX, Free> context_;
   TlsSide side_;
+  CertificateDates dates_;
 };
 
 // Where PEM comes from, and what errors call it.
@@ -196,8 +202,18 @@ bool use_each_certificate(const Pem& pem, const Use& use) {
   return false;
 }
 
-Result<void> show(SSL_CTX* context, const Pem& certificate, const Pem& key) {
-  if (!use_each_certificate(certificate, [context](X509* one, std::size_t above) {
+// A date that cannot be read becomes 1970.
+std::chrono::sys_seconds certificate_time(const ASN1_TIME* time) {
+  std::tm parts{};
+  return std::chrono::sys_seconds(
+      std::chrono::seconds(ASN1_TIME_to_tm(time, &parts) == 1 ? ::timegm(&parts) : 0));
+}
+
+Result<void> show(SSL_CTX* context, const Pem& certificate, const Pem& key,
+                  CertificateDates& dates) {
+  if (!use_each_certificate(certificate, [context, &dates](X509* one, std::size_t above) {
+        dates.valid_from = std::max(dates.valid_from, certificate_time(X509_get0_notBefore(one)));
+        dates.expires = std::min(dates.expires, certificate_time(X509_get0_notAfter(one)));
         return above == 0 ? SSL_CTX_use_certificate(context, one)
                           : static_cast<int>(SSL_CTX_add1_chain_cert(context, one));
       })) {
@@ -228,12 +244,16 @@ Result<TlsContext> make(TlsSide side, bool foreign, const Pem& certificate, cons
       SSL_CTX_set_min_proto_version(raw, foreign ? TLS1_2_VERSION : TLS1_3_VERSION) != 1) {
     return fail(Errc::bad_config, "this system's OpenSSL has no TLS 1.3");
   }
+  CertificateDates dates{
+      .valid_from = {}, .expires = std::chrono::sys_seconds::max(), .authority_expires = {}};
   if (certificate.open) {
-    if (const auto shown = show(raw, certificate, key); !shown) {
+    if (const auto shown = show(raw, certificate, key, dates); !shown) {
       return std::unexpected(shown.error());
     }
   }
-  if (!use_each_certificate(authority, [raw](X509* one, std::size_t) {
+  if (!use_each_certificate(authority, [raw, &dates](X509* one, std::size_t) {
+        dates.authority_expires =
+            std::max(dates.authority_expires, certificate_time(X509_get0_notAfter(one)));
         return X509_STORE_add_cert(SSL_CTX_get_cert_store(raw), one);
       })) {
     return cannot_use(authority);
@@ -249,7 +269,7 @@ Result<TlsContext> make(TlsSide side, bool foreign, const Pem& certificate, cons
   SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
   // Tickets would let a client whose certificate has been replaced come back for days.
   SSL_CTX_set_num_tickets(raw, 0);
-  return std::make_shared<OpensslSessions>(std::move(context), side);
+  return std::make_shared<OpensslSessions>(std::move(context), side, dates);
 }
 
 }  // namespace

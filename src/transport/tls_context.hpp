@@ -8,6 +8,7 @@
 //          session belongs to one connection.
 #pragma once
 
+#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -25,6 +26,13 @@ struct TlsFiles {
 };
 
 enum class TlsSide { client, server };
+
+struct CertificateDates {
+  std::chrono::sys_seconds valid_from;  // of the own chain: the latest start
+  std::chrono::sys_seconds expires;     // of the own chain: the earliest end
+  // The latest end of any authority. An old authority may stay in the file next to its successor.
+  std::chrono::sys_seconds authority_expires;
+};
 
 class TlsSession {
  public:
@@ -57,6 +65,7 @@ class TlsSessions {
   virtual ~TlsSessions() = default;
   // `host`: a client's server. Null: out of memory.
   [[nodiscard]] virtual std::unique_ptr<TlsSession> begin(const std::string& host) const = 0;
+  [[nodiscard]] virtual CertificateDates dates() const = 0;
 };
 
 using TlsContext = std::shared_ptr<const TlsSessions>;

@@ -15,11 +15,11 @@ free_port() {
 certificate() {
   openssl req -newkey rsa:2048 -nodes -subj "/CN=$1" -keyout "$PLACE/$1.key" -out "$PLACE/$1.csr" 2>/dev/null
   openssl x509 -req -in "$PLACE/$1.csr" -CA "$PLACE/$2.pem" -CAkey "$PLACE/$2.key" -CAcreateserial \
-    -days "${DAYS-2}" -out "$PLACE/$1.pem" -extfile <(echo "subjectAltName=${3-DNS:$1}") 2>/dev/null
+    -days "${DAYS-365}" -out "$PLACE/$1.pem" -extfile <(echo "subjectAltName=${3-DNS:$1}") 2>/dev/null
 }
 
 authority() {
-  openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj "/CN=$1" -keyout "$PLACE/$1.key" \
+  openssl req -x509 -newkey rsa:2048 -nodes -days "${AUTHORITY_DAYS-365}" -subj "/CN=$1" -keyout "$PLACE/$1.key" \
     -out "$PLACE/$1.pem" 2>/dev/null
 }
 

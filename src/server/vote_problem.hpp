@@ -1,0 +1,19 @@
+// Explains why a server has no vote, as far as the server itself can know.
+//
+// Threads: pure function.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "register/assembly.hpp"
+#include "wire/where.hpp"
+
+namespace dexlock {
+
+// Returns one line, or an empty string if the server votes or is waiting for its first group.
+// `expected` is where a client last expected it to vote (client/exclusion_notice.hpp).
+[[nodiscard]] std::string vote_problem(const ServerIdentity& identity,
+                                       const std::optional<Where>& expected);
+
+}  // namespace dexlock
