@@ -18,7 +18,7 @@ enum class Grade { ok, warn, fail };
 struct Diagnosis {
   Grade grade = Grade::ok;
   std::string check;   // configuration | state | ssh | server | group | majority | disk | sync |
-                       // locks | clock | tolerance
+                       // locks | clock | tolerance | certificate
   std::string server;  // empty: it is not about one server
   std::string text;    // one line
   std::string remedy;  // what to do; empty: nothing, or the text says it

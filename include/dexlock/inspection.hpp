@@ -155,7 +155,14 @@ struct InspectorOptions {
   // To look again and again: whoever has not greeted within a moment is not waited for, and shown
   // as not reachable until it has.
   bool live = false;
+  // Once a majority has answered, the other servers get only a moment more (0.6 s, or as long again
+  // as the majority took). They are then reported as not reachable.
+  bool majority_is_enough = false;
 };
+
+// The same as show_lock() in one_shot.hpp, with a choice of how long to wait for the servers.
+DEXLOCK_API [[nodiscard]] Result<std::string> show_lock(const OneShotOptions& options,
+                                                        const InspectorOptions& inspecting);
 
 class DEXLOCK_API Inspector {
  public:

@@ -211,7 +211,7 @@ int unfreeze(const std::string& name, bool by_force, const char* not_done, const
 // As a mistyped name is. Only all servers together can tell: a dark one may have what a `freeze`
 // without an answer has left.
 bool is_open_everywhere(const std::string& name) {
-  const auto inspector = Inspector::open({});
+  const auto inspector = Inspector::open({.majority_is_enough = true});
   const auto seen = inspector ? (*inspector)->lock(name) : std::unexpected(inspector.error());
   return seen && std::ranges::all_of(seen->on_server, [](const LockOnServer& server) {
            return server.lock && server.lock->closed.empty();

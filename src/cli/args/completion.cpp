@@ -59,7 +59,7 @@ std::string known_locks(const std::string& before) {
   std::signal(SIGALRM, [](int) { ::_exit(0); });
   ::alarm(kSecondsAtMost);
   std::string out;
-  const auto inspector = Inspector::open({.patience = kPatience});
+  const auto inspector = Inspector::open({.patience = kPatience, .majority_is_enough = true});
   if (const auto seen = inspector ? (*inspector)->locks("*") : std::unexpected(inspector.error())) {
     for (const LockStatus& lock : seen->locks) {
       out += offer(before + lock.name, lock.is_held() ? "held" : "free");

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "cli/failover/failover_text.hpp"
@@ -194,10 +195,24 @@ Table locks_table(const DashboardLook& look) {
               .heads = {"Lock", "State", "Holder", "Since", "Token", "Waiting"},
               .none = "No lock is known.",
               .rows = {}};
+  std::vector<const LockStatus*> locks;
   for (const LockStatus& lock : look.locks.locks) {
-    if (is_inner_lock(lock.name) || table.rows.size() >= kRowsMax) {
-      continue;
+    if (!is_inner_lock(lock.name)) {
+      locks.push_back(&lock);
     }
+  }
+  if (locks.size() > kRowsMax) {
+    std::ranges::sort(locks, {}, [](const LockStatus* lock) {
+      const bool idle = !lock->is_held() && lock->waiters.empty() && lock->closed.empty();
+      return std::pair(idle, lock);  // The locks are stored in the order of their names.
+    });
+  }
+  for (std::size_t at = 0; at < locks.size(); ++at) {
+    if (table.rows.size() >= kRowsMax) {
+      table.title += fmt::format(" ({} of {}; dex-lock list shows all)", at, locks.size());
+      break;
+    }
+    const LockStatus& lock = *locks[at];
     std::string waiting;
     for (const WaiterStatus& waiter : lock.waiters) {
       waiting += (waiting.empty() ? "" : ", ") + waiter.who;

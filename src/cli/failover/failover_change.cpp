@@ -109,7 +109,7 @@ bool all_confirmed(const PackageViews& views) {
 }  // namespace
 
 Result<PackageViews> look_at_packages(const std::string& package) {
-  const auto inspector = Inspector::open({.patience = kControlLimit});
+  const auto inspector = Inspector::open({.patience = kControlLimit, .majority_is_enough = true});
   if (!inspector) {
     return std::unexpected(inspector.error());
   }
@@ -122,7 +122,7 @@ Result<PackageViews> look_at_packages(const std::string& package) {
 }
 
 Result<PackagesSight> watch_packages(const std::string& package) {
-  const auto inspector = Inspector::open({.patience = kControlLimit});
+  const auto inspector = Inspector::open({.patience = kControlLimit, .majority_is_enough = true});
   if (!inspector) {
     return std::unexpected(inspector.error());
   }

@@ -48,7 +48,7 @@ int history_command(std::span<const std::string> words) {
   dex-lock history backup
 )");
   std::string name;
-  LookOptions look;
+  LookOptions look{.majority_is_enough = true};
   app.add_option("NAME", name, "the lock")->required();
   look.add_to(app);
   const auto inspector = look.open(app, words);

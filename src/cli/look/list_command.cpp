@@ -61,7 +61,7 @@ int list_command(std::span<const std::string> words) {
   dex-lock list --json 'db/*' | jq -r '.locks[] | select(.held) | .name'
 )");
   std::string pattern = "*";
-  LookOptions look;
+  LookOptions look{.majority_is_enough = true};
   app.add_option("PATTERN", pattern,
                  "only names that match, as in the shell: db/*; * matches slashes, too")
       ->type_name("PATTERN");

@@ -20,12 +20,16 @@ void LookOptions::add_to(CLI::App& app, bool with_json) {
     app.add_flag("--json", json, "print one line of JSON");
   }
   app.add_option("--patience", patience,
-                 "give up on a server that does not answer within this time")
+                 majority_is_enough
+                     ? "wait this long for every server, even if a majority has answered"
+                     : "give up on a server that does not answer within this time")
+      ->each([this](const std::string&) { majority_is_enough = false; })
       ->type_name("SECONDS")
       ->capture_default_str();
 }
 
 bool LookOptions::read(InspectorOptions& options) const {
+  options.majority_is_enough = majority_is_enough;
   return read_duration(patience, kPatienceLimits, "--patience", options.patience);
 }
 

@@ -76,7 +76,7 @@ int show_command(std::span<const std::string> words) {
   dex-lock show backup --json
 )");
   OneShotOptions options;
-  LookOptions look;
+  LookOptions look{.majority_is_enough = true};
   app.add_option("NAME", options.name, "the lock")->capture_default_str();
   const auto* owner = add_owner_option(app);
   look.add_to(app);
@@ -92,7 +92,7 @@ int show_command(std::span<const std::string> words) {
   if (look.json) {
     return show_json(options, inspecting);
   }
-  const auto text = show_lock(options);
+  const auto text = show_lock(options, inspecting);
   return text ? print(shown_lines(*text)) : failed_by(text.error());
 }
 

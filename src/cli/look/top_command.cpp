@@ -62,6 +62,7 @@ class Looker {
  private:
   void run() {
     while (!ended_) {
+      const auto begun = std::chrono::steady_clock::now();
       Look look{.servers = inspector_->servers()};
       if (auto locks = inspector_->locks("*")) {
         look.locks = std::move(*locks);
@@ -71,7 +72,10 @@ class Looker {
         latest_ = std::move(look);
       }
       ::eventfd_write(news_.get(), 1);
-      inspector_->wait(kRefresh);
+      // With very many locks, the servers get as much rest as the reading took.
+      inspector_->wait(std::max<std::chrono::milliseconds>(
+          kRefresh, std::chrono::duration_cast<std::chrono::milliseconds>(
+                        std::chrono::steady_clock::now() - begun)));
     }
   }
 

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +16,7 @@
 #include "client/inspect/disk_room.hpp"
 #include "client/inspect/host_examination.hpp"
 #include "client/inspect/inspection.hpp"
+#include "client/inspect/lock_scan.hpp"
 #include "client/inspect/server_sights.hpp"
 #include "client/remembered_servers.hpp"
 #include "etcd/etcd_version.hpp"
@@ -28,8 +28,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::size_t kClockSamples = 10;      // at the begin, and at the end
-constexpr std::size_t kLocksReadMax = 10'000;  // of each server
+constexpr std::size_t kClockSamples = 10;  // at the begin, and at the end
 constexpr milliseconds kSlowCommit{50};
 constexpr milliseconds kSlowAnswer{500};
 constexpr std::chrono::nanoseconds kUptimeTick{10'000'000};  // of /proc/uptime
@@ -44,10 +43,12 @@ class ServersExamination {
 
   void run() {
     inspection_.connect();
-    sight_ = look_at_servers(inspection_);
+    ServerChecks checks = check_servers(inspection_);
+    sight_ = std::move(checks.status);
     const auto began = now().boot;
     sample_clocks(&ClockRate::add_first);
     tell_servers();
+    tell_reports(checks.reports);
     tell_group();
     tell_endpoints();
     tell_disks();
@@ -105,6 +106,25 @@ class ServersExamination {
            .remedy = slow ? "look at its load, and the network to it: each change waits for a "
                             "majority of servers"
                           : ""});
+    }
+  }
+
+  void tell_reports(const std::vector<SelfReport>& reports) const {
+    for (std::size_t server = 0; server < reports.size(); ++server) {
+      if (!reports[server].problem.empty()) {
+        tell_about(server, {.grade = sight_.has_majority() ? Grade::warn : Grade::fail,
+                            .check = "server",
+                            .text = reports[server].problem});
+      }
+      if (!reports[server].warning.empty()) {
+        tell_about(server,
+                   {.grade = Grade::warn, .check = "certificate", .text = reports[server].warning});
+      }
+    }
+    if (const auto own = check_own_certificate(inspection_); !own.text.empty()) {
+      tell_({.grade = own.unusable ? Grade::fail : Grade::warn,
+             .check = "certificate",
+             .text = own.text});
     }
   }
 
@@ -262,65 +282,30 @@ class ServersExamination {
     return found;
   }
 
-  struct Locks {
-    std::size_t known = 0;
-    std::map<std::string, Ballot> sound;  // and when they were written last
-    std::vector<Fault> troubles;
-  };
-
   void tell_locks() {
-    std::vector<Locks> locks(inspection_.size());
-    std::vector<std::vector<std::string>> names(inspection_.size());
+    std::vector<bool> voted(inspection_.size());
     for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (inspection_.voter(server)) {
-        inspection_.ask(server, ListKeys{inspection_.place(server)},
-                        [&names, &locks, server](const Told& told) {
-                          if (const auto* keys = std::get_if<Keys>(&told)) {
-                            names[server] = keys->names;
-                          } else if (const auto* fault = std::get_if<Fault>(&told)) {
-                            locks[server].troubles.push_back(*fault);
-                          }
-                        });
-      }
+      voted[server] = inspection_.voter(server);
     }
-    inspection_.settle();
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      locks[server].known = names[server].size();
-      names[server].resize(std::min(names[server].size(), kLocksReadMax));
-      for (const std::string& name : names[server]) {
-        if (!inspection_.voter(server)) {
-          break;
-        }
-        inspection_.read(server, name, [&locks, server, name](const Reply& reply) {
-          if (const auto* answer = std::get_if<Answer>(&reply)) {
-            locks[server].sound[name] = answer->state.accepted;
-          } else {
-            locks[server].troubles.push_back(std::get<Fault>(reply));
+    // A server that is behind on a lock catches up when that lock is next used.
+    std::vector<std::size_t> behind(inspection_.size());
+    const auto scans = scan_locks(
+        inspection_, "*", [&behind](const std::string&, const std::vector<ShownState>& shown) {
+          for (const ShownState& one : shown) {
+            const auto newer = [&one](const ShownState& other) {
+              return other.state.accepted > one.state.accepted;
+            };
+            behind[one.server] += std::ranges::any_of(shown, newer) ? 1U : 0U;
           }
         });
-      }
-    }
-    inspection_.settle();
     for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (sight_.servers[server].votes) {
-        tell_locks_of(server, locks, names[server].size());
+      if (voted[server]) {
+        tell_locks_of(server, scans[server], behind[server]);
       }
     }
   }
 
-  // How many of its locks another server knows more of. It learns of them when they are next used.
-  static std::size_t behind(std::size_t server, const std::vector<Locks>& locks) {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(locks[server].sound, [&](const auto& one) {
-          return std::ranges::any_of(locks, [&](const Locks& other) {
-            const auto at = other.sound.find(one.first);
-            return at != other.sound.end() && at->second > one.second;
-          });
-        }));
-  }
-
-  void tell_locks_of(std::size_t server, const std::vector<Locks>& all, std::size_t read) const {
-    const Locks& locks = all[server];
+  void tell_locks_of(std::size_t server, const ServerScan& scan, std::size_t behind) const {
     if (!inspection_.server(server).connected) {
       tell_about(server, {.grade = Grade::fail,
                           .check = "locks",
@@ -328,22 +313,21 @@ class ServersExamination {
                           .remedy = "look at its disk: it greets, but cannot read its store"});
       return;
     }
-    if (locks.troubles.empty()) {
+    if (scan.faults.empty()) {
       tell_about(server, {.check = "locks",
-                          .text = fmt::format("{} locks, {} read, all sound, {} behind others",
-                                              locks.known, read, behind(server, all))});
+                          .text = fmt::format("{0} locks, {0} read, all sound, {1} behind others",
+                                              scan.names, behind)});
       return;
     }
-    const Fault& first = locks.troubles.front();
+    const Fault& first = scan.faults.front();
     const bool denied = first.kind == FaultKind::denied;
-    tell_about(server,
-               {.grade = denied ? Grade::warn : Grade::fail,
-                .check = "locks",
-                .text = denied ? "not looked at: " + without_name(server, first.text)
-                               : fmt::format("{} of {} cannot be read: {}", locks.troubles.size(),
-                                             std::max(read, locks.troubles.size()),
-                                             without_name(server, first.text)),
-                .remedy = denied ? "run doctor with a certificate that permits all" : ""});
+    tell_about(server, {.grade = denied ? Grade::warn : Grade::fail,
+                        .check = "locks",
+                        .text = denied ? "not looked at: " + without_name(server, first.text)
+                                       : fmt::format("{} of {} cannot be read: {}", scan.failures,
+                                                     std::max(scan.names, scan.failures),
+                                                     without_name(server, first.text)),
+                        .remedy = denied ? "run doctor with a certificate that permits all" : ""});
   }
 
   // One after the other, so that each tells as much as it can.

@@ -282,9 +282,24 @@ void Inspection::run_until(const std::function<bool()>& done) {
   look_at_clock();
   while (!done() && !stopped_) {
     loop_.restart();
+    const auto before = Clock::now();
     loop_.run_one();
+    note_progress(Clock::now() - before);
   }
   timer_.cancel();
+}
+
+// The timer ends every wait after kLook. If a turn took much longer, this process was busy or
+// paused, and that time does not count against the servers.
+void Inspection::note_progress(Clock::duration turn) {
+  for (Server& server : servers_) {
+    const std::uint64_t progress = server.link->progress();
+    if (std::exchange(server.progress, progress) < progress) {
+      server.heard = Clock::now();
+    } else if (turn > 4 * kLook) {
+      server.heard = std::min(server.heard + turn - kLook, Clock::now());
+    }
+  }
 }
 
 void Inspection::look_at_clock() {

@@ -13,6 +13,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -47,6 +48,7 @@ class Inspection {
     std::optional<std::chrono::nanoseconds> greeted_after;
     std::deque<std::function<void()>> waiting;  // each asks one question
     std::size_t asked = 0;                      // questions without their answers
+    std::uint64_t progress = 0;                 // of the link, when it was last checked
     std::optional<Clock::time_point> opened;    // the latest time
     Clock::time_point heard{};                  // the latest sign of life, or when it was asked
   };
@@ -95,6 +97,7 @@ class Inspection {
   void run_until(const std::function<bool()>& done);
   void pause(std::chrono::milliseconds length);
   void stop();
+  [[nodiscard]] bool stopped() const { return stopped_; }
 
   [[nodiscard]] const Config& config() const { return config_; }
   [[nodiscard]] const Assembly& assembly() const { return assembly_; }
@@ -125,6 +128,7 @@ class Inspection {
   [[nodiscard]] Clock::duration grace_after(Clock::duration took) const;
   [[nodiscard]] bool majority_votes() const;
   [[nodiscard]] bool majority_has_answered() const;
+  void note_progress(Clock::duration turn);
   void look_at_clock();
 
   Config config_;

@@ -1,15 +1,13 @@
 // An Inspector over the configured servers.
-#include <fnmatch.h>
-
 #include <algorithm>
 #include <functional>
 #include <map>
-#include <set>
 #include <utility>
 
 #include "client/client_context.hpp"
 #include "client/host/clock.hpp"
 #include "client/inspect/inspection.hpp"
+#include "client/inspect/lock_scan.hpp"
 #include "client/inspect/lock_sights.hpp"
 #include "client/inspect/past_holds.hpp"
 #include "client/inspect/server_sights.hpp"
@@ -24,7 +22,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kMoment{200};
 constexpr std::chrono::milliseconds kLogin{10'000};  // while a live look goes on without it
-constexpr std::size_t kRememberedMax = 256;          // a small file each
+constexpr std::chrono::milliseconds kStragglerGrace{600};
+constexpr std::size_t kRememberedMax = 256;  // a small file each
 
 class ClusterInspector final : public Inspector {
  public:
@@ -33,15 +32,26 @@ class ClusterInspector final : public Inspector {
       : memory_(context.memory),
         live_(options.live),
         pool_(keeper ? std::make_unique<KeeperPool>(*keeper, context.paths.state_dir) : nullptr),
-        inspection_(context.present_config(), context.memory,
-                    {.answer = options.patience,
-                     .connect = options.live ? kMoment : options.patience + kMoment,
-                     .login = options.live ? kLogin : options.patience},
-                    pool_.get()) {}
+        inspection_(
+            context.present_config(), context.memory,
+            {.answer = options.patience,
+             .connect = options.live ? kMoment : options.patience + kMoment,
+             .login = options.live ? kLogin : options.patience,
+             .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt},
+            pool_.get()) {}
 
   ServersStatus servers() override {
     inspection_.connect();
-    return look_at_servers(inspection_);
+    auto [status, reports] = check_servers(inspection_);
+    for (std::size_t server = 0; server < reports.size(); ++server) {
+      if (!reports[server].warning.empty()) {
+        status.problems.push_back(status.servers[server].name + ": " + reports[server].warning);
+      }
+    }
+    if (std::string own = check_own_certificate(inspection_).text; !own.empty()) {
+      status.problems.push_back(std::move(own));
+    }
+    return std::move(status);
   }
 
   Result<LocksStatus> locks(const std::string& pattern) override {
@@ -50,48 +60,24 @@ class ClusterInspector final : public Inspector {
     }
     inspection_.connect();
     LocksStatus sight;
-    std::set<std::size_t> answered;                       // all that was asked
-    std::map<std::string, std::set<std::size_t>> wanted;  // by name, the servers that know it
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (inspection_.voter(server)) {
-        inspection_.ask(server, ListKeys{inspection_.place(server)}, [&, server](const Told& told) {
-          if (const auto* keys = std::get_if<Keys>(&told)) {
-            answered.insert(server);
-            for (const std::string& name : keys->names) {
-              if (::fnmatch(pattern.c_str(), name.c_str(), 0) == 0) {
-                wanted[name].insert(server);
-              }
-            }
-          } else if (const auto* fault = std::get_if<Fault>(&told)) {
-            sight.troubles.push_back(fault->text);
-          }
+    const auto scans =
+        scan_locks(inspection_, pattern, [&](const std::string& name, const auto& states) {
+          sight.locks.push_back(lock_sight(name, states, inspection_.size(), look(name, states)));
         });
-      }
-    }
-    inspection_.settle();
-    std::map<std::string, std::vector<ShownState>> shown;
-    for (const auto& [name, servers] : wanted) {
-      shown[name] = {};
-      for (const std::size_t server : servers) {
-        read(server, name, shown[name], [&, server](const Fault& fault) {
-          sight.troubles.push_back(fault.text);
-          if (fault.kind != FaultKind::denied) {
-            answered.erase(server);
-          }
-        });
-      }
-    }
-    inspection_.settle();
-    for (const auto& [name, states] : shown) {
-      if (!states.empty()) {
-        sight.locks.push_back(lock_sight(name, states, inspection_.size(), look(name, states)));
-      }
-    }
     sight.servers = servers_sight(inspection_);
     for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      const ServerScan& scan = scans[server];
       // One that has greeted meanwhile was not asked.
       ServerStatus& one = sight.servers.servers[server];
-      one.votes = one.votes && answered.contains(server);
+      one.votes = one.votes && scan.listed && scan.only_denied;
+      for (const Fault& fault : scan.faults) {
+        sight.troubles.push_back(fault.text);
+      }
+      if (scan.failures > scan.faults.size()) {
+        sight.troubles.push_back(one.name + ": " +
+                                 std::to_string(scan.failures - scan.faults.size()) +
+                                 " more locks cannot be read");
+      }
     }
     return sight;
   }
@@ -240,7 +226,10 @@ std::size_t ServersStatus::voting() const {
 }
 
 bool ServersStatus::has_majority() const {
-  return usable && (group.empty() ? reachable() == servers.size() : voting() >= majority);
+  const auto can_join = [](const ServerStatus& one) {
+    return one.reachable && one.trouble.empty();
+  };
+  return usable && (group.empty() ? std::ranges::all_of(servers, can_join) : voting() >= majority);
 }
 
 std::string ServersStatus::verdict() const {
@@ -248,6 +237,9 @@ std::string ServersStatus::verdict() const {
   std::string text = std::to_string(reachable()) + of_all + " lock servers reachable";
   if (!usable) {
     return text + ": this list of servers cannot be used, see the problem above";
+  }
+  if (group.empty() && reachable() == servers.size() && !has_majority()) {
+    return text + ": no group yet, and a server has a problem; fix that before the first call";
   }
   if (group.empty()) {
     return text + (has_majority() ? ": no group yet, the first call forms it"

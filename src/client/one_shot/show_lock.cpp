@@ -71,11 +71,15 @@ std::string own_text(const OwnHoldStatus& own) {
 }  // namespace
 
 Result<std::string> show_lock(const OneShotOptions& options) {
+  return show_lock(options, {.majority_is_enough = true});
+}
+
+Result<std::string> show_lock(const OneShotOptions& options, const InspectorOptions& inspecting) {
   if (const auto name = LockName::parse(options.name); !name) {
     return std::unexpected(name.error());
   }
   const auto own = own_hold(options.name, options.owner);
-  const auto inspector = Inspector::open({}, options.keeper);
+  const auto inspector = Inspector::open(inspecting, options.keeper);
   if (!inspector) {
     return std::unexpected(inspector.error());
   }
