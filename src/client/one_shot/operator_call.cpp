@@ -20,7 +20,7 @@ constexpr milliseconds kUndoLimit{5'000};
 }  // namespace
 
 Result<std::unique_ptr<OperatorCall>> OperatorCall::open(const std::string& given) {
-  auto context = ClientContext::load();
+  auto context = LockName::parse(given) ? ClientContext::load_for(given) : ClientContext::load();
   if (!context) {
     return std::unexpected(context.error());
   }
