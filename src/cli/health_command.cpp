@@ -9,6 +9,7 @@
 
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "transport/socket_address.hpp"
@@ -71,7 +72,7 @@ int health_command(std::span<const std::string> words) {
   if (live && reply.ends_with("here are /health /metrics\n")) {
     return print("ok\n");  // A released server has no /live page, but it has answered.
   }
-  const int printed = print(reply.substr(header + kHeaderEnd.size()));
+  const int printed = print(shown_lines(reply.substr(header + kHeaderEnd.size())));
   return reply.substr(0, header).contains(" 200 ") ? printed
                                                    : static_cast<int>(ExitStatus::not_held);
 }

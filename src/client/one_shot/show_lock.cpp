@@ -13,13 +13,14 @@
 #include "lock/quoted_text.hpp"
 #include "store/embedded_store.hpp"
 #include "store/files_store_check.hpp"
+#include "system/one_line.hpp"
 
 namespace dexlock {
 namespace {
 
 std::string holder_line(const HolderStatus& holder) {
   return fmt::format("    token {}, {}, {}, timeout {} ms + {} ms, heartbeat {}\n", holder.token,
-                     holder.who, sharing_text(holder.sharing), holder.timeout.count(),
+                     one_line(holder.who), sharing_text(holder.sharing), holder.timeout.count(),
                      holder.stop_timeout.count(),
                      holder.heartbeat ? std::to_string(*holder.heartbeat) : "none yet");
 }
@@ -31,20 +32,21 @@ std::string lock_text(const LockStatus& lock) {
     text += holder_line(holder);
   }
   if (!lock.closed.empty()) {
-    text += "    " + lock.closed + '\n';
+    text += "    " + one_line(lock.closed) + '\n';
   }
   if (!lock.waiters.empty()) {
     text += fmt::format("    waiting: {}\n", lock.waiters.size());
   }
   for (const WaiterStatus& waiter : lock.waiters) {
-    text += fmt::format("      {} {}\n", waiter.number, waiter.who);
+    text += fmt::format("      {} {}\n", waiter.number, one_line(waiter.who));
   }
   if (lock.value) {
     text += fmt::format("    value of token {}: {}\n", lock.value_token, quoted_text(*lock.value));
   }
   if (lock.last) {
-    text += fmt::format("    before: token {}, {}, {}\n", lock.last->token, lock.last->who,
-                        lock.last->how == "expired" ? "taken over" : lock.last->how);
+    text +=
+        fmt::format("    before: token {}, {}, {}\n", lock.last->token, one_line(lock.last->who),
+                    lock.last->how == "expired" ? "taken over" : lock.last->how);
   }
   return text;
 }
@@ -56,7 +58,7 @@ std::string summary(const OneLockStatus& seen) {
   }
   std::string holders;
   for (const HolderStatus& holder : seen.lock.holders) {
-    holders += (holders.empty() ? " is held by " : " and ") + holder.who;
+    holders += (holders.empty() ? " is held by " : " and ") + one_line(holder.who);
   }
   return !holders.empty() ? holders : seen.lock.closed.empty() ? " is free" : " is closed";
 }
@@ -93,13 +95,13 @@ Result<std::string> show_lock(const OneShotOptions& options, const InspectorOpti
   }
   std::string text = "lock " + options.name + summary(*seen) + '\n';
   if (own && *own) {
-    text += "  " + (*own)->owner + ": " + own_text(**own);
+    text += "  " + one_line((*own)->owner) + ": " + own_text(**own);
   }
   for (std::size_t server = 0; server < servers.servers.size(); ++server) {
     const std::string named = servers.servers[server].name + ": ";
     const LockOnServer& shown = seen->on_server[server];
     text += "  " + (shown.trouble.starts_with(named) ? "" : named) +
-            (shown.lock ? lock_text(*shown.lock) : shown.trouble + '\n');
+            (shown.lock ? lock_text(*shown.lock) : one_line(shown.trouble) + '\n');
   }
   for (const HolderStatus& holder : seen->lock.holders) {
     if (holder.lapsed) {
@@ -107,7 +109,7 @@ Result<std::string> show_lock(const OneShotOptions& options, const InspectorOpti
     }
   }
   for (const std::string& problem : servers.problems) {
-    text += "  note: " + problem + '\n';
+    text += "  note: " + one_line(problem) + '\n';
   }
   return text;
 }
