@@ -148,7 +148,7 @@ Result<bool> EmbeddedStore::keep_log() {
   return done ? Result<bool>(true) : std::unexpected(done.error());
 }
 
-// A server checks and replays the log before it listens, so that it does not start on a damaged one.
+// A server replays the log before it listens, so that it does not start with a damaged log.
 Result<void> EmbeddedStore::start_logging() {
   const auto writing = begin();
   if (!writing) {

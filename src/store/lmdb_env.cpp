@@ -17,7 +17,8 @@ constexpr MDB_dbi kMainDb =
     1;  // what mdb_dbi_open answers for the unnamed database; checked at open
 constexpr char kOwnMark = '\0';
 // What one transaction of ours can need at most, with pages of 4 KB: the texts of a whole batch
-// (EmbeddedStore::kItemsMax) or of a batch, their checksums, the branches above them, the list of free pages.
+// (EmbeddedStore::kItemsMax) or of a batch, their checksums, the branches above them, and the
+// list of free pages.
 constexpr std::size_t kRoomBytes = std::size_t{24} << 20U;
 constexpr std::size_t kRoomPages = kRoomBytes / 4096;
 constexpr unsigned kReadersMax =

@@ -3,7 +3,7 @@
 // the write lock next finds here what a killed one did not bring there.
 //
 //   PATH/log         entries one behind another, over what older batches have left (log_entry.hpp)
-//   PATH/log.state   how many entries there must be, and whether a server is running (log_state.hpp)
+//   PATH/log.state   the number of entries, and whether a server is running (log_state.hpp)
 //
 // The records say in which checkpoint they are (`log`), and go to the next one in the very commit
 // that brings a batch there. So an entry of their checkpoint is missing in them, and one of the
@@ -36,7 +36,7 @@ class RedoLog {
   //   store_damaged  it is missing
   static Result<std::unique_ptr<RedoLog>> open(const std::filesystem::path& path);
 
-  // Returns false until this process has replayed the log once, because a damaged log can look empty.
+  // Returns false until this process has replayed the log once: a damaged log can look empty.
   [[nodiscard]] bool empty() const;
 
   // Where the next entries belong: over what is there.

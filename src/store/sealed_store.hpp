@@ -26,8 +26,8 @@ class SealedStore {
 
   // As EmbeddedStore::meta().
   Result<std::optional<std::string>> meta(std::string_view name);
-  // Calls `each` with what is behind the key `after`, in order, as long as it returns true. A damaged
-  // or missing record has the text kDamagedText.
+  // Calls `each` with what is behind the key `after`, in order, as long as it returns true.
+  // A damaged or missing record has the text kDamagedText.
   using Each = std::function<bool(std::string_view key, std::string_view durable,
                                   const std::optional<std::string>& soft)>;
   Result<void> walk_after(std::string_view after, const Each& each);

@@ -17,8 +17,8 @@ namespace dexlock {
 inline constexpr std::chrono::minutes kCheckTimeMax{5};
 
 // store_damaged, naming the data file and what to do, unless all of each environment can be read.
-// Takes the write lock (for at most `wait`) while it checks the page structure. Nobody waits while it
-// verifies the checksums, unless the table of readers has no place for this process.
+// Takes the write lock (for at most `wait`) while it checks the page structure. Nobody waits
+// while it verifies the checksums, unless the table of readers has no place for this process.
 [[nodiscard]] Result<void> check_readable(WriteLock& lock, std::chrono::milliseconds wait,
                                           const std::vector<LmdbEnv*>& envs);
 
