@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::string_view kFile = "guard-trace";
 constexpr std::string_view kNewFile = "guard-trace.new";
-constexpr std::chrono::milliseconds kDeathLimit{5'000};
+constexpr std::chrono::milliseconds kKilledGuardLimit{5'000};
 
 std::string boot_id() { return read_whole("/proc/sys/kernel/random/boot_id").value_or("-\n"); }
 
@@ -100,7 +100,7 @@ bool kill_guard(const GuardTrace& trace) {
   }
   const ProcessHandle handle(*guard);
   handle.signal(SIGKILL);
-  return handle.exits_within(kDeathLimit);
+  return handle.exits_within(kKilledGuardLimit);
 }
 
 }  // namespace dexlock

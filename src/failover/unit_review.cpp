@@ -131,7 +131,7 @@ class UnitReviewer {
           unit.id().ends_with(".device")) {
         return UnitNames{};
       }
-      // Another unit from the package file keeps its own place in the order, unless it is a trigger.
+      // A listed unit keeps its own place in the order, unless it is a trigger.
       const bool listed = listed_.contains(unit.id());
       if (unit.is_trigger()) {
         attached.triggers.push_back(unit.id());
