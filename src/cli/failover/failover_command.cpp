@@ -253,7 +253,7 @@ int show_status(const FailoverOptions& options) {
 }
 
 int print_metrics() {
-  const auto inspector = Inspector::open({});
+  const auto inspector = Inspector::open({.majority_is_enough = true});
   if (!inspector) {
     return failed_by(inspector.error());
   }
