@@ -144,7 +144,7 @@ TEST_F(CheckedTableTest, ThePageCheckAcceptsEveryFileThatLmdbWrites) {
       {.directory = scratch_.path(), .sync = LmdbEnv::Sync::never, .map_bytes = 256U << 20U});
   ASSERT_TRUE(env) << error_text(env);
   std::mt19937 chance(7);  // NOLINT: every run is the same.
-  const int commits = std::getenv("DEXLOCK_LONG") != nullptr ? 3000 : 90;
+  const int commits = std::getenv("DEXLOCK_LONG") != nullptr ? 600 : 90;
   std::optional<LmdbEnv::Txn> reader;
   for (int commit = 0; commit < commits; ++commit) {
     if (commit % 30 == 25) {

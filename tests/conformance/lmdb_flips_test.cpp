@@ -1,5 +1,6 @@
 // Flips bits throughout every file of a native store. The server must answer correctly or refuse.
 // With DEXLOCK_LONG set, the test flips about 2,500 bits, including some in every header byte.
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <map>
@@ -9,21 +10,22 @@
 #include <variant>
 #include <vector>
 
-#include "embedded_store_fixture.hpp"
 #include "store/embedded_acceptor.hpp"
-#include "stored_files.hpp"
+#include "unit/embedded_store_fixture.hpp"
+#include "unit/stored_files.hpp"
 #include "wire/durable_text.hpp"
 
 namespace dexlock::embedded_store_fixture {
 namespace {
 
-class LmdbFlipsTest : public EmbeddedStoreTest {
+class LmdbFlipsTest : public ::testing::Test {
  protected:
   // There are enough locks for a branch page, and one of them needs an overflow page.
   static constexpr int kLocks = 24;
   static constexpr std::uint32_t kBeat = 77;
   static constexpr std::uint32_t kPromisedRound = 5;
 
+  [[nodiscard]] fs::path path() const { return scratch_.path() / "store"; }
   static std::string lock(int number) { return "lock" + std::to_string(number); }
   static Ballot ballot(std::uint32_t round) { return Ballot{1, round, {1, 7}, 0}; }
 
@@ -157,6 +159,7 @@ class LmdbFlipsTest : public EmbeddedStoreTest {
     EXPECT_GT(outcomes['l'] + outcomes['s'], 0);
   }
 
+  ScratchDirectory scratch_;
   std::string boot_;
 };
 
