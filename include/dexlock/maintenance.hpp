@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -69,6 +70,8 @@ struct MigrationOptions {
   std::string to;                     // the same, of the new lock servers
   std::chrono::milliseconds wait{0};  // until nobody holds it on the old ones
   std::function<void(const std::string&)> on_wait;  // what it waits for
+  // begin_migration() and migrate_locks() call this after each lock.
+  std::function<void(std::size_t done, std::size_t total)> on_progress{};
 };
 
 // Moves the lock to other lock servers: nobody gets it while it moves, those who come with the new
@@ -78,6 +81,14 @@ struct MigrationOptions {
 // besides: a group of the new servers that cannot count on from the old one's tokens is bad_config.
 DEXLOCK_API [[nodiscard]] Result<ChangeOutcome> migrate_lock(const MigrationOptions& options,
                                                              Remarks& remarks);
+
+// Moves each of the locks as migrate_lock() does, over one set of connections, and passes each
+// outcome to `on_outcome`. `options.name` is ignored.
+using MigrationHandler =
+    std::function<void(const std::string& name, const Result<ChangeOutcome>& outcome)>;
+DEXLOCK_API void migrate_locks(const MigrationOptions& options,
+                               const std::vector<std::string>& names, Remarks& remarks,
+                               const MigrationHandler& on_outcome);
 
 // Begins to move all locks: the old lock servers take no lock from then on that was never used
 // there, whoever asks, so that clients of the new ones may have it; and each that was used waits on

@@ -7,10 +7,12 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/progress_line.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
@@ -315,13 +317,19 @@ namespace {
 int migrate_each(const std::vector<std::string>& names, MigrationOptions& options,
                  const Telling& telling) {
   int worst = static_cast<int>(ExitStatus::ok);
-  for (const std::string& name : names) {
-    options.name = name;
-    Remarks remarks;
-    const auto outcome = migrate_lock(options, remarks);
-    worst = std::max(worst, told(name, outcome, remarks,
-                                 name + " is not moved: ", name + " has moved; ", telling));
-  }
+  ProgressLine progress;
+  options.on_progress = [&progress](std::size_t done, std::size_t total) {
+    progress.show("moving", done, total);
+  };
+  Remarks remarks;
+  migrate_locks(
+      options, names, remarks, [&](const std::string& name, const Result<ChangeOutcome>& outcome) {
+        if (!outcome || !outcome->done || telling.verbose || telling.json) {
+          progress.clear();
+        }
+        worst = std::max(worst, told(name, outcome, std::exchange(remarks, {}),
+                                     name + " is not moved: ", name + " has moved; ", telling));
+      });
   return worst;
 }
 
@@ -374,7 +382,12 @@ struct Moving {
     options.on_wait = said_once(telling.verbose);
     if (all) {
       Remarks remarks;
+      ProgressLine progress;
+      options.on_progress = [&progress](std::size_t done, std::size_t total) {
+        progress.show("preparing the new servers", done, total);
+      };
       auto begun = begin_migration(options, remarks);
+      progress.clear();
       complain_of(remarks, telling.verbose);
       if (!begun) {
         return failed_by(begun.error());

@@ -11,7 +11,9 @@
 namespace dexlock {
 namespace {
 
-constexpr std::chrono::milliseconds kNamesAnswerLimit{10'000};
+constexpr std::chrono::milliseconds kNamesConnectLimit{10'000};
+// A plain-file store needs several seconds to list 100,000 locks.
+constexpr std::chrono::milliseconds kNamesAnswerLimit{60'000};
 
 }  // namespace
 
@@ -25,8 +27,9 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
                 "then move each lock by its name");
   }
   Inspection inspection(context.config, context.memory,
-                        {.answer = kNamesAnswerLimit, .connect = kNamesAnswerLimit});
+                        {.answer = kNamesConnectLimit, .connect = kNamesConnectLimit});
   inspection.connect();
+  inspection.set_limits({.answer = kNamesAnswerLimit, .connect = kNamesConnectLimit});
   std::size_t done = 0;
   std::map<std::string, std::size_t> known;  // by so many of those that are done
   std::string troubles;
@@ -38,9 +41,7 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
     inspection.ask(server, CloseToNewNames{inspection.place(server), where_to},
                    [&](const Told& told) {
                      const auto* keys = std::get_if<Keys>(&told);
-                     if (keys != nullptr && keys->names.size() >= kNamesToldMax) {
-                       troubles += "; one has more locks than can be moved at once";
-                     } else if (keys != nullptr) {
+                     if (keys != nullptr) {
                        ++done;
                        for (const std::string& name : keys->names) {
                          ++known[name];

@@ -7,11 +7,13 @@
 
 #include "client/closed_text.hpp"
 #include "client/held_text.hpp"
+#include "client/host/used_groups.hpp"
 #include "client/one_shot/closed_names.hpp"
 #include "client/one_shot/operator_call.hpp"
 #include "client/one_shot/raise_epoch.hpp"
 #include "client/shown_holders.hpp"
 #include "dexlock/maintenance.hpp"
+#include "lock/lock_name.hpp"
 #include "lock/migration.hpp"
 
 namespace dexlock {
@@ -21,6 +23,8 @@ using std::chrono::milliseconds;
 
 // Looked at where only the lock servers matter.
 constexpr const char* kAnyName = "migrate";
+// If the open connections do not show the next lock within this time, new ones are opened.
+constexpr milliseconds kSwitchLimit{5'000};
 
 Result<ClientContext> context_of(const std::optional<std::string>& dir, std::string_view option) {
   if (!dir) {
@@ -57,6 +61,15 @@ class Side {
  public:
   Side(std::string name, ClientContext context, Remarks& remarks)
       : name_(std::move(name)), context_(std::move(context)), remarks_(remarks) {}
+
+  // Keeps the connections if they still work, so that many locks need only one login.
+  void switch_to(const std::string& name) {
+    name_ = name;
+    if (!call_ || !LockName::parse(name) || !view_over_open_connections()) {
+      call_.reset();
+      group_.reset();
+    }
+  }
 
   // Connects, if it is not connected.
   Result<void> look() {
@@ -105,7 +118,7 @@ class Side {
     if (auto connected = look(); !connected) {
       return std::unexpected(connected.error());
     }
-    auto outcome = Drain(call_->call(), call_->name(), on_wait).run(limit);
+    auto outcome = Drain(call_->call(), name_, on_wait).run(limit);
     call_.reset();  // its driver has another errand now
     return outcome;
   }
@@ -129,7 +142,25 @@ class Side {
     return text;
   }
 
+  [[nodiscard]] const LocalPaths& paths() const { return context_.paths; }
+
  private:
+  bool view_over_open_connections() {
+    OneShotCall& call = call_->call();
+    if (call.error()) {
+      return false;
+    }
+    call.switch_to(name_);
+    const bool viewed = call.again(
+        kSwitchLimit, [&call] { call.drive_apart().view(); },
+        [&call](const Event& event) {
+          if (std::holds_alternative<Viewed>(event)) {
+            call.finish();
+          }
+        });
+    return viewed && call.cluster().group()->epoch == group_->epoch;
+  }
+
   std::string name_;
   ClientContext context_;
   Remarks& remarks_;
@@ -166,8 +197,11 @@ Result<Migration> migration_between(Side& from, Side& to) {
 
 class MigrateCall {
  public:
-  MigrateCall(const MigrationOptions& options, Side from, Side to)
-      : options_(options), from_(std::move(from)), to_(std::move(to)) {}
+  MigrateCall(const MigrationOptions& options, const std::string& name, Side& from, Side& to)
+      : options_(options), from_(from), to_(to) {
+    from_.switch_to(name);
+    to_.switch_to(name);
+  }
 
   Result<ChangeOutcome> run() {
     if (auto known = look()) {
@@ -347,8 +381,8 @@ class MigrateCall {
   }
 
   const MigrationOptions& options_;
-  Side from_;
-  Side to_;
+  Side& from_;
+  Side& to_;
   Migration migration_;
   std::optional<ChangeOutcome> stopped_;
 };
@@ -356,13 +390,35 @@ class MigrateCall {
 }  // namespace
 
 Result<ChangeOutcome> migrate_lock(const MigrationOptions& options, Remarks& remarks) {
+  Result<ChangeOutcome> outcome;
+  migrate_locks(
+      options, {options.name}, remarks,
+      [&outcome](const std::string&, const Result<ChangeOutcome>& one) { outcome = one; });
+  return outcome;
+}
+
+void migrate_locks(const MigrationOptions& options, const std::vector<std::string>& names,
+                   Remarks& remarks, const MigrationHandler& on_outcome) {
   const auto both = contexts_of(options);
   if (!both) {
-    return std::unexpected(both.error());
+    for (const std::string& name : names) {
+      on_outcome(name, std::unexpected(both.error()));
+    }
+    return;
   }
-  return MigrateCall(options, Side(options.name, both->from, remarks),
-                     Side(options.name, both->to, remarks))
-      .run();
+  Side from(kAnyName, both->from, remarks);
+  Side to(kAnyName, both->to, remarks);
+  std::size_t handled = 0;
+  for (const std::string& name : names) {
+    const auto outcome = MigrateCall(options, name, from, to).run();
+    if (outcome && outcome->done) {
+      note_lock_moved(from.paths(), from.group().id, name);
+    }
+    on_outcome(name, outcome);
+    if (options.on_progress) {
+      options.on_progress(++handled, names.size());
+    }
+  }
 }
 
 Result<std::vector<std::string>> begin_migration(const MigrationOptions& options,
@@ -381,13 +437,18 @@ Result<std::vector<std::string>> begin_migration(const MigrationOptions& options
   if (!names) {
     return names;
   }
+  std::size_t handled = 0;
   for (const std::string& name : *names) {
-    const auto begun =
-        MigrateCall(options, Side(name, both->from, remarks), Side(name, both->to, remarks))
-            .begin();
-    if (!begun) {
+    if (const auto begun = MigrateCall(options, name, from, to).begin(); !begun) {
       return fail(begun.error().code, name + ": " + begun.error().text);
     }
+    if (options.on_progress) {
+      options.on_progress(++handled, names->size());
+    }
+  }
+  // From here on, the new servers are the right ones for every lock.
+  if (const auto noted = note_group_moved(from.paths(), migration->from, migration->to); !noted) {
+    remarks.warnings.push_back(noted.error().text);
   }
   return names;
 }
@@ -395,7 +456,11 @@ Result<std::vector<std::string>> begin_migration(const MigrationOptions& options
 Result<void> give_up_migration(const std::optional<std::string>& from) {
   const auto context = context_of(from, "--from");
   const auto names = context ? close_to_new_names(*context, "") : std::unexpected(context.error());
-  return names ? Result<void>() : std::unexpected(names.error());
+  if (!names) {
+    return std::unexpected(names.error());
+  }
+  const auto group = context->memory.group();
+  return group ? note_group_moved(context->paths, *group, *group) : Result<void>();
 }
 
 }  // namespace dexlock

@@ -84,6 +84,12 @@ bool OneShotCall::again(std::chrono::milliseconds limit, const std::function<voi
   return run_loop(limit);
 }
 
+void OneShotCall::switch_to(std::string name) {
+  driver_.reset();
+  held_by_dead_.reset();
+  name_ = std::move(name);
+}
+
 bool OneShotCall::run_loop(std::chrono::milliseconds limit) {
   end_within(limit);
   loop_.run();

@@ -43,6 +43,8 @@ class OneShotCall {
   // Goes on with the driver: `begin` is called first.
   bool again(std::chrono::milliseconds limit, const std::function<void()>& begin,
              std::function<void(const Event&)> on_event);
+  // Drops the driver and keeps the connections, so that again() can work on another lock.
+  void switch_to(std::string name);
   // Lets servers that are slower than the majority take what they were sent. Reports nothing more.
   void tell_the_rest(std::chrono::milliseconds limit);
   void finish();
