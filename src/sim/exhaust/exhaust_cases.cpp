@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lock/invariant.hpp"
+#include "sim/exhaust/exhaust_abandonment.hpp"
 #include "sim/exhaust/exhaust_forming.hpp"
 #include "sim/exhaust/exhaust_register.hpp"
 
@@ -381,6 +382,13 @@ void add_epochs(std::vector<ExhaustCase>& cases) {
                               "a hand-over, which the heir learns of in either epoch", heir));
 }
 
+void add_abandonment(std::vector<ExhaustCase>& cases) {
+  cases.push_back({"abandon", CaseSet::ci, "2 clients abandon a change that a paused one resumes",
+                   [](Mistake mistake) { return abandonment_space(3, mistake); }});
+  cases.push_back({"abandon-five", CaseSet::large, "the same with 5 servers",
+                   [](Mistake mistake) { return abandonment_space(5, mistake); }});
+}
+
 std::vector<ExhaustCase> all_cases() {
   std::vector<ExhaustCase> cases;
   add_register(cases);
@@ -393,6 +401,7 @@ std::vector<ExhaustCase> all_cases() {
   add_files(cases);
   add_ceiling(cases);
   add_epochs(cases);
+  add_abandonment(cases);
   return cases;
 }
 

@@ -87,6 +87,12 @@ constexpr std::array kMistakes{
                  "epochs-evict"},
     NamedMistake{Mistake::two_successors, "two-successors",
                  "two groups follow one epoch, each loaded from a majority of it", "epochs"},
+    NamedMistake{Mistake::abandoned_on_sight, "abandoned-on-sight",
+                 "a change that no server was seen to have entered is skipped", "abandon"},
+    NamedMistake{Mistake::rival_counted, "rival-counted",
+                 "a server that entered another change counts as sealed", "abandon"},
+    NamedMistake{Mistake::entry_overwritten, "entry-overwritten",
+                 "a server enters a second change with the same epoch number", "abandon"},
     NamedMistake{Mistake::evidence_counted, "evidence-counted",
                  "what was merely read from files counts as a vote", "files"},
 };

@@ -56,6 +56,9 @@ enum class Mistake : std::uint8_t {
   fence_not_loaded,
   boot_outlives_epoch,
   two_successors,
+  abandoned_on_sight,
+  rival_counted,
+  entry_overwritten,
   // plain files
   evidence_counted,
 };
