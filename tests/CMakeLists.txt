@@ -164,6 +164,11 @@ add_test(NAME chaos.packages
 set_tests_properties(chaos.selftest chaos.planted chaos.short chaos.packages PROPERTIES
   LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77)
 set_tests_properties(chaos.planted chaos.short chaos.packages PROPERTIES PROCESSORS 2)
+add_test(NAME chaos.soak_small COMMAND ${chaos}/soak --small ${PROJECT_BINARY_DIR}/bin)
+add_test(NAME chaos.soak
+         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" \"$1\"" ${chaos}/soak ${PROJECT_BINARY_DIR}/bin)
+set_tests_properties(chaos.soak_small chaos.soak PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
+set_tests_properties(chaos.soak PROPERTIES TIMEOUT 3600 RUN_SERIAL ON)
 
 add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run)
 set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)
