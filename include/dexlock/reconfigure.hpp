@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +20,15 @@
 
 namespace dexlock {
 
+struct ReconfigurationProgress {
+  // checking: the locks are being read, and nothing has changed yet. waiting: another client is
+  // copying the locks. copying: this client is copying them. Locks are unavailable in the last two.
+  enum class Stage { checking, waiting, copying };
+  Stage stage{};
+  std::size_t done = 0;   // locks
+  std::size_t total = 0;  // locks; 0 if unknown
+};
+
 struct ReconfigurationOptions {
   // The present list, as lock_servers has it: where neither this host remembers it nor the servers
   // tell it.
@@ -27,6 +37,11 @@ struct ReconfigurationOptions {
   // group, as a sign that this is meant; `status` and ReconfigurationPlan tell it. What only the
   // lost servers knew is forgotten: a holder, a value, a gate.
   std::optional<std::string> from_minority;
+  // With from_minority: the longest timeout plus stop timeout that any client uses. The remaining
+  // servers may not know every holder, so the change waits this long. The default is 60 seconds.
+  std::optional<std::chrono::milliseconds> longest_timeout{};
+  // This function is called often, on the caller's thread, and must return quickly.
+  std::function<void(const ReconfigurationProgress&)> on_progress{};
 };
 
 struct PlannedMember {
@@ -51,6 +66,11 @@ struct ReconfigurationPlan {
   // the latest may be forgotten.
   std::chrono::milliseconds wait{};
   std::vector<std::string> doubtful;
+  // These locks are damaged on so many servers that their holder and value are uncertain. They will
+  // be frozen, and the other locks are not affected.
+  std::vector<std::string> to_freeze{};
+  std::vector<std::string>
+      notes{};  // Each is a line that the operator should read before going on.
 };
 
 struct Reconfigured {
@@ -58,6 +78,8 @@ struct Reconfigured {
   std::size_t locks = 0;
   std::chrono::milliseconds pause{};  // that it took
   std::vector<std::string> troubles;  // servers that have to be brought there later, each one line
+  std::vector<std::string> frozen{};  // These damaged locks stay frozen until you unfreeze them.
+  std::vector<std::string> lost{};    // These damaged locks, named by their files, were not copied.
 };
 
 class DEXLOCK_API Reconfiguration {

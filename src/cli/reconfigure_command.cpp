@@ -7,11 +7,13 @@
 #include <CLI/CLI.hpp>
 #include <iostream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/json_text.hpp"
+#include "cli/text/progress_line.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
@@ -52,16 +54,41 @@ std::string plan_text(const ReconfigurationPlan& plan) {
     text += fmt::format("{:<7} {}{}\n", word_of(member.part), member.address,
                         member.trouble.empty() ? "" : "  (" + member.trouble + ")");
   }
-  text += fmt::format("{} locks, {} held; no lock answers for {} or less\n", plan.locks, plan.held,
-                      shown_time(plan.pause));
+  text += fmt::format("{} locks, {} held; locks will be unavailable for up to about {}\n",
+                      plan.locks, plan.held, shown_time(plan.pause));
   text += fmt::format("servers that may fail without harm: {} now, {} afterwards\n",
                       plan.may_fail_now, plan.may_fail_after);
-  text += names_text("held with a timeout that may end in that time", plan.too_brief);
-  text += names_text("the latest holder, value or gate may be forgotten of", plan.doubtful);
+  for (const std::string& note : plan.notes) {
+    text += shown_text(note) + '\n';
+  }
+  text +=
+      names_text("these locks may be lost by their holders, whose timeouts are shorter than that",
+                 plan.too_brief);
+  text +=
+      names_text("these locks are damaged on too many servers and will be frozen", plan.to_freeze);
+  text += names_text("these locks may have lost their latest holder, value or frozen state",
+                     plan.doubtful);
   if (plan.wait.count() > 0) {
-    text += fmt::format("first {} pass, so that no lease is left\n", shown_time(plan.wait));
+    text += fmt::format(
+        "the lost servers may have known other locks and holders, which cannot be listed\n"
+        "will wait {} for leases to expire; a job whose timeout plus stop timeout is longer may "
+        "still be running then, and its lock could get a second holder\n"
+        "if any client uses a longer timeout, pass it with --longest-timeout\n",
+        shown_time(plan.wait));
   }
   return text;
+}
+
+std::string_view activity_of(ReconfigurationProgress::Stage stage) {
+  switch (stage) {
+    case ReconfigurationProgress::Stage::checking:
+      return "checking";
+    case ReconfigurationProgress::Stage::waiting:
+      return "waiting for another client that is copying the locks";
+    case ReconfigurationProgress::Stage::copying:
+      return "copying";
+  }
+  return "";
 }
 
 std::string plan_json(const ReconfigurationPlan& plan, const Reconfigured* done) {
@@ -86,6 +113,8 @@ std::string plan_json(const ReconfigurationPlan& plan, const Reconfigured* done)
              .add("pause_ms", (done != nullptr ? done->pause : plan.pause).count())
              .add_json("too_brief", json_strings(plan.too_brief))
              .add_json("doubtful", json_strings(plan.doubtful))
+             .add_json("frozen", json_strings(done != nullptr ? done->frozen : plan.to_freeze))
+             .add_json("notes", json_strings(plan.notes))
              .add("wait_ms", plan.wait.count())
              .add_json("troubles",
                        json_strings(done != nullptr ? done->troubles : std::vector<std::string>()))
@@ -104,46 +133,36 @@ bool agrees() {
   return std::getline(std::cin, answer) && (answer == "y" || answer == "Y" || answer == "yes");
 }
 
-}  // namespace
-
-int reconfigure_command(std::span<const std::string> words) {
-  CLI::App app(
-      "Gives the group of lock servers the members that lock_servers lists now: replaces a lost "
-      "server, retires one, adds some. Locks stay with their holders, and waiters keep their "
-      "places. Run it on one host, then give the others the new list. After a crash, run it again.",
-      "dex-lock reconfigure");
-  app.group("Change a lock by hand");
-  app.footer(R"(examples:
-  # a server is lost: put another one into its place in lock_servers, then
-  dex-lock reconfigure
-  # what would happen?
-  dex-lock reconfigure --dry-run
-  # on a host that has never used the old list
-  dex-lock reconfigure --from 'lock1 lock2 lock3'
-  # two of three servers are lost for good; it says which id to type
-  dex-lock reconfigure --from-minority ID
-)");
-  std::string from;
-  std::string group;
-  bool yes = false;
-  bool dry_run = false;
-  bool json = false;
-  const auto* from_option =
-      app.add_option("--from", from, "the present list, if this host does not remember it")
-          ->type_name("SERVERS");
-  const auto* minority_option =
-      app.add_option("--from-minority", group,
-                     "a majority is lost for good: go on with what is left of this group")
-          ->type_name("GROUP");
-  app.add_flag("--yes", yes, "do not ask");
-  app.add_flag("--dry-run", dry_run, "only say what would be done");
-  app.add_flag("--json", json, "print one line of JSON");
-  if (const auto status = parse_words(app, words)) {
-    return *status;
+int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
+  for (const std::string& trouble : done.troubles) {
+    complain("not there yet, run this again once it answers: " + trouble);
   }
-  auto change = Reconfiguration::prepare(
-      {.from = from_option->count() > 0 ? std::optional(from) : std::nullopt,
-       .from_minority = minority_option->count() > 0 ? std::optional(group) : std::nullopt});
+  for (const std::string& name : done.frozen) {
+    complain(
+        fmt::format("the lock {0} was damaged on too many servers and is now frozen. Check "
+                    "that no job uses it, then run dex-lock unfreeze {0}",
+                    name));
+  }
+  for (const std::string& file : done.lost) {
+    complain(
+        fmt::format("the lock stored as {} was damaged on too many servers and could not be "
+                    "copied. Stop any job that holds it",
+                    file));
+  }
+  return print(json ? plan_json(plan, &done)
+                    : fmt::format("done: epoch {}, {} locks, unavailable for {}. Give the other "
+                                  "clients the new lock_servers when it suits\n",
+                                  done.epoch, done.locks, shown_time(done.pause)));
+}
+
+// Prints the plan, asks for confirmation, and carries the change out.
+int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool json) {
+  ProgressLine progress;
+  options.on_progress = [&progress](const ReconfigurationProgress& state) {
+    progress.show(activity_of(state.stage), state.done, state.total);
+  };
+  auto change = Reconfiguration::prepare(options);
+  progress.clear();
   if (!change) {
     return failed(change.error());
   }
@@ -164,16 +183,62 @@ int reconfigure_command(std::span<const std::string> words) {
     return static_cast<int>(ExitStatus::usage);
   }
   const auto done = (*change)->run();
-  if (!done) {
-    return failed(done.error());
+  progress.clear();
+  return done ? report_result(plan, *done, json) : failed(done.error());
+}
+
+}  // namespace
+
+int reconfigure_command(std::span<const std::string> words) {
+  CLI::App app(
+      "Gives the group of lock servers the members that lock_servers lists now: replaces a lost "
+      "server, retires one, adds some. Locks stay with their holders, and waiters keep their "
+      "places. Run it on one host, then give the others the new list. After a crash, run it again.",
+      "dex-lock reconfigure");
+  app.group("Change a lock by hand");
+  app.footer(R"(examples:
+  # a server is lost: put another one into its place in lock_servers, then
+  dex-lock reconfigure
+  # what would happen?
+  dex-lock reconfigure --dry-run
+  # on a host that has never used the old list
+  dex-lock reconfigure --from 'lock1 lock2 lock3'
+  # two of three servers are lost for good; it says which id to type
+  dex-lock reconfigure --from-minority ID --longest-timeout 1h
+)");
+  std::string from;
+  std::string group;
+  std::string longest;
+  bool yes = false;
+  bool dry_run = false;
+  bool json = false;
+  const auto* from_option =
+      app.add_option("--from", from, "the present list, if this host does not remember it")
+          ->type_name("SERVERS");
+  auto* minority_option =
+      app.add_option("--from-minority", group,
+                     "a majority is lost for good: go on with what is left of this group")
+          ->type_name("GROUP");
+  const auto* longest_option =
+      app.add_option("--longest-timeout", longest,
+                     "with --from-minority: the longest timeout plus stop timeout that any client "
+                     "uses; default 60s")
+          ->type_name("SECONDS")
+          ->needs(minority_option);
+  app.add_flag("--yes", yes, "do not ask");
+  app.add_flag("--dry-run", dry_run, "only say what would be done");
+  app.add_flag("--json", json, "print one line of JSON");
+  if (const auto status = parse_words(app, words)) {
+    return *status;
   }
-  for (const std::string& trouble : done->troubles) {
-    complain("not there yet, run this again once it answers: " + trouble);
+  ReconfigurationOptions options{
+      .from = from_option->count() > 0 ? std::optional(from) : std::nullopt,
+      .from_minority = minority_option->count() > 0 ? std::optional(group) : std::nullopt};
+  if (longest_option->count() > 0 && !read_duration(longest, kLeaseLimits, "--longest-timeout",
+                                                    options.longest_timeout.emplace())) {
+    return static_cast<int>(ExitStatus::usage);
   }
-  return print(json ? plan_json(plan, &*done)
-                    : fmt::format("done: epoch {}, {} locks, no answers for {}. Give the other "
-                                  "clients the new lock_servers when it suits\n",
-                                  done->epoch, done->locks, shown_time(done->pause)));
+  return change_servers(std::move(options), yes, dry_run, json);
 }
 
 }  // namespace dexlock

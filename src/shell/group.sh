@@ -5,20 +5,22 @@
 # root/proposed/eEPOCH   set once: the group in a later epoch, `GROUP EPOCH MEMBERS ADDRESSES BEFORE end`, with the
 #                        addresses of its members and of those of the epoch before.  The highest epoch counts
 # root/proposed/PID.CONNECTION.eEPOCH  what one connection has loaded for it; renamed into place, whole, by who begins
+# root/proposed/PID.CONNECTION.busy    while a connection copies locks: the time until which other clients should wait
 # root/sealed.ID.INCARNATION.eEPOCH    what was there when this epoch ended
 #
 # An epoch that has ended cannot come back: what could be renamed to its directory is gone before that is sealed.
 
 # shellcheck disable=SC2034,SC2154  # the variables of store.sh
-load='' whole='';
+load='' whole='' loads=0;
 change_group() {
   answer='! bad'; old=$field1;
   case $verb in X) close_to_new_names; return;; O) read_bytes "$old";; esac;
   case $verb$key in [EOB]1|?|?0*|?*[!0-9]*|???????????*) return;; esac;
   case $where:$old in *[!a-z0-9]*:*|*:*[!a-z0-9,]*) return;; esac;
   test ${#where} -le 64 && same_store || return;
-  case $verb in F) propose;; A) activate;; E) enter;; R) tell_sealed;; O) load;; B) begin;; esac; };
+  case $verb in F) propose;; A) activate;; E) enter;; R) tell_sealed;; O) load;; B) begin; mark_idle;; esac; };
 
+twice() { echo "$1" && echo "$1"; };          # The copy lets read_proposed detect damage.
 stands() { read_proposed && test "$group $epoch" = "$where $key"; };
 tell_proposed() {
   if read_proposed; then same_store && answer="= $group $epoch $members${before:+ $at $before}";
@@ -27,7 +29,7 @@ tell_proposed() {
 propose() {                                   # GROUP 1 MEMBERS
   test "$key" = 1 || return;
   if test ! -d "$dir/proposed"; then new_temp;
-    if mkdir "$temp" "$temp/ready" && echo "$where $key $old end" > "$temp/members"; then
+    if mkdir "$temp" "$temp/ready" && twice "$where $key $old end" > "$temp/members"; then
       sync_shared "$temp" "$temp/members" "$temp/ready" || return;
       mv -f "$temp" "$dir/proposed"; fi; rm -rf "$temp" "$dir/proposed/$temp_name"; fi;
   test -d "$dir/proposed" || { full "$dir"; return; };
@@ -45,7 +47,7 @@ enter() {                                     # GROUP EPOCH MEMBERS ADDRESSES BE
   entered="$where $key $old $field2 $field3" load='' whole='';
   for try in 1 2 3; do                        # again if a sweep from another host took it
     read_proposed && { test "$group" != "$where" || test "$epoch" -ge "$key"; } && break;
-    new_temp; mkdir "$temp" && echo "$entered end" > "$temp/e$key" && echo 'dex-lock files 2' > "$temp/format" &&
+    new_temp; mkdir "$temp" && twice "$entered end" > "$temp/e$key" && echo 'dex-lock files 2' > "$temp/format" &&
       flush "$temp/e$key" "$temp/format" "$temp" && mv -f "$temp/format" "$dir/format" &&
       { test -d "$dir/proposed" || mv -f "$temp" "$dir/proposed"; ln "$temp/e$key" "$dir/proposed/e$key"; };
     rm -rf "$temp" "$dir/proposed/$temp_name"; done;
@@ -82,35 +84,49 @@ sync_all() {                                  # of $1, however many files there 
     test $count != 0 || flush "$@" || return; done;
   test $count = 0 || flush "$@"; };
 
-tell_sealed() {                               # GROUP EPOCH: `v NAME VALUE end` for each lock, then `. NUMBER OF LOCKS`
-  where=sealed.$where.$incarnation.e$key; test -d "$dir/$where" || { answer='! gone'; return; };
+# These let other clients wait for a change in progress instead of repeating its work.  They are only a hint.
+mark_busy() { now=$(date +%s); case $now in ''|*[!0-9]*) ;; *) echo $((now + $1)) > "$dir/proposed/$$.$connection.busy";; esac; };
+mark_idle() { rm -f "$dir/proposed/$$.$connection.busy"; };
+is_busy() {
+  set +f; set -- "$dir"/proposed/[0-9]*.busy; set -f;
+  for file do pid=${file##*/}; pid=${pid%%.*}; read_line "$file"; now=$(date +%s);
+    case $pid:$line:$now in "$$":*|*::*|*:|*[!0-9:]*) continue;; esac;
+    test "$line" -ge "$now" && test "$line" -le $((now + 3600)) && kill -0 "$pid" && return; done; return 1; };
+
+# GROUP EPOCH.  Prints `k KEY CONTENT` for each lock, then `v NAME VALUE end` if it is readable, and last `. NUMBER OF LOCKS`.
+tell_sealed() {
+  where=sealed.$where.$incarnation.e$key;
+  test -d "$dir/$where" || { answer='! gone'; if is_busy; then answer='! busy'; fi; return; };
+  mark_busy 3; set +f; set -- "$dir/$where"/*; set -f; mark_busy $((3 + $# / 2000)); count=0 files=;
   if ! sync_all "$dir/$where" || ! flush "$dir"; then answer='! sync'; return; fi;
-  set +f; set -- "$dir/$where"/*; set -f; count=0 files=;
   for file do key=${file##*/};
-    case $key in m.*) test ! -d "$dir/$where/${key#m.}" || continue;; '*'|*.*) continue;; esac;
+    case $key in m.*) key=${key#m.}; test ! -d "$dir/$where/$key" || continue;; '*'|*.*) continue;; esac;
+    case $key in *[!a-z0-9_%-]*) continue;; esac;
     set +f; set -- "$file"/p.*; set -f; pointer=${1##*/p.}; content=${pointer#*.} count=$((count + 1));
-    if test $# != 1 || ! is_pointer "$pointer"; then answer="! corrupt $where/$key"; return; fi;
-    files="$files $key/c.${content%.*}"; test $((count % 500)) != 0 || tell_contents || return; done;
-  tell_contents && answer=". $count"; };
-tell_contents() {                             # of $files, from now on none
+    if test $# = 1 && is_pointer "$pointer"; then content=${content%.*}; files="$files $key/c.$content"; else content=-; fi;
+    echo "$id k $key $content"; test $((count % 500)) != 0 || tell_contents; done;
+  tell_contents; mark_idle; answer=". $count"; };
+tell_contents() {                             # Prints $files and empties it.  The last line ends a file that lacks its newline.
   # shellcheck disable=SC2086
-  test -z "$files" || (cd "$dir/$where" && exec sed "s/^/$id v /" $files) || { answer="! corrupt $where"; return 1; };
+  test -z "$files" || { (cd "$dir/$where" && exec sed "s/^/$id v /" $files); echo "$id v -"; };
   files=; };
 
 read_bytes() {                                # $1 of them, behind the request; the last one is a newline
   bytes=; while test "$1" -gt ${#bytes}; do part=$(dd bs=$(($1 - ${#bytes})) count=1; echo .);
     test "$part" != . || exit; bytes=$bytes${part%.}; done; bytes=${bytes%"$newline"}; };
-load() {                                      # GROUP EPOCH BYTES all|more: KEY,KEY... and NAME VALUE for each; or none
+load() {                                      # GROUP EPOCH BYTES all|more: KEY,KEY... and [^CHECKSUM] NAME VALUE for each
   stands || return; answer=ok; test ! -d "$dir/$where.$incarnation.e$key" || return;
   if test -z "$load"; then load=$dir/proposed/$$.$connection.e$key; mkdir "$load"; fi;
   test -d "$load" || { full "$dir"; return; }; test "$field2" != all || whole=1;
+  mark_busy $((3 + loads / 10)); loads=$((loads + 1));
   # shellcheck disable=SC2086  # splits at blanks, and then at commas
   set -- $bytes; test $# != 0 || return 0; old=$1; shift;
   case $old in *[!a-z0-9_%,-]*) answer='! bad'; rm -rf "$load"; return;; esac; IFS=,;
   # shellcheck disable=SC2086
   { cd "$load" && mkdir -p -- $old; } || answer=; cd /;
-  for key in $old; do IFS=' '; test $# -gt 1 && echo "$1 $2 end" > "$load/$key/c.0-loaded" &&
-      true > "$load/$key/p.0.0-loaded.0" && true > "$load/m.$key" && shift 2 || answer=; done;
+  for key in $old; do IFS=' '; content=0-loaded; case ${1-} in '^'*) content=$content${1#?}; shift;; esac;
+    test $# -gt 1 && echo "$1 $2 end" > "$load/$key/c.$content" &&
+      true > "$load/$key/p.0.$content.0" && true > "$load/m.$key" && shift 2 || answer=; done;
   test -n "$answer" || { rm -rf "$load"; full "$dir"; }; };
 
 begin() {                                     # GROUP EPOCH

@@ -1,13 +1,18 @@
 // How an embedded acceptor joins a group, and goes from one epoch of it to the next.
 #include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "lock/lock_name.hpp"
+#include "register/abandonment.hpp"
 #include "store/embedded_acceptor.hpp"
 #include "store/kept_record.hpp"
 #include "wire/durable_text.hpp"
 #include "wire/group_text.hpp"
 #include "wire/sealed_text.hpp"
+#include "wire/soft_lists.hpp"
 
 namespace dexlock {
 namespace {
@@ -22,6 +27,26 @@ Result<Group> read_group(std::string_view text) {
   auto group = parse_group(text);
   return group ? Result<Group>(std::move(*group))
                : fail(Errc::store_damaged, "the store's note of its group is damaged");
+}
+
+// Tickets only order the queue, so damaged ones are dropped.
+std::string_view readable_tickets(const std::optional<std::string>& soft) {
+  constexpr std::string_view kTickets = ";t=";
+  const auto at = soft ? soft->find(kTickets) : std::string::npos;
+  if (at == std::string::npos) {
+    return "-";
+  }
+  const std::string_view tickets = std::string_view(*soft).substr(at + kTickets.size());
+  return parse_tickets(tickets) ? tickets : "-";
+}
+
+// Between entering an epoch and beginning it, only a client that loads the store writes to it. The
+// result is a hint that saves other clients from repeating that work.
+bool was_just_written(const std::filesystem::path& store) {
+  std::error_code error;
+  const auto written = std::filesystem::last_write_time(store / "records" / "data.mdb", error);
+  return !error && std::chrono::abs(std::filesystem::file_time_type::clock::now() - written) <
+                       std::chrono::seconds(1);
 }
 
 }  // namespace
@@ -111,10 +136,10 @@ Result<Group> EmbeddedAcceptor::enter(const Group& group) {
     if (standing && stands->id != group.id) {
       return fail(Errc::bad_config, "this store belongs to the group " + stands->id);
     }
-    if (standing && stands->epoch == group.epoch && stands->members == group.members) {
+    if (standing && same_change(*stands, group)) {
       return std::nullopt;
     }
-    if (standing && stands->epoch >= group.epoch) {
+    if (standing && !may_enter(*stands, group)) {
       return fail(Errc::bad_config,
                   "this store has entered epoch " + std::to_string(stands->epoch.value) +
                       " of its group, with the members " + members_text(stands->members));
@@ -172,6 +197,10 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
   if (!known) {
     return std::unexpected(known.error());
   }
+  if (known->proposed && known->proposed->epoch == asked.epoch && !known->active &&
+      was_just_written(store_->path())) {
+    return fail(Errc::store_busy, "another client is copying the locks");
+  }
   if (!known->sealed || known->proposed->id != asked.group || *known->sealed != asked.epoch) {
     return fail(Errc::store_gone, "this store keeps no records of that epoch");
   }
@@ -181,12 +210,9 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
     if (name == kSuccessorKey) {
       return true;
     }
-    constexpr std::string_view kTickets = ";t=";
-    const auto tickets = soft ? soft->find(kTickets) : std::string::npos;
-    add_sealed(found.parts, name, kept.substr(0, kept.find('~')),
-               tickets == std::string::npos
-                   ? "-"
-                   : std::string_view(*soft).substr(tickets + kTickets.size()));
+    const std::string_view durable = kept.substr(0, kept.find('~'));
+    add_sealed(found.parts, name, parse_durable(durable) ? durable : kDamagedRecord,
+               readable_tickets(soft));
     found.more = found.parts.size() > kSealedPartsMax;
     return !found.more;
   };

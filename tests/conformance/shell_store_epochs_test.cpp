@@ -75,7 +75,8 @@ TEST_P(ShellStoreEpochs, LeavesOneAndBeginsTheNext) {
   EXPECT_THAT(greeting_, HasSubstr(" proposed=gid:2:" + members() +
                                    " active=- at=ann@one,two before=three,one sealed=1 dir="));
   EXPECT_EQ(all_of(*store, "R gid 1"),
-            (std::vector<std::string>{"v A v1 end", "v B/ v2 end", ". 2"}));
+            (std::vector<std::string>{"k a 0-w", "k b%2f 0-w", "v A v1 end", "v B/ v2 end", "v -",
+                                      ". 2"}));
 
   EXPECT_EQ(store->ask("B gid 2"), "! unloaded");
   EXPECT_EQ(store->ask(load(2, "a,b%2f A v3 B/ v4", "more")), "ok");
@@ -159,16 +160,31 @@ TEST_P(ShellStoreEpochs, ADamagedLockIsNotTakenForAnAbsentOne) {
   const auto store = open_used();
   store->ask("E " + entry(2));
   const fs::path sealed = root_ / ("sealed." + where_);
-  const auto last = [&] { return all_of(*store, "R gid 1").back(); };
-  EXPECT_EQ(last(), ". 2");
+  const auto lines = [&] { return all_of(*store, "R gid 1"); };
+  const std::vector<std::string> without_a{"k a -", "k b%2f 0-w", "v B/ v2 end", "v -", ". 2"};
   fs::rename(sealed / "a" / "p.0.0-w.0", sealed / "a" / "gone");
-  EXPECT_THAT(last(), StartsWith("! corrupt "));
+  EXPECT_EQ(lines(), without_a);
   fs::remove_all(sealed / "a");
-  EXPECT_THAT(last(), StartsWith("! corrupt ")) << "the mark m.a tells that it was there";
+  EXPECT_THAT(lines(), ::testing::UnorderedElementsAreArray(without_a))
+      << "the mark m.a tells that it was there";
   fs::remove(sealed / "m.a");
-  EXPECT_EQ(last(), ". 1");
+  EXPECT_EQ(lines().back(), ". 1");
   fs::remove(sealed / "b%2f" / "c.0-w");
-  EXPECT_THAT(last(), StartsWith("! corrupt "));
+  EXPECT_EQ(lines(), (std::vector<std::string>{"k b%2f 0-w", "v -", ". 1"}));
+}
+
+TEST_P(ShellStoreEpochs, IsBusyWhileAnotherConnectionLoadsIt) {
+  const auto loader = open_used();
+  loader->ask("E " + entry(2));
+  const auto other = open();
+  EXPECT_EQ(other->ask("R gid 2"), "! gone");
+  // Each batch extends the period, so the result does not depend on how fast this test runs.
+  for (int batch = 0; batch < 40; ++batch) ASSERT_EQ(loader->ask(load(2, "", "more")), "ok");
+  EXPECT_EQ(other->ask("R gid 2"), "! busy");
+  EXPECT_EQ(loader->ask("R gid 2"), "! gone") << "a client does not wait for itself";
+  ASSERT_EQ(loader->ask(load(2, "a A v")), "ok");
+  ASSERT_EQ(loader->ask("B gid 2"), "ok " + place(2));
+  EXPECT_EQ(other->ask("R gid 2"), "! gone");
 }
 
 // What an earlier epoch was loaded with cannot come back as its directory when that is sealed.
@@ -187,7 +203,8 @@ TEST_P(ShellStoreEpochStops, AStoppedBeginnerComesToNothing) {
   stopped.go();
   EXPECT_EQ(slow->answer("1"), "! sealed");
   EXPECT_FALSE(fs::exists(root_ / place(2)));
-  EXPECT_EQ(all_of(*store, "R gid 2"), (std::vector<std::string>{"v A v3 end", ". 1"}));
+  EXPECT_EQ(all_of(*store, "R gid 2"),
+            (std::vector<std::string>{"k a 0-loaded", "v A v3 end", "v -", ". 1"}));
   EXPECT_EQ(names_in(root_ / "proposed"), (std::vector<std::string>{"e2", "e3", "members"}));
 }
 
@@ -208,7 +225,8 @@ TEST_P(ShellStoreEpochStops, AnyoneCompletesWhatWasKilled) {
     EXPECT_THAT(greeting_, StartsWith("dex-lock 1 files inc=" + incarnation_));
     ASSERT_EQ(next->ask("E " + entry(2)), "= " + entry(2));
     EXPECT_EQ(all_of(*next, "R gid 1"),
-              (std::vector<std::string>{"v A v1 end", "v B/ v2 end", ". 2"}));
+              (std::vector<std::string>{"k a 0-w", "k b%2f 0-w", "v A v1 end", "v B/ v2 end", "v -",
+                                        ". 2"}));
     ASSERT_EQ(next->ask(load(2, "a,b%2f A v3 B/ v4")), "ok");
     ASSERT_EQ(next->ask("B gid 2"), "ok " + place(2));
     EXPECT_EQ(next->ask("D " + place(2) + " a"), "= 0.0-loaded.0 A v3");

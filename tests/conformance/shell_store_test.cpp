@@ -42,7 +42,7 @@ TEST_P(ShellStore, FormsAndActivatesAGroup) {
   EXPECT_EQ(store->ask("A gid 1"), "ok " + where);
   EXPECT_EQ(store->ask("A gid 1"), "ok " + where);
   EXPECT_EQ(store->ask("G " + where + " k"), "-");
-  EXPECT_EQ(text_of(root_ / "proposed" / "members"), "gid 1 a,b,c end\n");
+  EXPECT_EQ(text_of(root_ / "proposed" / "members"), "gid 1 a,b,c end\ngid 1 a,b,c end\n");
   open();
   EXPECT_THAT(greeting_,
               HasSubstr(" proposed=gid:1:a,b,c active=" + where + " dir=" + root_.native()));

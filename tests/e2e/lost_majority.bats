@@ -1,6 +1,4 @@
 # dex-lock reconfigure --from-minority: two of three lock servers are lost for good.
-#
-# It waits for a minute at least, in which every lease runs out.
 
 bats_require_minimum_version 1.5.0
 load ../failover/cluster.bash
@@ -27,7 +25,7 @@ goes_on() {
   [[ $output == *"name just that id"* ]]
   run -0 operator dex-lock reconfigure --dry-run --from-minority "$group"
   [[ $output == *job* ]]
-  run -0 operator dex-lock reconfigure --yes --from-minority "$group"
+  run -0 operator dex-lock reconfigure --yes --from-minority "$group" --longest-timeout 5
   run -0 operator dex-lock status
   [[ $output == *"3 of 3 lock servers reachable: a majority"* ]]
   # Once the lease of the first one is over.
@@ -37,12 +35,13 @@ goes_on() {
 
 # half_done NAME...: the group of a, b and c was about to get these members
 half_done() {
-  listed new "$@"
-  operator timeout -s KILL "$(printf 0.%03d $((RANDOM % 200 + 10)))" dex-lock reconfigure --yes >>killed 2>&1 || true
-  dex-lock status >/dev/null 2>&1 || return 0
-  listed new a b c
-  operator dex-lock reconfigure --yes >>killed 2>&1
-  return 1
+  local name
+  for name; do delaying "slow$name" "$name" load; done
+  listed new "${@/#/slow}"
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  for name; do eventually test -e "slow$name.sock.delayed"; done
+  kill -KILL "${PID[change]}"
+  for name; do kill -KILL "${PID[slow$name]}"; done
 }
 
 @test "the group goes on with the server that is left" {
@@ -59,7 +58,7 @@ half_done() {
   up a b c d e f
   listed conf a b c
   before=$(get-lock --owner first --print-token job 5)
-  eventually half_done a b d
+  half_done a b d
   lost b
   lost c
   lost d
@@ -71,7 +70,7 @@ half_done() {
   up a b c d e
   listed conf a b c
   before=$(get-lock --owner first --print-token job 5)
-  eventually half_done a d e
+  half_done a d e
   lost d
   lost e
   listed new a b c

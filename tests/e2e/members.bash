@@ -38,3 +38,20 @@ listed() {
 operator() {
   DEXLOCK_CONF=$PLACE/new within "$PATIENCE" "$@"
 }
+
+# addresses NAME...: prints a list for --from
+addresses() {
+  local name
+  for name; do address "$name"; done | xargs
+}
+
+# epoch DIRECTORY: prints the epoch of the group that the list in this directory leads to
+epoch() {
+  DEXLOCK_CONF=$PLACE/$1 dex-lock status --json | json 'd["epoch"]'
+}
+
+# delaying PROXY SERVER VERB: starts a proxy that is listed like a native server; see delaying-proxy
+delaying() {
+  beside "$1" "$BATS_TEST_DIRNAME/delaying-proxy" "$PLACE/$1.sock" "$PLACE/$2.sock" "$3"
+  eventually test -S "$1.sock"
+}

@@ -1,10 +1,11 @@
-// Which locks there are, and who holds them, as lock servers tell: those that vote, and those that
-// keep what they had when their epoch ended.
+// Reads every lock from the servers of a group before its members change, to find out how much
+// there is to copy, which locks are held, and what cannot be read.
 //
 // Threads: one.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <span>
@@ -12,19 +13,25 @@
 #include <vector>
 
 #include "client/inspect/inspection.hpp"
+#include "lease/timing.hpp"
 #include "lock/record.hpp"
-#include "register/sealed_record.hpp"
 
 namespace dexlock {
 
-// Settles `inspection`. Who does not answer tells of nothing.
-using KnownLocks = std::map<std::string, std::vector<Holder>>;
-[[nodiscard]] KnownLocks known_locks(Inspection& inspection, std::span<const std::size_t> servers);
+struct KnownLocks {
+  std::vector<std::string> names;  // sorted
+  std::uint64_t bytes = 0;         // of one copy of all records
+  std::map<std::string, std::vector<Holder>> held;
+  Nanoseconds longest_lease{};  // This is the longest time after which any holder has stopped.
+  std::map<std::string, std::vector<std::size_t>> damaged_on;  // Maps a lock to servers.
+  std::map<std::size_t, std::string> unreadable;  // Maps a server to the reason why it failed.
+};
 
-// Asks a server for all that it had when that epoch ended, answered in settle(). `end` gets the
-// last answer: SealedRecords, or why there are not all.
-void read_sealed(Inspection& inspection, std::size_t server, const ReadSealed& from,
-                 const std::function<void(const SealedRecord&)>& each,
-                 const Inspection::ToldHandler& end);
+using SurveyProgress = std::function<void(std::size_t done, std::size_t total)>;
+
+// Reads from servers that vote, and from servers that keep the locks of an epoch that has ended.
+// The Inspection must have no requests in flight.
+[[nodiscard]] KnownLocks known_locks(Inspection& inspection, std::span<const std::size_t> servers,
+                                     const SurveyProgress& on_progress);
 
 }  // namespace dexlock

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -17,16 +18,30 @@
 
 namespace dexlock {
 
+struct SuccessionOptions {
+  // True for the client that has just decided the change. Locks still work at that point, so it
+  // waits for every new member. Any other client is ending an outage and waits for a majority only,
+  // but leaves the work to a client that is already making progress.
+  bool decided_here = false;
+  std::function<void(std::size_t locks)> on_copied = {};  // is called often
+  std::function<void()> on_deferred = {};                 // is called often
+};
+
 struct SuccessionReport {
+  Group group;  // The change that has begun. It is a replacement if the given one was abandoned.
   std::size_t locks = 0;
   std::chrono::milliseconds pause{};  // from when the first server was sealed
   std::vector<std::string> troubles;  // of servers that are not there yet, each one line
+  std::vector<std::string> frozen;    // These locks were unreadable on too many servers.
+  std::vector<std::string> unnamed;   // So were the locks with these file names, which are lost.
 };
 
-// `config`: how to reach servers; its list does not matter.
+// `config` says how to reach servers. Its list is tried in addition to the addresses in `next`,
+// because this host may know the servers by other names.
 //   no_quorum   too few old members were sealed, or too few new ones have begun: do it again
 //   bad_config  the group has gone on to another epoch meanwhile
-[[nodiscard]] Result<SuccessionReport> complete_succession(Config config, const Group& next);
+[[nodiscard]] Result<SuccessionReport> complete_succession(Config config, const Group& next,
+                                                           const SuccessionOptions& options = {});
 
 // Those of this epoch of the group, and of the one before.
 [[nodiscard]] Result<std::vector<ServerEntry>> servers_around(const Group& group);

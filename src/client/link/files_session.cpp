@@ -1,17 +1,20 @@
 #include "client/link/files_session.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "client/link/sealed_files_reader.hpp"
 #include "lock/escape.hpp"
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
 #include "shell/store_text.hpp"
+#include "store/content_checksum.hpp"
 #include "store/shell_acceptor.hpp"
 #include "wire/durable_text.hpp"
 #include "wire/group_text.hpp"
@@ -25,6 +28,9 @@ constexpr std::uint32_t kNumberMax = 999'999'999;
 // So much, and one record more, is loaded at once: few processes on the server for many locks. Some
 // shells end at 64 KB.
 constexpr std::size_t kLoadBytes = 40'000;
+
+// Beyond this many locks, one that was only read is not cached: a listing reads every lock once.
+constexpr std::size_t kLocksCachedMax = 4096;
 
 class FilesSession final : public Conversation {
  public:
@@ -51,6 +57,7 @@ class FilesSession final : public Conversation {
     if (name != kSuccessorKey) {
       latest_ = id;
     }
+    lock.only_read = lock.only_read && std::holds_alternative<Read>(request);
     lock.waiting.push_back({request, std::move(handler)});
     if (lock.waiting.size() == 1) {
       advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
@@ -82,6 +89,8 @@ class FilesSession final : public Conversation {
         const auto facts = facts_of(result);
         handler(facts ? Told(*facts) : cannot_tell());
       });
+    } else if (std::holds_alternative<TryCommit>(question)) {
+      try_write(std::move(handler));
     } else if (const auto* quiet = std::get_if<AskQuiet>(&question)) {
       send("Q " + where_text(quiet->where) + ' ' + key_file_name(quiet->key),
            [this, handler = std::move(handler)](std::string_view result) {
@@ -97,6 +106,8 @@ class FilesSession final : public Conversation {
       });
     }
   }
+
+  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
 
   bool on_line(std::string_view line) override {
     const auto blank = line.find(' ');
@@ -145,6 +156,7 @@ class FilesSession final : public Conversation {
   struct Lock {
     std::optional<ShellAcceptor> acceptor;
     std::deque<Waiting> waiting;  // the first one is under way
+    bool only_read = true;
   };
   struct Expected {
     std::uint32_t number = 0;
@@ -195,8 +207,26 @@ class FilesSession final : public Conversation {
     lock.waiting.pop_front();
     if (!lock.waiting.empty()) {
       advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
+    } else if (lock.only_read && locks_.size() > kLocksCachedMax) {
+      locks_.erase(id);
     }
     handler(std::move(*output.reply));
+  }
+
+  // The time includes one round trip.
+  void try_write(Link::ToldHandler handler) {
+    send("W", [this, begun = std::chrono::steady_clock::now(),
+               handler = std::move(handler)](std::string_view result) {
+      if (result == "ok") {
+        handler(CommitTook{std::chrono::steady_clock::now() - begun});
+      } else if (result.starts_with("! write")) {
+        handler(Fault{FaultKind::full, options_.server +
+                                           ": cannot write its store; check whether its disk is "
+                                           "full or read-only, and the directory's permissions"});
+      } else {
+        handler(cannot_tell());
+      }
+    });
   }
 
   Told cannot_tell() const {
@@ -240,12 +270,13 @@ class FilesSession final : public Conversation {
   struct Listing {
     Keys keys;
     std::size_t awaited = 1;  // answers
+    std::optional<Fault> fault;
     Link::ToldHandler handler;
 
     void answered() {
       if (--awaited == 0) {
         std::ranges::sort(keys.names);
-        handler(std::move(keys));
+        handler(fault ? Told(*fault) : Told(std::move(keys)));
       }
     }
   };
@@ -262,18 +293,21 @@ class FilesSession final : public Conversation {
                              : Fault{FaultKind::not_member,
                                      options_.server + ": its store is gone, or was replaced"});
       } else if (listing->keys.names.size() + listing->awaited > kNamesToldMax) {
-        return;
+        listing->fault = too_many_names(options_.server);
       } else if (is_digest_key(result.substr(2))) {
+        ++progress_;
         ++listing->awaited;
         look_up(where, std::string(result.substr(2)), listing);
       } else if (const auto name = name_of_key(result.substr(2))) {
+        ++progress_;
         listing->keys.names.push_back(*name);
       }
     });
   }
 
   void look_up(const Where& where, const std::string& key, std::shared_ptr<Listing> listing) {
-    send("G " + where_text(where) + ' ' + key, [key, listing](std::string_view result) {
+    send("G " + where_text(where) + ' ' + key, [this, key, listing](std::string_view result) {
+      ++progress_;
       const auto parts = split_fields(result, ' ', 4);
       if (parts && parts->size() == 4 && LockName::parse((*parts)[2]) &&
           key_file_name((*parts)[2]) == key) {
@@ -284,48 +318,15 @@ class FilesSession final : public Conversation {
   }
 
   void read_sealed(const ReadSealed& asked, Link::ToldHandler handler) {
-    struct Reading {
-      SealedRecords sealed;
-      std::size_t told = 0;
-      bool damaged = false;
-    };
     teach();
     send("R " + asked.group + ' ' + std::to_string(asked.epoch.value),
-         [this, after = asked.after, reading = std::make_shared<Reading>(),
+         [this, reader = std::make_shared<SealedFilesReader>(options_.server, asked.after),
           handler = std::move(handler)](std::string_view result) {
-           auto& records = reading->sealed.records;
-           if (result.starts_with("v ")) {
-             ++reading->told;
-             auto record = sealed_record(result);
-             reading->damaged |= !record;
-             if (record && record->name != kSuccessorKey && record->name > after) {
-               records.push_back(std::move(*record));
-             }
-           } else if (result == "! gone") {
-             handler(Fault{FaultKind::not_member,
-                           options_.server + ": its store keeps no records of that epoch"});
-           } else if (reading->damaged || result != ". " + std::to_string(reading->told)) {
-             handler(Fault{FaultKind::corrupt, options_.server +
-                                                   ": the files of the locks that it had are "
-                                                   "damaged; what the other servers had will do"});
-           } else {
-             std::ranges::sort(records, {}, &SealedRecord::name);
-             handler(std::move(reading->sealed));
+           ++progress_;
+           if (auto complete = reader->on_result(result)) {
+             handler(std::move(*complete));
            }
          });
-  }
-
-  // `v NAME VALUE end`
-  static std::optional<SealedRecord> sealed_record(std::string_view result) {
-    const auto parts = split_fields(result, ' ', 4);
-    if (!parts || parts->size() != 4 || (*parts)[3] != "end") {
-      return std::nullopt;
-    }
-    const auto durable = parse_durable((*parts)[2].substr(0, (*parts)[2].find('~')));
-    if (!durable || ((*parts)[1] != kSuccessorKey && !LockName::parse((*parts)[1]))) {
-      return std::nullopt;
-    }
-    return SealedRecord{.name = std::string((*parts)[1]), .durable = *durable, .tickets = {}};
   }
 
   struct Load {
@@ -343,7 +344,8 @@ class FilesSession final : public Conversation {
     std::string values;
     for (const SealedRecord& record : asked.records) {
       keys += (keys.empty() ? "" : ",") + key_file_name(record.name);
-      values += ' ' + record.name + ' ' + durable_text(record.durable);
+      const std::string value = durable_text(record.durable);
+      values += " ^" + content_checksum(record.name, value) + ' ' + record.name + ' ' + value;
       if (keys.size() + values.size() > kLoadBytes) {
         load_some(asked.where, std::exchange(keys, {}) + std::exchange(values, {}), false, load);
       }
@@ -412,6 +414,7 @@ class FilesSession final : public Conversation {
   Write write_;
   FilesSessionOptions options_;
   std::uint32_t next_;
+  std::uint64_t progress_ = 0;
   bool greeting_holds_ = true;
   std::deque<Expected> expected_;  // without a handler: of another process
   bool taught_ = false;

@@ -1,6 +1,9 @@
 // reconfigure: gives the group other members, a step at a time.
 #include "dexlock/reconfigure.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <iterator>
 #include <memory>
@@ -13,36 +16,43 @@
 #include "client/inspect/inspection.hpp"
 #include "client/inspect/known_locks.hpp"
 #include "client/inspect/succession.hpp"
-#include "client/one_shot/operator_call.hpp"
+#include "client/one_shot/present_group.hpp"
 #include "client/one_shot/raise_epoch.hpp"
+#include "client/one_shot/successor_call.hpp"
+#include "client/one_shot/target_checks.hpp"
 #include "client/remembered_servers.hpp"
+#include "client/server_link.hpp"
 #include "lease/timing.hpp"
-#include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
-#include "register/successor.hpp"
+#include "register/abandonment.hpp"
 
 namespace dexlock {
 namespace {
 
 using std::chrono::milliseconds;
+using ChangeStage = ReconfigurationProgress::Stage;
 
-constexpr Inspection::Limits kLimits{.answer = milliseconds(10'000),
-                                     .connect = milliseconds(10'000)};
 constexpr milliseconds kCreationLimit{10'000};
 constexpr milliseconds kLook{20};
+// A plain-file store needs several seconds to list 100,000 locks.
+constexpr Inspection::Limits kSurveyLimits{.answer = milliseconds(60'000),
+                                           .connect = kPlanningLimits.connect};
 
 // What a change takes at least, and for each lock: in a native store, in plain files.
 constexpr milliseconds kPauseLeast{300};
 constexpr std::chrono::microseconds kPausePerLock{30};
 constexpr std::chrono::microseconds kPausePerFile{3'000};
+constexpr std::chrono::microseconds kPausePerKilobyte{50};
+constexpr std::chrono::microseconds kPausePerKilobyteOfFiles{1'000};
 
 // Holders that the lost servers alone knew have the usual lease, or one like those that are known.
 constexpr milliseconds kLeastWait{60'000};
 
-std::vector<std::string> addresses_of(const std::vector<ServerEntry>& servers) {
-  std::vector<std::string> addresses;
-  std::ranges::transform(servers, std::back_inserter(addresses), &ServerEntry::shown);
-  return addresses;
+milliseconds estimated_pause(const KnownLocks& locks, bool plain_files) {
+  const auto for_locks = (plain_files ? kPausePerFile : kPausePerLock) * locks.names.size();
+  const auto for_bytes =
+      (plain_files ? kPausePerKilobyteOfFiles : kPausePerKilobyte) * (locks.bytes / 1000);
+  return kPauseLeast + std::chrono::ceil<milliseconds>(for_locks + for_bytes);
 }
 
 bool is_etcd(const Config& config) {
@@ -51,16 +61,20 @@ bool is_etcd(const Config& config) {
   });
 }
 
+class MemberChange;
+Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
+                                               const ReconfigurationOptions& options);
+
 class MemberChange final : public Reconfiguration {
  public:
   MemberChange(ClientContext context, ReconfigurationOptions options)
       : context_(std::move(context)),
         options_(std::move(options)),
-        target_(context_.config, std::nullopt, kLimits) {}
+        target_(context_.config, std::nullopt, kPlanningLimits) {}
 
   // False: a change that somebody had left half-way is complete now; all is to be looked at anew.
-  // `completed`: that one, if it was done before.
-  Result<bool> look(std::optional<Group>& completed) {
+  // `completed` lists the changes that earlier calls have completed.
+  Result<bool> look(std::vector<Group>& completed) {
     if (context_.config.embedded_default) {
       return fail(Errc::bad_config,
                   "there is no list of lock servers; write the one that there shall be into "
@@ -75,17 +89,26 @@ class MemberChange final : public Reconfiguration {
     if (auto all = all_answer(); !all) {
       return std::unexpected(all.error());
     }
-    auto present = find_present();
+    // Locks may be unavailable right now, so this comes before any wait for other servers.
+    const auto latest = group_of_new_list(target_);
+    if (latest && *latest && !all_vote_in(**latest) && complete_earlier(**latest, completed)) {
+      return false;
+    }
+    auto present = find_present_group(context_, target_, options_.from);
     if (!present) {
       return std::unexpected(present.error());
     }
-    before_.emplace(context_);
-    before_->config.servers = std::move(*present);
-    before_->memory = memory_of_servers(before_->paths.state_dir, before_->config);
-    return look_at_present(completed);
+    if (present->unfinished && complete_earlier(*present->unfinished, completed)) {
+      return false;
+    }
+    if (auto planned = make_plan(std::move(*present)); !planned) {
+      return std::unexpected(planned.error());
+    }
+    return true;
   }
 
   [[nodiscard]] const ReconfigurationPlan& plan() const override { return plan_; }
+  [[nodiscard]] const Group& group() const { return group_; }
 
   Result<Reconfigured> run() override {
     return plan_.changes
@@ -107,16 +130,22 @@ class MemberChange final : public Reconfiguration {
       return std::unexpected(same.error());
     }
     // Those who are left cannot decide; who typed the group's id has.
-    const auto decided = options_.from_minority ? Result<Group>(next) : decide(next);
+    const auto decided =
+        options_.from_minority ? Result<Group>(next) : propose_successor(*before_, next);
     if (!decided) {
       return std::unexpected(decided.error());
     }
-    auto report = complete_succession(context_.config, *decided);
-    if (!report) {
-      return std::unexpected(report.error());
+    const bool is_ours = same_change(*decided, next);
+    auto report = complete_change(*decided, is_ours);
+    if (!report && !is_ours) {
+      return abandon_and_restart(*decided, report.error());
     }
-    if (*decided != next) {
-      return was_faster();
+    if (!report) {
+      return fail(report.error().code,
+                  report.error().text + ". Fix these servers and run dex-lock reconfigure again");
+    }
+    if (!same_change(report->group, next)) {
+      return std::unexpected(changed_meanwhile());
     }
     if (auto noted = context_.memory.remember_group(next); !noted) {
       report->troubles.push_back(noted.error().text);
@@ -124,7 +153,9 @@ class MemberChange final : public Reconfiguration {
     return Reconfigured{.epoch = next.epoch.value,
                         .locks = report->locks,
                         .pause = report->pause,
-                        .troubles = std::move(report->troubles)};
+                        .troubles = std::move(report->troubles),
+                        .frozen = std::move(report->frozen),
+                        .lost = std::move(report->unnamed)};
   }
 
  private:
@@ -146,117 +177,154 @@ class MemberChange final : public Reconfiguration {
                       "every server of the new list must answer, or not be in it: " + silent);
   }
 
-  // The list that leads to the group as it is.
-  Result<std::vector<ServerEntry>> find_present() {
-    const Group* latest = nullptr;
+  // Returns false if a server of the new list has entered this epoch without beginning it.
+  [[nodiscard]] bool all_vote_in(const Group& epoch) const {
     for (std::size_t server = 0; server < target_.size(); ++server) {
-      const auto& proposed = identity(server).proposed;
-      if (!proposed || (!identity(server).active && proposed->epoch.value == 1)) {
-        continue;
-      }
-      if (latest != nullptr && latest->id != proposed->id) {
-        return fail(Errc::bad_config,
-                    target_.server(server).shown +
-                        " belongs to another group than the others of the new list: empty its "
-                        "store's directory if nobody needs its locks, or leave it out");
-      }
-      if (latest == nullptr || latest->epoch < proposed->epoch) {
-        latest = &*proposed;
+      const ServerIdentity& one = identity(server);
+      if (one.proposed && same_change(*one.proposed, epoch) && !one.active) {
+        return epoch.epoch.value == 1;
       }
     }
-    if (latest != nullptr && latest->epoch.value > 1) {
-      latest_ = *latest;
-      return parse_server_entries(latest->addresses);
-    }
-    if (options_.from) {
-      return parse_servers("--from", *options_.from);
-    }
-    if (latest == nullptr) {
-      return own_store();
-    }
-    if (const auto known = context_.memory.members().of(latest->id)) {
-      return parse_server_entries(*known);
-    }
-    std::set<std::string> listed;
-    for (std::size_t server = 0; server < target_.size(); ++server) {
-      listed.insert(identity(server).incarnation);
-    }
-    if (std::ranges::includes(listed, latest->members)) {
-      return context_.config.servers;
-    }
-    return fail(Errc::bad_config,
-                "this host does not remember which servers the group has now; name them: "
-                "--from 'SERVER SERVER ...', as lock_servers had them");
+    return true;
   }
 
-  // The locks of this user on this machine, if there are any.
-  Result<std::vector<ServerEntry>> own_store() const {
-    auto own = embedded_config();
-    if (!own) {
-      return std::unexpected(own.error());
+  void report_progress(ChangeStage stage, std::size_t done, std::size_t total) const {
+    if (options_.on_progress) {
+      options_.on_progress({.stage = stage, .done = done, .total = total});
     }
-    std::error_code ignored;
-    if (std::filesystem::exists(own->servers.front().path, ignored)) {
-      return std::move(own->servers);
-    }
-    return fail(Errc::bad_config,
-                "none of these lock servers has ever had a lock. Name the servers whose locks they "
-                "shall have: --from 'SERVER SERVER ...'. If there are none, just use them");
   }
 
-  Result<bool> look_at_present(std::optional<Group>& completed) {
-    auto present = std::make_unique<Inspection>(before_->config, std::nullopt, kLimits);
-    present->connect();
-    auto half = present->assembly().half_entered();
-    if (const auto& now = present->assembly().group();
-        latest_ && (!now || now->epoch < latest_->epoch)) {
-      half = latest_;  // those who entered it may be none of these, or be lost
+  Result<SuccessionReport> complete_change(const Group& change, bool decided_here) const {
+    return complete_succession(
+        context_.config, change,
+        {.decided_here = decided_here,
+         .on_copied =
+             [this](std::size_t locks) {
+               report_progress(ChangeStage::copying, locks, plan_.locks);
+             },
+         .on_deferred = [this] { report_progress(ChangeStage::waiting, 0, plan_.locks); }});
+  }
+
+  // Returns true if it has just completed `change`. Each change is tried once.
+  bool complete_earlier(const Group& change, std::vector<Group>& completed) {
+    const auto is_same = [&change](const Group& other) { return same_change(other, change); };
+    if (std::ranges::any_of(completed, is_same) || (stuck_ && is_same(stuck_->first))) {
+      return false;
     }
-    if (half && half != completed) {
-      completed = half;
-      const auto done = complete_succession(context_.config, *half);
-      if (done) {
-        return false;
-      }
-      if (!options_.from_minority) {
-        return fail(done.error().code,
-                    "an earlier change of the group cannot be completed: " + done.error().text +
-                        ". If what it needs is lost for good: --from-minority " + half->id);
-      }
+    const auto done = complete_change(change, false);
+    if (done) {
+      completed.push_back(change);
+    } else {
+      stuck_.emplace(change, done.error());
     }
-    const auto& group = present->assembly().group();
-    if (half && options_.from_minority && (!group || group->epoch < half->epoch)) {
-      group_ = *half;  // nobody has begun it, and nobody will
-      auto around = servers_around(*half);
+    return done.has_value();
+  }
+
+  // An earlier change was decided and cannot finish. The group first moves to that change's epoch
+  // with the members it has, which rules the change out. Then this change is planned again.
+  Result<Reconfigured> abandon_and_restart(const Group& decided, const Error& why) {
+    if (decided.members == group_.members || addresses_.empty()) {
+      return std::unexpected(cannot_complete(why));
+    }
+    const auto replacement =
+        propose_replacement(*before_, replacement_for(decided, group_, addresses_));
+    const auto done =
+        replacement ? complete_change(*replacement, true) : std::unexpected(replacement.error());
+    if (!done) {
+      return std::unexpected(cannot_complete(why));
+    }
+    if (!same_change(done->group, *replacement)) {
+      return std::unexpected(changed_meanwhile());
+    }
+    ReconfigurationOptions again = options_;
+    again.from = fmt::format("{}", fmt::join(addresses_, " "));
+    const auto change = prepared(context_, again);
+    auto changed = change ? (*change)->run() : std::unexpected(change.error());
+    if (changed) {
+      changed->pause += done->pause;
+      std::ranges::copy(done->frozen, std::back_inserter(changed->frozen));
+      std::ranges::copy(done->unnamed, std::back_inserter(changed->lost));
+    }
+    return changed;
+  }
+
+  [[nodiscard]] Error cannot_complete(const Error& why) const {
+    return Error{why.code, "an earlier change of the group cannot be completed: " + why.text +
+                               ". If what it needs is lost for good: --from-minority " +
+                               (stuck_ ? stuck_->first.id : group_.id)};
+  }
+
+  // Sets group_. After the loss of a majority, it may connect to more servers.
+  Result<void> choose_group(PresentGroup& present) {
+    const auto& group = present.servers->assembly().group();
+    if (present.unfinished && options_.from_minority &&
+        (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
+      group_ = *present.unfinished;  // nobody has begun it, and nobody will
+      auto around = servers_around(group_);
       if (!around) {
         return std::unexpected(around.error());
       }
-      before_->config.servers = std::move(*around);
-      present = std::make_unique<Inspection>(before_->config, std::nullopt, kLimits);
-      present->connect();
-    } else if (const AssemblyProblem* problem = present->assembly().fatal_problem()) {
-      return fail(Errc::bad_config, problem->text);
-    } else if (!group) {
-      return fail(Errc::no_quorum, "the present group of lock servers cannot be found: " +
-                                       present->assembly().waiting_for());
-    } else {
-      group_ = *group;
+      Config config = context_.config;
+      config.servers = std::move(*around);
+      present.servers = std::make_unique<Inspection>(config, std::nullopt, kPlanningLimits);
+      present.servers->connect();
+      return {};
     }
+    if (stuck_ && !options_.from_minority &&
+        (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
+      return std::unexpected(cannot_complete(stuck_->second));
+    }
+    if (const AssemblyProblem* problem = present.servers->assembly().fatal_problem()) {
+      return fail(Errc::bad_config, problem->text);
+    }
+    if (!group) {
+      return fail(Errc::no_quorum, "the present group of lock servers cannot be found: " +
+                                       present.servers->assembly().waiting_for());
+    }
+    group_ = *group;
+    return {};
+  }
+
+  Result<void> make_plan(PresentGroup present) {
+    if (auto chosen = choose_group(present); !chosen) {
+      return chosen;
+    }
+    if (auto joinable = check_stores_can_join(target_, group_); !joinable) {
+      return joinable;
+    }
+    Inspection& servers = *present.servers;
+    before_.emplace(context_);
+    before_->config.servers = servers.config().servers;
+    before_->memory = memory_of_servers(before_->paths.state_dir, before_->config);
+    addresses_ = member_addresses(servers, group_);
     plan_ = {.group = group_.id, .epoch = group_.epoch.value};
-    const std::vector<std::size_t> left = latest_voters(*present, group_);
+    const std::vector<std::size_t> left = latest_voters(servers, group_);
     if (left.empty()) {
       return fail(Errc::no_quorum, "no lock server answers that has had the locks of this group");
     }
-    survivors_ = shown(*present, left);
-    plan_members(*present);
+    survivors_ = shown(servers, left);
+    plan_members(servers);
     const std::size_t needed = majority(group_.members.size());
-    if (auto may = may_go_on(votes(*present), needed); !may) {
-      return std::unexpected(may.error());
+    if (auto may = may_go_on(votes(servers, group_), needed); !may) {
+      return may;
     }
     plan_.may_fail_now = left.size() - std::min(needed, left.size());
     plan_.may_fail_after = target_.size() - majority(target_.size());
-    count_locks(*present, left);
-    return true;
+    if (!present.note.empty()) {
+      plan_.notes.push_back(std::move(present.note));
+    }
+    if (auto checked = check_locks(servers, left); !checked) {
+      return checked;
+    }
+    if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
+        pending && pending->members != wanted().members) {
+      plan_.pause *= 2;
+      plan_.notes.push_back(fmt::format(
+          "an earlier change to {} was decided but not carried out; it will be completed if its "
+          "servers are available, and abandoned otherwise",
+          fmt::join(pending->addresses, " ")));
+    }
+    return {};
   }
 
   static std::vector<std::string> shown(const Inspection& present,
@@ -267,16 +335,18 @@ class MemberChange final : public Reconfiguration {
     return addresses;
   }
 
-  [[nodiscard]] std::size_t votes(const Inspection& present) const {
+  [[nodiscard]] static std::size_t votes(const Inspection& present, const Group& group) {
     std::size_t votes = 0;
     for (std::size_t server = 0; server < present.size(); ++server) {
       const auto& greeting = present.server(server).greeting;
-      votes += present.server(server).connected && greeting->identity.active == group_.id &&
-                       greeting->identity.proposed == group_
-                   ? 1U
-                   : 0U;
+      votes += present.server(server).connected && votes_in(greeting->identity, group) ? 1U : 0U;
     }
     return votes;
+  }
+
+  [[nodiscard]] static bool votes_in(const ServerIdentity& identity, const Group& group) {
+    return identity.active == group.id && identity.proposed &&
+           same_change(*identity.proposed, group);
   }
 
   void plan_members(const Inspection& present) {
@@ -284,8 +354,7 @@ class MemberChange final : public Reconfiguration {
     bool was_away = false;  // and has to be loaded anew
     for (std::size_t server = 0; server < target_.size(); ++server) {
       const bool member = std::ranges::binary_search(group_.members, identity(server).incarnation);
-      was_away =
-          was_away || (member && (identity(server).proposed != group_ || !identity(server).active));
+      was_away = was_away || (member && !votes_in(identity(server), group_));
       if (member) {
         stay.insert(identity(server).incarnation);
       }
@@ -303,8 +372,16 @@ class MemberChange final : public Reconfiguration {
       }
     }
     plan_.changes = was_away || stay.size() != target_.size() ||
-                    stay.size() != group_.members.size() ||
-                    (group_.epoch.value > 1 && wanted().addresses != group_.addresses);
+                    stay.size() != group_.members.size() || has_new_addresses();
+  }
+
+  // The first epoch records no addresses, so only this host's saved list can show a move.
+  [[nodiscard]] bool has_new_addresses() const {
+    if (group_.epoch.value > 1) {
+      return wanted().addresses != group_.addresses;
+    }
+    const auto saved = context_.memory.members().of(group_.id);
+    return saved && !std::ranges::is_permutation(*saved, shown_names(context_.config));
   }
 
   Result<void> may_go_on(std::size_t voters, std::size_t needed) const {
@@ -325,41 +402,80 @@ class MemberChange final : public Reconfiguration {
                           " answer. If the others are lost for good: --from-minority " + group_.id);
   }
 
-  // As one of the servers shows them; if a majority is lost, as all do that are left.
-  void count_locks(Inspection& present, std::span<const std::size_t> left) {
-    const KnownLocks locks = known_locks(present, options_.from_minority ? left : left.first(1));
-    const auto uses_files = [](const ServerEntry& entry) {
-      return entry.kind == ServerEntry::Kind::ssh;
-    };
-    const bool files = std::ranges::any_of(context_.config.servers, uses_files) ||
-                       std::ranges::any_of(before_->config.servers, uses_files);
-    plan_.locks = locks.size();
-    plan_.wait = options_.from_minority ? kLeastWait : milliseconds(0);
-    plan_.pause = kPauseLeast + std::chrono::ceil<milliseconds>(
-                                    (files ? kPausePerFile : kPausePerLock) * plan_.locks);
-    for (const auto& [name, holders] : locks) {
-      look_at_holders(name, holders);
-      if (options_.from_minority) {
-        plan_.doubtful.push_back(name);
+  // Reads every lock from every server, so that no surprise is left for after the sealing.
+  Result<void> check_locks(Inspection& present, std::span<const std::size_t> left) {
+    present.set_limits(kSurveyLimits);
+    KnownLocks locks = known_locks(present, left, [this](std::size_t done, std::size_t total) {
+      report_progress(ChangeStage::checking, done, total);
+    });
+    const std::size_t needed =
+        majority(options_.from_minority ? left.size() : group_.members.size());
+    const std::size_t readable = left.size() - locks.unreadable.size();
+    if (readable < needed && plan_.changes) {
+      std::string text = fmt::format(
+          "the locks must be readable on {} of the present lock servers, but are on only {}",
+          needed, readable);
+      for (const auto& [server, why] : locks.unreadable) {
+        text += "; " + why;
+      }
+      return fail(Errc::no_quorum, text + ". Nothing was changed");
+    }
+    plan_repairs(present, locks, readable, needed);
+    plan_.locks = locks.names.size();
+    plan_.held = locks.held.size();
+    plan_.pause = estimated_pause(locks, uses_plain_files(target_) || uses_plain_files(present));
+    for (const auto& [name, holders] : locks.held) {
+      // A holder renews every fifth of its lease.
+      if (std::ranges::any_of(holders, [this](const Holder& holder) {
+            return holder.terms.lease * 4 / 5 <= plan_.pause;
+          })) {
+        plan_.too_brief.push_back(name);
       }
     }
+    if (auto fits = plan_.changes ? check_capacity(target_, locks) : Result<void>(); !fits) {
+      return fits;
+    }
+    if (options_.from_minority) {
+      plan_wait(locks);
+      plan_.doubtful = std::move(locks.names);
+    }
+    return {};
   }
 
-  void look_at_holders(const std::string& name, const std::vector<Holder>& holders) {
-    plan_.held += holders.empty() ? 0U : 1U;
-    // A holder renews every fifth of its lease.
-    if (std::ranges::any_of(holders, [this](const Holder& holder) {
-          return holder.terms.lease * 4 / 5 <= plan_.pause;
-        })) {
-      plan_.too_brief.push_back(name);
+  // Every member is loaded afresh in the next epoch, so a change also repairs damaged records.
+  void plan_repairs(const Inspection& present, const KnownLocks& locks, std::size_t readable,
+                    std::size_t needed) {
+    std::size_t repaired = 0;
+    for (const auto& [name, servers] : locks.damaged_on) {
+      const auto damaged = static_cast<std::size_t>(std::ranges::count_if(
+          servers, [&locks](std::size_t server) { return !locks.unreadable.contains(server); }));
+      if (readable < needed + damaged) {
+        plan_.to_freeze.push_back(name);
+      } else {
+        ++repaired;
+      }
     }
-    for (const Holder& holder : holders) {
-      const auto whole = observation_time(holder.terms, true, kDriftPpm);
-      plan_.wait = options_.from_minority
-                       ? std::max(plan_.wait, std::chrono::ceil<milliseconds>(whole))
-                       : milliseconds(0);
+    if (repaired > 0) {
+      plan_.notes.push_back(fmt::format(
+          "locks that are damaged on some servers and will be restored from the others: {}",
+          repaired));
     }
+    for (const auto& [server, why] : locks.unreadable) {
+      plan_.notes.push_back(
+          fmt::format("the locks on {} cannot be read ({})", present.server(server).shown, why));
+    }
+    plan_.changes = plan_.changes || (!locks.damaged_on.empty() && readable >= needed);
   }
+
+  void plan_wait(const KnownLocks& locks) {
+    const Nanoseconds unknown_holders =
+        options_.longest_timeout
+            ? observation_time({.lease = *options_.longest_timeout, .drift_ppm = kDriftPpm}, true,
+                               kDriftPpm)
+            : Nanoseconds(kLeastWait);
+    plan_.wait = std::chrono::ceil<milliseconds>(std::max(unknown_holders, locks.longest_lease));
+  }
+
   Result<void> create_stores() {
     std::string trouble;
     for (std::size_t server = 0; server < target_.size(); ++server) {
@@ -384,7 +500,7 @@ class MemberChange final : public Reconfiguration {
 
   // Time has passed since: somebody may have used the new servers, or the lost ones are back.
   Result<void> all_is_as_seen() const {
-    Inspection now(context_.config, std::nullopt, kLimits);
+    Inspection now(context_.config, std::nullopt, kPlanningLimits);
     now.connect();
     for (std::size_t server = 0; server < now.size(); ++server) {
       const auto& greeting = now.server(server).greeting;
@@ -397,9 +513,9 @@ class MemberChange final : public Reconfiguration {
     if (!options_.from_minority) {
       return {};
     }
-    Inspection before(before_->config, std::nullopt, kLimits);
+    Inspection before(before_->config, std::nullopt, kPlanningLimits);
     before.connect();
-    if (votes(before) >= majority(group_.members.size())) {
+    if (votes(before, group_) >= majority(group_.members.size())) {
       return fail(Errc::bad_config,
                   "a majority of the present lock servers answers again: no need for "
                   "--from-minority");
@@ -423,7 +539,7 @@ class MemberChange final : public Reconfiguration {
                                                : epoch_after_change(group_.epoch),
                .members = {},
                .addresses = {},
-               .before = addresses_of(before_->config.servers)};
+               .before = shown_names(before_->config)};
     for (auto& [incarnation, address] : members) {
       next.members.push_back(std::move(incarnation));
       next.addresses.push_back(std::move(address));
@@ -431,58 +547,20 @@ class MemberChange final : public Reconfiguration {
     return next;
   }
 
-  static std::unexpected<Error> was_faster() {
-    return fail(Errc::bad_config,
-                "somebody else has changed the group of lock servers just now; look with dex-lock "
-                "status, then run this again");
-  }
-
-  // Which epoch follows: this one, or one that somebody else has decided before.
-  Result<Group> decide(const Group& next) {
-    auto call = OperatorCall::open(std::string(kSuccessorKey), *before_);
-    if (!call) {
-      return std::unexpected(call.error());
-    }
-    Remarks remarks;
-    if (const auto seen = (*call)->view(remarks); !seen) {
-      return std::unexpected(seen.error());
-    }
-    const auto outcome =
-        (*call)->amend(Alter{.change = [&next](const Record& base, const ReleaseSpec& spec) {
-          return decide_successor(base, next, spec.epoch, spec.op);
-        }});
-    if (!outcome) {
-      return std::unexpected(outcome.error());
-    }
-    if (const auto* declined = std::get_if<NotAmended>(&*outcome);
-        declined != nullptr && declined->declined == Declined::gate_closed) {
-      return was_faster();
-    }
-    const auto* amended = std::get_if<Amended>(&*outcome);
-    const auto decided = amended != nullptr ? parse_successor(amended->record.data) : std::nullopt;
-    if (!decided) {
-      return fail(Errc::bad_config,
-                  amended != nullptr
-                      ? "what the lock servers noted of their next group cannot be read: upgrade "
-                        "dex-lock here"
-                      : "the addresses of the lock servers are too long; use shorter names");
-    }
-    return *decided;
-  }
-
   ClientContext context_;
   ReconfigurationOptions options_;
   Inspection target_;
   std::optional<ClientContext> before_;
   Group group_;
-  std::optional<Group> latest_;         // that any server of the new list has entered
-  std::vector<std::string> survivors_;  // of its members, by their addresses
+  std::vector<std::string> addresses_;            // of its members, in their order
+  std::optional<std::pair<Group, Error>> stuck_;  // An earlier change failed to complete.
+  std::vector<std::string> survivors_;            // of its members, by their addresses
   ReconfigurationPlan plan_;
 };
 
 Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
                                                const ReconfigurationOptions& options) {
-  for (std::optional<Group> completed;;) {
+  for (std::vector<Group> completed;;) {
     auto change = std::make_unique<MemberChange>(context, options);
     const auto looked = change->look(completed);
     if (!looked) {
@@ -499,8 +577,13 @@ Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
 Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
     const ReconfigurationOptions& options) {
   const auto context = ClientContext::load();
-  return context ? Result<std::unique_ptr<Reconfiguration>>(prepared(*context, options))
-                 : std::unexpected(context.error());
+  auto change = context ? prepared(*context, options) : std::unexpected(context.error());
+  if (change && !(*change)->plan().changes && !options.from) {
+    if (auto only = check_no_second_group(*context, (*change)->group()); !only) {
+      return std::unexpected(only.error());
+    }
+  }
+  return change;
 }
 
 Result<void> raise_epoch(const ClientContext& context, Epoch least) {
