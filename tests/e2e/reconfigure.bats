@@ -219,13 +219,15 @@ keeps() {
 }
 
 @test "a change that is killed at any moment is completed by whoever calls next, or has not begun" {
-  local lists=("a b d" "c d e" "a b c d e" "b" "a c e") round delay
+  local lists=("a b e" "c d e" "a b c d e" "b" "a c e") round delay
   up a b c d e
   listed conf a b c
   get-lock --owner me mine 600
   worker old
   listed new a b c
   DEXLOCK_CONF=$PLACE/new worker new
+  # From the second epoch on, any member directs a client to the others, whichever list it has.
+  reconfigured a b d
   for round in {0..14}; do
     # shellcheck disable=SC2086  # words
     listed new ${lists[round / 3]}

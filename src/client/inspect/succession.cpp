@@ -239,8 +239,9 @@ class Succession {
       return too_few(usable_old(), old_size, "old lock servers answer");
     }
     if (usable_old() > old_size) {
-      return fail(Errc::store_damaged,
-                  "more lock servers have the locks than the group had; is one a copy of another?");
+      return fail(
+          Errc::store_damaged,
+          "more lock servers have the locks than the group had, so one may be a copy of another");
     }
     if (overtaken_) {
       return std::unexpected(*overtaken_);
@@ -410,14 +411,9 @@ class Succession {
 Result<SuccessionReport> complete_one_change(Config config, const Group& next,
                                              SuccessionOptions options,
                                              std::optional<Group>& rival) {
-  auto entries = servers_around(next);
+  auto entries = servers_around(next, config.servers);
   if (!entries) {
     return std::unexpected(entries.error());
-  }
-  for (const ServerEntry& listed : config.servers) {
-    if (std::ranges::count(*entries, listed.shown, &ServerEntry::shown) == 0) {
-      entries->push_back(listed);
-    }
   }
   config.servers = std::move(*entries);
   for (int attempts = 0;; options.decided_here = false) {
@@ -437,9 +433,13 @@ Result<SuccessionReport> complete_one_change(Config config, const Group& next,
 
 }  // namespace
 
-Result<std::vector<ServerEntry>> servers_around(const Group& group) {
+Result<std::vector<ServerEntry>> servers_around(const Group& group,
+                                                const std::vector<ServerEntry>& listed) {
   std::set<std::string> addresses(group.before.begin(), group.before.end());
   addresses.insert(group.addresses.begin(), group.addresses.end());
+  for (const ServerEntry& entry : listed) {
+    addresses.insert(entry.shown);
+  }
   return parse_server_entries({addresses.begin(), addresses.end()});
 }
 

@@ -43,8 +43,9 @@ struct SuccessionReport {
 [[nodiscard]] Result<SuccessionReport> complete_succession(Config config, const Group& next,
                                                            const SuccessionOptions& options = {});
 
-// Those of this epoch of the group, and of the one before.
-[[nodiscard]] Result<std::vector<ServerEntry>> servers_around(const Group& group);
+// Returns the members of this epoch and of the one before, together with this host's own list.
+[[nodiscard]] Result<std::vector<ServerEntry>> servers_around(
+    const Group& group, const std::vector<ServerEntry>& listed);
 
 // Who has voted in the latest epoch that any server tells of, each store once.
 [[nodiscard]] std::vector<std::size_t> latest_voters(const Inspection& inspection,

@@ -260,7 +260,7 @@ class MemberChange final : public Reconfiguration {
     if (present.unfinished && options_.from_minority &&
         (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
       group_ = *present.unfinished;  // nobody has begun it, and nobody will
-      auto around = servers_around(group_);
+      auto around = servers_around(group_, context_.config.servers);
       if (!around) {
         return std::unexpected(around.error());
       }
@@ -336,12 +336,14 @@ class MemberChange final : public Reconfiguration {
   }
 
   [[nodiscard]] static std::size_t votes(const Inspection& present, const Group& group) {
-    std::size_t votes = 0;
+    std::set<std::string> voters;  // A store may be listed by two names.
     for (std::size_t server = 0; server < present.size(); ++server) {
       const auto& greeting = present.server(server).greeting;
-      votes += present.server(server).connected && votes_in(greeting->identity, group) ? 1U : 0U;
+      if (present.server(server).connected && votes_in(greeting->identity, group)) {
+        voters.insert(greeting->identity.incarnation);
+      }
     }
-    return votes;
+    return voters.size();
   }
 
   [[nodiscard]] static bool votes_in(const ServerIdentity& identity, const Group& group) {
@@ -365,7 +367,11 @@ class MemberChange final : public Reconfiguration {
     }
     for (std::size_t server = 0; server < present.size(); ++server) {
       const Inspection::Server& one = present.server(server);
-      if (!one.greeting || !stay.contains(one.greeting->identity.incarnation)) {
+      const bool joins_after_loss =
+          options_.from_minority &&
+          std::ranges::count(context_.config.servers, one.shown, &ServerEntry::shown) > 0;
+      if (!joins_after_loss &&
+          (!one.greeting || !stay.contains(one.greeting->identity.incarnation))) {
         plan_.members.push_back({.address = one.shown,
                                  .part = PlannedMember::Part::leaves,
                                  .trouble = one.down ? one.down->text : ""});
