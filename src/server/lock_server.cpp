@@ -34,6 +34,9 @@ constexpr std::chrono::seconds kStopLimit{3};  // for replies to leave
 // How long another process waits for a store that has nothing to do here.
 constexpr std::chrono::milliseconds kRestPause{5};
 constexpr std::chrono::hours kCertificateReminder{24};
+// This is only a warning, because the server still votes on all other locks.
+constexpr std::string_view kDamageWarning =
+    "the store has a damaged lock record; run dex-lock doctor, and replace this server";
 
 std::string_view transport_word(SocketAddress::Kind kind) {
   switch (kind) {
@@ -263,10 +266,15 @@ class Server final : public LockServer {
     });
   }
 
-  // Reports what keeps new clients out, whatever the state of the store.
+  // Reports what keeps new clients out, and what needs attention soon.
   [[nodiscard]] SelfReport access_report() const {
     const CertificateFinding found = judge(tls_);
-    return found.unusable ? SelfReport{found.text, ""} : SelfReport{refusing_, found.text};
+    SelfReport report =
+        found.unusable ? SelfReport{found.text, ""} : SelfReport{refusing_, found.text};
+    if (found_damage_) {
+      report.warning.append(report.warning.empty() ? "" : "; ").append(kDamageWarning);
+    }
+    return report;
   }
 
   [[nodiscard]] bool is_full() const { return connections_.size() >= options_.limits.connections; }
@@ -466,6 +474,11 @@ class Server final : public LockServer {
   }
 
   void note(const Done& done) {
+    const auto is_damage = [](const auto& counted) { return counted.first.second == "corrupt"; };
+    if (!found_damage_ && std::ranges::any_of(done.requests, is_damage)) {
+      found_damage_ = true;
+      complain(std::string(kDamageWarning));
+    }
     board_.write([&](ServerMetrics& metrics) {
       metrics.requests_waiting = waiting_;
       count(done, metrics);
@@ -570,6 +583,7 @@ class Server final : public LockServer {
   asio::steady_timer resting_;
   asio::steady_timer reminder_;
   std::string refusing_;  // why the latest connection was refused, until there is room again
+  bool found_damage_ = false;
   bool rests_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // touched on the loop only
   StatusBoard board_;

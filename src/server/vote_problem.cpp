@@ -20,6 +20,9 @@ std::string vote_problem(const ServerIdentity& identity, const std::optional<Whe
                            std::string_view(expected->group));
   }
   const Group& group = *identity.proposed;
+  if (is_retirement_marker(group)) {
+    return "no vote: this server was retired with dex-lock retire";
+  }
   if (expected && expected->group == group.id && expected->epoch > group.epoch) {
     return "no vote: this server missed a membership change; add it again with dex-lock "
            "reconfigure, or shut it down";

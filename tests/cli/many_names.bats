@@ -52,3 +52,17 @@ names() {
   run -0 dex-lock doctor --clock-time 0
   [[ $output == *"60000 locks, 60000 read"* ]]
 }
+
+dashboard_shows() {
+  curl -sS --max-time "$PATIENCE" --unix-socket dashboard.sock http://localhost/ >page && grep -qF "$1" page
+}
+
+@test "the dashboard shows held locks first, and says how many locks it leaves out" {
+  serve a --listen "unix:$PLACE/a.sock"
+  configured "unix:$PLACE/a.sock"
+  get-lock --owner me zebra 600
+  fill a 1 600
+  beside dashboard dex-lock dashboard --listen "unix:$PLACE/dashboard.sock"
+  eventually dashboard_shows "Locks (500 of 601;"
+  grep -q '>zebra<' page
+}

@@ -235,7 +235,7 @@ signal.pause()'
   run -0 dex-lock status
   [[ $output == *"server's certificate"*"expires on"*"client's certificate"*"expires on"* ]]
   run -0 dex-lock doctor --clock-time 0
-  [ "$(grep -c '^warn *certificate' <<<"$output")" -eq 2 ]
+  [ "$(grep -c '^warn .*certificate.* expires on' <<<"$output")" -eq 2 ]
 }
 
 denied_more_than() {
@@ -294,4 +294,19 @@ denied_more_than() {
   run -0 within 9.5 dex-lock unfreeze job
   run -0 dex-lock show --patience 1.5 job
   [[ $output == *"a.sock: "*"within 1.5 s"* ]]
+}
+
+@test "a damaged record is reported, but the server keeps voting on other locks" {
+  start a
+  configured "unix:$PLACE/a.sock"
+  dex-lock run import -- dex-lock value import --set offset-1000
+  stop a
+  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
+  start a
+  run -1 dex-lock doctor --clock-time 0
+  healthy a
+  metrics a | grep '^dexlock_requests_total.*outcome="corrupt"'
+  run -0 dex-lock status
+  [[ $output == *"has a damaged lock record"* ]]
+  eventually logged 1 "has a damaged lock record"
 }

@@ -199,6 +199,8 @@ restore_snapshot() {
   run -1 --separate-stderr within 60 get-lock y
   [[ $stderr == *"out of space"*"compact, defragment and disarm"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
+  run -1 within 60 dex-lock status
+  [[ $output == *"out of space"* ]]
   etcd_start_all_anew http
   eventually 60 ctl alarm disarm
   eventually 60 get-lock y

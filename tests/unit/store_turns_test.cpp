@@ -87,7 +87,7 @@ TEST_F(StoreTurnsTest, ReportsWhatATurnWasAndTheLinesThatAreWished) {
   EXPECT_EQ(done.log[0], "request verb=watch lock=job outcome=state connection=1");
 
   done = turns_->take({{0, Probe{}}, {0, CountSlice{"", 1}}});
-  ASSERT_TRUE(done.probed && *done.probed && done.counted && *done.counted);
+  ASSERT_TRUE(done.probed == "" && done.counted && *done.counted);
   EXPECT_EQ((*done.counted)->records, 1U);
   EXPECT_EQ((*done.counted)->next, "job");
   done = turns_->take({{0, CountSlice{"job", 5}}});
@@ -96,7 +96,7 @@ TEST_F(StoreTurnsTest, ReportsWhatATurnWasAndTheLinesThatAreWished) {
   std::filesystem::remove_all(scratch_.path() / "store");
   done = turns_->take({change("job", 2), {0, Probe{}}});
   EXPECT_EQ(done.transactions.at(0).failed->code, Errc::store_gone);
-  EXPECT_EQ(done.probed->error().code, Errc::store_gone);
+  EXPECT_TRUE(done.probed->contains("the store was removed")) << *done.probed;
 }
 
 TEST_F(StoreTurnsTest, AWatchAndWhatWasServedEndWithTheEpoch) {
@@ -121,7 +121,7 @@ TEST_F(StoreTurnsTest, AWatchAndWhatWasServedEndWithTheEpoch) {
   EXPECT_TRUE(done.said[kChanger].text.starts_with("3 low ")) << "a ballot of before";
   EXPECT_FALSE(done.said.contains(kWatcher));
   EXPECT_EQ(done.watches, 0U);
-  EXPECT_TRUE(done.probed && *done.probed && done.counted && *done.counted);
+  EXPECT_TRUE(done.probed == "" && done.counted && *done.counted);
 }
 
 TEST_F(StoreTurnsTest, NewsOfOneTurnHaveALimit) {

@@ -118,7 +118,7 @@ class ServersExamination {
       }
       if (!reports[server].warning.empty()) {
         tell_about(server,
-                   {.grade = Grade::warn, .check = "certificate", .text = reports[server].warning});
+                   {.grade = Grade::warn, .check = "server", .text = reports[server].warning});
       }
     }
     if (const auto own = check_own_certificate(inspection_); !own.text.empty()) {
