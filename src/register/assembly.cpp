@@ -264,17 +264,23 @@ void Assembly::check_membership(std::size_t index) {
 std::optional<Group> Assembly::moved_to() const {
   const auto unheard = static_cast<std::size_t>(std::ranges::count_if(
       servers_, [](const Server& server) { return !server.identity && server.down.empty(); }));
-  // Whoever knows no group yet hears all that are listed: one of them may be of another group now.
-  if (!group_ && !remembered_ && unheard > 0) {
-    return std::nullopt;
-  }
+  // A listed server may belong to another group by now. A client that knows no group therefore
+  // follows one only when it has heard from all servers, or from a majority of that group's.
+  const auto may_follow = [&](const Group& group) {
+    const auto agreeing = std::ranges::count_if(servers_, [&](const Server& server) {
+      return server.identity && server.identity->proposed &&
+             server.identity->proposed->id == group.id;
+    });
+    return group_ || remembered_ || unheard == 0 ||
+           static_cast<std::size_t>(agreeing) >= majority(servers_.size());
+  };
   if (elsewhere_) {
-    return with_listed_names(*elsewhere_);
+    return may_follow(*elsewhere_) ? std::optional(with_listed_names(*elsewhere_)) : std::nullopt;
   }
   // Those who have left know where the others are.
   const auto votes = static_cast<std::size_t>(std::ranges::count_if(servers_, &Server::active));
   if (const Group* left_for = latest_of_retired();
-      left_for != nullptr && votes + unheard < majority(servers_.size())) {
+      left_for != nullptr && may_follow(*left_for) && votes + unheard < majority(servers_.size())) {
     return with_listed_names(*left_for);
   }
   const std::size_t unlisted = unlisted_members();
