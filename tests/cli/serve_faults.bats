@@ -396,6 +396,7 @@ refused() {
   on server intruder
   refused 77 'TLS was refused: our certificate is of an unknown authority; tls_certificate in options must be*'
   on server web1
+  init-lock # Forming the group prints a warning, because it has only one server.
   refused 77 '*the certificate of web1 does not permit the lock job*'
   get-lock --owner me web/job 30
 }
