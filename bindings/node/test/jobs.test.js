@@ -49,7 +49,7 @@ test("a job whose lock was lost is done by the next", async () => {
 });
 
 test("it is told if others may not know that the job is done", async () => {
-  await assert.rejects(dexlock.withLock("u", {once: "v42", timeout: 3_600_000}, () => signalServers("SIGSTOP")),
+  await assert.rejects(dexlock.withLock("u", {once: "v42", timeout: 10_000}, () => signalServers("SIGSTOP")),
     {code: "no_quorum"});
   signalServers("SIGCONT");
 });

@@ -44,6 +44,7 @@ class AsyncLock(LockBase):
         if hold is None:
             raise RuntimeError("release of a lock that is not held: " + self.name)
         self._hold = None
+        hold.begin_release()
         try:
             hold.on_released(await _answer(hold, "release", done=hold.job_done))
         except Error as error:

@@ -118,6 +118,7 @@ class Hold:
 
     def release(self) -> None:
         """The lock is free when this returns; or soon, if too few lock servers answer."""
+        self.begin_release()
         try:
             self.on_released(self.call("release", done=self.job_done))
         except Error as error:
@@ -127,6 +128,11 @@ class Hold:
             raise
         finally:
             self.forget()
+
+    def begin_release(self) -> None:
+        """Recording a finished job may take the rest of the lease. Its expiry during that time is not a loss."""
+        if self.job_done and self.remaining() > 0:
+            self.agent.deadlines.pop(self._number, None)
 
     def on_released(self, event: Event) -> None:
         """Passes on the agent's warning that the keys of old jobs were dropped."""

@@ -82,7 +82,7 @@ class JobTest(PlaceTest):
             lock.check()
 
     def test_it_is_told_if_others_may_not_know_that_the_job_is_done(self) -> None:
-        with self.assertRaises(dexlock.NoMajority), dexlock.Lock("x", once="v42", timeout=3600):
+        with self.assertRaises(dexlock.NoMajority), dexlock.Lock("x", once="v42", timeout=10):
             self.signal_servers(signal.SIGSTOP)
 
     def test_no_more_wait_than_may(self) -> None:
