@@ -52,7 +52,7 @@ milliseconds beat_origin(const Heartbeat& heartbeat, milliseconds now) {
 
 std::optional<milliseconds> latest_sign(const State& state, const Moments& origins,
                                         const Moments& granted) {
-  milliseconds latest{};
+  std::optional<milliseconds> latest;
   for (const Holder& holder : record_of(state).holders) {
     const auto beat = state.beats.find(holder.token);
     const bool beats = beat != state.beats.end();
@@ -61,9 +61,11 @@ std::optional<milliseconds> latest_sign(const State& state, const Moments& origi
     if (from == known.end()) {
       return std::nullopt;
     }
-    latest = std::max(latest, from->second + time_of(beats ? beat->second : 0));
+    const milliseconds sign = from->second + time_of(beats ? beat->second : 0);
+    latest = holder.mode == Mode::semaphore ? std::min(latest.value_or(sign), sign)
+                                            : std::max(latest.value_or(sign), sign);
   }
-  return latest;
+  return latest.value_or(milliseconds(0));
 }
 
 }  // namespace dexlock

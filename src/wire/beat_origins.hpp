@@ -29,7 +29,8 @@ using Moments = std::map<FencingToken, std::chrono::milliseconds>;  // since 197
                                                     std::chrono::milliseconds now);
 
 // When the holders were last heard of. `granted`: when they were granted the lock, which counts for
-// those that have sent no heartbeat. Nothing if that is not known of each.
+// those that have sent no heartbeat. Nothing if that is not known of each. For a semaphore the
+// longest silence counts, because removing any one holder frees a permit.
 [[nodiscard]] std::optional<std::chrono::milliseconds> latest_sign(const State& state,
                                                                    const Moments& origins,
                                                                    const Moments& granted);

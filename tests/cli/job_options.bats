@@ -178,6 +178,24 @@ END
   eventually may_wait
 }
 
+# bats test_tags=long
+@test "a client without saved state recovers a dead holder's permit while another holder is alive" {
+  local name
+  three_sockets
+  for name in alive dead; do
+    # shellcheck disable=SC2016
+    on_host "$name" beside "$name" dex-lock run --of 2 --timeout 15 pool -- sh -c 'touch "$0"; exec sleep 1d' "$name"
+    eventually test -e "$name"
+  done
+  kill -KILL "${PID[dead]}"
+  takes_over() {
+    rm -rf host-fresh
+    on_host fresh dex-lock run --try --of 2 pool -- true
+  }
+  eventually takes_over
+  runs alive
+}
+
 @test "value and ask find the outer lock from a nested run in the background" {
   one_store
   dex-lock run a -- sh -c 'dex-lock run b -- dex-lock run c -- sh -c "dex-lock value a --set 1 && dex-lock ask b --answer no" & wait $!'

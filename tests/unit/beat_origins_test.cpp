@@ -53,5 +53,14 @@ TEST(BeatOrigins, AreReadAsTheyWereWritten) {
   }
 }
 
+TEST(BeatOrigins, TheLongestSilenceCountsForASemaphore) {
+  Record record;
+  record.holders = {Holder{.token = {7}, .mode = Mode::semaphore},
+                    Holder{.token = {8}, .mode = Mode::semaphore}};
+  State state;
+  state.value = record;
+  EXPECT_EQ(latest_sign(state, {}, {{{7}, 2'500ms}, {{8}, 1'500ms}}), 1'500ms);
+}
+
 }  // namespace
 }  // namespace dexlock

@@ -33,5 +33,17 @@ TEST(ShowLife, IsALaterHeartbeatOfAHolderOnOneServer) {
   EXPECT_TRUE(show_life(record, before, {{}, shown({{holder, 10}}), {}}));
 }
 
+TEST(ShowLife, NeedsEveryHolderOfASemaphore) {
+  const FencingToken first{7};
+  const FencingToken second{8};
+  Record record;
+  record.holders = {Holder{.token = first, .mode = Mode::semaphore},
+                    Holder{.token = second, .mode = Mode::semaphore}};
+  const std::vector before{shown({{first, 10}, {second, 10}})};
+
+  EXPECT_FALSE(show_life(record, before, {shown({{first, 11}, {second, 10}})}));
+  EXPECT_TRUE(show_life(record, before, {shown({{first, 11}, {second, 11}})}));
+}
+
 }  // namespace
 }  // namespace dexlock

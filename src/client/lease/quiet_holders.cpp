@@ -12,25 +12,31 @@ namespace {
 
 constexpr std::chrono::milliseconds kQuietAnswerLimit{1'000};
 
+bool is_semaphore(const Record& record) {
+  return !record.is_free() && record.holders.front().mode == Mode::semaphore;
+}
+
 // A server that joined after a holder died has never heard from it and cannot time its silence. A
 // live holder sends a heartbeat as soon as it learns of the new members.
 bool is_unheard_since_change(const Record& record, const std::optional<State>& state) {
-  return state && std::ranges::all_of(record.holders, [&](const Holder& holder) {
-           return holder.token < make_token(Epoch{state->promised.epoch}, 1) &&
-                  !state->beats.contains(holder.token);
-         });
+  const auto is_unheard = [&](const Holder& holder) {
+    return state && holder.token < make_token(Epoch{state->promised.epoch}, 1) &&
+           !state->beats.contains(holder.token);
+  };
+  return is_semaphore(record) ? std::ranges::any_of(record.holders, is_unheard)
+                              : std::ranges::all_of(record.holders, is_unheard);
 }
 
 }  // namespace
 
 bool show_life(const Record& record, const std::vector<std::optional<State>>& before,
                const std::vector<std::optional<State>>& after) {
-  for (std::size_t server = 0; server < std::min(before.size(), after.size()); ++server) {
-    if (!before[server] || !after[server]) {
-      continue;
-    }
-    const auto& known = before[server]->beats;
-    for (const Holder& holder : record.holders) {
+  const auto is_alive = [&](const Holder& holder) {
+    for (std::size_t server = 0; server < std::min(before.size(), after.size()); ++server) {
+      if (!before[server] || !after[server]) {
+        continue;
+      }
+      const auto& known = before[server]->beats;
       const auto beat = after[server]->beats.find(holder.token);
       const auto earlier = known.find(holder.token);
       if (beat != after[server]->beats.end() &&
@@ -38,8 +44,10 @@ bool show_life(const Record& record, const std::vector<std::optional<State>>& be
         return true;
       }
     }
-  }
-  return false;
+    return false;
+  };
+  return is_semaphore(record) ? std::ranges::all_of(record.holders, is_alive)
+                              : std::ranges::any_of(record.holders, is_alive);
 }
 
 QuietHolders::QuietHolders(boost::asio::io_context& loop, Cluster& cluster, const std::string& name,

@@ -22,7 +22,8 @@
 namespace dexlock {
 
 // True if a server shows a later heartbeat of one of the holders than it did `before`: it may not
-// be the one that was asked, as where several serve one store.
+// be the one that was asked, as where several serve one store. The holders of a semaphore must all
+// have a later heartbeat, because one dead holder is worth waiting for.
 [[nodiscard]] bool show_life(const Record& record, const std::vector<std::optional<State>>& before,
                              const std::vector<std::optional<State>>& after);
 
