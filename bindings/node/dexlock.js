@@ -39,7 +39,9 @@ class Lock {
   }
 
   static async acquire(name, {signal, onWaiting, onWanted, waitingMax, ...options} = {}) {
-    const request = {do: "acquire", name, command: whoAsks(), waiting_max: waitingMax, listen: Boolean(onWanted),
+    // An agent that is too old for `order` refuses this request instead of ignoring the number.
+    const verb = options.order == null ? "acquire" : "acquire_ordered";
+    const request = {do: verb, name, command: whoAsks(), waiting_max: waitingMax, listen: Boolean(onWanted),
       ...keysOf(options)};
     signal?.throwIfAborted();
     if (options.once != null && typeof options.once !== "string") {
@@ -59,6 +61,8 @@ class Lock {
     } catch (error) {
       if (signal?.aborted) {
         lock.#agent.cancel(lock.#id);
+      } else if (error.message.includes('"acquire_ordered"')) {
+        throw new DexLockError("order needs a dex-lock program newer than 0.2.0; upgrade it", "bad_argument");
       }
       throw error;
     } finally {

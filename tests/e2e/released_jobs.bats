@@ -71,3 +71,10 @@ share_a_full_record() {
   old run --replace site -- true
   [ "$(status_of first) $(status_of second)" = "120 120" ]
 }
+
+@test "the Python package refuses an order that an agent of 0.2.0 would ignore" {
+  one_store
+  PATH=$DEXLOCK_RELEASED_BIN:$PATH PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python \
+    run -1 python3 -B -c 'import dexlock; dexlock.Lock("site", replace=True, order=1).acquire()'
+  [[ $output == *"order needs a dex-lock program newer than 0.2.0"* ]]
+}

@@ -54,6 +54,11 @@ test("it is told if others may not know that the job is done", async () => {
   signalServers("SIGCONT");
 });
 
+test("a lower order is superseded", async () => {
+  await dexlock.withLock("ordered", {replace: true, order: 42}, () => {});
+  await assert.rejects(dexlock.lock("ordered", {replace: true, order: 41}), dexlock.Superseded);
+});
+
 test("no more wait than may", async () => {
   const first = await dexlock.lock("w");
   await assert.rejects(dexlock.lock("w", {waitingMax: 0}), (error) =>

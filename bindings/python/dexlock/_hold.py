@@ -49,7 +49,9 @@ class Hold:
 
     def begin(self, keys: Dict[str, Any]) -> None:
         self._is_job = keys["once"] is not None
-        self.agent.ask(self._number, "acquire", self._on_event, **keys)
+        # An agent that is too old for `order` refuses this request instead of ignoring the number.
+        request = "acquire" if keys.get("order") is None else "acquire_ordered"
+        self.agent.ask(self._number, request, self._on_event, **keys)
 
     def listen(self, on_wanted: Callable[[Wanted], None]) -> None:
         """Once the lock can be answered for. Tells also what came before."""
@@ -160,6 +162,8 @@ class Hold:
                 self.previous = Predecessor(previous["token"], previous["who"], previous["broken"])
             self._settled()
         elif kind == "refused":
+            if '"acquire_ordered"' in event["text"]:
+                event = {**event, "text": "order needs a dex-lock program newer than 0.2.0; upgrade it"}
             self.refusal = error_of(event)
             self._settled()
         elif kind == "wanted":

@@ -85,6 +85,12 @@ class JobTest(PlaceTest):
         with self.assertRaises(dexlock.NoMajority), dexlock.Lock("x", once="v42", timeout=10):
             self.signal_servers(signal.SIGSTOP)
 
+    def test_a_lower_order_is_superseded(self) -> None:
+        with dexlock.Lock("x", replace=True, order=42):
+            pass
+        with self.assertRaises(dexlock.Superseded):
+            dexlock.Lock("x", replace=True, order=41).acquire()
+
     def test_no_more_wait_than_may(self) -> None:
         with dexlock.Lock("x"):
             self.assertTrue(self.raises(dexlock.LineFull, dexlock.Lock("x", waiting_max=0)))

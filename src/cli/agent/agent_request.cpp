@@ -168,6 +168,8 @@ using What = decltype(AgentRequest::what);
 const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
   static const std::map<std::string, What (*)(RequestKeys&), std::less<>> kReaders{
       {"acquire", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
+      // An agent of version 0.2.0 would ignore `order`, but it refuses a request with this name.
+      {"acquire_ordered", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
       {"release",
        [](RequestKeys& keys) -> What {
          const AgentId lock = keys.id("lock");
