@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "register/promise_ceiling.hpp"
 #include "store/closed_store.hpp"
@@ -108,6 +109,16 @@ Fault corrupt(const std::string& name) {
                "the record of lock " + name +
                    " is damaged in this store, so this server cannot vote on that lock; check its "
                    "disk, and replace the server with dex-lock reconfigure"};
+}
+
+// Returns when the current epoch was loaded. Version 0.2.0 wrote "1" instead of the time.
+std::optional<std::chrono::milliseconds> time_of_load(EmbeddedStore& store) {
+  const auto mark = store.meta("loaded");
+  const auto time = mark && *mark ? parse_number(**mark, std::uint64_t{1} << 60U) : std::nullopt;
+  if (!time || *time <= 1) {
+    return std::nullopt;
+  }
+  return std::chrono::milliseconds(static_cast<std::int64_t>(*time));
 }
 
 }  // namespace
@@ -413,8 +424,17 @@ std::variant<Fault, Quiet> EmbeddedAcceptor::quiet(const Where& where, const std
       granted[hold.token] = *hold.from;
     }
   }
-  const auto latest = latest_sign(std::get<Answer>(reply).state,
-                                  parse_moments(store_->aside(name).value_or("")), granted);
+  const State& state = std::get<Answer>(reply).state;
+  // Heartbeats do not survive a membership change, so a holder from an earlier epoch was last known
+  // to be alive when this epoch was loaded.
+  for (const Holder& holder : record_of(state).holders) {
+    if (holder.token < make_token(where.epoch, 1)) {
+      if (const auto loaded_at = time_of_load(*store_)) {
+        granted[holder.token] = *loaded_at;
+      }
+    }
+  }
+  const auto latest = latest_sign(state, parse_moments(store_->aside(name).value_or("")), granted);
   if (!latest) {
     return Fault{FaultKind::refused, "how long its holders are silent is not known here"};
   }

@@ -196,6 +196,15 @@ END
   runs alive
 }
 
+@test "a holder that has sent no heartbeat since a membership change does not count as dead" {
+  one_store
+  get-lock --owner me x 100000
+  echo "dir:$PLACE/store2" >conf/lock_servers
+  dex-lock reconfigure --yes --from "dir:$PLACE/store"
+  run -124 on_host m within "$PATIENCE" dex-lock run --try x -- true
+  [[ $output == *"held by"* ]]
+}
+
 @test "value and ask find the outer lock from a nested run in the background" {
   one_store
   dex-lock run a -- sh -c 'dex-lock run b -- dex-lock run c -- sh -c "dex-lock value a --set 1 && dex-lock ask b --answer no" & wait $!'

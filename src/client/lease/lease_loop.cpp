@@ -69,7 +69,8 @@ LeaseLoop::LeaseLoop(Connections& connections, std::shared_ptr<const LeaseContex
                 .waiting_max = options_.try_once ? std::nullopt : job_.waiting_max,
                 .listens = job_.on_wanted != nullptr,
                 .replaceable = job_.replaceable || job_.replace},
-      started_(job_.started.value_or(std::chrono::steady_clock::now())) {
+      started_(now().boot -
+               (job_.started ? std::chrono::steady_clock::now() - *job_.started : Nanoseconds(0))) {
   if (options_.work) {
     marks().leave(prepared_.claim.client, *options_.work);
   }

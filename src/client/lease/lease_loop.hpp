@@ -129,7 +129,7 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   bool job_done_ = false;
   std::size_t keys_to_drop_ = 0;  // Recording the job drops this many old keys.
 
-  std::chrono::steady_clock::time_point started_;
+  Nanoseconds started_;               // This is a time on the boot clock.
   bool requested_ = false;            // The request to replace the holder is recorded.
   bool request_is_deferred_ = false;  // It was recorded during a freeze and has stopped no holder.
   std::unique_ptr<LockDriver> side_driver_;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "client/host/client_id.hpp"
+#include "client/host/clock.hpp"
 #include "client/lease/lease_loop.hpp"
 #include "lock/replacement.hpp"
 
@@ -11,10 +12,10 @@ namespace dexlock {
 namespace {
 
 // The start is derived from the age, so a step of the wall clock during the wait does no harm.
-RunOrder run_order_now(std::chrono::steady_clock::time_point started,
-                       std::optional<std::uint64_t> number) {
+// The age comes from the boot clock, which keeps running while the machine is suspended.
+RunOrder run_order_now(Nanoseconds started, std::optional<std::uint64_t> number) {
   using std::chrono::microseconds;
-  const auto age = std::chrono::floor<microseconds>(std::chrono::steady_clock::now() - started);
+  const auto age = std::chrono::floor<microseconds>(now().boot - started);
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   return {.started = std::chrono::floor<microseconds>(wall) - age, .age = age, .number = number};
 }

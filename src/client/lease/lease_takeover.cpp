@@ -40,7 +40,6 @@ std::chrono::milliseconds time_to_take_over(const Record& record) {
 
 void LeaseLoop::ask_if_dead(const Record& record, std::function<void(bool)> answer) {
   quiet_ = std::make_unique<QuietHolders>(connections_.loop(), cluster_, name_, record,
-                                          driver_->session().states(),
                                           [this, answer = std::move(answer)](bool dead) {
                                             if (!taken_ && !given_up_ && !acquiring_->settled()) {
                                               answer(dead);

@@ -16,17 +16,6 @@ bool is_semaphore(const Record& record) {
   return !record.is_free() && record.holders.front().mode == Mode::semaphore;
 }
 
-// A server that joined after a holder died has never heard from it and cannot time its silence. A
-// live holder sends a heartbeat as soon as it learns of the new members.
-bool is_unheard_since_change(const Record& record, const std::optional<State>& state) {
-  const auto is_unheard = [&](const Holder& holder) {
-    return state && holder.token < make_token(Epoch{state->promised.epoch}, 1) &&
-           !state->beats.contains(holder.token);
-  };
-  return is_semaphore(record) ? std::ranges::any_of(record.holders, is_unheard)
-                              : std::ranges::all_of(record.holders, is_unheard);
-}
-
 }  // namespace
 
 bool show_life(const Record& record, const std::vector<std::optional<State>>& before,
@@ -51,8 +40,7 @@ bool show_life(const Record& record, const std::vector<std::optional<State>>& be
 }
 
 QuietHolders::QuietHolders(boost::asio::io_context& loop, Cluster& cluster, const std::string& name,
-                           const Record& record, const std::vector<std::optional<State>>& states,
-                           std::function<void(bool)> answer)
+                           const Record& record, std::function<void(bool)> answer)
     : loop_(loop), servers_(cluster.size()), timer_(loop), answer_(std::move(answer)) {
   Nanoseconds lease{};
   for (const Holder& holder : record.holders) {
@@ -61,10 +49,9 @@ QuietHolders::QuietHolders(boost::asio::io_context& loop, Cluster& cluster, cons
   timer_.expires_after(kQuietAnswerLimit);
   timer_.async_wait(alive_.on_time([this] { decide(false); }));
   for (std::size_t server = 0; server < servers_; ++server) {
-    const bool unheard = server < states.size() && is_unheard_since_change(record, states[server]);
-    cluster.ask_quiet(server, name, alive_.only([this, lease, unheard](const Told& told) {
+    cluster.ask_quiet(server, name, alive_.only([this, lease](const Told& told) {
       const auto* quiet = std::get_if<Quiet>(&told);
-      count(quiet != nullptr ? quiet->time >= lease : unheard);
+      count(quiet != nullptr && quiet->time >= lease);
     }));
   }
 }

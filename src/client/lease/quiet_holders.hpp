@@ -30,11 +30,9 @@ namespace dexlock {
 class QuietHolders {
  public:
   // `answer`: true if a majority has heard nothing of them for so long. Servers that do not tell,
-  // as those of earlier versions, or not in time, have heard of them. The exception is a server
-  // whose entry in `states` shows no heartbeat from holders that predate a membership change.
+  // as those of earlier versions, or not in time, have heard of them.
   QuietHolders(boost::asio::io_context& loop, Cluster& cluster, const std::string& name,
-               const Record& record, const std::vector<std::optional<State>>& states,
-               std::function<void(bool quiet)> answer);
+               const Record& record, std::function<void(bool quiet)> answer);
   QuietHolders(const QuietHolders&) = delete;
   QuietHolders& operator=(const QuietHolders&) = delete;
 
