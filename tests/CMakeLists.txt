@@ -159,11 +159,14 @@ add_test(NAME chaos.selftest COMMAND ${chaos}/selftest)
 add_test(NAME chaos.planted COMMAND ${chaos}/planted ${PROJECT_BINARY_DIR}/bin)
 add_test(NAME chaos.short
          COMMAND ${chaos}/chaos --bin ${PROJECT_BINARY_DIR}/bin --seed 1 --seconds 30)
+# Only native servers keep a queue, so only this run checks its order.
+add_test(NAME chaos.native
+         COMMAND ${chaos}/chaos --bin ${PROJECT_BINARY_DIR}/bin --kind native --seed 1 --seconds 15)
 add_test(NAME chaos.packages
          COMMAND ${chaos}/packages --bin ${PROJECT_BINARY_DIR}/bin --seed 1 --seconds 30)
-set_tests_properties(chaos.selftest chaos.planted chaos.short chaos.packages PROPERTIES
+set_tests_properties(chaos.selftest chaos.planted chaos.short chaos.native chaos.packages PROPERTIES
   LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77)
-set_tests_properties(chaos.planted chaos.short chaos.packages PROPERTIES PROCESSORS 2)
+set_tests_properties(chaos.planted chaos.short chaos.native chaos.packages PROPERTIES PROCESSORS 2)
 add_test(NAME chaos.soak_small COMMAND ${chaos}/soak --small ${PROJECT_BINARY_DIR}/bin)
 add_test(NAME chaos.soak
          COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" \"$1\"" ${chaos}/soak ${PROJECT_BINARY_DIR}/bin)

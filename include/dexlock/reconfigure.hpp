@@ -51,6 +51,15 @@ struct PlannedMember {
   std::string trouble;  // why it does not answer, one line; or empty
 };
 
+struct Reconfigured {
+  std::uint64_t epoch = 0;
+  std::size_t locks = 0;
+  std::chrono::milliseconds pause{};  // that it took
+  std::vector<std::string> troubles;  // servers that have to be brought there later, each one line
+  std::vector<std::string> frozen{};  // These damaged locks stay frozen until you unfreeze them.
+  std::vector<std::string> lost{};    // These damaged locks, named by their files, were not copied.
+};
+
 struct ReconfigurationPlan {
   std::string group;
   std::uint64_t epoch = 0;  // the present one; each change begins another
@@ -71,15 +80,8 @@ struct ReconfigurationPlan {
   std::vector<std::string> to_freeze{};
   std::vector<std::string>
       notes{};  // Each is a line that the operator should read before going on.
-};
-
-struct Reconfigured {
-  std::uint64_t epoch = 0;
-  std::size_t locks = 0;
-  std::chrono::milliseconds pause{};  // that it took
-  std::vector<std::string> troubles;  // servers that have to be brought there later, each one line
-  std::vector<std::string> frozen{};  // These damaged locks stay frozen until you unfreeze them.
-  std::vector<std::string> lost{};    // These damaged locks, named by their files, were not copied.
+  // prepare() found these changes unfinished, and has completed them.
+  std::vector<Reconfigured> completed{};
 };
 
 class DEXLOCK_API Reconfiguration {

@@ -133,10 +133,7 @@ bool agrees() {
   return std::getline(std::cin, answer) && (answer == "y" || answer == "Y" || answer == "yes");
 }
 
-int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
-  for (const std::string& trouble : done.troubles) {
-    complain("not there yet, run this again once it answers: " + trouble);
-  }
+void report_damaged_locks(const Reconfigured& done) {
   for (const std::string& name : done.frozen) {
     complain(
         fmt::format("the lock {0} was damaged on too many servers and is now frozen. Check "
@@ -149,6 +146,13 @@ int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, boo
                     "copied. Stop any job that holds it",
                     file));
   }
+}
+
+int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
+  for (const std::string& trouble : done.troubles) {
+    complain("not there yet, run this again once it answers: " + trouble);
+  }
+  report_damaged_locks(done);
   return print(json ? plan_json(plan, &done)
                     : fmt::format("done: epoch {}, {} locks, unavailable for {}. Give the other "
                                   "clients the new lock_servers when it suits\n",
@@ -167,6 +171,11 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
     return failed(change.error());
   }
   const ReconfigurationPlan& plan = (*change)->plan();
+  for (const Reconfigured& earlier : plan.completed) {
+    complain(fmt::format("completed an interrupted change: epoch {}, {} locks", earlier.epoch,
+                         earlier.locks));
+    report_damaged_locks(earlier);
+  }
   if (!json) {
     const std::string text =
         plan.changes ? plan_text(plan) : "the group has just these members: nothing to do\n";

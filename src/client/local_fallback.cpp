@@ -17,10 +17,8 @@ constexpr std::string_view kFallbackRemedy =
 
 LocalFallback::LocalFallback(const LocalPaths& paths, const std::string& local_group) {
   const auto add = [&](const LocalPaths& state, const std::string& sudo_user) {
-    for (UsedGroup& group : other_groups(state, local_group)) {
-      if (!group.is_local) {
-        uses_.push_back({state, std::move(group), sudo_user});
-      }
+    for (UsedGroup& group : groups_on_servers(state, local_group)) {
+      uses_.push_back({state, std::move(group), sudo_user});
     }
   };
   add(paths, "");

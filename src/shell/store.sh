@@ -119,7 +119,8 @@ if test -d "$dir/proposed" || test -e "$1"; then
   proposed=$group:$epoch:$members where=$group.$incarnation.e$epoch
   test ! -d "$dir/$where" || active=$where
   set +f; set -- "$dir/$group".*".e$epoch"; set -f
-  test "$active" != - || test ! -d "$1" || die corrupt "$dir/incarnation is damaged: it does not match $1"
+  test "$active" != - || test ! -d "$1" || test "$1" = "$dir/$where" ||
+    die corrupt "$dir/incarnation is damaged: it does not match $1"
   test -z "$before" || { find_newest "$dir/sealed.$group.$incarnation.e"; more="at=$at before=$before "
     test "$newest" = 0 || more="${more}sealed=$newest "; }; fi
 printf '%s\n' \

@@ -40,12 +40,18 @@ std::string_view readable_tickets(const std::optional<std::string>& soft) {
   return parse_tickets(tickets) ? tickets : "-";
 }
 
-// Between entering an epoch and beginning it, only a client that loads the store writes to it. The
-// result is a hint that saves other clients from repeating that work.
-bool was_just_written(const std::filesystem::path& store) {
+// Each load sets the modification time of the records' directory, which commits do not change. The
+// time is a hint that saves other clients from repeating the work.
+void mark_as_loading(const std::filesystem::path& store) {
+  std::error_code ignored;
+  std::filesystem::last_write_time(store / "records", std::filesystem::file_time_type::clock::now(),
+                                   ignored);
+}
+
+bool is_being_loaded(const std::filesystem::path& store) {
   std::error_code error;
-  const auto written = std::filesystem::last_write_time(store / "records" / "data.mdb", error);
-  return !error && std::chrono::abs(std::filesystem::file_time_type::clock::now() - written) <
+  const auto marked = std::filesystem::last_write_time(store / "records", error);
+  return !error && std::chrono::abs(std::filesystem::file_time_type::clock::now() - marked) <
                        std::chrono::seconds(1);
 }
 
@@ -198,7 +204,7 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
     return std::unexpected(known.error());
   }
   if (known->proposed && known->proposed->epoch == asked.epoch && !known->active &&
-      was_just_written(store_->path())) {
+      is_being_loaded(store_->path())) {
     return fail(Errc::store_busy, "another client is copying the locks");
   }
   if (!known->sealed || known->proposed->id != asked.group || *known->sealed != asked.epoch) {
@@ -255,6 +261,9 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
     }
   }
   const auto done = store_->put_all(puts, kActive);
+  if (done && !known->active) {
+    mark_as_loading(store_->path());
+  }
   const auto marked = done && all ? store_->set_meta_once(kLoaded, "1") : Result<std::string>();
   return done && !marked ? std::unexpected(marked.error()) : done;
 }

@@ -121,3 +121,21 @@ with_servers() {
   DEXLOCK_SERVERS=dir:$PLACE/alias run -0 dex-lock run job -- true
   [ -z "$output" ]
 }
+
+@test "the refusal outlasts a migration to other servers, and ends with one to the local store" {
+  mkdir next own
+  echo "dir:$PLACE/elsewhere" >next/lock_servers
+  echo "dir:$PLACE/state/store" >own/lock_servers
+  for name in first second third; do with_servers dex-lock run "$name" -- true; done
+  with_servers dex-lock migrate --all --to next
+  for name in first second third; do
+    run -125 dex-lock run --try "$name" -- true
+    [[ $output == *"on lock servers (dir:$PLACE/elsewhere)"* ]]
+  done
+  dex-lock migrate --from next --to own second
+  dex-lock run --try second -- true
+  run -125 dex-lock run --try third -- true
+  dex-lock migrate --all --from next --to own
+  run -0 dex-lock run --try third -- true
+  [ -z "$output" ]
+}

@@ -160,6 +160,18 @@ in_use_by_default() {
   operator dex-lock run --wait 60 second -- true
 }
 
+@test "a damaged lock whose long name cannot be read is found before sealing" {
+  touch ssh
+  sshd_setup 2
+  listed conf s1
+  get-lock --owner me "long$(printf '%0160d' 0)" 600
+  rm "$(server_home 1)"/locks/*.e1/long*/c.*
+  listed new s2
+  run -1 operator dex-lock reconfigure --yes --from s1
+  [[ $output == *"its name cannot be read"*"Nothing was changed"* ]]
+  dex-lock run other -- true
+}
+
 @test "--from-minority says what it cannot know, and waits for the timeout that the operator gives" {
   up a b c d e
   listed conf a b c

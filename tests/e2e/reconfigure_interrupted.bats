@@ -93,3 +93,19 @@ paused_before_sealing() {
   [ "$(status_of change)" = 0 ]
   [ ! -s change.err ]
 }
+
+@test "reconfigure completes a killed change and says so, even while health checks write to the stores" {
+  up a b c d
+  listed conf a b c
+  get-lock --owner me job 600
+  for name in b d; do delaying "slow$name" "$name" load; done
+  listed new a slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
+  kill -KILL "${PID[change]}"
+  touch slow{b,d}.sock.resume
+  beside probes sh -c 'while sleep 0.2; do for server; do dex-lock health "$server"; done; done' - "$(address b)" "$(address d)"
+  run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"completed an interrupted change: epoch 2, 1 locks"* ]]
+  run -1 get-lock --owner other job 600
+}

@@ -42,9 +42,8 @@ bool is_list_file_of_local_store(const LocalPaths& paths, const fs::path& file) 
                                         ".dex-lock\ndir:" + paths.store_dir.native() + '\n');
 }
 
-}  // namespace
-
-std::vector<UsedGroup> other_groups(const LocalPaths& paths, const std::string& except) {
+// Includes the groups whose locks have moved.
+std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
   std::vector<UsedGroup> groups;
   std::error_code error;
   for (fs::directory_iterator at(paths.state_dir / "groups", error), end; !error && at != end;
@@ -55,7 +54,7 @@ std::vector<UsedGroup> other_groups(const LocalPaths& paths, const std::string& 
     }
     std::error_code ignored;
     const auto id = HostMemory::group_in(file);
-    if (!id || *id == except || fs::exists(moved_marker(paths, *id), ignored)) {
+    if (!id) {
       continue;
     }
     auto group = std::ranges::find(groups, *id, &UsedGroup::id);
@@ -76,6 +75,42 @@ std::vector<UsedGroup> other_groups(const LocalPaths& paths, const std::string& 
     }
   }
   std::ranges::sort(groups, std::greater(), &UsedGroup::last_used);
+  return groups;
+}
+
+// Returns the group that has the locks of the group `id` now.
+std::string final_group(const LocalPaths& paths, std::string id) {
+  constexpr int kMovesMax = 16;
+  for (int moves = 0; moves < kMovesMax; ++moves) {
+    const auto next = HostMemory::group_in(moved_marker(paths, id));
+    if (!next) {
+      break;
+    }
+    id = *next;
+  }
+  return id;
+}
+
+}  // namespace
+
+std::vector<UsedGroup> other_groups(const LocalPaths& paths, const std::string& except) {
+  std::vector<UsedGroup> groups = saved_groups(paths);
+  std::erase_if(groups, [&](const UsedGroup& group) {
+    return group.id == except || final_group(paths, group.id) != group.id;
+  });
+  return groups;
+}
+
+std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths, const std::string& local_group) {
+  const std::vector<UsedGroup> saved = saved_groups(paths);
+  std::vector<UsedGroup> groups;
+  for (const UsedGroup& group : saved) {
+    const auto home = std::ranges::find(saved, final_group(paths, group.id), &UsedGroup::id);
+    const UsedGroup& now = home != saved.end() ? *home : group;
+    if (!now.is_local && now.id != local_group) {
+      groups.emplace_back(group).servers = now.servers;
+    }
+  }
   return groups;
 }
 
@@ -103,10 +138,10 @@ Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
 }
 
 void note_lock_moved(const LocalPaths& paths, const std::string& from, const std::string& name) {
-  for (const UsedGroup& group : other_groups(paths)) {
-    if (group.id == from) {
+  for (const UsedGroup& group : saved_groups(paths)) {
+    if (group.id == from || final_group(paths, group.id) == from) {
       for (const fs::path& file : group.token_files) {
-        KnownTokens(file).note_moved(key_file_name(name), from);
+        KnownTokens(file).note_moved(key_file_name(name), group.id);
       }
     }
   }

@@ -26,6 +26,11 @@ struct UsedGroup {
 [[nodiscard]] std::vector<UsedGroup> other_groups(const LocalPaths& paths,
                                                   const std::string& except = {});
 
+// Returns the groups whose locks are on lock servers now, including those that were migrated to
+// other servers. Each is returned with the servers that have its locks now.
+[[nodiscard]] std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths,
+                                                       const std::string& local_group);
+
 // Returns true if this user has used the lock `name` in `group`, and has not moved it away since.
 // The saved state has a size limit, so a name among many thousands can be forgotten.
 [[nodiscard]] bool has_used_lock(const LocalPaths& paths, const UsedGroup& group,
@@ -39,7 +44,7 @@ struct UsedGroup {
 [[nodiscard]] Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
                                             const std::string& to);
 
-// Records that the single lock `name` has left the group `from`.
+// Records that the single lock `name` has moved from the group `from` to the local store.
 void note_lock_moved(const LocalPaths& paths, const std::string& from, const std::string& name);
 
 // Returns the group's servers, or another description of it, for a message.

@@ -37,6 +37,7 @@ class LockSurvey {
         known_.unreadable.emplace(server, down->text);
       }
     }
+    known_.has_damage = known_.has_damage || !known_.damaged_on.empty();
     for (auto& [name, lock] : locks_) {
       known_.names.push_back(name);
       known_.bytes += lock.bytes;
@@ -138,6 +139,7 @@ class LockSurvey {
 
   void note_failure(std::size_t server, const Told& reply) {
     const auto* fault = std::get_if<Fault>(&reply);
+    known_.has_damage = known_.has_damage || (fault != nullptr && is_damage(*fault));
     known_.unreadable.emplace(
         server, fault != nullptr ? fault->text
                                  : inspection_.server(server).shown + ": sent an unexpected reply");

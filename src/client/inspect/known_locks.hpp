@@ -25,6 +25,7 @@ struct KnownLocks {
   Nanoseconds longest_lease{};  // This is the longest time after which any holder has stopped.
   std::map<std::string, std::vector<std::size_t>> damaged_on;  // Maps a lock to servers.
   std::map<std::size_t, std::string> unreadable;  // Maps a server to the reason why it failed.
+  bool has_damage = false;                        // A lock or a list of names is damaged.
 };
 
 using SurveyProgress = std::function<void(std::size_t done, std::size_t total)>;

@@ -35,6 +35,8 @@ constexpr milliseconds kGraceInOutage{500};
 // After a majority has begun, a slower member may be unresponsive for this long.
 constexpr milliseconds kStragglerLimit{10'000};
 constexpr milliseconds kBusyPoll{250};
+// Being busy is only a hint, so a client that has waited this long does the work itself.
+constexpr milliseconds kDeferLimit{600'000};
 // A client that has sealed the old members reconnects and tries again this often.
 constexpr int kAttemptsAfterSealing = 3;
 
@@ -70,7 +72,8 @@ class Succession {
     }
     const auto since = Clock::now();
     // A large transfer has longer gaps between its phases.
-    for (auto busy = since; Clock::now() - busy < kBusyPoll + (busy - since) / 4;) {
+    for (auto busy = since;
+         Clock::now() - busy < kBusyPoll + (busy - since) / 4 && busy - since < kDeferLimit;) {
       if (options_.on_deferred) {
         options_.on_deferred();
       }
@@ -416,10 +419,11 @@ Result<SuccessionReport> complete_one_change(Config config, const Group& next,
     return std::unexpected(entries.error());
   }
   config.servers = std::move(*entries);
+  const auto defer_until = Clock::now() + kDeferLimit;
   for (int attempts = 0;; options.decided_here = false) {
     Succession succession(config, next, options);
     succession.connect();
-    if (!options.decided_here && succession.defer_to_other_client()) {
+    if (!options.decided_here && Clock::now() < defer_until && succession.defer_to_other_client()) {
       continue;
     }
     auto report = succession.run();

@@ -305,6 +305,14 @@ class FilesSession final : public Conversation {
     });
   }
 
+  [[nodiscard]] Fault unnamed_lock(const std::string& key) const {
+    return {FaultKind::corrupt,
+            options_.server + ": the lock stored as " + key +
+                " is damaged, so its name cannot be read. dex-lock reconfigure restores it if a "
+                "majority of other servers responds. Otherwise, stop any job that holds it and "
+                "remove its directory and its m. file"};
+  }
+
   void look_up(const Where& where, const std::string& key, std::shared_ptr<Listing> listing) {
     send("G " + where_text(where) + ' ' + key, [this, key, listing](std::string_view result) {
       ++progress_;
@@ -312,6 +320,8 @@ class FilesSession final : public Conversation {
       if (parts && parts->size() == 4 && LockName::parse((*parts)[2]) &&
           key_file_name((*parts)[2]) == key) {
         listing->keys.names.emplace_back((*parts)[2]);
+      } else if (result.starts_with("= ") || result.starts_with("! corrupt")) {
+        listing->fault = unnamed_lock(key);
       }
       listing->answered();
     });

@@ -1,5 +1,6 @@
 // migrate: moves a lock to other lock servers, a step of lock/migration.hpp at a time; and closes
 // the old ones to new names, before all locks are moved.
+#include <algorithm>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -167,6 +168,12 @@ class Side {
   std::unique_ptr<OperatorCall> call_;
   std::optional<Group> group_;
 };
+
+bool is_local_group(const LocalPaths& paths, const std::string& id) {
+  return std::ranges::any_of(other_groups(paths), [&id](const UsedGroup& group) {
+    return group.id == id && group.is_local;
+  });
+}
 
 ChangeOutcome not_done(std::string reason, const Record& record) {
   return {.done = false, .reason = std::move(reason), .holders = shown_holders(record)};
@@ -411,7 +418,7 @@ void migrate_locks(const MigrationOptions& options, const std::vector<std::strin
   std::size_t handled = 0;
   for (const std::string& name : names) {
     const auto outcome = MigrateCall(options, name, from, to).run();
-    if (outcome && outcome->done) {
+    if (outcome && outcome->done && is_local_group(to.paths(), to.group().id)) {
       note_lock_moved(from.paths(), from.group().id, name);
     }
     on_outcome(name, outcome);

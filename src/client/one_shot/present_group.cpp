@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "client/host/used_groups.hpp"
+#include "client/local_fallback.hpp"
 #include "client/server_link.hpp"
 #include "lock/quorum.hpp"
 
@@ -116,6 +117,9 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
   if (usual && in_order(*usual) != in_order(shown_names(context.config))) {
     lists.insert(in_order(*usual));
   }
+  if (lists.empty() && LocalFallback(context.paths, "").warning()) {  // It consults SUDO_USER.
+    lists.emplace();
+  }
   const auto own = embedded_config();
   std::error_code ignored;
   if (lists.empty() && own && std::filesystem::exists(own->servers.front().path, ignored)) {
@@ -138,7 +142,7 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
   }
   AddressList known;
   for (const AddressList& list : lists) {
-    known.push_back(list.empty() ? "servers whose list was not saved"
+    known.push_back(list.empty() ? "servers whose list this user has not saved"
                                  : "'" + list_text(list) + "'");
   }
   if (local_used_last && own) {

@@ -34,6 +34,7 @@ using ChangeStage = ReconfigurationProgress::Stage;
 
 constexpr milliseconds kCreationLimit{10'000};
 constexpr milliseconds kLook{20};
+constexpr milliseconds kPlanLifetime{5'000};
 // A plain-file store needs several seconds to list 100,000 locks.
 constexpr Inspection::Limits kSurveyLimits{.answer = milliseconds(60'000),
                                            .connect = kPlanningLimits.connect};
@@ -55,26 +56,40 @@ milliseconds estimated_pause(const KnownLocks& locks, bool plain_files) {
   return kPauseLeast + std::chrono::ceil<milliseconds>(for_locks + for_bytes);
 }
 
+Reconfigured result_of(const SuccessionReport& report) {
+  return {.epoch = report.group.epoch.value,
+          .locks = report.locks,
+          .pause = report.pause,
+          .troubles = report.troubles,
+          .frozen = report.frozen,
+          .lost = report.unnamed};
+}
+
 bool is_etcd(const Config& config) {
   return std::ranges::any_of(config.servers, [](const ServerEntry& server) {
     return server.kind == ServerEntry::Kind::etcd;
   });
 }
 
+// `always` plans a new epoch even if the members stay the same.
+enum class NewEpoch { if_needed, always };
+
 class MemberChange;
 Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
-                                               const ReconfigurationOptions& options);
+                                               const ReconfigurationOptions& options,
+                                               NewEpoch new_epoch = NewEpoch::if_needed);
 
 class MemberChange final : public Reconfiguration {
  public:
-  MemberChange(ClientContext context, ReconfigurationOptions options)
+  MemberChange(ClientContext context, ReconfigurationOptions options, NewEpoch new_epoch)
       : context_(std::move(context)),
         options_(std::move(options)),
+        new_epoch_(new_epoch),
         target_(context_.config, std::nullopt, kPlanningLimits) {}
 
   // False: a change that somebody had left half-way is complete now; all is to be looked at anew.
   // `completed` lists the changes that earlier calls have completed.
-  Result<bool> look(std::vector<Group>& completed) {
+  Result<bool> look(std::vector<SuccessionReport>& completed) {
     if (context_.config.embedded_default) {
       return fail(Errc::bad_config,
                   "there is no list of lock servers; write the one that there shall be into "
@@ -104,6 +119,12 @@ class MemberChange final : public Reconfiguration {
     if (auto planned = make_plan(std::move(*present)); !planned) {
       return std::unexpected(planned.error());
     }
+    planned_at_ = std::chrono::steady_clock::now();
+    for (const SuccessionReport& earlier : completed) {
+      if (earlier.pause.count() > 0) {
+        plan_.completed.push_back(result_of(earlier));
+      }
+    }
     return true;
   }
 
@@ -111,12 +132,19 @@ class MemberChange final : public Reconfiguration {
   [[nodiscard]] const Group& group() const { return group_; }
 
   Result<Reconfigured> run() override {
-    return plan_.changes
-               ? begin_next_epoch()
-               : Reconfigured{
-                     .epoch = plan_.epoch, .locks = plan_.locks, .pause = {}, .troubles = {}};
+    if (!plan_.changes) {
+      return Reconfigured{.epoch = plan_.epoch, .locks = plan_.locks, .pause = {}, .troubles = {}};
+    }
+    // Holders and free disk space may have changed while the operator was reading the plan.
+    if (std::chrono::steady_clock::now() - planned_at_ > kPlanLifetime) {
+      if (const auto again = prepared(context_, options_, new_epoch_); !again) {
+        return std::unexpected(again.error());
+      }
+    }
+    return begin_next_epoch();
   }
 
+ private:
   Result<Reconfigured> begin_next_epoch() {
     if (auto made = create_stores(); !made) {
       return std::unexpected(made.error());
@@ -150,15 +178,9 @@ class MemberChange final : public Reconfiguration {
     if (auto noted = context_.memory.remember_group(next); !noted) {
       report->troubles.push_back(noted.error().text);
     }
-    return Reconfigured{.epoch = next.epoch.value,
-                        .locks = report->locks,
-                        .pause = report->pause,
-                        .troubles = std::move(report->troubles),
-                        .frozen = std::move(report->frozen),
-                        .lost = std::move(report->unnamed)};
+    return result_of(*report);
   }
 
- private:
   [[nodiscard]] const ServerIdentity& identity(std::size_t server) const {
     return target_.server(server).greeting->identity;
   }
@@ -206,14 +228,15 @@ class MemberChange final : public Reconfiguration {
   }
 
   // Returns true if it has just completed `change`. Each change is tried once.
-  bool complete_earlier(const Group& change, std::vector<Group>& completed) {
+  bool complete_earlier(const Group& change, std::vector<SuccessionReport>& completed) {
     const auto is_same = [&change](const Group& other) { return same_change(other, change); };
-    if (std::ranges::any_of(completed, is_same) || (stuck_ && is_same(stuck_->first))) {
+    if (std::ranges::any_of(completed, is_same, &SuccessionReport::group) ||
+        (stuck_ && is_same(stuck_->first))) {
       return false;
     }
     const auto done = complete_change(change, false);
     if (done) {
-      completed.push_back(change);
+      completed.emplace_back(*done).group = change;
     } else {
       stuck_.emplace(change, done.error());
     }
@@ -377,7 +400,7 @@ class MemberChange final : public Reconfiguration {
                                  .trouble = one.down ? one.down->text : ""});
       }
     }
-    plan_.changes = was_away || stay.size() != target_.size() ||
+    plan_.changes = new_epoch_ == NewEpoch::always || was_away || stay.size() != target_.size() ||
                     stay.size() != group_.members.size() || has_new_addresses();
   }
 
@@ -470,7 +493,7 @@ class MemberChange final : public Reconfiguration {
       plan_.notes.push_back(
           fmt::format("the locks on {} cannot be read ({})", present.server(server).shown, why));
     }
-    plan_.changes = plan_.changes || (!locks.damaged_on.empty() && readable >= needed);
+    plan_.changes = plan_.changes || (locks.has_damage && readable >= needed);
   }
 
   void plan_wait(const KnownLocks& locks) {
@@ -555,6 +578,7 @@ class MemberChange final : public Reconfiguration {
 
   ClientContext context_;
   ReconfigurationOptions options_;
+  NewEpoch new_epoch_;
   Inspection target_;
   std::optional<ClientContext> before_;
   Group group_;
@@ -562,12 +586,14 @@ class MemberChange final : public Reconfiguration {
   std::optional<std::pair<Group, Error>> stuck_;  // An earlier change failed to complete.
   std::vector<std::string> survivors_;            // of its members, by their addresses
   ReconfigurationPlan plan_;
+  std::chrono::steady_clock::time_point planned_at_;
 };
 
 Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
-                                               const ReconfigurationOptions& options) {
-  for (std::vector<Group> completed;;) {
-    auto change = std::make_unique<MemberChange>(context, options);
+                                               const ReconfigurationOptions& options,
+                                               NewEpoch new_epoch) {
+  for (std::vector<SuccessionReport> completed;;) {
+    auto change = std::make_unique<MemberChange>(context, options, new_epoch);
     const auto looked = change->look(completed);
     if (!looked) {
       return std::unexpected(looked.error());
@@ -594,13 +620,13 @@ Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
 
 Result<void> raise_epoch(const ClientContext& context, Epoch least) {
   for (std::uint64_t epoch = 0; epoch < least.value;) {
-    const auto change = prepared(context, {});
+    const auto change = prepared(context, {}, NewEpoch::always);
     if (!change) {
       return std::unexpected(change.error());
     }
     epoch = (*change)->plan().epoch;
     if (epoch < least.value) {
-      if (const auto done = (*change)->begin_next_epoch(); !done) {
+      if (const auto done = (*change)->run(); !done) {
         return std::unexpected(done.error());
       }
     }
