@@ -264,7 +264,12 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
   if (done && !known->active) {
     mark_as_loading(store_->path());
   }
-  const auto marked = done && all ? store_->set_meta_once(kLoaded, "1") : Result<std::string>();
+  // The mark is the time of the load. quiet() counts the silence of copied holders from there.
+  const auto loaded_at = std::chrono::floor<std::chrono::milliseconds>(
+      std::chrono::system_clock::now().time_since_epoch());
+  const auto marked = done && all
+                          ? store_->set_meta_once(kLoaded, std::to_string(loaded_at.count()))
+                          : Result<std::string>();
   return done && !marked ? std::unexpected(marked.error()) : done;
 }
 
