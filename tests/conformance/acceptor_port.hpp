@@ -297,7 +297,8 @@ class ShellPort final : public AcceptorPort {
     if (reboots_ > 0) {
       boot_.text = boot_.text + "-" + std::to_string(reboots_);
     }
-    writer_ = session_->unique().substr(0, 20);
+    // The process ID and the low digits of the counter leave room for the record's checksum.
+    writer_ = session_->unique().substr(0, 8) + session_->unique().substr(11, 5);
   }
 
   // The result of one line, without its number.

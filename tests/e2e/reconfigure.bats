@@ -284,8 +284,11 @@ keeps() {
   up a b c d
   listed conf a b c
   get-lock --owner me job 600
-  lost c
+  # A copy of a store that is being written can be torn, and a server refuses that as damage.
+  lost b
   cp -R store-b copy-b
+  up b
+  lost c
   reconfigured a b d
   release-lock --owner me job
   on_host next get-lock --owner next job 600

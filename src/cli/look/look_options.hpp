@@ -18,7 +18,7 @@ namespace dexlock {
 struct LookOptions {
   bool json = false;
   std::string patience = "10";
-  // Unless --patience is given, the command stops waiting soon after a majority has answered.
+  // Without --patience, the command stops waiting soon after a majority has answered.
   bool majority_is_enough = false;
 
   void add_to(CLI::App& app, bool with_json = true);
