@@ -13,7 +13,7 @@ from ._hold import Predecessor, Wanted
 from ._lock import Lock
 from ._value import StoredValue, read_value
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "AlreadyDone", "AsyncLock", "Busy", "Error", "Leader", "LineFull", "Lock", "Lost", "NoMajority", "OutcomeUnknown",
