@@ -140,6 +140,9 @@ foreach(file ${node_tests})
     LABELS cli TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endforeach()
 bats_tests(e2e 1200)
+# These run only with DEXLOCK_LONG, or then include their large cases.
+set_tests_properties(e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.reconfigure_large
+  e2e.released_jobs PROPERTIES TIMEOUT 5400)
 bats_tests(failover 1200)
 bats_tests(compat 1200)
 # Their hosts and their many logins are more than one processor's work.

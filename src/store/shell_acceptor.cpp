@@ -336,8 +336,8 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
   }
   if (word == "corrupt") {
     return fault(FaultKind::corrupt, "the files of this lock are damaged (" + place_.key + detail +
-                                         "); this server has no vote on it. Do not mend them: " +
-                                         "make this server's store anew, together with the group");
+                                         "), so this server cannot vote on it. Do not edit them. " +
+                                         "Check the disk, then run dex-lock reconfigure");
   }
   if (word == "write" || word == "sync") {
     return fault(FaultKind::full, "cannot write its store (disk full, or no permission?)" + detail);
