@@ -175,6 +175,27 @@ END
   [ "$(with_new token_of_run)" = 3 ]
 }
 
+@test "a frozen lock that cannot move yet is granted to nobody on the new servers" {
+  get-lock --owner me job 600
+  dex-lock freeze job --note 'disk swap'
+  run -1 dex-lock migrate --all --to new
+  [[ $output == *"job is not moved"*"disk swap"* ]]
+  run -124 with_new dex-lock run --try job -- touch ran
+  [ ! -e ran ]
+  release-lock --owner me job
+  dex-lock unfreeze job
+  dex-lock migrate --all --to new
+  [ "$(with_new token_of_run)" = 2 ]
+}
+
+@test "status warns about native servers whose locks have been migrated" {
+  three_sockets
+  dex-lock run job -- true
+  dex-lock migrate --all --to new
+  run -0 dex-lock status
+  [[ $output == *"refuses new lock names because its locks are migrating to group"* ]]
+}
+
 @test "all locks move from native servers, also while one is down" {
   for one in 1 2 3; do serve "$one" --listen "unix:$PLACE/s$one"; done
   echo "unix:$PLACE/s1 unix:$PLACE/s2 unix:$PLACE/s3" >old/lock_servers

@@ -226,7 +226,8 @@ class MigrateCall {
 
   // The first step alone: nobody is granted it on the new lock servers until it has moved.
   Result<void> begin() {
-    if (auto known = look()) {
+    // A lock that cannot leave yet, such as a frozen one, must not be granted there either.
+    if (const auto known = look(); known && (!*known || (*known)->done)) {
       return *known ? Result<void>() : std::unexpected(known->error());
     }
     const auto arrived = to_.alter(arriving());
