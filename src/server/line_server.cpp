@@ -230,6 +230,11 @@ SelfReport LineServer::check_health() {
   if (std::string problem = store_problem(); !problem.empty()) {
     report.problem = std::move(problem);
   }
+  // This is only a warning, because the locks that have not moved yet still need this server.
+  if (const std::string where_to = acceptor_.migration_target(); !where_to.empty()) {
+    report.warning.append(report.warning.empty() ? "" : "; ")
+        .append("this server refuses new lock names because its locks are migrating " + where_to);
+  }
   return report;
 }
 

@@ -36,7 +36,7 @@ constexpr std::chrono::milliseconds kRestPause{5};
 constexpr std::chrono::hours kCertificateReminder{24};
 // This is only a warning, because the server still votes on all other locks.
 constexpr std::string_view kDamageWarning =
-    "the store has a damaged lock record; run dex-lock doctor, and replace this server";
+    "the store has a damaged lock record; check its disk, then run dex-lock reconfigure";
 
 std::string_view transport_word(SocketAddress::Kind kind) {
   switch (kind) {
@@ -475,6 +475,9 @@ class Server final : public LockServer {
 
   void note(const Done& done) {
     const auto is_damage = [](const auto& counted) { return counted.first.second == "corrupt"; };
+    // A new epoch begins with fresh copies of all records.
+    const auto is_begin = [](const auto& counted) { return counted.first.first == "begin"; };
+    found_damage_ = found_damage_ && std::ranges::none_of(done.requests, is_begin);
     if (!found_damage_ && std::ranges::any_of(done.requests, is_damage)) {
       found_damage_ = true;
       complain(std::string(kDamageWarning));

@@ -11,6 +11,7 @@
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "register/promise_ceiling.hpp"
+#include "store/cell_access.hpp"
 #include "store/closed_store.hpp"
 #include "store/kept_record.hpp"
 #include "system/wall_time.hpp"
@@ -439,6 +440,10 @@ std::variant<Fault, Quiet> EmbeddedAcceptor::quiet(const Where& where, const std
     return Fault{FaultKind::refused, "how long its holders are silent is not known here"};
   }
   return Quiet{std::max(wall_time() - *latest, std::chrono::milliseconds(0))};
+}
+
+std::string EmbeddedAcceptor::migration_target() {
+  return store_->meta(kClosedName).value_or(std::nullopt).value_or("");
 }
 
 Fault fault_of(const Error& error) { return Fault{fault_kind(error.code), error.text}; }

@@ -133,6 +133,8 @@ class EmbeddedAcceptor {
   // Where it votes; store_gone while it belongs to no group.
   [[nodiscard]] Result<Where> place();
 
+  // Returns where all locks are moving to. The result is empty if the store accepts new names.
+  [[nodiscard]] std::string migration_target();
   [[nodiscard]] const EmbeddedStore& store() const { return *store_; }
 
  private:

@@ -309,4 +309,7 @@ denied_more_than() {
   run -0 dex-lock status
   [[ $output == *"has a damaged lock record"* ]]
   eventually logged 1 "has a damaged lock record"
+  dex-lock reconfigure --yes
+  run -0 dex-lock status
+  [[ $output != *"has a damaged lock record"* ]]
 }
