@@ -163,6 +163,9 @@ int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, boo
 int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool json) {
   ProgressLine progress;
   options.on_progress = [&progress](const ReconfigurationProgress& state) {
+    if (state.stage == ReconfigurationProgress::Stage::copying && state.done + state.total == 0) {
+      return;
+    }
     progress.show(activity_of(state.stage), state.done, state.total);
   };
   auto change = Reconfiguration::prepare(options);

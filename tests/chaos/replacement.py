@@ -10,6 +10,7 @@ documented repair.  So at most one member is damaged at any time.
 
 import os
 import random
+import re
 import signal
 import time
 from dataclasses import dataclass
@@ -36,6 +37,7 @@ LAST_LIMIT = 180.0       # for the change under way when all faults are healed
 FIRST_GUESS = 0.5        # that a change takes after its plan is printed
 PER_NAME = 0.015         # is added to both limits for each lock name
 LOG_PATIENCE = 10.0      # for a moment at which the redo log has entries
+FROZEN_FOR = 10.0        # until a holder that the frozen record does not list has stopped
 DAMAGED_FOR = (0.1, 0.3)  # until the repair begins; a share of what was asked for, like PAUSE
 
 DAMAGE_SHARE = 0.6       # of the changes that are drawn
@@ -102,6 +104,7 @@ class Operator:
         self.ending = False
         self.changes = []
         self.calls = []
+        self.calls_checked = 0
         self.members_since = [(0, [server.name for server in members])]
         self.steps = self._work() if self.every else iter(())
 
@@ -182,6 +185,8 @@ class Operator:
             other.use(members[:-1] + [rival])
         change["moving"] = now()
         yield from self._reconfigure(draw, client, other, manner)
+        if suitable:
+            yield from self._unfreeze(client)
         if loss == "returned":
             lost.start()
         if lost and lost not in members:
@@ -207,6 +212,18 @@ class Operator:
         until = time.monotonic() + draw.uniform(*DAMAGED_FOR) * self.every
         while time.monotonic() < until:
             yield True
+
+    def _unfreeze(self, client):
+        """Reopens the locks that the change froze because another server failed while one was damaged."""
+        said = "".join(call["said"] for call in self.calls[self.calls_checked:])
+        self.calls_checked = len(self.calls)
+        frozen = set(re.findall(r"then run dex-lock unfreeze (\S+)", said))
+        until = time.monotonic() + (FROZEN_FOR if frozen else 0)
+        while time.monotonic() < until:
+            yield True
+        for lock in sorted(frozen):
+            while client.run(["dex-lock", "unfreeze", lock], CALL_LIMIT)[0] != 0:
+                yield True
 
     def _reconfigure(self, draw, client, other, manner):
         if manner == "killed":

@@ -109,3 +109,27 @@ paused_before_sealing() {
   [[ $output == *"completed an interrupted change: epoch 2, 1 locks"* ]]
   run -1 get-lock --owner other job 600
 }
+
+@test "a lock that is damaged on one server waits for a slow server's copy instead of being frozen" {
+  up a b c d
+  listed conf a b c
+  dex-lock run import -- dex-lock value import --set offset-1000
+  # This change gives every server a copy of the lock.
+  listed new a b c d
+  operator dex-lock reconfigure --yes
+  listed new a b c
+  operator dex-lock reconfigure --yes
+  kill "${PID[a]}"
+  status_of a
+  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
+  up a
+  delaying slowc c sealed
+  listed new a b slowc
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowc.sock.delayed
+  run -124 dex-lock run --wait 4 other -- true
+  touch slowc.sock.resume
+  [ "$(status_of change)" = 0 ]
+  run -1 grep frozen change.out change.err
+  [ "$(operator dex-lock value import)" = offset-1000 ]
+}

@@ -19,8 +19,10 @@ constexpr std::size_t kBatchesInFlight = 2;
 // A batch exceeds kBatchBytes by at most one record. The SSH link has the smallest queue.
 static_assert((kBatchesInFlight + 1) * kBatchBytes < kChildQueueMax);
 
-// A lock that is damaged on one server waits at least this long for another server's copy.
-constexpr std::chrono::seconds kDamagedLockWait{3};
+// A lock that is damaged on one server waits for another server's copy until that server has been
+// silent for this long. A plain-file store is silent while it syncs its locks.
+constexpr std::chrono::seconds kDamagedLockWait{10};
+constexpr std::chrono::seconds kDamagedLockWaitForFiles{60};
 
 // Returns an upper bound for the bytes that the record takes in a request to any kind of server.
 std::size_t request_bytes(const SealedRecord& record) {
@@ -112,15 +114,15 @@ void RecordTransfer::read_sources() {
   }
 }
 
-// All locks are unavailable meanwhile, so one damaged lock must not wait long for a hung server.
+// All locks are unavailable meanwhile, so one damaged lock must not wait long for a hung server. A
+// server that is merely slow is waited for, because the lock would be frozen without it.
 void RecordTransfer::stop_awaiting_hung_sources() {
   const auto now = Inspection::Clock::now();
-  if (merge_.awaited().empty()) {
-    awaiting_since_.reset();
-  } else if (!awaiting_since_) {
-    awaiting_since_ = now;
-  } else if (now - *awaiting_since_ > kDamagedLockWait + (*awaiting_since_ - started_)) {
-    for (const std::size_t server : merge_.awaited()) {
+  for (const std::size_t server : merge_.awaited()) {
+    const Inspection::Server& source = inspection_.server(server);
+    const auto limit =
+        source.greeting->format == "files" ? kDamagedLockWaitForFiles : kDamagedLockWait;
+    if (source.asked > 0 && now - source.heard > limit) {
       merge_.give_up(server);
     }
   }
@@ -154,7 +156,6 @@ void RecordTransfer::fill_batches() {
     if (batch.empty()) {
       return;
     }
-    awaiting_since_.reset();
     locks_ += batch.size();
     batches_.push_back(std::move(batch));
   }

@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -81,9 +80,7 @@ class RecordTransfer {
   std::deque<std::vector<SealedRecord>> batches_;
   std::size_t discarded_ = 0;  // Counts the batches that came before batches_.front().
   std::size_t locks_ = 0;
-  Inspection::Clock::time_point started_ = Inspection::Clock::now();
-  Inspection::Clock::time_point last_reply_ = started_;
-  std::optional<Inspection::Clock::time_point> awaiting_since_;
+  Inspection::Clock::time_point last_reply_ = Inspection::Clock::now();
 };
 
 }  // namespace dexlock

@@ -336,7 +336,7 @@ class Succession {
     // A retired member that has been sealed can direct clients to the new members.
     wait_for([this] { return !any_entering(); }, [] { return true; }, kEnterLimit);
     const SealedMerge& merge = transfer.merge();
-    report_.locks = transfer.locks();
+    report_.locks = merge.finished() ? transfer.locks() : 0;
     report_.pause =
         std::chrono::ceil<milliseconds>(available_at.value_or(Clock::now()) - sealed_at_);
     report_.frozen = merge.frozen();

@@ -29,7 +29,7 @@ struct SuccessionOptions {
 
 struct SuccessionReport {
   Group group;  // The change that has begun. It is a replacement if the given one was abandoned.
-  std::size_t locks = 0;
+  std::size_t locks = 0;              // This is 0 if another client has copied them.
   std::chrono::milliseconds pause{};  // from when the first server was sealed
   std::vector<std::string> troubles;  // of servers that are not there yet, each one line
   std::vector<std::string> frozen;    // These locks were unreadable on too many servers.

@@ -164,6 +164,7 @@ class MemberChange final : public Reconfiguration {
       return std::unexpected(decided.error());
     }
     const bool is_ours = same_change(*decided, next);
+    const auto started = std::chrono::steady_clock::now();
     auto report = complete_change(*decided, is_ours);
     if (!report && !is_ours) {
       return abandon_and_restart(*decided, report.error());
@@ -177,6 +178,10 @@ class MemberChange final : public Reconfiguration {
     }
     if (auto noted = context_.memory.remember_group(next); !noted) {
       report->troubles.push_back(noted.error().text);
+    }
+    if (report->locks == 0 && plan_.locks > 0) {  // Another client has finished the work.
+      report->locks = plan_.locks;
+      report->pause = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - started);
     }
     return result_of(*report);
   }
