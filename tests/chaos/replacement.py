@@ -12,6 +12,7 @@ import os
 import random
 import re
 import signal
+import subprocess
 import time
 from dataclasses import dataclass
 
@@ -222,8 +223,11 @@ class Operator:
         while time.monotonic() < until:
             yield True
         for lock in sorted(frozen):
-            while client.run(["dex-lock", "unfreeze", lock], CALL_LIMIT)[0] != 0:
-                yield True
+            status = None
+            while status != 0:
+                process = client.start(["dex-lock", "unfreeze", lock], subprocess.DEVNULL, subprocess.DEVNULL)
+                while (status := process.poll()) is None:
+                    yield True
 
     def _reconfigure(self, draw, client, other, manner):
         if manner == "killed":
