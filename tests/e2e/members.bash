@@ -55,3 +55,11 @@ delaying() {
   beside "$1" "$BATS_TEST_DIRNAME/delaying-proxy" "$PLACE/$1.sock" "$PLACE/$2.sock" "$3"
   eventually test -S "$1.sock"
 }
+
+# seeded COUNT [BYTES]: the native server `seed` is the configured group, and has this many locks; see make-locks
+seeded() {
+  up seed
+  listed conf seed
+  init-lock
+  "$BATS_TEST_DIRNAME/make-locks" "$PLACE/seed.sock" "$@"
+}

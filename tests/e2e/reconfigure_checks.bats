@@ -126,10 +126,9 @@ in_use_by_default() {
 @test "a server whose disk is too small for the locks is refused" {
   mkdir d2
   mount -t tmpfs -o size=1500k tmpfs d2 || skip "only root can mount a small disk"
-  listed conf d1
-  "$BATS_TEST_DIRNAME/make-locks" 200 2000
+  seeded 200 2000
   listed new d2
-  run ! operator dex-lock reconfigure --yes --from "$(address d1)"
+  run ! operator dex-lock reconfigure --yes --from "$(address seed)"
   [[ $output == *"need 2 MB of disk space"*"Nothing was changed"* ]]
   [ "$(epoch conf)" = 1 ]
 }

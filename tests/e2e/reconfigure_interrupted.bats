@@ -133,3 +133,17 @@ paused_before_sealing() {
   run -1 grep frozen change.out change.err
   [ "$(operator dex-lock value import)" = offset-1000 ]
 }
+
+@test "run --try gives up on a change that takes long" {
+  up a b c d
+  listed conf a b c
+  init-lock
+  for name in a b d; do delaying "slow$name" "$name" load; done
+  listed new slowa slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  for name in a b d; do eventually test -e "slow$name.sock.delayed"; done
+  kill -STOP "${PID[c]}"
+  run -124 within 60 dex-lock run --try job -- touch ran
+  [[ $output == *"is being given other members"* ]]
+  [ ! -e ran ]
+}

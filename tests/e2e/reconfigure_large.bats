@@ -16,14 +16,13 @@ teardown() {
   cluster_teardown
 }
 
-# moves_all COUNT BYTES NAME...: this many locks with values of this length move from a local store to the servers
+# moves_all COUNT BYTES NAME...: this many locks with values of this length move from one native server to the servers
 moves_all() {
   local count=$1 bytes=$2
   shift 2
-  listed conf d1
-  "$BATS_TEST_DIRNAME/make-locks" "$count" "$bytes"
+  seeded "$count" "$bytes"
   listed new "$@"
-  PATIENCE=1000 run -0 --separate-stderr operator dex-lock reconfigure --yes --json --from "$(address d1)"
+  PATIENCE=1000 run -0 --separate-stderr operator dex-lock reconfigure --yes --json --from "$(address seed)"
   [ "$(json 'd["locks"], d["troubles"]' <<<"$output")" = "($count, [])" ]
 }
 
@@ -34,7 +33,12 @@ keeps_all() {
   listed new "$@"
   PATIENCE=1000 run -0 --separate-stderr operator dex-lock reconfigure --yes --json
   [ "$(json 'd["locks"], d["troubles"], d["frozen"]' <<<"$output")" = "($count, [], [])" ]
+  echo "# $count locks: $(json 'd["pause_ms"]' <<<"$output") ms without locks" >&3
   operator dex-lock run "job-$((count - 1))" -- true
+}
+
+lists_all() {
+  [ "$(PATIENCE=1000 operator dex-lock list | grep -c '^job-')" = "$1" ]
 }
 
 @test "SSH servers take more than 1 MB of records" {
@@ -56,8 +60,7 @@ keeps_all() {
   touch ssh
   sshd_setup 1
   server_profile 1 <<<"echo >>'$PLACE/logins'"
-  listed conf d1
-  "$BATS_TEST_DIRNAME/make-locks" 30 10
+  seeded 30 10
   listed new s1
   dex-lock migrate --all --to new
   (($(wc -l <logins) < 8))
@@ -72,6 +75,7 @@ keeps_all() {
   moves_all 100000 0 s1 s2 s3
   keeps_all 100000 s1 s2 s4
   [[ $stderr == *"copying: "*" of 100000 locks"* ]]
+  lists_all 100000
 }
 
 # bats test_tags=long
@@ -79,4 +83,5 @@ keeps_all() {
   up a b c d
   moves_all 1000000 0 a b c
   keeps_all 1000000 a b d
+  lists_all 1000000
 }

@@ -22,6 +22,9 @@ using std::chrono::milliseconds;
 
 // Where the servers do not tell of changes, who listens hears of them with its renewals.
 constexpr std::chrono::seconds kListens{1};
+// A single try waits this long for the group, which is enough for a slow login and for a usual
+// membership change. Copying very many locks can take minutes.
+constexpr std::chrono::seconds kTryGroupLimit{16};
 
 Result<void> unknown_value() {
   return fail(Errc::outcome_unknown,
@@ -96,6 +99,9 @@ void LeaseLoop::acquire(Done done) {
   if (!driver_) {
     on_change(0);  // what is known of the servers already may suffice
   }
+  if (!driver_ && options_.try_once && !options_.wait) {
+    limit_wait(kTryGroupLimit);
+  }
 }
 
 void LeaseLoop::stop_waiting() {
@@ -124,6 +130,9 @@ void LeaseLoop::close() {
 }
 
 void LeaseLoop::on_ready() {
+  if (options_.try_once && !options_.wait && acquiring_) {
+    acquiring_->cancel_expiry();
+  }
   driver_.emplace(connections_.loop(), cluster_, prepared_,
                   LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
                                        .save = {},

@@ -36,6 +36,8 @@ class PendingOutcome : public std::enable_shared_from_this<PendingOutcome> {
     });
   }
 
+  void cancel_expiry() { timer_.cancel(); }
+
   [[nodiscard]] bool settled() const { return !done_; }
 
   // True for the first outcome, which is the one that counts.
