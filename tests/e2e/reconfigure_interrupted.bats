@@ -127,7 +127,7 @@ paused_before_sealing() {
   listed new a b slowc
   beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
   eventually test -e slowc.sock.delayed
-  run -124 dex-lock run --wait 4 other -- true
+  run -124 operator dex-lock run --wait 4 other -- true
   touch slowc.sock.resume
   [ "$(status_of change)" = 0 ]
   run -1 grep frozen change.out change.err
@@ -143,7 +143,7 @@ paused_before_sealing() {
   beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
   for name in a b d; do eventually test -e "slow$name.sock.delayed"; done
   kill -STOP "${PID[c]}"
-  run -124 within 60 dex-lock run --try job -- touch ran
+  PATIENCE=60 run -124 operator dex-lock run --try job -- touch ran
   [[ $output == *"is being given other members"* ]]
   [ ! -e ran ]
 }
