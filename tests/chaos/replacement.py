@@ -10,7 +10,6 @@ documented repair.  So at most one member is damaged at any time.
 
 import os
 import random
-import re
 import signal
 import subprocess
 import time
@@ -105,7 +104,6 @@ class Operator:
         self.ending = False
         self.changes = []
         self.calls = []
-        self.calls_checked = 0
         self.members_since = [(0, [server.name for server in members])]
         self.steps = self._work() if self.every else iter(())
 
@@ -166,8 +164,7 @@ class Operator:
                   "done": "%s, by %s %s" % (loss or "grown", client.name, manner),
                   "members": [one.name for one in members]}
         self.changes.append(change)
-        if suitable:
-            yield from self._corrupt(draw, lost, change)
+        idle = (yield from self._corrupt(draw, lost, change)) if suitable else []
         if loss in ("wiped", "renewed"):
             lost.renew()
         elif loss in ("killed", "returned"):
@@ -187,7 +184,7 @@ class Operator:
         change["moving"] = now()
         yield from self._reconfigure(draw, client, other, manner)
         if suitable:
-            yield from self._unfreeze(client)
+            yield from self._unfreeze(client, [*BUSY_LOCKS, *idle])
         if loss == "returned":
             lost.start()
         if lost and lost not in members:
@@ -199,7 +196,8 @@ class Operator:
         return client
 
     def _corrupt(self, draw, server, change):
-        """Kills the server, flips bits in its store, and lets it run again for a while."""
+        """Kills the server, flips bits in its store, and lets it run again for a while.  Returns the idle locks
+        that were chosen for damage."""
         deadline = time.monotonic() + LOG_PATIENCE
         while change["damage"] == "log" and not corruption.log_has_entries(server.store) and (
                 time.monotonic() < deadline):
@@ -213,21 +211,30 @@ class Operator:
         until = time.monotonic() + draw.uniform(*DAMAGED_FOR) * self.every
         while time.monotonic() < until:
             yield True
+        return idle
 
-    def _unfreeze(self, client):
-        """Reopens the locks that the change froze because another server failed while one was damaged."""
-        said = "".join(call["said"] for call in self.calls[self.calls_checked:])
-        self.calls_checked = len(self.calls)
-        frozen = set(re.findall(r"then run dex-lock unfreeze (\S+)", said))
+    def _unfreeze(self, client, locks):
+        """Reopens those of `locks` that the change froze because another server failed while one was damaged."""
+        frozen = []
+        for lock in locks:
+            if "found this lock damaged" in (yield from self._output(client, "show", lock)):
+                frozen.append(lock)
         until = time.monotonic() + (FROZEN_FOR if frozen else 0)
         while time.monotonic() < until:
             yield True
-        for lock in sorted(frozen):
-            status = None
-            while status != 0:
-                process = client.start(["dex-lock", "unfreeze", lock], subprocess.DEVNULL, subprocess.DEVNULL)
-                while (status := process.poll()) is None:
-                    yield True
+        for lock in frozen:
+            yield from self._output(client, "unfreeze", lock)
+
+    @staticmethod
+    def _output(client, *arguments):
+        """Repeats a dex-lock command until a majority of the servers has answered it, and returns its output."""
+        while True:
+            process = client.start(["dex-lock", *arguments], subprocess.PIPE, subprocess.DEVNULL)
+            while process.poll() is None:
+                yield True
+            output = process.communicate()[0].decode(errors="replace")
+            if process.returncode == 0:
+                return output
 
     def _reconfigure(self, draw, client, other, manner):
         if manner == "killed":
