@@ -519,7 +519,8 @@ std::string Assembly::waiting_for() const {
     return group_ ? "" : lost;
   }
   if (half_entered()) {
-    return "the group of lock servers is being given other members; that takes a moment";
+    return "a change of the lock servers is in progress; if it does not finish, run dex-lock "
+           "status, and check that lock_servers lists the current servers";
   }
   std::string missing;
   for (std::size_t index = 0; index < servers_.size(); ++index) {

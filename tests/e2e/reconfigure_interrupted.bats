@@ -144,6 +144,6 @@ paused_before_sealing() {
   for name in a b d; do eventually test -e "slow$name.sock.delayed"; done
   kill -STOP "${PID[c]}"
   PATIENCE=60 run -124 operator dex-lock run --try job -- touch ran
-  [[ $output == *"is being given other members"* ]]
+  [[ $output == *"a change of the lock servers is in progress"* ]]
   [ ! -e ran ]
 }

@@ -69,6 +69,16 @@ lists_all() {
 }
 
 # bats test_tags=long
+@test "migrate --all moves 10,000 locks with 20 MB of values" {
+  up a b c
+  seeded 10000 2000
+  listed new a b c
+  PATIENCE=1000 within 1000 dex-lock migrate --all --to new >moved
+  [[ $(operator dex-lock value job-9999) == 9999xxx* ]]
+  lists_all 10000
+}
+
+# bats test_tags=long
 @test "100,000 locks move on SSH servers" {
   touch ssh
   sshd_setup 4

@@ -8,21 +8,19 @@
 #include <iterator>
 #include <memory>
 #include <set>
-#include <span>
 #include <thread>
 #include <utility>
 
 #include "client/client_context.hpp"
 #include "client/inspect/inspection.hpp"
-#include "client/inspect/known_locks.hpp"
 #include "client/inspect/succession.hpp"
+#include "client/one_shot/lock_survey.hpp"
 #include "client/one_shot/present_group.hpp"
 #include "client/one_shot/raise_epoch.hpp"
 #include "client/one_shot/successor_call.hpp"
 #include "client/one_shot/target_checks.hpp"
 #include "client/remembered_servers.hpp"
 #include "client/server_link.hpp"
-#include "lease/timing.hpp"
 #include "lock/quorum.hpp"
 #include "register/abandonment.hpp"
 
@@ -35,26 +33,6 @@ using ChangeStage = ReconfigurationProgress::Stage;
 constexpr milliseconds kCreationLimit{10'000};
 constexpr milliseconds kLook{20};
 constexpr milliseconds kPlanLifetime{5'000};
-// A plain-file store needs several seconds to list 100,000 locks.
-constexpr Inspection::Limits kSurveyLimits{.answer = milliseconds(60'000),
-                                           .connect = kPlanningLimits.connect};
-
-// What a change takes at least, and for each lock: in a native store, in plain files.
-constexpr milliseconds kPauseLeast{300};
-constexpr std::chrono::microseconds kPausePerLock{30};
-constexpr std::chrono::microseconds kPausePerFile{3'000};
-constexpr std::chrono::microseconds kPausePerKilobyte{50};
-constexpr std::chrono::microseconds kPausePerKilobyteOfFiles{1'000};
-
-// Holders that the lost servers alone knew have the usual lease, or one like those that are known.
-constexpr milliseconds kLeastWait{60'000};
-
-milliseconds estimated_pause(const KnownLocks& locks, bool plain_files) {
-  const auto for_locks = (plain_files ? kPausePerFile : kPausePerLock) * locks.names.size();
-  const auto for_bytes =
-      (plain_files ? kPausePerKilobyteOfFiles : kPausePerKilobyte) * (locks.bytes / 1000);
-  return kPauseLeast + std::chrono::ceil<milliseconds>(for_locks + for_bytes);
-}
 
 Reconfigured result_of(const SuccessionReport& report) {
   return {.epoch = report.group.epoch.value,
@@ -341,8 +319,8 @@ class MemberChange final : public Reconfiguration {
     if (!present.note.empty()) {
       plan_.notes.push_back(std::move(present.note));
     }
-    if (auto checked = check_locks(servers, left); !checked) {
-      return checked;
+    if (auto surveyed = survey_locks(servers, left, group_, target_, options_, plan_); !surveyed) {
+      return surveyed;
     }
     if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
         pending && pending->members != wanted().members) {
@@ -434,80 +412,6 @@ class MemberChange final : public Reconfiguration {
                       std::to_string(needed) + " of " + std::to_string(group_.members.size()) +
                           " present lock servers are needed, and " + std::to_string(voters) +
                           " answer. If the others are lost for good: --from-minority " + group_.id);
-  }
-
-  // Reads every lock from every server, so that no surprise is left for after the sealing.
-  Result<void> check_locks(Inspection& present, std::span<const std::size_t> left) {
-    present.set_limits(kSurveyLimits);
-    KnownLocks locks = known_locks(present, left, [this](std::size_t done, std::size_t total) {
-      report_progress(ChangeStage::checking, done, total);
-    });
-    const std::size_t needed =
-        majority(options_.from_minority ? left.size() : group_.members.size());
-    const std::size_t readable = left.size() - locks.unreadable.size();
-    if (readable < needed && plan_.changes) {
-      std::string text = fmt::format(
-          "the locks must be readable on {} of the present lock servers, but are on only {}",
-          needed, readable);
-      for (const auto& [server, why] : locks.unreadable) {
-        text += "; " + why;
-      }
-      return fail(Errc::no_quorum, text + ". Nothing was changed");
-    }
-    plan_repairs(present, locks, readable, needed);
-    plan_.locks = locks.names.size();
-    plan_.held = locks.held.size();
-    plan_.pause = estimated_pause(locks, uses_plain_files(target_) || uses_plain_files(present));
-    for (const auto& [name, holders] : locks.held) {
-      // A holder renews every fifth of its lease.
-      if (std::ranges::any_of(holders, [this](const Holder& holder) {
-            return holder.terms.lease * 4 / 5 <= plan_.pause;
-          })) {
-        plan_.too_brief.push_back(name);
-      }
-    }
-    if (auto fits = plan_.changes ? check_capacity(target_, locks) : Result<void>(); !fits) {
-      return fits;
-    }
-    if (options_.from_minority) {
-      plan_wait(locks);
-      plan_.doubtful = std::move(locks.names);
-    }
-    return {};
-  }
-
-  // Every member is loaded afresh in the next epoch, so a change also repairs damaged records.
-  void plan_repairs(const Inspection& present, const KnownLocks& locks, std::size_t readable,
-                    std::size_t needed) {
-    std::size_t repaired = 0;
-    for (const auto& [name, servers] : locks.damaged_on) {
-      const auto damaged = static_cast<std::size_t>(std::ranges::count_if(
-          servers, [&locks](std::size_t server) { return !locks.unreadable.contains(server); }));
-      if (readable < needed + damaged) {
-        plan_.to_freeze.push_back(name);
-      } else {
-        ++repaired;
-      }
-    }
-    if (repaired > 0) {
-      plan_.notes.push_back(fmt::format(
-          "locks that are damaged on some servers and will be restored from the others: {}",
-          repaired));
-    }
-    for (const auto& [server, why] : locks.unreadable) {
-      plan_.notes.push_back(
-          fmt::format("the locks on {} cannot be read ({})", present.server(server).shown, why));
-    }
-    plan_.changes = plan_.changes || (locks.has_damage && readable >= needed);
-  }
-
-  void plan_wait(const KnownLocks& locks) {
-    const Nanoseconds unknown_holders =
-        options_.longest_timeout
-            ? observation_time({.lease = *options_.longest_timeout, .drift_ppm = kDriftPpm}, true,
-                               kDriftPpm)
-            : Nanoseconds(kLeastWait);
-    plan_.wait = std::chrono::ceil<milliseconds>(std::max(unknown_holders, locks.longest_lease));
   }
 
   Result<void> create_stores() {
