@@ -228,9 +228,15 @@ list_keys() {
     case $key in *[!a-z0-9_%-]*) ;; *) echo "$id k $key";; esac; done
   if test -d "$dir/$where"; then answer=.; else absent; fi; }
 
-tell_quiet() {                                # seconds since the last heartbeat, each of which renames the pointer
-  then=$(stat -c %Z "$lock/p.$pointer" || stat -f %c "$lock/p.$pointer"); now=$(date +%s); answer='! bad'
-  case $now:$then in :*|*:|*[!0-9:]*) ;; *) test "$then" -gt "$now" || answer="= $((now - then))";; esac; }
+# Reports the seconds since the last heartbeat or grant.  Both rename the pointer, but so do refused clients.  The empty
+# file q.GRANTS.BEATS therefore records when this state was first reported, and the older of the two files counts.
+tell_quiet() {
+  grants=${value#*;n=}; grants=${grants%%;*}; case $grants in ''|*[!0-9]*) grants=0;; esac
+  seen=$lock/q.$grants.${pointer##*.}; now=$(date +%s); longest=-1
+  test -e "$seen" || { set +f; set -- "$lock"/q.*; set -f; rm -f "$@"; true > "$seen"; }
+  for file in "$lock/p.$pointer" "$seen"; do then=$(stat -c %Z "$file" || stat -f %c "$file")
+    case $now:$then in :*|*:|*[!0-9:]*) ;; *) test $((now - then)) -le $longest || longest=$((now - then));; esac; done
+  answer='! bad'; test $longest -lt 0 || answer="= $longest"; }
 
 try_write() {                                 # as a change does; `proposed` serves while tmp is a file
   new_temp; test -d "$dir/tmp" || temp=$dir/proposed/$temp_name; answer='! write'

@@ -43,10 +43,13 @@ place_setup() {
 }
 
 place_teardown() {
-  local pid at
+  local name pid at
   [ -n "${PLACE-}" ] || return 0 # the setup came to nothing
   thaw_store
-  for pid in "${PID[@]}"; do
+  for name in "${!PID[@]}"; do
+    pid=${PID[$name]}
+    # In a long test, a process of another test may have been given the ID of one that has exited.
+    if ! runs "$name" && [ -e "/proc/$pid" ]; then continue; fi
     kill -KILL -- "-$pid" 2>/dev/null || true # it may have ended by itself
   done
   # Who was killed may still have files open there.

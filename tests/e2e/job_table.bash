@@ -207,7 +207,9 @@ hold_all() { # TIMEOUT ROW...
 
 signal_holders() {
   local lock
-  for lock in "${LOCKS[@]}"; do kill "-$1" "${PID[holder-$lock]}" 2>/dev/null || true; done
+  for lock in "${LOCKS[@]}"; do
+    if runs "holder-$lock"; then kill "-$1" "${PID[holder-$lock]}" 2>/dev/null || true; fi
+  done
   for lock in "${LOCKS[@]}"; do status_of "holder-$lock" >/dev/null; done
 }
 

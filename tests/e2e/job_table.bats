@@ -24,7 +24,7 @@ teardown() {
 
 @test "SSH servers: a slice of the table" {
   table_setup ssh
-  check dead once+try
+  check dead once+try also+try order+wait
 }
 
 @test "etcd: a slice of the table" {

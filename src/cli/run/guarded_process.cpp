@@ -92,6 +92,9 @@ void GuardedProcess::signal_all(int signal) {
   if (signal == SIGKILL && group_ != nullptr) {
     group_->kill();
   }
+  if (signal == SIGKILL && !reap()) {
+    ::kill(-pid_, SIGKILL);  // Searching /proc takes a long time on a busy machine.
+  }
   std::vector<ProcessStat> left = all();
   const bool whole_group = !reap();  // later its number may be that of a stranger's group
   if (whole_group) {

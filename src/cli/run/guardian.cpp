@@ -204,8 +204,10 @@ void Guardian::wait() {
     pause = std::clamp(*limit_ - age(), nanoseconds(1), pause);
   }
   if (stopping_ || too_long_ || process_.unguarded()) {
-    const nanoseconds rest =
-        std::clamp<nanoseconds>(kRest * (boot_time() - woke_at_), kLeftPoll, kSlowLeftPoll);
+    // A long rest after SIGKILL would make a command that stopped in time appear to be late.
+    const bool is_decisive = stopping_ && next.count() <= 0 && elapsed() < ladder_.gone_by;
+    const nanoseconds rest = std::clamp<nanoseconds>(kRest * (boot_time() - woke_at_), kLeftPoll,
+                                                     is_decisive ? kLeftPoll : kSlowLeftPoll);
     pause = next.count() > 0 ? std::min(pause, rest) : rest;
   }
   if (asked_) {
