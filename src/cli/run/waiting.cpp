@@ -17,6 +17,7 @@
 #include <string>
 #include <system_error>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -138,7 +139,7 @@ class LockWait {
   void end(LeaseResult result) {
     outcome_.set_value(std::move(result));
     constexpr std::uint64_t kOne = 1;
-    static_cast<void>(::write(ended_, &kOne, sizeof kOne));
+    std::ignore = ::write(ended_, &kOne, sizeof kOne);
   }
 
   static int make_event() {
