@@ -151,7 +151,12 @@ class DEXLOCK_API Lease {
   virtual Result<void> fenced(std::chrono::milliseconds limit) = 0;
 
   // Ends the holding at once and tells the servers. no_quorum: not confirmed within `limit`.
+  // lease_lost: the lock had been broken, so another client may have held it at the same time.
   virtual Result<void> release(std::chrono::milliseconds limit) = 0;
 };
+
+// Stops renewing `lease` without releasing it, for work that may still be running. Other clients
+// get the lock after the timeout and the stop timeout have passed.
+DEXLOCK_API void abandon_lease(std::unique_ptr<Lease> lease);
 
 }  // namespace dexlock

@@ -240,13 +240,15 @@ bool has_plain_release(const Record& base, FencingToken token) {
   return base.version <= kRecordVersion && base.holders.size() == 1 && base.find(token) != nullptr;
 }
 
+OpId plain_release_op(FencingToken token) { return OpId{"release" + std::to_string(token.value)}; }
+
 Change plain_release(const Record& base, FencingToken token) {
   if (!has_plain_release(base, token)) {
     return Change::decline(base.version > kRecordVersion ? Declined::too_new : Declined::not_held);
   }
   Record next = base;
   remove_holders(next, EndKind::released, false, [](const Holder&) { return true; });
-  next.op = OpId{"release" + std::to_string(token.value)};
+  next.op = plain_release_op(token);
   return Change::write(std::move(next));
 }
 

@@ -106,6 +106,7 @@ enum class Lift { by_hand, arrived };
 // The release to FREE of `token` as a function of `base` alone, whoever computes it: what a saved
 // sticky promise may carry. Declines when the result would not be FREE.
 [[nodiscard]] Change plain_release(const Record& base, FencingToken token);
+[[nodiscard]] OpId plain_release_op(FencingToken token);
 // True unless that declines.
 [[nodiscard]] bool has_plain_release(const Record& base, FencingToken token);
 

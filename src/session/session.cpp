@@ -104,6 +104,9 @@ SessionOutput Session::on_reply(std::size_t server, AttemptId attempt, const Rep
     place_.saw(server, answer->state, view_, now);
     view_.saw(server, answer->state, now);
     proposer_.saw(answer->state);
+    if (ReleaseEvidence* evidence = release_evidence()) {
+      evidence->on_reply(server, attempt, answer->verdict);
+    }
   }
   if (lapse(output, now) || (answer != nullptr && (heed(output, now) || inherit(output, now)))) {
     return output;
@@ -195,7 +198,12 @@ std::optional<Nanoseconds> Session::wake_at() const {
 // Passes on what the proposer produced.
 void Session::take(SessionOutput& output, ProposerOutput produced, Instant now) {
   if (!produced.sends.empty()) {
-    before_sending(output, produced.sends.front().request, now);
+    const Send& first = produced.sends.front();
+    before_sending(output, first.request, now);
+    const auto* accept = std::get_if<Accept>(&first.request);
+    if (ReleaseEvidence* evidence = release_evidence(); evidence != nullptr && accept != nullptr) {
+      evidence->on_proposed(first.attempt, accept->value, setup_.servers);
+    }
   }
   if (output.sends.empty()) {
     output.sends = std::move(produced.sends);

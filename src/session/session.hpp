@@ -23,6 +23,7 @@
 #include "register/proposer.hpp"
 #include "session/lock_view.hpp"
 #include "session/place_in_line.hpp"
+#include "session/release_evidence.hpp"
 #include "session/saved.hpp"
 #include "session/session_setup.hpp"
 
@@ -75,10 +76,11 @@ struct Renewed {
 struct Lost {
   std::string why;
 };
-struct Stored {};     // a majority has the value
-struct NotStored {};  // nor will it be: the record has no room for it, or is too new
-struct Released {     // a majority has it; or nothing was held
-  bool done = false;  // and that the job is done
+struct Stored {};           // a majority has the value
+struct NotStored {};        // nor will it be: the record has no room for it, or is too new
+struct Released {           // a majority has it; or nothing was held
+  bool done = false;        // and that the job is done
+  bool taken_away = false;  // Another client had removed this holder before the release.
 };
 struct NoQuorum {  // an attempt found no majority of servers
   bool answered = false;
@@ -260,6 +262,7 @@ class Session {
   };
   struct Releasing {
     OpId handed_over;  // the operation of a hand-over that may have been chosen
+    std::optional<ReleaseEvidence> evidence{};  // It exists if the lock was held until the release.
   };
   struct Viewing {};
   struct Amending {
@@ -336,6 +339,7 @@ class Session {
   SessionOutput start_storing(HolderChange change, Instant now);
   void start_confirm(SessionOutput& output, Instant now);
   void on_confirmed(SessionOutput& output, const Chosen& chosen, Instant now);
+  [[nodiscard]] ReleaseEvidence* release_evidence();
   void start_release(SessionOutput& output, Instant now);
   void on_released(SessionOutput& output, const Chosen& chosen);
   void lose(SessionOutput& output, std::string why);

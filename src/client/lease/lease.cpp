@@ -11,6 +11,7 @@
 #include "client/lease/lease_context.hpp"
 #include "client/lease/lease_facts.hpp"
 #include "client/lease/lease_loop.hpp"
+#include "client/lease/lease_set.hpp"
 #include "client/limits.hpp"
 #include "client/one_shot/check_line.hpp"
 #include "client/one_shot/stored_value.hpp"
@@ -142,6 +143,9 @@ class HeldLock final : public Lease {
       loop.release(limit, job_done, std::move(done));
     });
   }
+
+  // The destructor releases only a lease that is still held.
+  void abandon() { facts_->end("abandoned"); }
 
   void note_done() { job_done_ = has_job_; }
 
@@ -359,6 +363,15 @@ void Lease::async_release(std::unique_ptr<Lease> lease, milliseconds limit, Exec
     shared->reset();
     tell(released);
   }).detach();
+}
+
+void abandon_lease(std::unique_ptr<Lease> lease) {
+  if (auto* one = dynamic_cast<HeldLock*>(lease.get())) {
+    one->abandon();
+  } else if (auto* several = dynamic_cast<LeaseSet*>(lease.get())) {
+    several->abandon();
+  }
+  lease.reset();
 }
 
 void note_job_done(Lease& lease) {

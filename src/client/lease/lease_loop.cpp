@@ -179,7 +179,7 @@ void LeaseLoop::on_event(const Event& event) {
   } else if (std::holds_alternative<NoQuorum>(event)) {
     on_no_quorum();
   } else if (const auto* released = std::get_if<Released>(&event)) {
-    on_released(released->done);
+    on_released(*released);
   } else if (std::holds_alternative<Amended>(event) || std::holds_alternative<NotAmended>(event)) {
     asks_first_ = false;  // if it could not, it is told why it cannot have the lock
     if (const auto* amended = std::get_if<Amended>(&event)) {
@@ -288,6 +288,7 @@ void LeaseLoop::on_lost(const std::string& why) {
   renewal_.leave();
   if (!taken_) {  // granted, but too late to be of use: given back, and wanted still
     last_reason_ = why;
+    lacks_majority_ = true;
     driver_->release();
     if (options_.try_once) {
       settle(fail(Errc::no_quorum, why));
@@ -363,7 +364,10 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
   }
 }
 
-void LeaseLoop::on_released(bool job_done) {
+void LeaseLoop::on_released(const Released& released) {
+  const bool job_done = released.done;
+  // After the lease has expired, a waiter may have evicted a holder that had stopped in time.
+  const bool was_broken = released.taken_away && taken_ && facts_->elapsed() < options_.timeout;
   if (const std::size_t dropped = std::exchange(keys_to_drop_, 0);
       job_done && dropped > 0 && job_.on_keys_dropped) {
     job_.on_keys_dropped(dropped);
@@ -372,6 +376,10 @@ void LeaseLoop::on_released(bool job_done) {
     settle_release(fail(Errc::lease_lost,
                         "the lock was taken away before the lock servers knew "
                         "that the job is done; it may be done once more"));
+  } else if (was_broken) {
+    settle_release(fail(Errc::lease_lost, "lock " + name_ +
+                                              " was taken away before it was released; another "
+                                              "client may have held it at the same time"));
   } else if (taken_ || given_up_) {
     settle_release({});
   } else if (!options_.try_once) {

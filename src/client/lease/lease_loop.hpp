@@ -84,11 +84,12 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   void on_lost(const std::string& why);
   bool begin_storing(std::chrono::milliseconds limit, Done done);
   void on_stored(Result<void> outcome);
-  void on_released(bool job_done);
+  void on_released(const Released& released);
   void on_turned_away(Error why);
   void on_busy(const Busy& busy);
   void on_closed(const Closed& closed);
   void on_no_quorum();
+  [[nodiscard]] std::string outage_text() const;
   void has_no_majority(const std::string& why);
   void on_alarm();
 
@@ -117,7 +118,8 @@ class LeaseLoop final : public Connections::User, public std::enable_shared_from
   bool outlasts_ = false;                // it tries once, but the holder seems to be dead
   std::vector<std::optional<State>> shown_when_quiet_;
   std::string last_reason_;
-  std::string remembered_;  // as it was written
+  bool lacks_majority_ = false;  // `last_reason_` is an outage, not another holder.
+  std::string remembered_;       // as it was written
   bool taken_ = false;
   bool given_up_ = false;
   bool stopped_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "client/lease/named_lock.hpp"
 #include "lock/invariant.hpp"
@@ -34,7 +35,8 @@ Result<void> release_all(std::vector<Held>& held, milliseconds limit) {
   Result<void> all;
   for (auto one = held.rbegin(); one != held.rend(); ++one) {
     const auto left = std::chrono::duration_cast<milliseconds>(until - WaitClock::now());
-    if (auto released = one->lease->release(std::max(left, milliseconds(0))); !released && all) {
+    if (auto released = one->lease->release(std::max(left, milliseconds(0)));
+        !released && (all || released.error().code == Errc::lease_lost)) {
       all = std::move(released);
     }
   }
@@ -95,6 +97,12 @@ Result<void> LeaseSet::set_value(std::string text, milliseconds limit) {
 Result<void> LeaseSet::fenced(milliseconds) { return {}; }
 
 Result<void> LeaseSet::release(milliseconds limit) { return release_all(held_, limit); }
+
+void LeaseSet::abandon() {
+  for (Held& one : std::exchange(held_, {})) {
+    abandon_lease(std::move(one.lease));
+  }
+}
 
 Result<std::unique_ptr<Lease>> Lease::acquire_all(LeaseOptions options,
                                                   const std::vector<std::string>& also,

@@ -36,6 +36,8 @@ class LeaseSet final : public Lease {
   [[nodiscard]] std::optional<Predecessor> previous() const override { return std::nullopt; }
   Result<void> fenced(std::chrono::milliseconds limit) override;
   Result<void> release(std::chrono::milliseconds limit) override;
+  // Abandons every lease of the set. The set may only be destroyed afterwards.
+  void abandon();
 
  private:
   std::vector<Held> held_;

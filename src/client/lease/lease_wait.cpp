@@ -26,6 +26,7 @@ void LeaseLoop::has_no_majority(const std::string& why) {
   if (options_.try_once) {
     settle(fail(Errc::no_quorum, why));
   } else {
+    lacks_majority_ = true;
     waits({.why = why});
   }
 }
@@ -58,6 +59,7 @@ void LeaseLoop::on_turned_away(Error why) {
 }
 
 void LeaseLoop::on_busy(const Busy& busy) {
+  lacks_majority_ = false;
   remember();
   const std::string why = held_text(busy.record, options_.sharing);
   if (!options_.try_once || outlasts_) {
@@ -90,6 +92,7 @@ void LeaseLoop::on_busy(const Busy& busy) {
 }
 
 void LeaseLoop::on_closed(const Closed& closed) {
+  lacks_majority_ = false;
   const std::string why = closed_text(closed);
   if (given_up_) {
     settle_release(fail(Errc::held_by_other, why));
@@ -115,6 +118,10 @@ void LeaseLoop::on_no_quorum() {
     has_no_majority(lost);
     return;
   }
+  has_no_majority(outage_text());
+}
+
+std::string LeaseLoop::outage_text() const {
   std::string why = "too few lock servers answer";
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto view = cluster_.view(server, name_);
@@ -125,7 +132,7 @@ void LeaseLoop::on_no_quorum() {
   for (const AssemblyProblem& problem : cluster_.assembly().problems()) {  // who has no vote
     why += "; " + problem.text;
   }
-  has_no_majority(why);
+  return why;
 }
 
 // A process that cannot reach any majority on its first try says so early, but goes on waiting.
@@ -151,8 +158,17 @@ Error LeaseLoop::not_in_time() {
   if (!cluster_.group()) {
     return Error{Errc::no_quorum, cluster_.assembly().waiting_for()};
   }
+  std::size_t down = 0;
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    down += cluster_.view(server, name_).down ? 1U : 0U;
+  }
+  if (!last_reason_.empty() && !lacks_majority_ &&
+      cluster_.size() - down < majority(cluster_.size())) {
+    return Error{Errc::no_quorum, "not acquired in time: " + outage_text()};
+  }
   if (!last_reason_.empty()) {
-    return Error{Errc::held_by_other, "not acquired in time: " + last_reason_};
+    return Error{lacks_majority_ ? Errc::no_quorum : Errc::held_by_other,
+                 "not acquired in time: " + last_reason_};
   }
   std::string silent;
   std::size_t answered = 0;

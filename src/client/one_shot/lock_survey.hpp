@@ -1,5 +1,5 @@
-// The part of a `reconfigure` plan that depends on the locks: how many there are, which are damaged,
-// how long they will be unavailable, and whether the new servers can hold them.
+// The part of a `reconfigure` plan that depends on the locks: how many there are, which are
+// damaged, how long they will be unavailable, and whether the new servers can hold them.
 //
 // Threads: one.
 #pragma once

@@ -1,0 +1,33 @@
+#include "session/release_evidence.hpp"
+
+#include <algorithm>
+
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+
+void ReleaseEvidence::on_proposed(AttemptId attempt, const Record& value, std::size_t servers) {
+  if (value.op == removal_) {
+    proposals_.push_back({.attempt = attempt, .servers = servers, .refused_by = {}});
+  }
+}
+
+void ReleaseEvidence::on_reply(std::size_t server, AttemptId attempt, Verdict verdict) {
+  const auto proposal = std::ranges::find(proposals_, attempt, &Proposal::attempt);
+  if (proposal != proposals_.end() && verdict == Verdict::low) {
+    proposal->refused_by.insert(server);
+  } else if (proposal != proposals_.end() && verdict == Verdict::accepted) {
+    proposal->accepted = true;
+  }
+}
+
+bool ReleaseEvidence::was_taken_away(const Record& chosen) const {
+  if (chosen.last && chosen.last->token == token_) {
+    return chosen.last->how == EndKind::broken;
+  }
+  return std::ranges::all_of(proposals_, [](const Proposal& proposal) {
+    return !proposal.accepted && proposal.refused_by.size() >= majority(proposal.servers);
+  });
+}
+
+}  // namespace dexlock

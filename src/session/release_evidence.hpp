@@ -1,0 +1,50 @@
+// Decides whether a holder had already been removed when it released its lock.
+//
+// A release succeeds if the holder is no longer in the record, whoever removed it. The record shows
+// who did only until the next holder leaves. After that, the servers' replies are the only
+// evidence: if a majority refused every proposal that would have removed the holder, and no server
+// accepted one, another client removed it. A proposal without enough replies proves nothing.
+//
+// The result is only reported to the holder. No grant depends on it.
+//
+// Threads: one.
+#pragma once
+
+#include <cstddef>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "lock/record.hpp"
+#include "register/message.hpp"
+#include "register/proposer.hpp"
+
+namespace dexlock {
+
+class ReleaseEvidence {
+ public:
+  // The release of `token` begins while its lease is valid.
+  explicit ReleaseEvidence(FencingToken token) : token_(token) {}
+
+  // The next proposal has this name if it removes the holder.
+  void expect(OpId removal) { removal_ = std::move(removal); }
+  void on_proposed(AttemptId attempt, const Record& value, std::size_t servers);
+  void on_reply(std::size_t server, AttemptId attempt, Verdict verdict);
+
+  // `chosen` is the record that completed the release.
+  [[nodiscard]] bool was_taken_away(const Record& chosen) const;
+
+ private:
+  struct Proposal {
+    AttemptId attempt{};
+    std::size_t servers = 0;
+    std::set<std::size_t> refused_by;
+    bool accepted = false;
+  };
+
+  FencingToken token_;
+  OpId removal_;
+  std::vector<Proposal> proposals_;
+};
+
+}  // namespace dexlock
