@@ -2,18 +2,20 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 
 #include "cli/agent/agent_locks.hpp"
+#include "cli/agent/program_children.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/exit_status.hpp"
+#include "process/process_handle.hpp"
 #include "system/boot_time.hpp"
 #include "system/unique_fd.hpp"
 
@@ -37,6 +39,15 @@ void leave_signals_to_program() {
   }
 }
 
+// A Node.js worker thread cannot reap a child after the thread has exited. It asks for an agent
+// that is not its child.
+void detach_if_asked() {
+  constexpr const char* kVariable = "DEXLOCK_AGENT_DETACH";
+  if (std::getenv(kVariable) != nullptr && ::fork() > 0) {
+    std::_Exit(static_cast<int>(ExitStatus::ok));
+  }
+}
+
 int poll_time(std::optional<nanoseconds> until) {
   if (!until) {
     return -1;
@@ -47,16 +58,25 @@ int poll_time(std::optional<nanoseconds> until) {
 
 class AgentLoop {
  public:
-  AgentLoop()
-      : program_(static_cast<int>(::syscall(SYS_pidfd_open, ::getppid(), 0))),
-        locks_(inbox_, output_, "agent of pid " + std::to_string(::getppid())) {
+  explicit AgentLoop(pid_t program)
+      : program_(open_exit_fd(program)),
+        children_(program),
+        locks_(inbox_, output_, "agent of pid " + std::to_string(program), children_) {
     output_.put(hello_event(DEXLOCK_VERSION));
   }
 
   // Until the program wants no more.
   void run() {
     while (!over_) {
-      step(locks_.tell_deadlines());
+      auto until = locks_.tell_deadlines();
+      if (locks_.would_be_crash()) {
+        until = std::min(until.value_or(nanoseconds::max()), children_.track());
+      }
+      step(until);
+    }
+    if (locks_.would_be_crash()) {
+      static_cast<void>(program_exits_soon());  // Its children get their new parent first.
+      locks_.abandon_unfinished();
     }
   }
 
@@ -96,6 +116,7 @@ class AgentLoop {
     }
     if (waiting[3].revents != 0) {
       leave_if_forked();
+      read_last_requests();
       over_ = true;
     }
     output_.write();
@@ -106,11 +127,23 @@ class AgentLoop {
   }
 
   // A program that is killed closes its files a moment before its end is known.
-  void leave_if_killed() {
+  [[nodiscard]] bool program_exits_soon() const {
     constexpr int kEndingMs = 1000;
     pollfd program{.fd = program_.get(), .events = POLLIN, .revents = 0};
-    if (::poll(&program, 1, kEndingMs) > 0) {
+    return ::poll(&program, 1, kEndingMs) > 0;
+  }
+
+  void leave_if_killed() {
+    if (program_exits_soon()) {
       leave_if_forked();
+      read_last_requests();
+    }
+  }
+
+  // The last request may be a release, or the report of a normal exit.
+  void read_last_requests() {
+    pollfd input{.fd = STDIN_FILENO, .events = POLLRDHUP, .revents = 0};
+    while (::poll(&input, 1, 0) > 0 && input_.read(take_)) {
     }
   }
 
@@ -144,6 +177,7 @@ class AgentLoop {
   AgentInput input_{STDIN_FILENO};
   AgentOutput output_{STDOUT_FILENO};
   UniqueFd program_;  // readable when it has ended
+  ProgramChildren children_;
   AgentLocks locks_;
   AgentInput::Take take_ = [this](std::size_t number, const std::string* line) {
     take(number, line);
@@ -169,10 +203,12 @@ examples:
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
+  const pid_t program = ::getppid();
   leave_signals_to_program();
+  detach_if_asked();
   {
     const auto connected = Client::connect();  // what is wrong is told to who asks for a lock
-    AgentLoop loop;
+    AgentLoop loop(program);
     loop.run();
     if (!loop.end()) {
       std::_Exit(static_cast<int>(ExitStatus::not_held));  // threads are at work still

@@ -1,5 +1,7 @@
 #include "cli/agent/agent_events.hpp"
 
+#include <unistd.h>
+
 #include "cli/text/json_text.hpp"
 #include "lease/timing.hpp"
 #include "system/boot_time.hpp"
@@ -77,6 +79,7 @@ std::string hello_event(const std::string& version) {
       .add("event", "hello")
       .add("protocol", kProtocol)
       .add("version", version)
+      .add("pid", ::getpid())
       .text();
 }
 

@@ -22,10 +22,12 @@ constexpr int kLooksTogether = 2;  // those that are due within this part of the
 
 }  // namespace
 
-AgentLocks::AgentLocks(std::shared_ptr<CallInbox> inbox, AgentOutput& output, std::string program)
+AgentLocks::AgentLocks(std::shared_ptr<CallInbox> inbox, AgentOutput& output, std::string program,
+                       ProgramChildren& children)
     : inbox_(std::move(inbox)),
       output_(output),
       program_(std::move(program)),
+      children_(children),
       here_([to = inbox_](std::function<void()> call) { to->put(std::move(call)); }) {}
 
 void AgentLocks::obey(AgentRequest request) {
@@ -40,6 +42,9 @@ void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
   LeaseOptions& lease = request.lease;
   Lock& lock = locks_[id];
   lock.timeout = lease.timeout;
+  lock.reports_exit = request.reports_exit;
+  lock.has_stop_timeout = lease.stop_timeout.count() > 0;
+  guarded_ += lock.reports_exit ? 1U : 0U;
   if (lease.command.empty()) {
     lease.command = program_;
   }
@@ -96,7 +101,7 @@ void AgentLocks::on_acquired(AgentId id, Outcome outcome) {
     output_.put(unwanted ? cancelled_request_event(id) : refused_event(id, outcome.error()));
   }
   if (!outcome) {
-    locks_.erase(id);
+    forget(id);
     tell_cancelled({});
     return;
   }
@@ -143,12 +148,57 @@ AgentLocks::Lock* AgentLocks::held(AgentId id, AgentId lock) {
   return &found->second;
 }
 
+void AgentLocks::forget(AgentId id) {
+  guarded_ -= locks_.at(id).reports_exit ? 1U : 0U;
+  locks_.erase(id);
+}
+
+void AgentLocks::when_unused(AgentId id, std::function<void()> action) {
+  if (Lock& lock = locks_.at(id); lock.calls == 0) {
+    action();
+  } else {
+    lock.afterwards = std::move(action);
+  }
+}
+
+void AgentLocks::abandon(AgentId id, std::function<void()> done) {
+  when_unused(id, [this, id, done = std::move(done)] {
+    abandon_lease(std::move(locks_.at(id).lease));
+    forget(id);
+    done();
+  });
+}
+
+void AgentLocks::abandon_unfinished() {
+  const bool has_children = children_.any_running();
+  std::vector<AgentId> unfinished;
+  for (const auto& [id, lock] : locks_) {
+    if (lock.lease && !lock.afterwards && lock.reports_exit &&
+        (has_children || lock.has_stop_timeout)) {
+      unfinished.push_back(id);
+    }
+  }
+  for (const AgentId id : unfinished) {
+    abandon(id, [] {});
+  }
+}
+
+void AgentLocks::carry_out(AgentId id, const AbandonRequest& request) {
+  if (held(id, request.lock) != nullptr) {
+    abandon(request.lock, [this, id] { output_.put(plain_event("abandoned", id)); });
+  }
+}
+
+void AgentLocks::carry_out(AgentId id, const ExitingRequest& /*request*/) {
+  exiting_ = true;
+  output_.put(plain_event("noted", id));
+}
+
 void AgentLocks::give_back(AgentId id, milliseconds limit,
                            std::function<void(const Result<void>&)> done) {
-  Lock& lock = locks_.at(id);
-  const auto begin = [this, id, limit, done = std::move(done)] {
+  when_unused(id, [this, id, limit, done = std::move(done)] {
     const auto over = [this, id, done](const Result<void>& released) {
-      locks_.erase(id);
+      forget(id);
       done(released);
     };
     try {
@@ -156,16 +206,13 @@ void AgentLocks::give_back(AgentId id, milliseconds limit,
     } catch (const std::system_error& error) {  // several locks take a thread
       over(fail(Errc::io, std::string("not released in order: ") + error.what()));
     }
-  };
-  if (lock.calls == 0) {
-    begin();
-  } else {
-    lock.afterwards = begin;
-  }
+  });
 }
 
 void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
-  if (const Lock* lock = held(id, request.lock)) {
+  if (request.unless_children && !request.done && children_.any_running()) {
+    carry_out(id, AbandonRequest{request.lock});
+  } else if (const Lock* lock = held(id, request.lock)) {
     auto limit = request.limit;
     if (request.done) {
       note_job_done(*lock->lease);

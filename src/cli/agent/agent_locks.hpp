@@ -20,6 +20,7 @@
 #include "cli/agent/agent_events.hpp"
 #include "cli/agent/agent_request.hpp"
 #include "cli/agent/agent_streams.hpp"
+#include "cli/agent/program_children.hpp"
 #include "dexlock/election.hpp"
 #include "dexlock/lease.hpp"
 #include "system/call_inbox.hpp"
@@ -29,13 +30,20 @@ namespace dexlock {
 class AgentLocks {
  public:
   // `program`: who holds a lock that no command is named for.
-  AgentLocks(std::shared_ptr<CallInbox> inbox, AgentOutput& output, std::string program);
+  AgentLocks(std::shared_ptr<CallInbox> inbox, AgentOutput& output, std::string program,
+             ProgramChildren& children);
 
   void obey(AgentRequest request);
 
   // Tells which locks are held for longer than it was told. When it should be called next, by
   // boot_time().
   std::optional<std::chrono::nanoseconds> tell_deadlines();
+
+  // Returns true if the program has promised to report a normal exit, has a lock, and has not
+  // reported one. If it goes away now, it has crashed.
+  [[nodiscard]] bool would_be_crash() const { return !exiting_ && guarded_ > 0; }
+  // After a crash, this abandons the locks whose work may still be running.
+  void abandon_unfinished();
 
   // Gives all back. It is done when nothing is left.
   void end();
@@ -47,6 +55,8 @@ class AgentLocks {
     std::optional<AgentId> cancelled_by;  // with the answer to that still to come
     std::unique_ptr<Lease> lease;         // nothing: it is waited for, or being given back
     std::chrono::milliseconds timeout{};
+    bool reports_exit = false;
+    bool has_stop_timeout = false;
     std::chrono::milliseconds deadline{};  // as told
     std::string told_wait;
     std::string early_loss;  // told once it is told that it was held
@@ -66,6 +76,8 @@ class AgentLocks {
   void carry_out(AgentId id, const FencedRequest& request);
   void carry_out(AgentId id, const ObserveRequest& request);
   void carry_out(AgentId id, const AnswerRequest& request);
+  void carry_out(AgentId id, const AbandonRequest& request);
+  void carry_out(AgentId id, const ExitingRequest& request);
 
   void on_wait(AgentId id, const Waiting& waiting);
   void on_acquired(AgentId id, Outcome outcome);
@@ -74,6 +86,10 @@ class AgentLocks {
 
   // The lock that is held, or nothing after a refusal.
   Lock* held(AgentId id, AgentId lock);
+  void forget(AgentId id);
+  // Calls `action` once no other thread uses the lease.
+  void when_unused(AgentId id, std::function<void()> action);
+  void abandon(AgentId id, std::function<void()> done);
   void look_later(AgentId id, const Lock& lock);
   void give_back(AgentId id, std::chrono::milliseconds limit,
                  std::function<void(const Result<void>&)> done);
@@ -87,11 +103,14 @@ class AgentLocks {
   std::shared_ptr<CallInbox> inbox_;
   AgentOutput& output_;
   std::string program_;
+  ProgramChildren& children_;
   Executor here_;
   std::map<AgentId, Lock> locks_;
   std::map<AgentId, std::unique_ptr<Election>> observed_;
   std::set<std::pair<std::chrono::nanoseconds, AgentId>> looks_;  // when to look at which deadline
   std::size_t aside_ = 0;                                         // how many threads are at work
+  std::size_t guarded_ = 0;  // This counts the locks with `reports_exit`.
+  bool exiting_ = false;
   bool ending_ = false;
 };
 

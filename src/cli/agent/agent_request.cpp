@@ -151,6 +151,7 @@ AcquireRequest acquire_in(RequestKeys& keys) {
   lease.timeout = keys.time("timeout_ms").value_or(lease.timeout);
   lease.stop_timeout = keys.time("stop_timeout_ms").value_or(lease.stop_timeout);
   lease.sharing = sharing_in(keys);
+  request.reports_exit = keys.flag("reports_exit");
   lease.fifo = keys.flag("fifo");
   lease.fences = keys.flag("fences");
   lease.command = keys.text("command").value_or("");
@@ -175,13 +176,15 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
          const AgentId lock = keys.id("lock");
          const auto limit = keys.time("limit_ms");
          return ReleaseRequest{lock, limit.value_or(kUsualReleaseLimit), keys.flag("done"),
-                               limit.has_value()};
+                               limit.has_value(), keys.flag("unless_children")};
        }},
       {"answer",
        [](RequestKeys& keys) -> What {
          return AnswerRequest{keys.id("lock"), keys.needed("text", keys.text("text")),
                               keys.time("limit_ms").value_or(kUsualValueLimit)};
        }},
+      {"abandon", [](RequestKeys& keys) -> What { return AbandonRequest{keys.id("lock")}; }},
+      {"exiting", [](RequestKeys&) -> What { return ExitingRequest{}; }},
       {"cancel", [](RequestKeys& keys) -> What { return CancelRequest{keys.id("request")}; }},
       {"remaining", [](RequestKeys& keys) -> What { return RemainingRequest{keys.id("lock")}; }},
       {"store_value",

@@ -25,12 +25,18 @@ struct AcquireRequest {
   bool listens = false;  // is to be told who wants it
   std::vector<std::string> also;
   std::vector<std::string> any;  // or one of these; lease.name is among them
+  bool reports_exit = false;     // The program will send `exiting` before a normal exit.
 };
+struct AbandonRequest {
+  AgentId lock;
+};
+struct ExitingRequest {};
 struct ReleaseRequest {
   AgentId lock;
   std::chrono::milliseconds limit;
-  bool done = false;           // its job
-  bool has_own_limit = false;  // Without one, a finished job may use the rest of its lease.
+  bool done = false;             // its job
+  bool has_own_limit = false;    // Without one, a finished job may use the rest of its lease.
+  bool unless_children = false;  // The lock is abandoned if a child of the program is running.
 };
 struct AnswerRequest {
   AgentId lock;
@@ -63,7 +69,8 @@ struct ObserveRequest {
 struct AgentRequest {
   AgentId id;
   std::variant<AcquireRequest, ReleaseRequest, CancelRequest, RemainingRequest, StoreValueRequest,
-               ReadValueRequest, FencedRequest, ObserveRequest, AnswerRequest>
+               ReadValueRequest, FencedRequest, ObserveRequest, AnswerRequest, AbandonRequest,
+               ExitingRequest>
       what;
 };
 

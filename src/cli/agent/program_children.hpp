@@ -1,0 +1,40 @@
+// Finds the processes that a program has left running after it crashed.
+//
+// The kernel gives orphans a new parent, so the agent lists the program's descendants while the
+// program is alive. A child that was started after the latest list is recognized by its session.
+//
+// Threads: one.
+#pragma once
+
+#include <sys/types.h>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "process/process_stat.hpp"
+
+namespace dexlock {
+
+class ProgramChildren {
+ public:
+  explicit ProgramChildren(pid_t program);
+
+  // Lists the descendants again if that is due, and returns the boot time of the next call.
+  std::chrono::nanoseconds track();
+
+  // Returns true if a process that the program started, other than an agent, is still running.
+  [[nodiscard]] bool any_running();
+
+ private:
+  void list();
+  [[nodiscard]] bool is_recent_orphan(const ProcessStat& process) const;
+
+  std::optional<ProcessStat> program_;
+  std::vector<ProcessStat> listed_;
+  std::uint64_t listed_at_ = 0;  // This is in clock ticks since boot, like a start time.
+  std::chrono::nanoseconds due_{};
+};
+
+}  // namespace dexlock
