@@ -11,7 +11,7 @@ from typing import Any, Dict, Optional
 
 TOP = pathlib.Path(__file__).resolve().parent
 FILES = sorted([*TOP.glob("dexlock/*.py"), TOP / "dexlock/py.typed"])
-SOURCES = [*FILES, TOP / "README.md", TOP / "build_package.py", TOP / "pyproject.toml"]
+SOURCES = [*FILES, TOP / "LICENSE", TOP / "README.md", TOP / "build_package.py", TOP / "pyproject.toml"]
 EPOCH = (1980, 1, 1, 0, 0, 0)  # the same files make the same archive
 
 WHEEL = """\
@@ -35,6 +35,7 @@ Name: dexlock
 Version: %s
 Summary: Locks that hold on many hosts at once
 License: MIT
+License-File: LICENSE
 Requires-Python: >=3.9
 Classifier: Operating System :: POSIX :: Linux
 Classifier: Typing :: Typed
@@ -45,8 +46,18 @@ Description-Content-Type: text/markdown
 
 def build_wheel(wheel_directory: str, config_settings: Optional[Dict[str, Any]] = None,
                 metadata_directory: Optional[str] = None) -> str:
+    return write_wheel(wheel_directory, {str(path.relative_to(TOP)): path.read_bytes() for path in FILES})
+
+
+def build_editable(wheel_directory: str, config_settings: Optional[Dict[str, Any]] = None,
+                   metadata_directory: Optional[str] = None) -> str:
+    """Builds the wheel for `pip install -e` (PEP 660), which only adds this directory to the module path."""
+    return write_wheel(wheel_directory, {"dexlock.pth": bytes(TOP) + b"\n"})
+
+
+def write_wheel(wheel_directory: str, contents: Dict[str, bytes]) -> str:
     info = "dexlock-%s.dist-info" % version()
-    contents = {str(path.relative_to(TOP)): path.read_bytes() for path in FILES}
+    contents[info + "/LICENSE"] = (TOP / "LICENSE").read_bytes()
     contents[info + "/METADATA"] = metadata().encode()
     contents[info + "/WHEEL"] = WHEEL.encode()
     record = ""

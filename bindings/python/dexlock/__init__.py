@@ -7,15 +7,17 @@
 """
 
 from ._async_lock import AsyncLock
-from ._election import Leader, observe
-from ._errors import AlreadyDone, Busy, Error, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded
+from ._election import Leader, observe, observe_async
+from ._errors import AlreadyDone, Busy, Deadlock, Error, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded
 from ._hold import Predecessor, Wanted
 from ._lock import Lock
-from ._value import StoredValue, read_value
+from ._rlock import RLock
+from ._value import StoredValue, read_value, read_value_async
 
 __version__ = "0.3.0"
 
 __all__ = [
-    "AlreadyDone", "AsyncLock", "Busy", "Error", "Leader", "LineFull", "Lock", "Lost", "NoMajority", "OutcomeUnknown",
-    "Predecessor", "StoredValue", "Superseded", "Wanted", "observe", "read_value"
+    "AlreadyDone", "AsyncLock", "Busy", "Deadlock", "Error", "Leader", "LineFull", "Lock", "Lost", "NoMajority",
+    "OutcomeUnknown", "Predecessor", "RLock", "StoredValue", "Superseded", "Wanted", "observe", "observe_async",
+    "read_value", "read_value_async"
 ]

@@ -1,30 +1,35 @@
-"""The process `dex-lock agent` that holds all locks of this one: docs/agent.md has what is said.
+"""The process `dex-lock agent`, which holds all locks of this process. docs/agent.md describes its protocol.
 
-It is started for the first lock, and by a child of fork() for itself. Events are told on a thread of
-its own; whoever is told must not wait there.
+The agent is started for the first lock, and again by a child of fork(). A thread reads its events and passes them to
+callbacks, which must not block.
 """
 
 from __future__ import annotations
 
 import atexit
+import contextlib
 import itertools
 import json
 import os
-import select
+import posix  # eventlet makes os.read() wait.
 import subprocess
+import sys
 import threading
 import time
 import traceback
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from ._errors import Error, error_of
+from ._exit import release_when_finalized
+from ._green import ready_waiter
+from ._request_pipe import RequestPipe
 
 Event = Dict[str, Any]
 OnEvent = Callable[[Event], None]
 
 PROTOCOL = 1
 LINE_MAX = 65536  # bytes
-ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
+BACKLOG_PAUSE = 0.05  # Seconds for the agent to write more events after the pipe was emptied.
 
 
 def now_ms() -> int:
@@ -32,29 +37,48 @@ def now_ms() -> int:
     return -(-time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000_000)
 
 
+def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
+    """Returns the agent, and the descriptors of its input and its output."""
+    with contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
+        try:
+            stdin, requests = os.pipe()
+            theirs.callback(posix.close, stdin)
+            ours.callback(posix.close, requests)
+            events, stdout = os.pipe()
+            theirs.callback(posix.close, stdout)
+            ours.callback(posix.close, events)
+            # A session of its own: what a terminal sends to this program must not end the locks.
+            process = subprocess.Popen(["dex-lock", "agent"], stdin=stdin, stdout=stdout, start_new_session=True)
+        except OSError as error:
+            advice = "; install it, and put it on PATH" if isinstance(error, FileNotFoundError) else ""
+            raise Error("cannot run dex-lock: %s%s" % (error.strerror, advice)) from error
+        ours.pop_all()
+    os.set_blocking(events, False)
+    return process, requests, events
+
+
 class Agent:
-    """Its end is told to all who may still wait for an event, as one called `ended`."""
+    """When the agent exits, every request that is still open receives an event called `ended`."""
 
     def __init__(self) -> None:
-        try:
-            # A session of its own: what a terminal sends to this program must not end the locks.
-            self._process = subprocess.Popen(["dex-lock", "agent"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                             bufsize=0, start_new_session=True)
-        except OSError as error:
-            raise Error("cannot run dex-lock: %s; install it, and put it on PATH" % error.strerror) from error
-        assert self._process.stdin is not None and self._process.stdout is not None
-        self._input = self._process.stdin
-        self._output = self._process.stdout
+        self.program = os.getpid()
         self.ended = False
         self.deadlines: Dict[int, int] = {}  # of the locks that are held, as told last
+        self.events_received = 0
         self._ids = itertools.count(1)
         self._told: Dict[int, OnEvent] = {}
-        self._writing = threading.RLock()  # a signal's function may want to write, too
-        self._half_written = False
+        self._is_pinging = False
         self._look_at = 0  # when a lease may be over, unless it is renewed
         self._why_ended = "see what it wrote to stderr"
+        self._wait_ready = ready_waiter()
+        self._process, requests, self._output = _start_process()
+        self._input = RequestPipe(requests)
         self._thread = threading.Thread(target=self._listen, name="dex-lock agent", daemon=True)
-        self._thread.start()
+        try:
+            self._thread.start()
+        except RuntimeError as error:
+            self._on_end()
+            raise Error("cannot start a thread to read from dex-lock agent: %s" % error) from error
 
     def new_id(self) -> int:
         return next(self._ids)
@@ -64,97 +88,89 @@ class Agent:
         line = json.dumps({"id": number, "do": do, **keys}, ensure_ascii=False).encode() + b"\n"
         if len(line) > LINE_MAX:
             raise Error("too long for dex-lock agent: %d bytes" % len(line), "bad_argument")
-        with self._writing:
-            ended = self.ended
-            if not ended:
-                self._told[number] = on_event
-                self._write(line)
-        if ended:
+        if self.program != os.getpid():
+            on_event({"event": "ended", "why": "the lock belongs to the process that this one was forked from"})
+            return
+        self._told[number] = on_event
+        if not self.ended:
+            self._input.send(line)
+        elif self._told.pop(number, None) is not None:
             on_event(self._end_event())
+
+    def notify(self, do: str, **keys: Any) -> None:
+        """Sends a request and ignores the answer."""
+        number = self.new_id()
+        self.ask(number, do, lambda event: self.forget(number), **keys)
+
+    def ping(self) -> None:
+        """Makes the agent send an event, unless it has not answered the previous ping."""
+        def on_answer(event: Event) -> None:
+            self.forget(number)
+            self._is_pinging = False
+
+        if not self._is_pinging:
+            self._is_pinging = True
+            number = self.new_id()
+            self.ask(number, "remaining", on_answer, lock=0)  # Every version refuses this immediately.
 
     def forget(self, number: int) -> None:
         self._told.pop(number, None)
         self.deadlines.pop(number, None)
 
-    def call(self, do: str, limit: Optional[float] = None, **keys: Any) -> Event:
-        """The answer to a request; its refusal is raised."""
-        number = self.new_id()
-        answers = []
-        answered = threading.Event()
-
-        def on_event(event: Event) -> None:
-            answers.append(event)
-            answered.set()
-
-        try:
-            self.ask(number, do, on_event, **keys)
-            if not answered.wait(limit):
-                raise Error("the agent does not answer")
-        finally:
-            self.forget(number)
-        return checked(answers[0])
-
-    def leave_to_parent(self) -> None:
-        """After a fork, in the child: the parent's locks are its own.
-
-        The agent's input stays open here. Should the parent be killed, this process may still be at work for it:
-        then its locks are not released, but run out.
-        """
-        self._output.close()
-        self.disown()
-        self._why_ended = "it belongs to the process that this one was forked from"
-        self._writing = threading.RLock()  # another thread may have had it
-        self.ended = True
-        self.deadlines.clear()
-        self._told.clear()
-
     def disown(self) -> None:
         """Nobody here waits for the end of its process, which needs no warning."""
         self._process.returncode = 0
 
-    def _write(self, line: bytes) -> None:
-        # A signal may have stopped the last line halfway: that one ends here.
-        left = b"\n" + line if self._half_written else line
-        self._half_written = True
-        try:
-            while left:
-                left = left[os.write(self._input.fileno(), left):]
-        except (OSError, ValueError):
-            return  # it has ended, which the other thread tells
-        self._half_written = False
+    def on_program_exit(self) -> None:
+        self.disown()
+        if not hasattr(sys, "last_value") or hasattr(sys, "ps1"):  # An uncaught exception is a crash.
+            self.notify("exiting")
+        if self.deadlines:
+            release_when_finalized(self._input.detach, self._output)
 
     def _listen(self) -> None:
-        begun = b""
-        readable = select.poll()
-        readable.register(self._output, select.POLLIN)
-        while True:
-            limit = max(0, self._look_at - now_ms()) if self.deadlines else None
-            if not readable.poll(limit):
-                self._end_overdue()
-                continue
-            read = self._read()
-            if not read:
-                break
-            *lines, begun = (begun + read).split(b"\n")
-            for line in lines:
-                self._on_event(json.loads(line))
+        try:
+            self._read_events()
+        except BaseException as error:
+            self._why_ended = "its events could not be read: %r" % error
+            if self.program == os.getpid():
+                # Work may still be running, so the leases must expire. Closing the input would release them.
+                self._process.kill()
+        if self.program != os.getpid():
+            # The threading module has forgotten this greenlet in the child, and would print an error if it returned.
+            threading.Event().wait()
         self._on_end()
 
-    def _read(self) -> bytes:
-        try:
-            return os.read(self._output.fileno(), 65536)
-        except OSError:
-            return b""  # the program has closed all its files, that of the agent too
+    def _read_events(self) -> None:
+        partial = b""
+        while self.program == os.getpid():  # A greenlet survives fork(), and must not take its parent's events.
+            checked_at = now_ms()
+            try:
+                data = posix.read(self._output, 65536)
+            except BlockingIOError:
+                self._end_overdue(checked_at)
+                self._wait_for_events(0)
+                continue
+            if not data:
+                return
+            *lines, partial = (partial + data).split(b"\n")
+            for line in lines:
+                self._on_event(json.loads(line))
+            self._wait_for_events(BACKLOG_PAUSE)
 
-    def _end_overdue(self) -> None:
-        """A lease ends in time also if the agent is stopped."""
-        now = now_ms()
+    def _wait_for_events(self, least: float) -> None:
+        limit = max(least, (self._look_at - now_ms()) / 1000, 0.001) if self.deadlines else None
+        self._wait_ready(self._output, False, limit)
+
+    def _end_overdue(self, now: int) -> None:
+        """A lease ends in time also if the agent is stopped. All events that were sent before `now` have been read."""
         for number, deadline in list(self.deadlines.items()):
             if deadline <= now:
                 self._on_event({"event": "lost", "id": number, "why": "no news of it came in time"})
         self._look_at = min(list(self.deadlines.values()), default=0)
 
     def _on_event(self, event: Event) -> None:
+        self.events_received += 1
         kind = event["event"]
         number = event.get("id", 0)
         if kind == "hello" and event["protocol"] != PROTOCOL:
@@ -164,9 +180,9 @@ class Agent:
             for lock, deadline in event["deadlines"]:
                 if lock in self.deadlines:
                     self.deadlines[lock] = deadline
-        elif kind == "held":
-            self.deadlines[number] = event["deadline_ms"] or 0
-            self._look_at = min(self._look_at, self.deadlines[number])
+        elif kind == "held" and number in self._told:
+            self.deadlines[number] = deadline = event["deadline_ms"] or 0
+            self._look_at = min(self._look_at, deadline)
         elif kind == "lost":
             self.deadlines.pop(number, None)
         told = self._told.get(number)
@@ -174,14 +190,15 @@ class Agent:
             _tell(told, event)
 
     def _on_end(self) -> None:
-        with self._writing:
-            self.ended = True
-            self._input.close()
+        self.ended = True
         self.deadlines.clear()
-        for told in list(self._told.values()):
-            _tell(told, self._end_event())
-        self._told.clear()
-        self._output.close()
+        for number in list(self._told):
+            told = self._told.pop(number, None)
+            if told is not None:
+                _tell(told, self._end_event())
+        with contextlib.suppress(OSError):  # The program may have closed all its descriptors.
+            self._input.close()
+            posix.close(self._output)
         self._process.wait()
 
     def _end_event(self) -> Event:
@@ -205,35 +222,48 @@ def checked(event: Event) -> Event:
     return event
 
 
-_starting = threading.RLock()  # no fork() while it is held: the child would not know of the new agent
 _agent: Optional[Agent] = None
-_parents: List[Agent] = []  # those of the processes that this one was forked from
+# The pipes to the agents of parent processes stay open. If a parent is killed, this process may still be working for
+# it, and the open pipe makes that agent let its leases expire.
+_parents: List[Agent] = []
+# Servers such as uWSGI fork without Python's hooks, so each process ID has its own mutex.
+_mutexes: Dict[int, threading.RLock] = {}
+
+
+def _starting() -> threading.RLock:
+    """Returns the mutex that prevents a fork() while an agent starts. The child would inherit the agent's ends."""
+    return _mutexes.get(os.getpid()) or _mutexes.setdefault(os.getpid(), threading.RLock())
+
+
+def _leave_parents_agent() -> None:
+    global _agent
+    if _agent is not None and _agent.program != os.getpid():
+        _agent.disown()
+        _parents.append(_agent)
+        _agent = None
 
 
 def agent() -> Agent:
     """That of this process, started if there is none."""
     global _agent
-    with _starting:
+    with _starting():
+        _leave_parents_agent()
         if _agent is None or _agent.ended:
             _agent = Agent()
         return _agent
 
 
 def _after_fork_in_child() -> None:
-    global _agent
-    if _agent is not None:
-        _agent.leave_to_parent()
-        _parents.append(_agent)
-        _agent = None
-    _starting.release()
+    _mutexes.clear()
+    _leave_parents_agent()
 
 
 def _at_exit() -> None:
-    # The end of this process is what ends the agent. Until then a thread may be at work under a lock.
-    if _agent is not None:
-        _agent.disown()
+    _leave_parents_agent()
+    if _agent is not None and not _agent.ended:
+        _agent.on_program_exit()
 
 
-os.register_at_fork(before=_starting.acquire, after_in_parent=_starting.release,
+os.register_at_fork(before=lambda: _starting().acquire(), after_in_parent=lambda: _starting().release(),
                     after_in_child=_after_fork_in_child)
 atexit.register(_at_exit)

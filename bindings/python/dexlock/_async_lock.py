@@ -6,31 +6,58 @@ import asyncio
 import contextlib
 import functools
 import inspect
+import time
 from types import TracebackType
-from typing import Any, Awaitable, Callable, Optional, Type, TypeVar
+from typing import Any, Awaitable, Callable, Optional, Set, Type, TypeVar
 
-from ._agent import Event, agent, checked
+from . import _arguments
+from ._agent import agent
+from ._calls import AsyncFlag, call_soon, wait_for_async
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._hold import Hold
 from ._lock_base import LockBase
+from ._outcome import has_left_thread_running, has_succeeded
+from ._owners import current_owner
+from ._turns import Turn
 
 Function = TypeVar("Function", bound=Callable[..., Awaitable[Any]])
 
+_callback_tasks: Set[asyncio.Future[Any]] = set()  # The event loop keeps only weak references to tasks.
+
 
 class AsyncLock(LockBase):
-    """As Lock, for asyncio. `async with` cancels the task when the lock is lost, and raises Lost then.
+    """A Lock for asyncio. If the lock is lost, `async with` cancels the task and raises Lost.
 
-    An object is held once at a time: let each task have its own.
-    `on_lost` and `on_wanted` are called by the event loop; `on_wait` on a thread of its own.
+    Tasks that share one object take turns. The event loop calls `on_lost` and `on_wanted`, which may be coroutine
+    functions. `on_wait` is called on another thread.
     """
 
-    lost: asyncio.Event  # from acquire() on; set when the lock is lost, not when it is released
+    _AWAITS_CALLBACKS = True
+    _RUNTIME_STATE = (*LockBase._RUNTIME_STATE, "_task", "_has_cancelled")
+
+    _lost: Optional[asyncio.Event]
     _task: Optional[asyncio.Task[Any]]  # to be cancelled at a loss
 
-    async def acquire(self, blocking: bool = True, wait: Optional[float] = None) -> bool:
-        """False: somebody else has it still. `wait`: instead of the lock's own. Other errors are raised."""
+    @property
+    def lost(self) -> asyncio.Event:
+        """This event is set when the lock is lost, but not when it is released. Each acquisition has a new one."""
+        active = self._active()
+        if active._lost is None:
+            active._lost = asyncio.Event()
+        return active._lost
+
+    @lost.setter
+    def lost(self, event: asyncio.Event) -> None:
+        self._lost = event
+
+    async def acquire(self, blocking: bool = True, wait: Optional[float] = None, *,
+                      timeout: Optional[float] = None) -> bool:
+        """Returns False if another client still holds the lock. Any other failure raises an Error.
+
+        `wait` overrides the lock's own. `timeout` is another name for it.
+        """
         try:
-            await self._take(0 if not blocking else self.wait if wait is None else wait)
+            await self._take(_arguments.wait_of_call(blocking, wait, timeout, self.wait))
         except Busy:
             return False
         return True
@@ -40,61 +67,59 @@ class AsyncLock(LockBase):
 
         After mark_done() also another Error: nobody may know that the job is done.
         """
-        hold = self._hold
-        if hold is None:
-            raise RuntimeError("release of a lock that is not held: " + self.name)
-        self._hold = None
-        hold.begin_release()
+        hold, turn = self._take_hold()
+        self._task = None
         try:
-            hold.on_released(await _answer(hold, "release", done=hold.job_done))
-        except Error as error:
-            hold.on_unconfirmed(error)
+            await hold.release_async()
         finally:
-            hold.forget()
+            self._turns.leave(turn)
         if hold.loss:
             raise Lost("the lock was lost: " + hold.loss)
 
     async def check(self, need: float = 0) -> None:
         """Raises Lost if it is not held for `need` more seconds. Call it before each step that matters."""
         hold = self._held()
-        if not hold.lasts(need):
+        if not hold.lasts(need) and not hold.loss:
             try:
-                hold.learn(await _answer(hold, "remaining"))
+                hold.learn(await hold.call_async("remaining", expected=0))
             except Error:
                 pass  # it is lost, or what is known must do
         hold.require(need)
 
     async def fenced(self) -> None:
         """Records that `previous` surely works no more."""
-        await _answer(self._held(), "fenced")
+        await self._held().call_async("fenced")
 
     async def store_value(self, text: str) -> None:
         """Stores a text with the lock, until a later holder stores another. read_value() has it."""
-        await _answer(self._held(), "store_value", value=text)
+        await self._held().call_async("store_value", value=text)
 
     async def answer(self, text: str) -> None:
         """Is shown to whoever asks for the lock."""
-        await _answer(self._held(), "answer", text=text)
+        await self._held().call_async("answer", text=text)
 
     async def __aenter__(self) -> AsyncLock:
         await self._take(self.wait)
         self._task = asyncio.current_task()
-        if self.lost.is_set():
+        if self._lost is not None and self._lost.is_set():
             self._cancel_task()
         return self
 
     async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                         trace: Optional[TracebackType]) -> None:
         task, self._task = self._task, None
-        others = 0  # who want the task cancelled, too
-        if self._has_cancelled and hasattr(task, "uncancel"):  # Python 3.11
-            others = task.uncancel()  # type: ignore[union-attr]
-        if kind is None and self._hold is not None:
-            self.mark_done()
+        cancelled_by_loss = self._has_cancelled  # Another task may use this object once the lock is released.
+        if cancelled_by_loss and hasattr(task, "uncancel"):  # Python 3.11
+            cancelled_by_loss = task.uncancel() == 0  # type: ignore[union-attr]
+        if self._hold is not None:
+            self._hold.note_outcome(error)
         try:
-            await self.release()
+            if self._hold is not None and has_left_thread_running(error):
+                self._abandon()
+            else:
+                await self.release()
         except Error:
-            if kind is None or (self._has_cancelled and kind is asyncio.CancelledError and not others):
+            if has_succeeded(error) or (cancelled_by_loss and kind is asyncio.CancelledError):
                 raise
 
     def __call__(self, function: Function) -> Function:
@@ -106,69 +131,85 @@ class AsyncLock(LockBase):
         async def locked(*arguments: Any, **named: Any) -> Any:
             async with contextlib.AsyncExitStack() as held:
                 try:
-                    await held.enter_async_context(self._another())
+                    call = await held.enter_async_context(self._copy_for_call())
                 except AlreadyDone:
                     return None
-                return await function(*arguments, **named)
+                with self._answering_for(call):
+                    return await function(*arguments, **named)
 
         return locked  # type: ignore[return-value]
 
     def _begin_anew(self) -> None:
         super()._begin_anew()
+        self._lost = None
         self._task = None
         self._has_cancelled = False
 
+    def _abandon(self) -> None:
+        hold, turn = self._take_hold()
+        hold.abandon()
+        self._turns.leave(turn)
+        if hold.loss:
+            raise Lost("the lock was lost: " + hold.loss)
+
     def _cancel_task(self) -> None:
-        if self._task is not None:
+        if self._task is not None and not self._has_cancelled:
             self._has_cancelled = True
             self._task.cancel()
 
     async def _take(self, wait: Optional[float]) -> None:
-        if self._hold is not None:
-            raise RuntimeError("this object has the lock already; let each task have its own: " + self.name)
-        self._begin_anew()
+        if self._is_parents():
+            self._begin_anew()
+        _arguments.check_types(self._keys)
+        if wait == -1:
+            _arguments.warn("wait=-1 waits indefinitely, as it does for Lock; pass None for that, or 0 not to wait")
+        woken = AsyncFlag()
+        turn = Turn(current_owner(), woken.set)
+        with self._deadlock_check(_arguments.wait_seconds(wait), turn.owner, blocks_thread=False) as wait:
+            if self._turn is not None and self._turn.owner == turn.owner:
+                raise RuntimeError("this task already holds the lock through this object: " + self.name)
+            began = time.monotonic()
+            try:
+                self._turns.join(turn)
+                if self._turns.first() is not turn and not await woken.wait(wait):
+                    raise Busy("another task of this program has the lock: " + self.name)
+                hold = await self._ask(self._rest_of(wait, began))
+            except BaseException:
+                self._turns.leave(turn)
+                raise
+        self._turn, self._hold = turn, hold
+        if self._on_wanted is not None:
+            hold.listen(functools.partial(call_soon, asyncio.get_running_loop(), _run_callback, self._on_wanted))
+
+    async def _ask(self, wait: Optional[float]) -> Hold:
         loop = asyncio.get_running_loop()
-        settled = asyncio.Event()
-        lost = self.lost = asyncio.Event()
+        settled = AsyncFlag()
+        lost = self._lost = asyncio.Event()
+        self._has_cancelled = False
 
         def on_loss(why: str) -> None:
             lost.set()
-            if self.lost is lost:
+            if self._lost is lost:
                 self._cancel_task()
             if self._on_lost is not None:
-                self._on_lost(why)
+                _run_callback(self._on_lost, why)
 
-        hold = Hold(agent(), lambda: _soon(loop, settled.set), lambda why: _soon(loop, on_loss, why), self._on_wait)
+        hold = Hold(agent(), settled.set, lambda why: call_soon(loop, on_loss, why), self._on_wait)
         try:
             hold.begin(self._request(wait))
-            await settled.wait()
+            await wait_for_async(settled, hold.agent, wait)
         except BaseException:  # the task is cancelled, most likely
             hold.cancel()
             raise
-        self._hold = hold.granted()
-        if self._on_wanted is not None:
-            self._hold.listen(functools.partial(_soon, loop, self._on_wanted))
+        hold.granted()
+        if self._decorator is not None:
+            self._decorator._lost = lost
+        return hold
 
 
-def _soon(loop: asyncio.AbstractEventLoop, call: Callable[..., None], *arguments: Any) -> None:
-    try:
-        loop.call_soon_threadsafe(call, *arguments)
-    except RuntimeError:
-        pass  # it is closed: nobody waits there any more
-
-
-async def _answer(hold: Hold, do: str, **keys: Any) -> Event:
-    loop = asyncio.get_running_loop()
-    answered = asyncio.Event()
-    answers = []
-
-    def on_event(event: Event) -> None:
-        answers.append(event)
-        _soon(loop, answered.set)
-
-    number = hold.ask(do, on_event, **keys)
-    try:
-        await answered.wait()
-    finally:
-        hold.agent.forget(number)
-    return checked(answers[0])
+def _run_callback(callback: Callable[[Any], object], argument: object) -> None:
+    result = callback(argument)
+    if inspect.iscoroutine(result):
+        task = asyncio.ensure_future(result)
+        _callback_tasks.add(task)
+        task.add_done_callback(_callback_tasks.discard)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 import queue
-from typing import Iterator, NamedTuple, Optional
+from typing import AsyncGenerator, Iterator, NamedTuple, Optional
 
 from ._agent import Event, agent, checked
+from ._calls import call_soon
 
 
 class Leader(NamedTuple):
@@ -17,13 +19,31 @@ def observe(name: str) -> Iterator[Optional[Leader]]:
     """The present leader, then each later one, for ever. None: nobody, or it has not said yet who it is."""
     asked = agent()
     number = asked.new_id()
-    events: queue.SimpleQueue[Event] = queue.SimpleQueue()
+    events: queue.Queue[Event] = queue.Queue()  # SimpleQueue would block all greenlets under eventlet.
     try:
         asked.ask(number, "observe", events.put, name=name)
         while True:
-            event = checked(events.get())
-            yield None if event["value"] is None else Leader(event["value"], event["token"])
+            yield _leader(events.get())
     finally:
         asked.forget(number)
-        end = asked.new_id()
-        asked.ask(end, "cancel", lambda event: asked.forget(end), request=number)
+        asked.notify("cancel", request=number)
+
+
+async def observe_async(name: str) -> AsyncGenerator[Optional[Leader], None]:
+    """observe() for asyncio."""
+    asked = agent()
+    number = asked.new_id()
+    loop = asyncio.get_running_loop()
+    events: asyncio.Queue[Event] = asyncio.Queue()
+    try:
+        asked.ask(number, "observe", lambda event: call_soon(loop, events.put_nowait, event), name=name)
+        while True:
+            yield _leader(await events.get())
+    finally:
+        asked.forget(number)
+        asked.notify("cancel", request=number)
+
+
+def _leader(event: Event) -> Optional[Leader]:
+    checked(event)
+    return None if event["value"] is None else Leader(event["value"], event["token"])

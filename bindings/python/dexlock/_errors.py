@@ -36,6 +36,13 @@ class NoMajority(Error):
     """Too few lock servers answer. Try later."""
 
 
+class Deadlock(Error, RuntimeError):
+    """A thread or task would wait indefinitely for a lock that it holds itself."""
+
+    def __init__(self, text: str, code: str = "deadlock") -> None:
+        super().__init__(text, code)
+
+
 class OutcomeUnknown(Error):
     """It may have happened or not: look before you do it again."""
 

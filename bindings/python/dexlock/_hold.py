@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import queue
 import warnings
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
-from ._agent import ANSWER_LIMIT, Agent, Event, OnEvent, now_ms
+from . import _owners
+from ._agent import Agent, Event, now_ms
+from ._arguments import warn
+from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly
 from ._errors import Error, Lost, error_of
+from ._outcome import has_succeeded, is_clean_exit, is_interruption
+
+ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
 
 
 class Predecessor(NamedTuple):
@@ -29,7 +36,7 @@ class Hold:
     """The functions are called on the agent's thread, where nobody may wait."""
 
     def __init__(self, agent: Agent, settled: Callable[[], None], lost: Callable[[str], None],
-                 waiting: Optional[Callable[[str], None]]) -> None:
+                 waiting: Optional[Callable[[str], object]]) -> None:
         self.agent = agent
         self.process = os.getpid()
         self.token = 0
@@ -41,6 +48,9 @@ class Hold:
         self._unheard: queue.SimpleQueue[Wanted] = queue.SimpleQueue()
         self._on_wanted: Optional[Callable[[Wanted], None]] = None
         self.job_done = False
+        self.interrupted = False  # A signal has ended the work, and may have left its children running.
+        self.seen_expired = False  # The latest time that the work checked, the lease had expired.
+        self._owner = _owners.current_owner()
         self._is_job = False
         self._number = agent.new_id()
         self._settled = settled
@@ -60,8 +70,7 @@ class Hold:
 
     def cancel(self) -> None:
         """Nothing of it is left soon, whatever has come of it."""
-        number = self.agent.new_id()
-        self.agent.ask(number, "cancel", lambda event: self.agent.forget(number), request=self._number)
+        self.agent.notify("cancel", request=self._number)
         self.forget()
 
     def remaining(self) -> float:
@@ -72,14 +81,12 @@ class Hold:
 
     def refresh(self) -> None:
         """Asks the agent: it tells of renewals now and then only."""
-        try:
-            self.learn(self.agent.call("remaining", ANSWER_LIMIT, lock=self._number))
-        except Error:
-            pass  # it is lost, or what is known must do
+        if not self.loss:
+            self.learn(call_briefly(self.agent, "remaining", ANSWER_LIMIT, lock=self._number) or {})
 
     def learn(self, event: Event) -> None:
         """`remaining`, as the agent has told it."""
-        if event["deadline_ms"] is not None and not self.loss:
+        if event.get("deadline_ms") is not None and self._number in self.agent.deadlines:
             self.agent.deadlines[self._number] = max(event["deadline_ms"], self.agent.deadlines.get(self._number, 0))
 
     def why_not_held(self) -> str:
@@ -92,6 +99,9 @@ class Hold:
         if self.refusal is not None:
             self.forget()
             raise self.refusal
+        _owners.register(self, self._owner, self.tokens)
+        if self.loss:
+            _owners.unregister(self)
         return self
 
     def lasts(self, need: float) -> bool:
@@ -100,29 +110,41 @@ class Hold:
 
     def require(self, need: float) -> None:
         left = self.remaining()
+        self.seen_expired = left <= 0
         if left <= 0:
             raise Lost("the lock is lost: " + self.why_not_held())
         if left < need:
             raise Lost("only %.3f s are left of the lock" % left)
 
     def call(self, do: str, **keys: Any) -> Event:
-        return self.agent.call(do, lock=self._number, **keys)
+        return call(self.agent, do, lock=self._number, **keys)
 
-    def ask(self, do: str, on_event: OnEvent, **keys: Any) -> int:
-        """The number to forget when the answer has come."""
-        number = self.agent.new_id()
-        self.agent.ask(number, do, on_event, lock=self._number, **keys)
-        return number
+    async def call_async(self, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any) -> Event:
+        return await call_async(self.agent, do, expected, lock=self._number, **keys)
+
+    def note_outcome(self, error: Optional[BaseException]) -> None:
+        """`error` is the exception that leaves the `with` block, if there is one."""
+        if has_succeeded(error):
+            self.note_done()
+        elif self._is_job and is_clean_exit(error):
+            with contextlib.suppress(RuntimeWarning):  # The release must follow even if warnings are errors.
+                warn("the job is not recorded as done, because a signal or an event loop may have caused the exit")
+        self.interrupted = is_interruption(error)
 
     def note_done(self) -> None:
-        """The job of `once`, if there is one. Work that has seen a loss may have ended early: that is not done."""
-        self.job_done = self._is_job and self.remaining() > 0
+        """Marks the job of `once` as done, unless the work may have stopped early because it saw a loss.
+
+        The agent decides whether the lock is still held. The deadline that is known here can be out of date.
+        """
+        if self._is_job and self.seen_expired and self.remaining() <= 0 and not self.loss:
+            self.loss = "its lease had expired when the job last checked, so the job is not recorded as done"
+        self.job_done = self._is_job and not self.loss
 
     def release(self) -> None:
         """The lock is free when this returns; or soon, if too few lock servers answer."""
         self.begin_release()
         try:
-            self.on_released(self.call("release", done=self.job_done))
+            self.on_released(self.call("release", done=self.job_done, unless_children=self.interrupted))
         except Error as error:
             self.on_unconfirmed(error)
         except BaseException:  # Ctrl-C, perhaps before anything was sent
@@ -131,9 +153,29 @@ class Hold:
         finally:
             self.forget()
 
+    async def release_async(self) -> None:
+        self.begin_release()
+        try:
+            self.on_released(await self.call_async("release", done=self.job_done, unless_children=self.interrupted))
+        except Error as error:
+            self.on_unconfirmed(error)
+        finally:
+            self.forget()
+
+    def abandon(self) -> None:
+        """Lets the lease expire, because work may still be running."""
+        def on_answer(event: Event) -> None:
+            self.agent.forget(number)
+            if event["event"] == "refused":  # The agent of version 0.2.0 can only release it.
+                self.cancel()
+
+        number = self.agent.new_id()
+        self.forget()
+        self.agent.ask(number, "abandon", on_answer, lock=self._number)
+
     def begin_release(self) -> None:
         """Recording a finished job may take the rest of the lease. Its expiry during that time is not a loss."""
-        if self.job_done and self.remaining() > 0:
+        if self.job_done:
             self.agent.deadlines.pop(self._number, None)
 
     def on_released(self, event: Event) -> None:
@@ -143,10 +185,13 @@ class Hold:
 
     def on_unconfirmed(self, error: Error) -> None:
         """The release: the lease runs out, and nobody here can do more. But a job may be done once more."""
-        if self.job_done and not self.loss:
+        if isinstance(error, Lost) and not self.loss:
+            self._lose(str(error))
+        elif self.job_done and not self.loss:
             raise error
 
     def forget(self) -> None:
+        _owners.unregister(self)
         self.agent.forget(self._number)
 
     def _on_event(self, event: Event) -> None:
@@ -175,8 +220,12 @@ class Hold:
                 self.refusal = Error(event["why"])
                 self._settled()
             elif not self.loss:
-                self.loss = event["why"]
-                self._lost(self.loss)
+                self._lose(event["why"])
+
+    def _lose(self, why: str) -> None:
+        self.loss = why
+        _owners.unregister(self)
+        self._lost(why)
 
     def _tell_wanted(self) -> None:
         while self._on_wanted is not None:

@@ -5,17 +5,22 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
-import os
 import threading
 import time
 from types import TracebackType
 from typing import Any, Callable, Optional, Type, TypeVar
 
+from . import _arguments
 from ._agent import agent
+from ._calls import wait_for
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._hold import Hold, Wanted
 from ._lock_base import LockBase
+from ._outcome import has_succeeded
+from ._owners import current_owner
+from ._turns import Turn
 
+SomeLock = TypeVar("SomeLock", bound="Lock")
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 
@@ -26,12 +31,22 @@ class Lock(LockBase):
     `on_lost` and `on_wanted` are called on threads of their own.
     """
 
-    lost: threading.Event  # set when the lock is lost, not when it is released
+    @property
+    def lost(self) -> threading.Event:
+        """This event is set when the lock is lost, but not when it is released."""
+        return self._active()._lost
 
-    def acquire(self, blocking: bool = True, wait: Optional[float] = None) -> bool:
-        """False: somebody else has it still. `wait`: instead of the lock's own. Other errors are raised."""
+    @lost.setter
+    def lost(self, event: threading.Event) -> None:
+        self._lost = event
+
+    def acquire(self, blocking: bool = True, wait: Optional[float] = None, *, timeout: Optional[float] = None) -> bool:
+        """Returns False if another client still holds the lock. Any other failure raises an Error.
+
+        `wait` overrides the lock's own. `timeout` is another name for it, as in threading.Lock.
+        """
         try:
-            self._take(0 if not blocking else self.wait if wait is None else wait)
+            self._take(_arguments.wait_of_call(blocking, wait, timeout, self.wait))
         except Busy:
             return False
         return True
@@ -43,14 +58,11 @@ class Lock(LockBase):
         """
         if self._is_parents():
             return
-        hold = self._hold
-        if hold is None:
-            raise RuntimeError("release of a lock that is not held: " + self.name)
-        self._hold = None
+        hold, turn = self._take_hold()
         try:
             hold.release()
         finally:
-            self._turn.release()
+            self._turns.leave(turn)
         if hold.loss:
             raise Lost("the lock was lost: " + hold.loss)
 
@@ -73,18 +85,18 @@ class Lock(LockBase):
         """Is shown to whoever asks for the lock."""
         self._held().call("answer", text=text)
 
-    def __enter__(self) -> Lock:
+    def __enter__(self: SomeLock) -> SomeLock:
         self._take(self.wait)
         return self
 
     def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
-        if kind is None and self._hold is not None:
-            self.mark_done()
+        if self._hold is not None:
+            self._hold.note_outcome(error)
         try:
             self.release()
         except Error:
-            if kind is None:
+            if has_succeeded(error):
                 raise
 
     def __call__(self, function: Function) -> Function:
@@ -98,54 +110,61 @@ class Lock(LockBase):
         def locked(*arguments: Any, **named: Any) -> Any:
             with contextlib.ExitStack() as held:
                 try:
-                    held.enter_context(self._another())
+                    call = held.enter_context(self._copy_for_call())
                 except AlreadyDone:
                     return None
-                return function(*arguments, **named)
+                with self._answering_for(call):
+                    return function(*arguments, **named)
 
         return locked  # type: ignore[return-value]
 
     def _begin_anew(self) -> None:
         super()._begin_anew()
-        self.lost = threading.Event()
-        self._turn = threading.Lock()
-        self._process = os.getpid()
+        self._lost = threading.Event()
 
-    def _is_parents(self) -> bool:
-        """What this object has was acquired by the process that this one was forked from."""
-        return self._process != os.getpid()
+    def _time_left(self, hold: Hold) -> float:
+        if hold.remaining() <= 0:
+            hold.refresh()  # Under gevent, no renewals are read while the work keeps the processor.
+        return hold.remaining()
 
     def _take(self, wait: Optional[float]) -> None:
         if self._is_parents():
             self._begin_anew()
-        if wait == -1:  # as for threading.Lock: for ever
-            wait = None
-        began = time.monotonic()
-        if not self._turn.acquire(timeout=-1 if wait is None else min(max(wait, 0), threading.TIMEOUT_MAX)):
-            raise Busy("another thread of this program has the lock: " + self.name)
-        try:
-            if wait:
-                wait = max(wait - (time.monotonic() - began), 0.001)  # 0 would be another question
-            self._hold = self._ask(wait)
-        except BaseException:
-            self._turn.release()
-            raise
-        self._hold.listen(self._tell_wanted)
+        _arguments.check_types(self._keys)
+        woken = threading.Event()
+        turn = Turn(current_owner(), woken.set)
+        with self._deadlock_check(_arguments.wait_seconds(wait), turn.owner, blocks_thread=True) as wait:
+            began = time.monotonic()
+            try:
+                self._turns.join(turn)
+                if self._turns.first() is not turn and not woken.wait(wait):
+                    raise Busy("another thread of this program has the lock: " + self.name)
+                hold = self._ask(self._rest_of(wait, began))
+            except BaseException:
+                self._turns.leave(turn)
+                raise
+        self._turn, self._hold = turn, hold
+        hold.listen(self._tell_wanted)
 
     def _ask(self, wait: Optional[float]) -> Hold:
         settled = threading.Event()
-        self.lost.clear()
+        self._lost.clear()
         hold = Hold(agent(), settled.set, self._tell_lost, self._on_wait)
         try:
             hold.begin(self._request(wait))
-            settled.wait()
+            wait_for(settled, hold.agent, wait)
         except BaseException:  # Ctrl-C, most likely
             hold.cancel()
             raise
-        return hold.granted()
+        hold.granted()
+        if self._decorator is not None and not hold.loss:
+            self._decorator._lost.clear()
+        return hold
 
     def _tell_lost(self, why: str) -> None:
-        self.lost.set()
+        self._lost.set()
+        if self._decorator is not None:
+            self._decorator._lost.set()
         if self._on_lost is not None:
             threading.Thread(target=self._on_lost, args=(why,), name="dex-lock on_lost", daemon=True).start()
 

@@ -2,59 +2,73 @@
 
 from __future__ import annotations
 
-import copy
+import contextlib
+import contextvars
 import os
 import sys
-from typing import Any, Callable, Dict, Optional, Sequence, TypeVar
+import time
+from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, TypeVar
 
-from ._errors import Lost
+from . import _arguments
+from ._arguments import Names
+from ._errors import Busy, Deadlock, Lost
 from ._hold import Hold, Predecessor, Wanted
+from ._owners import Owner, is_held_by_waiter
+from ._turns import Turn, Turns
 
 OneLock = TypeVar("OneLock", bound="LockBase")
+
+# A caller that holds the lock itself waits this many seconds for an answer such as LineFull or AlreadyDone.
+SELF_WAIT = 2.0
+
+# The calls of decorated functions that are under way in this thread or task. Each has its own copy of the lock.
+_calls_here: contextvars.ContextVar[Tuple[LockBase, ...]] = contextvars.ContextVar("dexlock calls", default=())
 
 
 class LockBase:
     """The lock `name`; see __init__ for what it takes."""
 
+    _AWAITS_CALLBACKS = False
+    _RUNTIME_STATE: Tuple[str, ...] = ("_hold", "_turns", "_turn", "_calls", "_process", "_decorator", "_lost")
+
     def __init__(self, name: str, *, wait: Optional[float] = None, timeout: float = 30, stop_timeout: float = 0,
-                 shared: bool = False, permits: int = 1, of: Optional[int] = None, also: Sequence[str] = (),
-                 any_of: Sequence[str] = (), fifo: bool = False, fences: bool = False,
-                 on_lost: Optional[Callable[[str], None]] = None,
-                 on_wait: Optional[Callable[[str], None]] = None,
+                 shared: bool = False, permits: int = 1, of: Optional[int] = None, also: Names = (),
+                 any_of: Names = (), fifo: bool = False, fences: bool = False,
+                 on_lost: Optional[Callable[[str], object]] = None,
+                 on_wait: Optional[Callable[[str], object]] = None,
                  once: Optional[str] = None, waiting_max: Optional[int] = None, replace: bool = False,
-                 replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], None]] = None,
+                 replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], object]] = None,
                  order: Optional[int] = None) -> None:
         """Times are in seconds.
 
-        wait           for the lock; 0: do not wait for a live holder; None: for ever
-        timeout        without a majority of the lock servers for so long it is lost
-        stop_timeout   then others wait that much longer, while the work stops
-        shared         together with all others who ask so
-        permits, of    so many (1) of so many permits
-        also           names of more locks: all or none
-        any_of         or one of `name` and these, whichever is free first: see `tokens`
-        fifo           strictly first come, first served
-        fences         deal with `previous` first, then call fenced()
-        on_lost        is called with the reason when the lock is lost, not when it is released
-        on_wait        is called with the reason for waiting; it must return at once
-        once           the key of a job that is done once, whoever comes for it: AlreadyDone if it is. A `with` block
-                       that ends without an exception has done it; so has a decorated function, which is not called
-                       again but gives None
-        waiting_max    LineFull, a kind of Busy, if so many wait already
-        replace        whoever holds the lock is asked to stop for this newer work; implies `replaceable`
-        replaceable    while it waits, Superseded when somebody newer comes; while it is held, see `wanted`
-        on_wanted      is called with a Wanted each time that somebody asks for the lock while it is held
-        order          with `replace`, a number such as a build number; a lower one than the latest is Superseded
+        wait           How long to wait for the lock. 0 does not wait for a live holder. None waits indefinitely.
+        timeout        The lock is lost after this long without a majority of the lock servers.
+        stop_timeout   Other clients wait this much longer, so that the work has time to stop.
+        shared         Holds the lock together with other shared holders.
+        permits, of    Takes `permits` of the `of` permits of a semaphore.
+        also           Names more locks to acquire, all or none.
+        any_of         Names alternatives to `name`. The first free lock is taken, and `tokens` shows which.
+        fifo           Serves waiters strictly in order of arrival.
+        fences         Makes `previous` report a holder that did not release the lock. Call fenced() once it is stopped.
+        on_lost        Is called with the reason when the lock is lost.
+        on_wait        Is called with the reason for waiting. It must return immediately.
+        once           The key of a job that must run only once. A `with` block raises AlreadyDone if the job is done,
+                       and a decorated function returns None without being called.
+        waiting_max    Raises LineFull, a subclass of Busy, if this many clients are already waiting.
+        replace        Asks the holder to stop for this newer work. It implies `replaceable`.
+        replaceable    Raises Superseded if newer work arrives during the wait. A holder should check `wanted`.
+        on_wanted      Is called with a Wanted whenever another client asks for the lock while it is held.
+        order          With `replace`, a number such as a build number. A lower one than the latest is Superseded.
         """
         self.name = name
         self.wait = wait
         self._keys: Dict[str, Any] = {
             "name": name,
-            "timeout_ms": round(timeout * 1000),
-            "stop_timeout_ms": round(stop_timeout * 1000),
+            "timeout_ms": _arguments.milliseconds("timeout", timeout),
+            "stop_timeout_ms": _arguments.milliseconds("stop_timeout", stop_timeout),
             "shared": shared,
-            "also": list(also),
-            "any": list(any_of),
+            "also": _arguments.names("also", also),
+            "any": _arguments.names("any_of", any_of),
             "fifo": fifo,
             "fences": fences,
             "once": once,
@@ -63,13 +77,15 @@ class LockBase:
             "replaceable": replaceable,
             "order": order,
             "listen": on_wanted is not None,
+            "reports_exit": True,
         }
         if of is not None:
             self._keys.update(permits=permits, of=of)
-        self._on_lost = on_lost
-        self._on_wait = on_wait
-        self._on_wanted = on_wanted
-        self._hold: Optional[Hold] = None
+        elif permits != 1:
+            _arguments.warn("permits=%r is ignored without `of`, the total number of permits" % permits)
+        self._on_lost = _arguments.callback("on_lost", on_lost, self._AWAITS_CALLBACKS)
+        self._on_wait = _arguments.callback("on_wait", on_wait)
+        self._on_wanted = _arguments.callback("on_wanted", on_wanted, self._AWAITS_CALLBACKS)
         self._begin_anew()
 
     def locked(self) -> bool:
@@ -77,9 +93,13 @@ class LockBase:
         return self.remaining() > 0
 
     def remaining(self) -> float:
-        """For so many seconds it is surely held, whatever happens. Costs no question to anybody."""
-        hold = self._hold
-        return hold.remaining() if hold is not None else 0.0
+        """Returns the number of seconds for which the lock is certain to be held. It contacts no lock server."""
+        hold = self._active()._hold
+        if hold is None:
+            return 0.0
+        left = self._time_left(hold)
+        hold.seen_expired = left <= 0
+        return left
 
     @property
     def token(self) -> int:
@@ -106,26 +126,120 @@ class LockBase:
         self._held().note_done()
 
     def __repr__(self) -> str:
-        return "<dexlock.%s %r, %s>" % (type(self).__name__, self.name, "held" if self.locked() else "not held")
+        hold = self._active()._hold
+        state = "held" if hold is not None and hold.remaining() > 0 else "not held"
+        return "<dexlock.%s %r, %s>" % (type(self).__name__, self.name, state)
 
-    def _begin_anew(self) -> None:
-        """It is held by nobody who uses this object."""
-        self._hold = None
-
-    def _another(self: OneLock) -> OneLock:
-        other = copy.copy(self)
+    def __copy__(self: OneLock) -> OneLock:
+        """Returns a lock with the same options that is not held."""
+        other = object.__new__(type(self))
+        other.__dict__.update(self.__dict__)
         other._begin_anew()
         return other
 
+    def __getstate__(self) -> Dict[str, Any]:
+        if self._active()._hold is not None and self._process == os.getpid():
+            raise TypeError("cannot pickle the lock %r while it is held; pass its token instead" % self.name)
+        return {key: value for key, value in self.__dict__.items() if key not in self._RUNTIME_STATE}
+
+    def __setstate__(self, state: Dict[str, Any]) -> None:
+        self.__dict__.update(state)
+        self._begin_anew()
+
+    def _begin_anew(self) -> None:
+        """It is held by nobody who uses this object."""
+        self._hold: Optional[Hold] = None
+        self._turns = Turns()
+        self._turn: Optional[Turn] = None
+        self._calls: List[Any] = []  # These are the copies that calls of a decorated function hold.
+        self._decorator: Any = None  # This object is such a copy of that lock.
+        self._process = os.getpid()
+
+    def _is_parents(self) -> bool:
+        """What this object has was acquired by the process that this one was forked from."""
+        return self._process != os.getpid()
+
+    def _time_left(self, hold: Hold) -> float:
+        return hold.remaining()
+
+    def _copy_for_call(self: OneLock) -> OneLock:
+        other = self.__copy__()
+        other._decorator = self
+        return other
+
+    @contextlib.contextmanager
+    def _answering_for(self: OneLock, call: OneLock) -> Iterator[None]:
+        """Makes this object report on the copy that a call of a decorated function holds."""
+        calls = self._calls
+        calls.append(call)
+        previous = _calls_here.set((*_calls_here.get(), call))
+        try:
+            yield
+        finally:
+            calls.remove(call)
+            _calls_here.reset(previous)
+
+    def _active(self: OneLock) -> OneLock:
+        """Returns the object that holds the lock for the caller."""
+        calls: List[OneLock] = self._calls[:]
+        if not calls:
+            return self
+        for here in reversed(_calls_here.get()):
+            if here._decorator is self:
+                return here  # type: ignore[return-value]
+        # A callback, or a thread that the function has started, does not inherit the context.
+        return calls[0] if len(calls) == 1 and self._hold is None else self
+
     def _held(self) -> Hold:
-        if self._hold is None:
+        hold = self._active()._hold
+        if hold is None:
             raise Lost("the lock is not held: " + self.name)
-        return self._hold
+        return hold
+
+    def _take_hold(self) -> Tuple[Hold, Optional[Turn]]:
+        """Marks this object as released, and returns what has to be given back."""
+        hold, turn = self._hold, self._turn
+        if hold is None:
+            raise RuntimeError("release of a lock that is not held: " + self.name)
+        self._hold = self._turn = None
+        return hold, turn
+
+    @contextlib.contextmanager
+    def _deadlock_check(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> Iterator[Optional[float]]:
+        """Raises Deadlock if the caller would wait for itself indefinitely. It yields the time to wait."""
+        is_exclusive = not self._keys["shared"] and "of" not in self._keys
+        if wait is not None or not is_exclusive or not self._is_held_by(caller, blocks_thread):
+            yield wait
+            return
+        deadlock = Deadlock("this thread or task already holds the lock %r and would wait for itself indefinitely; "
+                            "release it first, or use dexlock.RLock in both places" % self.name)
+        if self._keys["once"] is None and self._keys["waiting_max"] is None:
+            raise deadlock
+        try:
+            yield SELF_WAIT
+        except Busy as busy:
+            if type(busy) is Busy:
+                raise deadlock from None
+            raise
+
+    def _is_held_by(self, caller: Owner, blocks_thread: bool) -> bool:
+        turn = self._turn
+        if turn is not None and turn.owner.is_blocked_by(caller, blocks_thread):
+            return True
+        keys = self._keys
+        held = [is_held_by_waiter(name, caller, blocks_thread)
+                for name in [keys["name"], *keys["also"], *keys["any"]] if name is not None]
+        return all(held) if keys["any"] else any(held)
+
+    @staticmethod
+    def _rest_of(wait: Optional[float], began: float) -> Optional[float]:
+        """A wait of 0 would be a different request, so some time is always left."""
+        return max(wait - (time.monotonic() - began), 0.001) if wait else wait
 
     def _request(self, wait: Optional[float]) -> Dict[str, Any]:
         script = os.path.basename(sys.argv[0] if sys.argv else "")
         return {
             **self._keys,
-            "wait_ms": None if wait is None else max(0, round(wait * 1000)),
+            "wait_ms": None if wait is None else round(wait * 1000),
             "command": "%s (pid %d)" % ("python" if script in ("", "-c", "-m") else script, os.getpid()),
         }

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple, Optional
 
-from ._agent import agent
+from ._agent import Event, agent
+from ._calls import call, call_async
 
 
 class StoredValue(NamedTuple):
@@ -15,7 +16,15 @@ class StoredValue(NamedTuple):
 
 def read_value(name: str) -> Optional[StoredValue]:
     """The newest that a majority of the lock servers has. None: none was ever stored."""
-    answer = agent().call("read_value", name=name)
+    return _stored_value(call(agent(), "read_value", name=name))
+
+
+async def read_value_async(name: str) -> Optional[StoredValue]:
+    """read_value() for asyncio."""
+    return _stored_value(await call_async(agent(), "read_value", name=name))
+
+
+def _stored_value(answer: Event) -> Optional[StoredValue]:
     if answer["value"] is None:
         return None
     return StoredValue(answer["value"], answer["token"], answer["by_holder"])

@@ -89,5 +89,13 @@ class PlaceTest(unittest.TestCase):
         assert process.stdout is not None
         return process.stdout.readline().decode().strip()
 
+    @staticmethod
+    def has_exited(pid):
+        try:
+            with open("/proc/%s/stat" % pid) as stat:
+                return ") Z " in stat.read()
+        except OSError:
+            return True
+
     def is_free(self, name: str) -> bool:
         return subprocess.run(["dex-lock", "run", "--try", name, "true"], stderr=subprocess.DEVNULL).returncode == 0

@@ -109,3 +109,12 @@ class AsyncLockTest(PlaceTest, unittest.IsolatedAsyncioTestCase):
             await asyncio.to_thread(eventually, lambda: lock.wanted and lock.wanted.replace and len(answers) == 2)
             await asyncio.gather(*answers)
         self.assertTrue(await newest)
+
+    async def test_values_and_leaders_can_be_awaited(self) -> None:
+        leaders = dexlock.observe_async("x")
+        self.assertIsNone(await leaders.__anext__())
+        async with dexlock.AsyncLock("x") as lock:
+            await lock.store_value("host1:80")
+            self.assertEqual(("host1:80", lock.token), await leaders.__anext__())
+            self.assertEqual(("host1:80", lock.token, True), await dexlock.read_value_async("x"))
+        await leaders.aclose()

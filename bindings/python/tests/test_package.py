@@ -7,6 +7,7 @@ import pathlib
 import subprocess
 import sys
 import tarfile
+import zipfile
 from typing import Any
 
 import dexlock
@@ -44,3 +45,16 @@ class PackageTest(PlaceTest):
     def test_it_has_the_version_of_the_program(self) -> None:
         told = subprocess.run(["dex-lock", "--version"], stdout=subprocess.PIPE, check=True).stdout.decode().split()
         self.assertEqual(dexlock.__version__, told[-1])
+
+    def test_the_wheel_contains_the_license(self) -> None:
+        with zipfile.ZipFile(self.place / back_end().build_wheel(str(self.place))) as wheel:
+            self.assertEqual((PACKAGE / "../../LICENSE").read_bytes(),
+                             wheel.read("dexlock-%s.dist-info/LICENSE" % dexlock.__version__))
+
+    def test_pip_installs_it_in_editable_mode(self) -> None:
+        target = self.place / "site"
+        subprocess.run([sys.executable, "-I", "-B", "-m", "pip", "install", "--quiet", "--no-index", "--target",
+                        str(target), "--editable", str(PACKAGE)], check=True, stderr=subprocess.DEVNULL)
+        program = "import site; site.addsitedir(%r); import dexlock; print(dexlock.__file__)" % str(target)
+        found = subprocess.run([sys.executable, "-I", "-B", "-c", program], stdout=subprocess.PIPE, check=True)
+        self.assertEqual(str(PACKAGE / "dexlock/__init__.py"), found.stdout.decode().strip())

@@ -1,0 +1,70 @@
+"""What the exception that leaves a `with` block says about the work inside it."""
+
+from __future__ import annotations
+
+import asyncio
+import signal
+import traceback
+from types import FrameType
+from typing import List, Optional
+
+# An exit that passes through one of these modules may have been raised by another greenlet, callback or task.
+_EVENT_LOOPS = ("gevent", "eventlet", "asyncio")
+
+
+def is_clean_exit(error: Optional[BaseException]) -> bool:
+    return isinstance(error, SystemExit) and (error.code is None or (isinstance(error.code, int) and error.code == 0))
+
+
+def has_succeeded(error: Optional[BaseException]) -> bool:
+    """sys.exit(0) is a success, unless it has interrupted the work."""
+    return error is None or (is_clean_exit(error) and not is_interruption(error))
+
+
+def is_interruption(error: Optional[BaseException]) -> bool:
+    """Returns True if the error, or one that was being handled when it was raised, may come from a signal."""
+    seen = set()
+    has_exited = isinstance(error, SystemExit)
+    while error is not None and id(error) not in seen:
+        frames = _frames(error)
+        if isinstance(error, KeyboardInterrupt) or _include_signal_handler(frames):
+            return True
+        if isinstance(error, asyncio.CancelledError) and has_exited:
+            return True
+        if isinstance(error, SystemExit) and any(
+                str(frame.f_globals.get("__name__")).partition(".")[0] in _EVENT_LOOPS for frame in frames):
+            return True
+        seen.add(id(error))
+        error = error.__context__
+    return False
+
+
+def has_left_thread_running(error: Optional[BaseException]) -> bool:
+    """Returns True if the error results from cancelling asyncio.to_thread(), which cannot stop its thread."""
+    pending, seen = [error], set()
+    while pending:
+        one = pending.pop()
+        if one is None or id(one) in seen:
+            continue
+        seen.add(id(one))
+        if isinstance(one, asyncio.CancelledError) and any(
+                frame.f_code is asyncio.threads.to_thread.__code__ for frame in _frames(one)):
+            return True
+        pending += [one.__cause__, one.__context__]
+    return False
+
+
+def _frames(error: BaseException) -> List[FrameType]:
+    return [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+
+
+def _include_signal_handler(frames: List[FrameType]) -> bool:
+    """A handler may have uninstalled itself. It still has the interrupted frame, its predecessor, as an argument."""
+    handlers = [getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals()]
+    for interrupted, frame in zip(frames, frames[1:]):
+        if frame.f_code in handlers:
+            return True
+        for value in list(frame.f_locals.values()):
+            if value is interrupted or (type(value) is tuple and any(part is interrupted for part in value[-1:])):
+                return True
+    return False

@@ -1,0 +1,73 @@
+"""Records which thread or task holds which lock, to detect a caller that would wait for itself."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+import weakref
+from types import FrameType
+from typing import Dict, Iterable, NamedTuple, Optional
+
+from ._green import current_thread
+
+
+class Owner(NamedTuple):
+    process: int
+    thread: object
+    task: Optional[object]
+    pool_job: Optional[object]  # The jobs of a thread pool are separate owners, although they share threads.
+
+    def is_blocked_by(self, waiter: Owner, blocks_thread: bool) -> bool:
+        """Returns True if this owner cannot run while `waiter` waits."""
+        same_thread = self.process == waiter.process and self.thread is waiter.thread
+        same_thread = same_thread and self.pool_job is waiter.pool_job
+        return same_thread and (blocks_thread or self.task is None or self.task is waiter.task)
+
+
+def _pool_job() -> Optional[object]:
+    """Returns an object that identifies the job that a ThreadPoolExecutor is running on this thread."""
+    frame: Optional[FrameType] = sys._getframe()
+    while frame is not None:
+        if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
+            return frame
+        frame = frame.f_back
+    return None
+
+
+def current_owner() -> Owner:
+    try:
+        task = asyncio.current_task()
+    except RuntimeError:
+        task = None
+    return Owner(os.getpid(), current_thread(), task, _pool_job())
+
+
+class Holders:
+    """The owners of one lock name, by their holds."""
+
+    def __init__(self) -> None:
+        self.owners: Dict[object, Owner] = {}
+
+
+_by_name: weakref.WeakValueDictionary[str, Holders] = weakref.WeakValueDictionary()
+# An entry of _by_name exists for as long as one of these lists refers to it.
+_by_hold: Dict[object, Iterable[Holders]] = {}
+
+
+def register(hold: object, owner: Owner, names: Iterable[str]) -> None:
+    _by_hold[hold] = entries = [_by_name.setdefault(name, Holders()) for name in names]
+    for holders in entries:
+        holders.owners[hold] = owner
+
+
+def unregister(hold: object) -> None:
+    for holders in _by_hold.pop(hold, ()):
+        holders.owners.pop(hold, None)
+
+
+def is_held_by_waiter(name: str, waiter: Owner, blocks_thread: bool) -> bool:
+    """Returns True if the lock cannot be released while `waiter` waits."""
+    holders = _by_name.get(name)
+    return holders is not None and any(
+        owner.is_blocked_by(waiter, blocks_thread) for owner in holders.owners.copy().values())

@@ -1,0 +1,166 @@
+"""The package under uWSGI, gunicorn, gevent, eventlet, Celery and Django, as Debian ships them."""
+
+import json
+import os
+import re
+import signal
+import socket
+import subprocess
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+from place import PACKAGE, PATIENCE, PlaceTest, eventually
+
+DEBIAN_PYTHON = "/usr/bin/python3"
+
+# The application takes a lock while it is imported, before the server forks its workers.
+APPLICATION = """
+import os, time, dexlock
+with dexlock.Lock("startup"):
+    pass
+lock = dexlock.Lock("request")
+
+def application(environ, start_response):
+    with lock:
+        os.mkdir("inside")
+        time.sleep(0.005)
+        os.rmdir("inside")
+        token = lock.token
+    start_response("200 OK", [])
+    return [str(token).encode()]
+"""
+
+PATCHES = {
+    "gevent": "from gevent import monkey; monkey.patch_all()\n",
+    "eventlet": "import eventlet; eventlet.monkey_patch()\n",
+}
+
+
+def recipe(heading):
+    """Returns the first code block below this heading of the README."""
+    text = (PACKAGE / "README.md").read_text()
+    return re.search(r"### %s\n.*?```python\n(.*?)```" % heading, text, re.DOTALL).group(1)
+
+
+class FrameworkTest(PlaceTest):
+
+    def launch(self, words, **options):
+        process = self.start(words, of=[], cwd=self.place, **options)
+        self.addCleanup(os.killpg, process.pid, signal.SIGKILL)
+        return process
+
+    def output_of(self, program, *arguments):
+        (self.place / "program.py").write_text(program)
+        done = subprocess.run([DEBIAN_PYTHON, "program.py", *arguments], cwd=self.place, capture_output=True,
+                              text=True, timeout=PATIENCE)
+        self.assertEqual((0, ""), (done.returncode, done.stderr))
+        return done.stdout
+
+    def check_server(self, words):
+        """`words` contain FD for the listening socket."""
+        (self.place / "app.py").write_text(APPLICATION)
+        with socket.create_server(("127.0.0.1", 0)) as listener, open(self.place / "log", "w") as log:
+            self.launch([word.replace("FD", str(listener.fileno())) for word in words], pass_fds=[listener.fileno()],
+                        stdout=log, stderr=log)
+            url = "http://127.0.0.1:%d/" % listener.getsockname()[1]
+
+        def request(_):
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=PATIENCE) as response:
+                return int(response.read())
+
+        with ThreadPoolExecutor(8) as pool:
+            self.assertEqual(40, len(set(pool.map(request, range(40)))))
+
+    def test_uwsgi(self):
+        self.check_server("uwsgi-core --plugin python3 --master --processes 3 --http-socket fd://FD --wsgi-file app.py"
+                          .split())
+
+    def test_gunicorn_with_gevent(self):
+        self.check_server([DEBIAN_PYTHON, *"-m gunicorn --preload -k gevent -w 2 -b fd://FD app".split()])
+
+    def test_more_greenlets_than_the_pipe_has_room_for(self):
+        for library, patch in PATCHES.items():
+            with self.subTest(library):
+                self.assertEqual("600\n", self.output_of(patch + """
+import threading, dexlock
+finished = []
+def work(number):
+    with dexlock.Lock("order-%d" % (number % 500)):
+        finished.append(number)
+threads = [threading.Thread(target=work, args=(number,)) for number in range(600)]
+for thread in threads:
+    thread.start()
+for thread in threads:
+    thread.join()
+assert next(dexlock.observe("order-1")) is None
+dexlock.Lock("at-exit", timeout=3600).acquire()
+print(len(finished))
+"""))
+                eventually(lambda: self.is_free("at-exit"))
+
+    def test_a_job_that_keeps_the_processor_for_longer_than_its_timeout_is_recorded(self):
+        self.assertEqual("ran\n", self.output_of(PATCHES["gevent"] + """
+import time, dexlock
+@dexlock.Lock("x", once="k", timeout=5)
+def migrate():
+    end = time.monotonic() + 6
+    while time.monotonic() < end:
+        pass
+    print("ran")
+migrate()
+migrate()
+"""))
+
+    def test_a_signal_under_gevent_does_not_finish_a_job_and_a_fork_is_quiet(self):
+        self.assertEqual("runs again\n", self.output_of(PATCHES["gevent"] + """
+import gevent, os, signal, sys, time, warnings, dexlock
+warnings.simplefilter("ignore")
+gevent.signal_handler(signal.SIGTERM, sys.exit, 0)
+try:
+    with dexlock.Lock("x", once="k"):
+        os.kill(os.getpid(), signal.SIGTERM)
+        time.sleep(600)
+except SystemExit:
+    if os.fork() == 0:
+        with dexlock.Lock("x", once="k"):
+            print("runs again", flush=True)
+        os._exit(0)
+    dexlock.read_value("x")
+    os.wait()
+"""))
+
+    def test_a_celery_time_limit_does_not_free_the_lock_of_a_running_child(self):
+        (self.place / "queue").mkdir()
+        (self.place / "tasks.py").write_text("""
+from celery import Celery
+app = Celery("tasks", broker="filesystem://")
+app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue", "control_folder": "queue"}
+""" + recipe("Celery").replace("time_limit=3600", "time_limit=8").replace("stop_timeout=60", "timeout=3600"))
+        (self.place / "rebuild-index").write_text("#!/bin/sh\ntouch started\nsleep 600\nexit\n")
+        (self.place / "rebuild-index").chmod(0o755)
+        os.environ["PATH"] += ":%s" % self.place
+        with open(self.place / "log", "w") as log:
+            self.launch([DEBIAN_PYTHON, *"-m celery -A tasks worker -c 1 --without-gossip --without-mingle".split()],
+                        stdout=log, stderr=log)
+        self.output_of("import tasks; tasks.rebuild_index.delay('shop')")
+        eventually((self.place / "started").exists)
+        holder = json.loads(subprocess.run(["dex-lock", "show", "index-shop", "--json"], capture_output=True).stdout)
+        agent = re.search(r" pid (\d+) ", json.dumps(holder)).group(1)
+        eventually(lambda: self.has_exited(agent))
+        self.assertFalse(self.is_free("index-shop"))
+
+    def test_the_django_recipe(self):
+        commands = self.place / "shop/management/commands"
+        commands.mkdir(parents=True)
+        (self.place / "shop/__init__.py").touch()
+        (commands / "migrate_once.py").write_text(recipe("Django"))
+        manage = """
+import sys
+from django.conf import settings
+from django.core.management import execute_from_command_line
+settings.configure(INSTALLED_APPS=["shop"], SECRET_KEY="test",
+                   DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}})
+execute_from_command_line(sys.argv)
+"""
+        self.assertIn("Running migrations", self.output_of(manage, "migrate_once", "v42"))
+        self.assertEqual("", self.output_of(manage, "migrate_once", "v42"))

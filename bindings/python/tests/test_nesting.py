@@ -1,0 +1,125 @@
+"""Callers that already hold the lock, and functions under a decorator."""
+
+import asyncio
+import signal
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import dexlock
+
+from place import PlaceTest, eventually
+
+
+class NestingTest(PlaceTest):
+
+    def test_waiting_for_oneself_is_an_error(self):
+        lock = dexlock.Lock("x", also=["y"])
+        with lock:
+            for inner in [lock, dexlock.Lock("y"), dexlock.Lock("z", also=["x"]), dexlock.Lock("x", any_of=["y"]),
+                          dexlock.Lock("x", once="k"), dexlock.RLock("x")]:
+                with self.subTest(inner), self.assertRaisesRegex(dexlock.Deadlock, "RLock"):
+                    inner.acquire()
+            with self.assertRaises(dexlock.Deadlock):
+                asyncio.run(dexlock.AsyncLock("x").acquire())
+            lock.check()
+        with dexlock.Lock("s", shared=True), self.assertRaises(dexlock.Deadlock):
+            dexlock.Lock("s").acquire()
+        with lock:
+            pass
+
+    def test_a_task_may_wait_for_another_task_but_not_for_itself(self):
+        async def main():
+            async with dexlock.AsyncLock("x"):
+                with self.assertRaises(dexlock.Deadlock):
+                    await dexlock.AsyncLock("x").acquire()
+                with self.assertRaises(dexlock.Deadlock):
+                    dexlock.Lock("x").acquire()
+                other = asyncio.ensure_future(dexlock.AsyncLock("x").acquire())
+                await asyncio.sleep(0)
+            self.assertTrue(await other)
+
+        asyncio.run(main())
+
+    def test_the_jobs_of_a_thread_pool_may_wait_for_each_other(self):
+        reasons = []
+        first, second = dexlock.Lock("x"), dexlock.Lock("x", on_wait=reasons.append)
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(first.acquire).result()
+            waiting = pool.submit(second.acquire)
+            eventually(lambda: reasons or waiting.done())
+            first.release()
+            self.assertTrue(waiting.result())
+
+    def test_an_rlock_is_released_by_its_outermost_block(self):
+        lock = dexlock.RLock("x")
+
+        @dexlock.RLock("x")
+        def inner():
+            with lock:
+                return lock.token
+
+        with lock, ThreadPoolExecutor() as pool:
+            self.assertEqual(lock.token, inner())
+            self.assertFalse(self.is_free("x"))
+            self.assertFalse(pool.submit(lock.acquire, blocking=False).result())
+            with self.assertRaises(RuntimeError):
+                pool.submit(lock.release).result()
+        self.assertFalse(lock.locked())
+        self.assertTrue(self.is_free("x"))
+
+    def test_only_the_outermost_block_of_an_rlock_finishes_a_job(self):
+        lock = dexlock.RLock("x", once="k")
+        with self.assertRaises(KeyError), lock:
+            with lock:
+                pass
+            raise KeyError
+        with lock:
+            pass
+        self.assertRaises(dexlock.AlreadyDone, lock.acquire)
+
+    def test_a_lost_rlock_cannot_be_entered_again(self):
+        lock = dexlock.RLock("x")
+        with self.assertRaises(dexlock.Lost), lock:
+            self.signal_agent(signal.SIGKILL)
+            self.assertTrue(lock.lost.wait(60))
+            self.assertRaises(dexlock.Lost, lock.acquire)
+
+    def test_each_call_of_a_decorated_function_sees_its_own_token(self):
+        for kind in (dexlock.Lock, dexlock.RLock):
+            lock = kind("x", shared=True)
+            both_inside = threading.Barrier(2)
+
+            @lock
+            def work(_):
+                both_inside.wait(60)
+                lock.check()
+                return lock.token
+
+            with ThreadPoolExecutor(2) as pool:
+                self.assertEqual(2, len(set(pool.map(work, range(2)))))
+            self.assertRaises(dexlock.Lost, lock.check)
+
+    def test_a_decorated_function_and_its_threads_see_a_loss(self):
+        lock = dexlock.Lock("x")
+
+        @lock
+        def work():
+            with ThreadPoolExecutor() as pool:
+                self.assertEqual(lock.token, pool.submit(lambda: lock.token).result())
+            self.signal_agent(signal.SIGKILL)
+            self.assertTrue(lock.lost.wait(60))
+
+        self.assertRaises(dexlock.Lost, work)
+
+    def test_a_decorated_coroutine_sees_its_token(self):
+        lock = dexlock.AsyncLock("x")
+
+        @lock
+        async def work():
+            await lock.check()
+            return lock.token
+
+        async def main():
+            return await asyncio.gather(work(), work())
+
+        self.assertEqual([1, 2], sorted(asyncio.run(main())))
