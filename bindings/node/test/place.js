@@ -8,7 +8,7 @@ import {createInterface} from "node:readline";
 import {after, before} from "node:test";
 import {setTimeout as sleep} from "node:timers/promises";
 
-import {agent} from "../agent.js";
+import {agent} from "../agent.cjs";
 
 const PATIENCE = 120_000; // ms; what takes milliseconds has failed by then on any machine
 const PACKAGE = new URL("../dexlock.js", import.meta.url);
@@ -44,6 +44,7 @@ export function usePlace() {
     for (const socket of sockets) {
       servers.push(start("dex-lock", ["serve", "--store", `${socket}.store`, "--listen", `unix:${socket}`],
         {stdio: "ignore"}));
+      servers.at(-1).unref(); // Node.js 18.18 runs after() only once the event loop is empty.
     }
     await eventually(() => sockets.every(existsSync));
   });

@@ -11,7 +11,7 @@ import {eventually, isFree, start, startNode, usePlace} from "./place.js";
 
 usePlace();
 
-const AGENT = JSON.stringify(new URL("../agent.js", import.meta.url).href);
+const AGENT = JSON.stringify(new URL("../agent.cjs", import.meta.url).href);
 const PRINT_AGENT = `console.log((await import(${AGENT})).agent().process.pid);`;
 
 test("a program ends when it holds no lock, and its agent with it", async () => {

@@ -1,0 +1,317 @@
+// The process `dex-lock agent`, which holds all locks of this thread. docs/agent.md describes its protocol.
+"use strict";
+
+const {spawn} = require("node:child_process");
+const {openSync, readFileSync, readSync} = require("node:fs");
+const {clearTimeout, setTimeout} = require("node:timers");
+const {isMainThread} = require("node:worker_threads");
+
+const {DexLockError, checked} = require("./errors.cjs");
+
+/** @typedef {{event: string} & Record<string, any>} AgentEvent */
+/** @typedef {(event: AgentEvent) => void} OnEvent */
+/** @typedef {import("node:net").Socket} Socket */
+
+const PROTOCOL = 1;
+const LINE_MAX = 65536; // bytes
+const TIMER_MAX = 2 ** 31 - 1; // ms
+const USUAL_ANSWER_TIME = 5000; // ms
+const PING_PERIOD = 250; // ms
+const SILENT_PERIODS_MAX = 12;
+const EXIT_LIMIT = 2000; // ms
+const EXIT_POLL = 2; // ms
+
+/** @type {number | undefined} */
+let uptimeFile; // It stays open, because a holder must be able to read the clock when no descriptor is left.
+const uptimeText = Buffer.alloc(64);
+
+/** Milliseconds by a clock that goes on while the machine sleeps, as none of Node's does; up to 10 too few. */
+function uptime() {
+  uptimeFile ??= openSync("/proc/uptime", "r");
+  const length = readSync(uptimeFile, uptimeText, 0, uptimeText.length, 0);
+  return Math.round(Number.parseFloat(uptimeText.toString("latin1", 0, length)) * 1000);
+}
+
+/** @param {NodeJS.ErrnoException} error */
+function cannotRun(error) {
+  const advice = error.code === "EMFILE" || error.code === "ENFILE" ? "; too many files are open" :
+    error.code === "ENOENT" ? "; install it, and put it on PATH" : "";
+  return `cannot run dex-lock: ${error.code}${advice}`;
+}
+
+/** @param {number} pid */
+function isRunning(pid) {
+  try {
+    return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, "latin1"));
+  } catch (error) {
+    return /** @type {NodeJS.ErrnoException} */ (error).code === "EMFILE";
+  }
+}
+
+/** When the agent exits, every request that is still open receives an event called `ended`. */
+class Agent {
+  ended = false;
+  eventsReceived = 0;
+  process;
+  /** @type {Socket | null | undefined} */
+  #input;
+  /** @type {Socket | null | undefined} */
+  #output;
+  /** @type {number | undefined} */
+  #pid;
+  /** @type {Map<number, OnEvent>} */
+  #told = new Map(); // by the number of a request, who is told of its events
+  #lines = 0; // written to it: a request has the number of its line
+  #begun = ""; // a line that has not come to its end
+  #ahead = Infinity; // by so much its clock is ahead of uptime(), at most
+  #pingedAt = -1; // This many events had been received at the latest ping.
+  #whyEnded = "dex-lock agent has ended: see what it wrote to stderr";
+
+  constructor() {
+    // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help
+    // in the first process of a container, which inherits all orphans.
+    const detaches = !isMainThread && process.pid !== 1;
+    const env = detaches ? {...process.env, DEXLOCK_AGENT_DETACH: "1"} : process.env;
+    try {
+      uptime();
+      // A session of its own: what a terminal sends to this program must not end the locks.
+      this.process = spawn("dex-lock", ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env});
+    } catch (error) {
+      throw new DexLockError(cannotRun(/** @type {NodeJS.ErrnoException} */ (error)));
+    }
+    this.process.on("error", (error) => this.#end(cannotRun(error)));
+    this.#input = /** @type {Socket | undefined} */ (this.process.stdin); // none if too many files are open
+    this.#output = /** @type {Socket | undefined} */ (this.process.stdout);
+    if (detaches) {
+      Object.assign(this.process, {stdin: null}); // Node.js would close it when the direct child exits.
+    }
+    this.process.unref();
+    if (!isMainThread) {
+      process.once("beforeExit", () => this.#reap());
+    }
+    this.#input?.on("error", () => {}).unref(); // it has ended, which its output tells
+    this.#output?.on("error", () => {}).on("close", () => {
+      this.close();
+      this.#end();
+    });
+    this.#output?.setEncoding("utf8").on("data", (text) => this.#read(String(text)));
+  }
+
+  /**
+   * The number of the request. `told` is called with all events about it, until forget().
+   * @param {Record<string, unknown>} request
+   * @param {OnEvent} told
+   */
+  ask(request, told) {
+    const id = this.#lines + 1;
+    const line = `${JSON.stringify({id, ...request})}\n`;
+    if (Buffer.byteLength(line) > LINE_MAX) {
+      throw new DexLockError(`too long for dex-lock agent: ${Buffer.byteLength(line)} bytes`, "bad_argument");
+    }
+    this.#lines = id;
+    if (this.ended) {
+      Promise.resolve().then(() => told(this.#endEvent()));
+    } else {
+      this.#told.set(id, told);
+      this.#output?.ref(); // somebody waits, so this program goes on
+      this.#input?.write(line);
+    }
+    return id;
+  }
+
+  /**
+   * Sends a request and ignores the answer.
+   * @param {Record<string, unknown>} request
+   */
+  notify(request) {
+    this.forget(this.ask(request, () => {}));
+  }
+
+  /** @param {number} id */
+  forget(id) {
+    this.#told.delete(id);
+    if (this.#told.size === 0) {
+      this.#output?.unref();
+    }
+  }
+
+  /**
+   * Waits for `answer`, and rejects if the agent stays silent after `expected` milliseconds.
+   *
+   * The agent enforces time limits itself, and it may exceed one to take over from a dead holder. The silence is
+   * counted in periods instead of time, because the event loop may have been blocked.
+   * @template Answer
+   * @param {Promise<Answer>} answer
+   * @param {number} expected
+   * @returns {Promise<Answer>}
+   */
+  watch(answer, expected) {
+    return new Promise((resolve, reject) => {
+      let events = -1;
+      let silentPeriods = 0;
+      const check = () => {
+        silentPeriods = events === this.eventsReceived ? silentPeriods + 1 : 0;
+        events = this.eventsReceived;
+        if (silentPeriods >= SILENT_PERIODS_MAX) {
+          reject(new DexLockError(
+            "dex-lock agent does not respond; check whether that process is stopped or starved of CPU"));
+          return;
+        }
+        this.#ping();
+        timer = setTimeout(check, PING_PERIOD);
+      };
+      let timer = expected <= TIMER_MAX ? setTimeout(check, Math.max(expected, PING_PERIOD)) : undefined;
+      answer.then(resolve, reject).finally(() => clearTimeout(timer));
+    });
+  }
+
+  /**
+   * The answer to a request; its refusal is thrown.
+   * @param {Record<string, unknown>} request
+   */
+  async call(request) {
+    let id = 0;
+    /** @type {Promise<AgentEvent>} */
+    const answer = new Promise((resolve) => {
+      id = this.ask(request, resolve);
+    });
+    try {
+      return checked(await this.watch(answer, USUAL_ANSWER_TIME));
+    } finally {
+      this.forget(id);
+    }
+  }
+
+  /**
+   * Nothing of the request is left soon, whatever has come of it.
+   * @param {number} id
+   */
+  cancel(id) {
+    this.forget(id);
+    this.notify({do: "cancel", request: id});
+  }
+
+  /**
+   * To call with a lock that is held, before now(): in some containers /proc/uptime tells their own age.
+   * @param {number} lock
+   */
+  async compareClocks(lock) {
+    const asked = uptime();
+    const {remaining_ms: left, deadline_ms: deadline} = await this.call({do: "remaining", lock});
+    if (deadline !== null) {
+      this.#ahead = Math.min(this.#ahead, deadline - left + 1 - asked); // 1: both are rounded down
+    }
+  }
+
+  /** By the clock of the agent's deadlines, never too early. */
+  now() {
+    return uptime() + 10 + this.#ahead;
+  }
+
+  /** Makes the agent release all locks and exit. */
+  close() {
+    this.#input?.destroy();
+  }
+
+  /** Blocks until the agent has exited. The kernel would kill it if this is the first process of a container. */
+  waitForExit() {
+    const sleeper = new Int32Array(new SharedArrayBuffer(4));
+    for (let waited = 0; waited < EXIT_LIMIT && this.#pid !== undefined && isRunning(this.#pid); waited += EXIT_POLL) {
+      Atomics.wait(sleeper, 0, 0, EXIT_POLL);
+    }
+  }
+
+  /** Keeps a worker thread alive until its child has exited. */
+  #reap() {
+    if (this.#told.size === 0) {
+      this.ended = true;
+      this.close();
+      this.process.ref();
+    }
+  }
+
+  #ping() {
+    if (this.#pingedAt !== this.eventsReceived) {
+      this.#pingedAt = this.eventsReceived;
+      this.notify({do: "remaining", lock: 0}); // Every version refuses this immediately.
+    }
+  }
+
+  /** @param {string} text */
+  #read(text) {
+    const lines = (this.#begun + text).split("\n");
+    this.#begun = lines.pop() ?? "";
+    for (const line of lines) {
+      let event;
+      try {
+        event = JSON.parse(line);
+      } catch {
+        this.#kill(`dex-lock agent printed a line that is not JSON: ${line.slice(0, 80)}`);
+        return;
+      }
+      this.#onEvent(event);
+    }
+  }
+
+  /** @param {AgentEvent} event */
+  #onEvent(event) {
+    this.eventsReceived++;
+    if (event.event === "hello") {
+      this.#pid = event.pid ?? this.process.pid;
+      if (event.protocol !== PROTOCOL) {
+        this.#kill(`dex-lock agent speaks protocol ${event.protocol}, and this package ${PROTOCOL}: update the older`);
+      }
+    } else if (event.event === "renewed") {
+      for (const [lock, deadline] of event.deadlines) {
+        this.#told.get(lock)?.({event: "renewed", deadline_ms: deadline});
+      }
+    } else {
+      this.#told.get(event.id ?? event.line)?.(event); // a line that is no JSON for the agent has no id
+    }
+  }
+
+  /**
+   * Work may still be running, so the leases must expire. Closing the input would release them.
+   * @param {string} why
+   */
+  #kill(why) {
+    this.process.kill("SIGKILL");
+    if (this.#pid !== undefined && this.#pid !== this.process.pid && !this.ended && isRunning(this.#pid)) {
+      process.kill(this.#pid, "SIGKILL"); // The agent has detached itself.
+    }
+    this.#output?.unref();
+    this.#end(why);
+  }
+
+  #end(why = this.#whyEnded) {
+    this.ended = true;
+    this.#whyEnded = why;
+    const all = [...this.#told.values()];
+    this.#told.clear();
+    for (const told of all) {
+      told(this.#endEvent());
+    }
+  }
+
+  #endEvent() {
+    return {event: "ended", why: this.#whyEnded};
+  }
+}
+
+/** @type {Agent | undefined} */
+let current;
+
+/** That of this thread, started if there is none. */
+function agent() {
+  if (current === undefined || current.ended) {
+    current = new Agent();
+  }
+  return current;
+}
+
+/** Returns the agent of this thread if it is running. */
+function runningAgent() {
+  return current?.ended ? undefined : current;
+}
+
+module.exports = {TIMER_MAX, agent, runningAgent};

@@ -1,0 +1,296 @@
+// One lock, from the request for it to its release. dexlock.d.cts describes the public members.
+"use strict";
+
+const {clearTimeout, setImmediate, setTimeout} = require("node:timers");
+
+const {TIMER_MAX, agent, runningAgent} = require("./agent.cjs");
+const {DexLockError, Lost, checked} = require("./errors.cjs");
+const {whenExiting} = require("./exit.cjs");
+const {finishExitingJobs} = require("./jobs.cjs");
+const {readOptions, warn} = require("./options.cjs");
+
+/** @typedef {import("./agent.cjs").AgentEvent} AgentEvent */
+/** @typedef {import("./dexlock.d.cts").LockOptions} LockOptions */
+/** @typedef {import("./dexlock.d.cts").Wanted} Wanted */
+
+const BACKLOG_PAUSE = 50; // ms for the agent to write more events after the event loop was blocked
+
+// Node.js 18 and 20 define the symbol only in the main context, not in those of Jest.
+/** @type {typeof Symbol.asyncDispose} */
+const ASYNC_DISPOSE = Symbol.asyncDispose ?? /** @type {never} */ (Symbol.for("nodejs.asyncDispose"));
+
+class Lock {
+  /** @type {Set<Lock>} */
+  static #unreleased = new Set();
+
+  token = 0;
+  /** @type {Record<string, number>} */
+  tokens = {};
+  /** @type {import("./dexlock.d.cts").Predecessor | null} */
+  previous = null;
+  /** @type {Wanted | null} */
+  wanted = null;
+
+  #agent = agent();
+  #id = 0;
+  #deadline = 0;
+  /** @type {NodeJS.Timeout | undefined} */
+  #timer;
+  #loss = new AbortController();
+  /** @type {Promise<void> | undefined} */
+  #released; // a promise, once release() was called
+  #told = false; // the user knows of the loss
+  #seenExpired = false; // The latest time that the work checked, the lease had expired.
+  #isJob;
+  #jobDone = false;
+  #onWanted;
+  /** @type {(value?: unknown) => void} */
+  #handOver = () => {};
+  #handedOver = new Promise((resolve) => {
+    this.#handOver = resolve;
+  });
+
+  /**
+   * @param {string} name
+   * @param {boolean} isJob
+   * @param {LockOptions["onWanted"]} onWanted
+   */
+  constructor(name, isJob, onWanted) {
+    this.name = name;
+    this.#isJob = isJob;
+    this.#onWanted = onWanted;
+  }
+
+  /**
+   * @param {string} name
+   * @param {LockOptions} [options]
+   */
+  static async acquire(name, options) {
+    const {request, signal, isJob, onWaiting, onWanted} = readOptions(name, options);
+    signal?.throwIfAborted();
+    whenExiting(Lock.#onExit);
+    const lock = new Lock(name, isJob, onWanted);
+    let giveUp = () => {};
+    /** @type {Promise<AgentEvent>} */
+    const answer = new Promise((resolve, reject) => {
+      giveUp = () => reject(signal?.reason);
+      signal?.addEventListener("abort", giveUp);
+      lock.#id = lock.#agent.ask(request, (event) => lock.#onEvent(event, resolve, onWaiting));
+    });
+    let isRefused = false;
+    try {
+      const event = await lock.#agent.watch(answer, Number(request.wait_ms ?? Infinity));
+      isRefused = event.event === "refused";
+      if (isRefused && event.text.includes('"acquire_ordered"')) {
+        throw new DexLockError("order needs a dex-lock program newer than 0.2.0; upgrade it", "bad_argument");
+      }
+      checked(event);
+      await lock.#agent.compareClocks(lock.#id);
+      signal?.throwIfAborted();
+      lock.#watch();
+    } catch (error) {
+      if (!isRefused && lock.#id !== 0) {
+        lock.#agent.cancel(lock.#id);
+      }
+      throw error;
+    } finally {
+      signal?.removeEventListener("abort", giveUp);
+    }
+    Lock.#unreleased.add(lock);
+    setImmediate(lock.#handOver); // comes after whoever awaits the lock
+    return lock;
+  }
+
+  /** @type {import("./exit.cjs").OnExit} */
+  static #onExit = (code, isLast) => {
+    const running = runningAgent();
+    const unreleased = [...Lock.#unreleased].filter((lock) => lock.#agent === running);
+    if (code === 0) {
+      finishExitingJobs();
+    }
+    for (const lock of unreleased.filter((one) => one.#jobDone)) {
+      running?.notify({do: "release", lock: lock.#id, done: true});
+    }
+    running?.notify({do: "exiting"});
+    if (isLast && unreleased.length > 0) {
+      running?.close();
+      running?.waitForExit();
+    }
+  };
+
+  get signal() {
+    return this.#loss.signal;
+  }
+
+  get held() {
+    return this.remaining() > 0;
+  }
+
+  remaining() {
+    const left = this.#timeLeft();
+    this.#seenExpired = left === 0;
+    return left;
+  }
+
+  check(need = 0) {
+    const left = this.remaining();
+    if (left > 0 && left >= need) {
+      return;
+    }
+    if (this.#released) {
+      throw new Lost(`the lock is not held: ${this.name} was released`);
+    }
+    this.#told = true;
+    const lost = this.signal.reason?.message ?? `the lock ${this.name} is lost: its lease is over`;
+    throw new Lost(left > 0 ? `only ${left} ms are left of the lock ${this.name}` : lost);
+  }
+
+  release() {
+    this.#released ??= this.#release();
+    return this.#released;
+  }
+
+  async fenced() {
+    await this.#agent.call({do: "fenced", lock: this.#id});
+  }
+
+  /** @param {string} value */
+  async storeValue(value) {
+    await this.#agent.call({do: "store_value", lock: this.#id, value});
+  }
+
+  /** @param {string} text */
+  async answer(text) {
+    await this.#agent.call({do: "answer", lock: this.#id, text});
+  }
+
+  /**
+   * Work that has seen a loss may have stopped early, so it is not done. Otherwise the agent decides whether the lock is
+   * still held, because the deadline that is known here is out of date after the event loop was blocked.
+   */
+  done() {
+    if (this.#isJob && this.#seenExpired && !this.#released && this.#timeLeft() === 0) {
+      this.#lose("its lease had expired when the job last checked, so the job is not recorded as done");
+    }
+    this.#jobDone = this.#isJob && !this.signal.aborted;
+  }
+
+  /** Says nothing of a loss that the block has heard of: two errors in one are hard to catch. */
+  async [ASYNC_DISPOSE]() {
+    const told = this.#told;
+    await this.release().catch((error) => {
+      if (!told) {
+        throw error;
+      }
+    });
+  }
+
+  #timeLeft() {
+    return this.#released || this.signal.aborted ? 0 : Math.max(0, this.#deadline - this.#agent.now());
+  }
+
+  /**
+   * @param {AgentEvent} event
+   * @param {(event: AgentEvent) => void} settle
+   * @param {LockOptions["onWaiting"]} onWaiting
+   */
+  #onEvent(event, settle, onWaiting) {
+    switch (event.event) {
+      case "waiting":
+        queueMicrotask(() => onWaiting?.(event.why)); // what it throws must not stop the other events
+        break;
+      case "held":
+        this.token = event.token;
+        this.tokens = event.tokens;
+        this.previous = event.previous;
+        this.#deadline = event.deadline_ms;
+        settle(event);
+        break;
+      case "renewed":
+        this.#deadline = event.deadline_ms;
+        break;
+      case "refused":
+        this.#agent.forget(this.#id);
+        settle(event);
+        break;
+      case "wanted":
+        this.#hear({who: event.who, message: event.message, replace: event.replace});
+        break;
+      case "lost":
+      case "ended": // the agent
+        settle(event);
+        this.#lose(event.why);
+    }
+  }
+
+  /** @param {Wanted} wanted */
+  async #hear(wanted) {
+    this.wanted = wanted;
+    await this.#handedOver;
+    try {
+      await this.#onWanted?.(wanted);
+    } catch (error) {
+      if (!(error instanceof DexLockError)) { // an answer that comes too late must not end the program
+        throw error;
+      }
+    }
+  }
+
+  /** A lease ends in time also if the agent is stopped. */
+  #watch(delay = this.#timeLeft()) {
+    // Immediates come after what the agent has told while this program was busy.
+    const later = () => {
+      const events = this.#agent.eventsReceived;
+      setImmediate(() => this.#look(this.#agent.eventsReceived !== events));
+    };
+    this.#timer = setTimeout(later, Math.min(delay, TIMER_MAX)).unref();
+  }
+
+  /** @param {boolean} isCatchingUp */
+  #look(isCatchingUp) {
+    if (this.#released || this.signal.aborted) {
+      return;
+    }
+    if (this.#timeLeft() > 0) {
+      this.#watch();
+    } else if (isCatchingUp) {
+      this.#watch(BACKLOG_PAUSE);
+    } else {
+      this.#lose("it was not renewed in time");
+    }
+  }
+
+  /** @param {string} why */
+  #lose(why) {
+    clearTimeout(this.#timer);
+    this.#agent.forget(this.#id);
+    this.#loss.abort(new Lost(`the lock ${this.name} is lost: ${why}`));
+  }
+
+  async #release() {
+    clearTimeout(this.#timer);
+    let unconfirmed; // then its lease runs out, and nobody here can do more
+    try {
+      const {warning} = await this.#agent.call({do: "release", lock: this.#id, done: this.#jobDone});
+      if (warning) {
+        warn(warning);
+      }
+    } catch (error) {
+      unconfirmed = error;
+    }
+    Lock.#unreleased.delete(this);
+    this.#agent.forget(this.#id);
+    if (unconfirmed instanceof Lost) {
+      this.#loss.abort(unconfirmed);
+    }
+    if (this.signal.aborted) {
+      this.#told = true;
+      throw new Lost(this.signal.reason.message);
+    }
+    if (unconfirmed && this.#jobDone) {
+      throw unconfirmed; // the job may be done once more
+    }
+  }
+}
+
+module.exports = {Lock};

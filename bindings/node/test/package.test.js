@@ -1,0 +1,91 @@
+// The package as npm installs it: CommonJS, ES modules, Jest, TypeScript and the README's recipe.
+
+import assert from "node:assert/strict";
+import {execFileSync} from "node:child_process";
+import {mkdirSync, readFileSync, writeFileSync} from "node:fs";
+import {join} from "node:path";
+import {test} from "node:test";
+import {fileURLToPath} from "node:url";
+
+import {usePlace} from "./place.js";
+
+usePlace();
+
+const PACKAGE = fileURLToPath(new URL("..", import.meta.url));
+const TOOLS = join(PACKAGE, "../../build/node-tools/node_modules");
+
+const project = () => join(process.env.HOME, "project");
+
+function run(program, words, files = {}) {
+  for (const [name, text] of Object.entries(files)) {
+    writeFileSync(join(project(), name), text);
+  }
+  const env = {...process.env, NODE_TEST_CONTEXT: undefined};
+  return execFileSync(program, words, {cwd: project(), encoding: "utf8", env, timeout: 120_000, stdio: "pipe"}).trim();
+}
+
+test("npm installs it with its license", () => {
+  mkdirSync(project());
+  run("npm", ["install", "--offline", "--install-links", "--no-audit", PACKAGE], {"package.json": "{}"});
+  assert.equal(readFileSync(join(project(), "node_modules/dexlock/LICENSE"), "utf8"),
+    readFileSync(join(PACKAGE, "../../LICENSE"), "utf8"));
+});
+
+test("require and import return the same objects", () => {
+  assert.equal(run(process.execPath, ["both.cjs"], {"both.cjs": `
+    const required = require("dexlock");
+    import("dexlock").then((imported) => {
+      require("node:assert").deepStrictEqual({...imported}, required);
+      return required.withLock("x", (lock) => console.log(lock.name));
+    });
+  `}), "x");
+});
+
+test("it works under Jest without configuration, even with fake timers", () => {
+  const report = run(process.execPath, [join(TOOLS, "jest/bin/jest.js"), "--json", "--no-cache"], {"lock.test.js": `
+    const dexlock = require("dexlock");
+    test("lock", async () => {
+      jest.useFakeTimers();
+      await dexlock.withLock("x", (lock) => {
+        expect(lock.held).toBe(true);
+        return expect(dexlock.lock("x", {wait: 0})).rejects.toThrow(dexlock.Busy);
+      });
+    }, 100000);
+  `});
+  assert.equal(JSON.parse(report).numPassedTests, 1);
+});
+
+test("TypeScript compiles and runs a program with each module system", () => {
+  const program = `
+    import {Lock, NoMajority, lock, observe, readValue, withLock} from "dexlock";
+    async function main(): Promise<void> {
+      const token: number = await withLock("x", (held: Lock) => held.token);
+      // @ts-expect-error A job that is already done has no result.
+      const result: string = await withLock("x", {once: String(token)}, () => "done");
+      await using held = await lock("x", {wait: 60_000, also: ["y"]});
+      await held.storeValue("here");
+      for await (const leader of observe("x")) {
+        console.log(result, leader?.value, (await readValue("x"))?.byHolder, new NoMajority("") instanceof Error);
+        break;
+      }
+      // @ts-expect-error The option takes a list.
+      await lock("x", {also: "y"}).catch(() => {});
+    }
+    main();
+  `;
+  const common = [join(TOOLS, "typescript/bin/tsc"), "--strict", "--target", "es2022", "--skipDefaultLibCheck"];
+  run(process.execPath, [...common, "--module", "commonjs", "a.ts"], {"a.ts": program});
+  run(process.execPath, [...common, "--module", "node16", "b.cts", "c.mts"], {"b.cts": program, "c.mts": program});
+  for (const compiled of ["a.js", "b.cjs", "c.mjs"]) {
+    assert.equal(run(process.execPath, [compiled]), "done here true true");
+  }
+});
+
+test("one worker of the cluster recipe runs the migration", () => {
+  const recipe = /### A cluster\n.*?```js\n(.*?)```/s.exec(readFileSync(join(PACKAGE, "README.md"), "utf8"))[1];
+  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${recipe}
+    async function migrate() { console.log("migrated"); }
+    function startServer() { console.log("serving"); process.disconnect(); }
+  `});
+  assert.deepEqual(output.split("\n"), ["migrated", "serving", "serving", "serving", "serving"]);
+});
