@@ -192,7 +192,7 @@ foreach(case register-retry ceiling-far ceiling-evict files)
   set_tests_properties(sim.exhaust.${case} PROPERTIES LABELS sim TIMEOUT 1500 SKIP_RETURN_CODE 77)
 endforeach()
 
-foreach(rule layers names words format shell python types javascript musl selftest)
+foreach(rule layers names words links format shell python types javascript musl selftest)
   add_test(NAME lint.${rule}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/${rule} ${PROJECT_SOURCE_DIR})
   set_tests_properties(lint.${rule} PROPERTIES LABELS lint TIMEOUT 300)

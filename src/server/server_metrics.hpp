@@ -37,7 +37,7 @@ class Histogram {
   double sum_ = 0;
 };
 
-// By verb and outcome, as in docs/wire.md.
+// By verb and outcome, as in docs/internals/wire.md.
 using RequestCounts = std::map<std::pair<std::string, std::string>, std::uint64_t>;
 using WordCounts = std::map<std::string_view, std::uint64_t>;  // by a word of this program
 

@@ -1,5 +1,5 @@
 /* The lease layer of the protocol in discrete time: who may believe to hold the lock, and when it may be
-   taken from somebody who is silent.  See docs/protocol.md, "The lease" to "Why there is one holder".
+   taken from somebody who is silent.  See docs/internals/protocol.md, "The lease" to "Why there is one holder".
 
    What is abstracted.  The register is one record that changes atomically: that CASPaxos makes one chain of
    it is not shown here.  A proposal that wins is accepted by all servers at once, so no server is behind.

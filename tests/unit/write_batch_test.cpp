@@ -326,7 +326,7 @@ TEST_F(EmbeddedStoreTest, KeptTurnsSayThatTheirStoreIsGone) {
   expect_refused(increment(*store, "n", Part::durable), Errc::store_gone, "was removed");
 }
 
-// An older program may have used the store in between, as docs/lmdb-store.md permits.
+// An older program may have used the store in between, as docs/internals/lmdb-store.md permits.
 TEST_F(EmbeddedStoreTest, KeptTurnsKeepOlderProgramsAwayAgainWhenTheyComeBack) {
   const auto format = [&] {
     std::string line;

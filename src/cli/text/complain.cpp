@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <string_view>
 #include <vector>
 
 #include "dexlock/exit_status.hpp"
@@ -30,6 +31,10 @@ std::string complaint(const std::string& text) {
   std::string line = program_name + ": ";
   for (const char c : text) {
     line += c >= ' ' && c <= '~' ? c : '?';
+  }
+  constexpr std::string_view kSeparator = " | ";
+  for (auto at = line.find(kSeparator); at != std::string::npos; at = line.find(kSeparator, at)) {
+    line.replace(at, kSeparator.size(), "\n  ");
   }
   return line + '\n';
 }

@@ -17,7 +17,7 @@ void name_program(const std::string& name);
 [[nodiscard]] int print(const std::string& text, std::FILE* to = stdout);
 
 // One line with its newline, with the program's name in front and nothing in it that a terminal
-// would obey.
+// would obey. Each " | " in the text starts an indented line, such as one for each server.
 [[nodiscard]] std::string complaint(const std::string& text);
 // The same to stderr.
 void complain(const std::string& text);

@@ -11,7 +11,7 @@
 namespace dexlock {
 
 // From now on nobody is granted a lock there that is not among those returned: see
-// docs/protocol.md. `where_to` is told to who asks for one; empty: all may be had again.
+// docs/internals/protocol.md. `where_to` is told to who asks for one; empty: all may be had again.
 [[nodiscard]] Result<std::vector<std::string>> close_to_new_names(const ClientContext& context,
                                                                   const std::string& where_to);
 
