@@ -72,12 +72,12 @@ Result<AgentMetadata> parse_agent_metadata(const std::string& xml) {
     std::istringstream stream(xml);
     boost::property_tree::read_xml(stream, tree);
   } catch (const boost::property_tree::xml_parser_error& error) {
-    return fail(Errc::bad_config,
-                fmt::format("its metadata is no XML: line {}: {}", error.line(), error.message()));
+    return fail(Errc::bad_config, fmt::format("its metadata is not valid XML: line {}: {}",
+                                              error.line(), error.message()));
   }
   const auto root = tree.get_child_optional("resource-agent");
   if (!root) {
-    return fail(Errc::bad_config, "its metadata describes no resource-agent");
+    return fail(Errc::bad_config, "its metadata has no resource-agent element");
   }
   AgentMetadata metadata;
   const Tree empty;  // Boost 1.85 and later refuse a temporary as the default.
@@ -94,7 +94,7 @@ Result<AgentMetadata> parse_agent_metadata(const std::string& xml) {
     }
   }
   if (actions.empty()) {
-    return fail(Errc::bad_config, "its metadata names no actions");
+    return fail(Errc::bad_config, "its metadata lists no actions");
   }
   return metadata;
 }
@@ -107,10 +107,10 @@ PackageStep metadata_step(const Resource& agent, const std::string& ocf_root) {
 
 Result<AgentMetadata> metadata_of(const Resource& agent, const StepEnd& end) {
   if (end.timed_out) {
-    return refuse(agent, "it does not answer to meta-data");
+    return refuse(agent, "its meta-data action did not respond");
   }
   if (end.status != 0) {
-    return refuse(agent, fmt::format("its meta-data ended with status {}", end.status));
+    return refuse(agent, fmt::format("its meta-data action exited with status {}", end.status));
   }
   auto metadata = parse_agent_metadata(end.output);
   if (!metadata) {
@@ -122,10 +122,11 @@ Result<AgentMetadata> metadata_of(const Resource& agent, const StepEnd& end) {
 Result<void> check_parameters(const Resource& agent, const AgentMetadata& metadata) {
   for (const auto& [name, value] : agent.values) {
     if (!metadata.parameters.contains(name)) {
-      return refuse(agent, metadata.parameters.empty()
-                               ? "it has no parameter " + quoted_text(name) + ", and no other"
-                               : "it has no parameter " + quoted_text(name) + "; there are " +
-                                     quoted_text(joined(metadata.parameters), kSaidBytesMax));
+      return refuse(agent,
+                    metadata.parameters.empty()
+                        ? "it has no parameter " + quoted_text(name) + "; it takes no parameters"
+                        : "it has no parameter " + quoted_text(name) + "; its parameters are " +
+                              quoted_text(joined(metadata.parameters), kSaidBytesMax));
     }
   }
   std::set<std::string> missing;
@@ -135,7 +136,8 @@ Result<void> check_parameters(const Resource& agent, const AgentMetadata& metada
     }
   }
   if (!missing.empty()) {
-    return refuse(agent, "it needs " + quoted_text(joined(missing), kSaidBytesMax));
+    return refuse(
+        agent, "required parameters are missing: " + quoted_text(joined(missing), kSaidBytesMax));
   }
   return {};
 }
@@ -153,7 +155,7 @@ Result<void> validate(const Resource& agent, const std::string& package,
   const StepEnd end =
       output_of(step_of(agent, Verb::validate, package, ocf_root, kValidateLimit), {});
   if (end.timed_out || end.status != 0) {
-    return refuse(agent, "its validate-all " + trouble_of(end));
+    return refuse(agent, "its validate-all action " + trouble_of(end));
   }
   return {};
 }

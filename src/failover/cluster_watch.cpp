@@ -79,13 +79,13 @@ void ClusterWatch::go() {
     if (why.empty()) {
       seen_at = boot_time();
       if (std::exchange(told, false)) {
-        say(package_ + ": the lock servers tell again what operators want");
+        say(package_ + ": the package's requested state can be read from the lock servers again");
       }
     } else if (!told && boot_time() - seen_at >= kSilentOutage) {
       told = true;
       say(package_ + ": " + why +
-          ". Until then this host does not start it; if it runs here, it goes on until its lock is "
-          "lost");
+          "; until this is resolved, this host will not start the package; if it is running here, "
+          "it keeps running until its lock is lost");
     }
   } while (wait(why.empty() ? period_ : std::min(period_, kLookAgain)));
   news_.reset();
@@ -151,7 +151,7 @@ std::string ClusterWatch::look() {
   }
   if (sights->servers.group.empty()) {  // the first report forms it, and greetings are from before
     inspector_.reset();
-    return "the lock servers have no group yet";
+    return "the lock servers do not form a group yet";
   }
   auto views = package_views(sights->locks);
   listen(views);

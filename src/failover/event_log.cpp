@@ -38,7 +38,7 @@ void EventLog::add(PackageState from, PackageState to, const std::string& error,
   }
   if (waiting_.size() == kWaitingMax) {
     waiting_.pop_front();
-    say(package_ + ": on_event is too slow; an event is passed over");
+    say(package_ + ": on_event is too slow, so an event was skipped");
   }
   waiting_.push_back(
       {.label = "on_event",

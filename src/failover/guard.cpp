@@ -100,7 +100,7 @@ class Guard {
     } else if (what == "end") {
       over_ = !lease_.has() && !lease_.seeking() && !will_;
     } else if (what != "alive") {
-      say("the supervisor said what the guard does not know: " + what);
+      say("the guard received an unknown message from the supervisor: " + what);
       supervisor_.hang_up();
     }
   }
@@ -140,7 +140,7 @@ class Guard {
     if (!lease_.has() && !given_up_) {
       over_ = !lease_.seeking() && !lease_.releasing();
     } else if (boot_time() - *gone_at_ >= lease_.settings().timeout) {
-      say("the supervisor of " + lease_.settings().name + " is gone; stopping the package");
+      say("the supervisor of " + lease_.settings().name + " has exited; stopping the package");
       begin_will("");
     }
   }
@@ -218,7 +218,7 @@ class Guard {
     }
     will_.reset();
     if (!trouble->empty()) {
-      say("the package of " + lease_.settings().name + " could not be stopped: " + *trouble);
+      say("package " + lease_.settings().name + " could not be stopped: " + *trouble);
     }
     // While the package may still be there the lease is kept, if it can be.
     given_up_ = !trouble->empty();

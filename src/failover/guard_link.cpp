@@ -119,7 +119,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
       break;
     }
     if (link.socket_.get() < 0 && errno != ENOENT && errno != ECONNREFUSED) {
-      return refuse(directory, "the guard cannot be called");
+      return refuse(directory, "cannot connect to the guard");
     }
     if (link.socket_.get() < 0) {
       if (const auto ready = before_start(); !ready) {
@@ -127,7 +127,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
       }
       const UniqueFd listener = listen_in(place);
       if (listener.get() < 0) {
-        return refuse(directory, "the guard's socket cannot be made");
+        return refuse(directory, "cannot create the guard's socket");
       }
       // No key and no hang-up of a terminal is for it.
       if (const auto started = start_child(
@@ -137,7 +137,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
                .unwaited = true});
           !started) {
         errno = started.error();
-        return refuse(directory, "the guard cannot be started");
+        return refuse(directory, "cannot start the guard");
       }
       is_new = true;
       link.socket_ = connect_to(place);
@@ -148,15 +148,14 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
   if (greeted == Greeted::silent) {
     return fail(Errc::held_by_other,
                 directory.native() +
-                    ": the guard does not answer; wait for 'timeout': it stops the "
-                    "package then, or kill its process 'dex-lock failover guard'");
+                    ": the guard is not responding; wait until it stops the package after "
+                    "'timeout', or kill the process 'dex-lock failover guard'");
   }
   if (greeted != Greeted::well) {
     return fail(Errc::io,
                 directory.native() +
-                    ": the guard ends at once, or says what is not known; see what it has "
-                    "written, or kill the processes 'dex-lock failover guard' of this "
-                    "package and start again");
+                    ": the guard exited immediately or sent an unknown message; check its output, "
+                    "or kill this package's 'dex-lock failover guard' processes and try again");
   }
   link.process_ = ProcessHandle(link.pid_);
   return link;

@@ -110,7 +110,7 @@ void GuardOrders::sweep() {
 bool GuardOrders::is_overdue() const { return pending_ && boot_time() >= pending_->until; }
 
 std::optional<GuardOrders::Done> GuardOrders::give_up() {
-  return end({StepEnd{.timed_out = true, .status = -1, .output = "the guard does not answer"}});
+  return end({StepEnd{.timed_out = true, .status = -1, .output = "the guard is not responding"}});
 }
 
 std::optional<GuardOrders::Done> GuardOrders::on_ran(const Words& words) {
@@ -136,7 +136,9 @@ std::optional<GuardOrders::Done> GuardOrders::end(const std::vector<StepEnd>& en
     case Kind::tidy:
       return Done{.order = Done::Order::look,
                   .well = true,
-                  .why = "its status says that it runs, and nobody has started it here",
+                  .why =
+                      "its status check reports that it is running, but no supervisor started it "
+                      "on this host",
                   .health = Health::down};
     case Kind::start:
       looks_.set_past(well ? Past::started : Past::tried);
@@ -156,7 +158,7 @@ std::optional<GuardOrders::Done> GuardOrders::end(const std::vector<StepEnd>& en
       }
       return Done{.order = Done::Order::stop, .well = well, .why = well ? "" : ends.back().output};
     case Kind::fence:
-      return Done{.order = Done::Order::stop, .well = well, .why = "the fence " + why};
+      return Done{.order = Done::Order::stop, .well = well, .why = "the fence command " + why};
   }
   return std::nullopt;
 }

@@ -57,7 +57,7 @@ Result<void> leave_trace(const std::filesystem::path& directory, const GuardTrac
   }
   if (!file || why) {
     return fail(Errc::io, (directory / kFile).native() +
-                              " cannot be written; see whether the disk is full or read-only");
+                              " cannot be written; check whether the disk is full or read-only");
   }
   return {};
 }

@@ -42,12 +42,12 @@ Result<void> GuardWatch::open(const PackageSettings& settings) {
   const milliseconds patience = std::min(kPatienceMax, settings.timeout / 2);
   const auto call = [&] {
     return GuardLink::open(directory_, program_, std::string(kTalkVersion), patience,
-                           [&] { return end_left(settings, "is gone"); });
+                           [&] { return end_left(settings, "has exited"); });
   };
   left_.reset();
   auto opened = call();
   if (!opened && opened.error().code == Errc::held_by_other && read_trace(directory_)) {
-    if (const auto ended = end_left(settings, "does not answer"); !ended) {
+    if (const auto ended = end_left(settings, "is not responding"); !ended) {
       return ended;
     }
     opened = call();
@@ -58,8 +58,8 @@ Result<void> GuardWatch::open(const PackageSettings& settings) {
   link_ = std::move(*opened);
   if (link_->greeting().version != kTalkVersion) {
     return fail(Errc::io, "the guard of " + settings.name +
-                              " is of another version; wait for 'timeout' without a supervisor: it "
-                              "then stops the package and ends");
+                              " is from another version of dex-lock; leave the supervisor stopped "
+                              "for 'timeout', after which the guard stops the package and exits");
   }
   lease_ = link_->greeting().lease;
   if (auto trace = read_trace(directory_)) {
@@ -76,12 +76,13 @@ Result<void> GuardWatch::end_left(const PackageSettings& settings, const std::st
   }
   auto heads = processes_of(*trace);
   if (!kill_guard(*trace)) {
-    return fail(Errc::io,
-                settings.name + ": the guard, process " + number_of(*trace) + ", " + why +
-                    " and has not ended by a KILL; end that process, or restart the host");
+    return fail(
+        Errc::io,
+        settings.name + ": the guard, process " + number_of(*trace) + ", " + why +
+            " and is still present after SIGKILL; terminate that process, or reboot the host");
   }
   std::ranges::copy(inherited(), std::back_inserter(heads));
-  say(settings.name + ": the guard of the package " + why + "; stopping the package");
+  say(settings.name + ": the package's guard " + why + "; stopping the package");
   will_.stop = trace->stop;
   take_will(settings, Up::yes);
   lease_ = {};

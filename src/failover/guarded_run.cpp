@@ -102,7 +102,7 @@ void GuardedRun::run_on() {
 bool GuardedRun::begin_step() {
   const auto until = run_->starts ? start_until_() : std::nullopt;
   if (run_->starts && !until) {
-    tell_({"ran", run_->id, "0", "1", "the lock is not held any more"});
+    tell_({"ran", run_->id, "0", "1", "the lock is no longer held"});
     run_.reset();
     return false;
   }

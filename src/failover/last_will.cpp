@@ -47,7 +47,7 @@ std::optional<std::string> LastWill::go_on() {
       } else if (phase_ == Phase::look) {
         on_look(*end);
       } else {
-        trouble_ = end->status == 0 ? "" : trouble_ + "; the fence " + trouble_of(*end);
+        trouble_ = end->status == 0 ? "" : trouble_ + "; the fence command " + trouble_of(*end);
         phase_ = Phase::done;
       }
     } else if (phase_ == Phase::look) {
@@ -99,7 +99,7 @@ void LastWill::stop_next() {
     kill_units(units);
     begin(step, kLate);
   } else if (will_.fence) {
-    give_up(trouble_.empty() ? "it was too late to stop it" : trouble_);
+    give_up(trouble_.empty() ? "there was no time left to stop it" : trouble_);
   } else {
     // Without a fence it is stopped late rather than not at all.
     begin(step, step.limit);

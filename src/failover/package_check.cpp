@@ -32,16 +32,18 @@ void check_script(const PackageSettings& settings, const Resource& script, bool 
   if (end.timed_out) {
     findings.problems.push_back(said);
   } else if (end.status == 0) {
-    findings.problems.push_back(said +
-                                ", so it runs here, and no supervisor has started it: stop it, or "
-                                "correct the script: 0 runs, 1 does not. A script for bash begins "
-                                "with #!/bin/bash");
+    findings.problems.push_back(
+        said +
+        ", which means that the service is running here, but no supervisor started it; stop the "
+        "service, or fix the script to exit with 0 if it is running and 1 if not (a bash script "
+        "must start with #!/bin/bash)");
   } else if (end.status == kLsbDown) {
-    findings.notes.push_back(said + " where it does not run, as in the LSB: understood");
+    findings.notes.push_back(said + ", which is accepted as the LSB status for a stopped service");
   } else {
-    findings.problems.push_back(said +
-                                ", from which nobody can tell whether it runs: 0 runs, 1 does not. "
-                                "A script for bash begins with #!/bin/bash");
+    findings.problems.push_back(
+        said +
+        ", which does not show whether the service is running; the script must exit with 0 if it "
+        "is running and 1 if not (a bash script must start with #!/bin/bash)");
   }
 }
 
@@ -80,7 +82,8 @@ void check_others(const PackageSettings& settings, const PackageView& view, cons
   for (const std::string& preferred : settings.prefer) {
     const auto is_it = [&](const HostView& other) { return is_host(preferred, other.name); };
     if (!is_host(preferred, host) && std::ranges::none_of(view.hosts, is_it)) {
-      findings.notes.push_back("prefer: no supervisor of it has been seen on " + preferred);
+      findings.notes.push_back("prefer: no supervisor for this package has been seen on " +
+                               preferred);
     }
   }
 }
@@ -113,9 +116,9 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
     }
   }
   if (const auto circle = circle_of(settings); !circle.empty()) {
-    findings.problems.push_back(
-        fmt::format("by 'together' and 'after' it waits for itself, and never starts: {}",
-                    fmt::join(circle, " needs ")));
+    findings.problems.push_back(fmt::format(
+        "the package can never start, because its 'together' and 'after' settings form a cycle: {}",
+        fmt::join(circle, " needs ")));
   }
   if (view != nullptr) {
     check_others(settings, *view, host, findings);

@@ -59,7 +59,7 @@ void PackageDriver::go_on() {
   }
   if (is_late()) {
     guard_.kill();
-    replace_guard("the guard of the package did not act when the lease ended");
+    replace_guard("the package's guard did not act when the lease expired");
   }
   if (seek_again_at_ && boot_time() >= *seek_again_at_) {
     seek_again_at_.reset();
@@ -84,14 +84,14 @@ Result<void> PackageDriver::begin() {
   if (guard_.left() && machine_.state() == PackageState::standby) {
     orders_.is_up();
     static_cast<void>(machine_.granted(boot_time()));
-    static_cast<void>(machine_.lost("its guard was gone, or did not answer", boot_time()));
+    static_cast<void>(machine_.lost("its guard exited or stopped responding", boot_time()));
     on_stop(guard_.left()->empty(), *guard_.left());
   } else if (guard_.is_busy()) {
     orders_.is_up();
     static_cast<void>(machine_.granted(boot_time()));
-    static_cast<void>(machine_.lost("its supervisor was gone for too long", boot_time()));
+    static_cast<void>(machine_.lost("its supervisor was down for too long", boot_time()));
   } else if (guard_.lease().token != 0) {
-    say(settings_.name + ": found it in the keeping of its guard");
+    say(settings_.name + ": reconnected to the guard, which still holds the package");
     orders_.is_up();
     obey(machine_.granted(boot_time()));
   }
@@ -107,7 +107,7 @@ void PackageDriver::hear() {
   }
   if (heard == Heard::closed) {
     guard_.kill();  // it may have hung up, and live
-    replace_guard("the guard of the package was killed, or hung up");
+    replace_guard("the package's guard was killed or closed its connection");
   }
 }
 
@@ -124,7 +124,7 @@ void PackageDriver::on_message(const Words& words) {
   } else if (what == "refused" && machine_.seeks()) {
     seek_again_at_ = now + kRetry;
     if (std::exchange(refusal_, words.back()) != words.back()) {
-      say(settings_.name + ": cannot take its lock: " + refusal_);
+      say(settings_.name + ": cannot acquire the package's lock: " + refusal_);
     }
   } else if (what == "released") {
     obey(machine_.released(now));

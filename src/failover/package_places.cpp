@@ -58,7 +58,9 @@ Result<void> check_first_line(const std::string& program) {
   if (line.ends_with('\r') && !line.contains('\0')) {
     return fail(
         Errc::bad_config,
-        program + " is saved with Windows line ends, and cannot run: sed -i 's/\\r$//' " + program);
+        program +
+            " cannot run because it has Windows line endings; convert it with sed -i 's/\\r$//' " +
+            program);
   }
   if (!line.starts_with("#!")) {
     return {};
@@ -68,13 +70,13 @@ Result<void> check_first_line(const std::string& program) {
   std::string argument;
   words >> interpreter >> argument;
   if (::access(interpreter.c_str(), X_OK) != 0) {
-    return fail(Errc::bad_config, program + ": its first line asks for " + interpreter +
-                                      ", which is not there: install or correct it");
+    return fail(Errc::bad_config, program + ": its #! line names " + interpreter +
+                                      ", which does not exist; install it or correct the line");
   }
   const bool is_name = !argument.empty() && !argument.starts_with('-') && !argument.contains('=');
   if (path(interpreter).filename() == "env" && is_name && !is_in_path(argument)) {
-    return fail(Errc::bad_config, program + ": its first line asks for " + argument +
-                                      ", which is not in PATH: install or correct it");
+    return fail(Errc::bad_config, program + ": its #! line names " + argument +
+                                      ", which is not in PATH; install it or correct the line");
   }
   return {};
 }
@@ -83,17 +85,18 @@ Result<void> check_program(const Resource& resource, const std::string& ocf_root
   if (resource.kind == ResourceKind::unit) {
     return is_in_path("systemctl")
                ? Result<void>()
-               : fail(Errc::bad_config, "there is no systemctl in PATH, which units need");
+               : fail(Errc::bad_config,
+                      "the package uses systemd units, but systemctl is not in PATH");
   }
   const std::string program = resource.kind == ResourceKind::agent
                                   ? ocf_root + "/resource.d/" + resource.name
                                   : resource.name;
   std::error_code error;
   if (!std::filesystem::is_regular_file(program, error)) {
-    return fail(Errc::bad_config, program + ": there is no such program");
+    return fail(Errc::bad_config, program + ": no such program");
   }
   if (::access(program.c_str(), X_OK) != 0) {
-    return fail(Errc::bad_config, program + " is not executable: chmod +x");
+    return fail(Errc::bad_config, program + " is not executable; run chmod +x on it");
   }
   return check_first_line(program);
 }
@@ -117,7 +120,7 @@ Result<PackageSettings> read_package(const std::string& name) {
   const auto place = folder();
   if (!place) {
     return fail(Errc::bad_argument,
-                "there are no packages: make /etc/dex-lock/failover/" + name + ".conf");
+                "no packages are configured; create /etc/dex-lock/failover/" + name + ".conf");
   }
   const path file = *place / (name + std::string(kEnding));
   const path script = *place / name;
@@ -127,8 +130,9 @@ Result<PackageSettings> read_package(const std::string& name) {
   }
   std::error_code error;
   if (!*text && !std::filesystem::exists(script, error)) {
-    return fail(Errc::bad_argument, "there is no package " + quoted_text(name) + ": neither " +
-                                        file.native() + " nor " + script.native());
+    return fail(Errc::bad_argument, "cannot find package " + quoted_text(name) +
+                                        ": found neither " + file.native() + " nor " +
+                                        script.native());
   }
   const auto plain = config_text(file, text->value_or(""));
   if (!plain) {
@@ -181,7 +185,7 @@ Result<path> package_directory(const std::string& name) {
       std::filesystem::permissions(part, std::filesystem::perms::owner_all, error);
     }
     if (error) {
-      return std::unexpected(os_error(part, "cannot be made", error.value()));
+      return std::unexpected(os_error(part, "cannot create the directory", error.value()));
     }
   }
   return directory;

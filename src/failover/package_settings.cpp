@@ -81,7 +81,7 @@ Result<void> set_names(std::vector<std::string>& to, std::string_view value) {
 
 Result<void> set_path(std::string& to, std::string_view value) {
   if (!value.starts_with('/')) {
-    return fail(Errc::bad_config, quoted_text(value) + " is no absolute path");
+    return fail(Errc::bad_config, quoted_text(value) + " is not an absolute path");
   }
   to = value;
   return {};
@@ -89,7 +89,7 @@ Result<void> set_path(std::string& to, std::string_view value) {
 
 Result<void> set_switch(bool& to, std::string_view value) {
   if (value != "yes" && value != "no") {
-    return fail(Errc::bad_config, "yes or no, not " + quoted_text(value));
+    return fail(Errc::bad_config, "expected yes or no, not " + quoted_text(value));
   }
   to = value == "yes";
   return {};
@@ -98,7 +98,8 @@ Result<void> set_switch(bool& to, std::string_view value) {
 Result<void> set_count(int& to, std::string_view value) {
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), to);
   if (error != std::errc() || end != value.data() + value.size() || to < 1 || to > 1000) {
-    return fail(Errc::bad_config, "a whole number from 1 to 1000, not " + quoted_text(value));
+    return fail(Errc::bad_config,
+                "expected a whole number from 1 to 1000, not " + quoted_text(value));
   }
   return {};
 }
@@ -109,7 +110,8 @@ Result<void> add_unit(PackageSettings& settings, std::string_view value) {
            std::string_view("@._:\\-").find(static_cast<char>(c)) != std::string_view::npos;
   });
   if (!plain || value.find('.') == std::string_view::npos) {
-    return fail(Errc::bad_config, "a unit is named as in nginx.service, not " + quoted_text(value));
+    return fail(Errc::bad_config,
+                "expected a unit name such as nginx.service, not " + quoted_text(value));
   }
   if (const auto dot = value.rfind('.'); dot > 0 && value[dot - 1] == '@') {
     return fail(Errc::bad_config,
@@ -200,16 +202,18 @@ bool may_repeat(std::string_view key) { return key == "agent" || key == "unit" |
 
 Result<void> check_whole(const PackageSettings& settings) {
   if (settings.resources.size() > kResourcesMax) {
-    return fail(Errc::bad_config, fmt::format("at most {} resources", kResourcesMax));
+    return fail(Errc::bad_config,
+                fmt::format("a package can have at most {} resources", kResourcesMax));
   }
   for (const auto* others : {&settings.together, &settings.apart, &settings.after}) {
     if (std::ranges::find(*others, settings.name) != others->end()) {
-      return fail(Errc::bad_config, "it cannot depend on itself");
+      return fail(Errc::bad_config, "a package cannot depend on itself");
     }
   }
   for (const std::string& other : settings.apart) {
     if (std::ranges::find(settings.together, other) != settings.together.end()) {
-      return fail(Errc::bad_config, "it cannot be together with " + other + " and apart from it");
+      return fail(Errc::bad_config,
+                  "both 'together' and 'apart' name " + other + "; remove one of them");
     }
   }
   return {};
@@ -237,7 +241,7 @@ Result<void> check_stops(const PackageSettings& settings, const std::vector<OwnT
   }
   return fail(Errc::bad_config,
               fmt::format("its agents may take {} = {} to stop, but a timeout of {} and a "
-                          "stop_timeout of {} leave {} for it: set stop_timeout",
+                          "stop_timeout of {} allow only {}; increase stop_timeout",
                           terms, seconds_text(sum), seconds_text(settings.timeout),
                           seconds_text(settings.stop_timeout), seconds_text(room)));
 }
@@ -245,8 +249,8 @@ Result<void> check_stops(const PackageSettings& settings, const std::vector<OwnT
 Result<void> check_times(const PackageSettings& settings) {
   if (settings.given.pace && settings.pace > settings.timeout) {
     return fail(Errc::bad_config,
-                fmt::format("pace: {} is longer than the timeout of {}: a sick package would be "
-                            "noticed later than a dead host",
+                fmt::format("pace: {} is longer than the timeout of {}, so a failed service would "
+                            "be detected later than a failed host; lower pace",
                             seconds_text(settings.pace), seconds_text(settings.timeout)));
   }
   constexpr int kStopsPerTimeout = 100;
@@ -340,8 +344,8 @@ Result<void> check_package_name(std::string_view name) {
   if (name.empty() || name.size() > kPackageNameBytesMax || !plain || name.front() == '.' ||
       name.front() == '-') {
     return fail(Errc::bad_argument, quoted_text(name) +
-                                        " is no name: 1 to 64 of A-Z a-z 0-9 . _ -, not beginning "
-                                        "with . or -");
+                                        " is not a valid name; use 1 to 64 characters from A-Z a-z "
+                                        "0-9 . _ -, and do not start with . or -");
   }
   return {};
 }
@@ -362,17 +366,17 @@ Result<PackageSettings> parse_package_settings(const std::string& name, std::str
     };
     const auto equals = line.find('=');
     if (equals == std::string_view::npos) {
-      return refuse("KEY = VALUE was expected, not " + quoted_text(line));
+      return refuse("expected KEY = VALUE, not " + quoted_text(line));
     }
     const std::string_view key = trimmed(line.substr(0, equals));
     const std::string_view whole = trimmed(line.substr(equals + 1));
     const std::string_view value = is_command(key) ? whole : without_comment(whole);
     const auto setter = setters().find(key);
     if (setter == setters().end()) {
-      return refuse("there is no setting " + quoted_text(key));
+      return refuse("unknown setting " + quoted_text(key));
     }
     if (!seen.insert(setter->first).second && !may_repeat(key)) {
-      return refuse(std::string(key) + " stands there twice");
+      return refuse(std::string(key) + " is set twice");
     }
     if (value.empty()) {
       return refuse(std::string(key) + " has no value");

@@ -195,25 +195,25 @@ class Supervisor {
       } else if (*settings) {
         again_ = true;
       } else {
-        say("not started again: " + (*settings).error().text);
+        say("the supervisor was not restarted: " + (*settings).error().text);
       }
     }
   }
 
   void take_settings(const Result<PackageSettings>& settings) {
     if (!settings) {
-      say("the settings stay as they were: " + settings.error().text);
+      say("keeping the previous settings: " + settings.error().text);
       return;
     }
     // What is put in would be taken for a part that has died.
     if (package_.machine().state() != PackageState::standby &&
         settings->resources != options_.settings.resources) {
-      say("the settings stay as they were: what " + settings->name +
-          " consists of cannot change where it is active; stop it first");
+      say("keeping the previous settings: the resources of " + settings->name +
+          " cannot be changed while it is active on this host; stop it first");
       return;
     }
     if (settings->resources != options_.settings.resources && !settings->units.hazards.empty()) {
-      say("the settings stay as they were: " + settings->units.hazards.front());
+      say("keeping the previous settings: " + settings->units.hazards.front());
       return;
     }
     survey_.reset();
@@ -225,7 +225,7 @@ class Supervisor {
     options_.settings.units = units;
     watch_->regard(others_in(options_.settings));
     package_.new_settings();
-    say(options_.settings.name + ": the settings were read again");
+    say(options_.settings.name + ": reloaded the settings");
   }
 
   // A software upgrade or an operator can enable a socket or add a unit at any time.

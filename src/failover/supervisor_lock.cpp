@@ -48,7 +48,7 @@ Result<UniqueFd> lock_as_supervisor(const std::filesystem::path& directory) {
     const int other = supervisor_in(directory);
     return fail(Errc::held_by_other,
                 (other == 0 ? "another process" : "process " + std::to_string(other)) +
-                    " supervises this package here already");
+                    " is already supervising this package on this host");
   }
   const auto own = read_own_stat();
   const std::string text =

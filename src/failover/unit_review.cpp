@@ -167,11 +167,12 @@ class UnitReviewer {
   void check_settings(const Resource& resource, const SystemdUnit& unit) {
     const std::string& name = resource.name;
     if (unit.get("LoadState") == "not-found") {
-      review_.problems.push_back("there is no unit " + name + " on this host: install it");
+      review_.problems.push_back("unit " + name + " does not exist on this host; install it");
       return;
     }
     if (unit.get("LoadState") == "masked") {
-      review_.problems.push_back(name + " is masked and cannot start: systemctl unmask " + name);
+      review_.problems.push_back(name + " is masked and cannot start; run systemctl unmask " +
+                                 name);
       return;
     }
     if (unit.get("RefuseManualStop") == "yes") {
@@ -186,10 +187,10 @@ class UnitReviewer {
     const auto room = std::chrono::ceil<milliseconds>(resource.times.stop);
     const std::string own = unit.get("TimeoutStopUSec");
     if (const auto needs = systemd_time(own); !own.empty() && (!needs || *needs > room)) {
-      review_.notes.push_back(fmt::format(
-          "{} may take {} to stop (TimeoutStopSec); here it is killed after {}, or earlier if the "
-          "lock is lost: set stop_timeout if it needs more",
-          name, needs ? duration_text(*needs) : "for ever", duration_text(room)));
+      review_.notes.push_back(
+          fmt::format("{} may take {} to stop (TimeoutStopSec), but dex-lock kills it after {}, or "
+                      "earlier if the lock is lost; increase stop_timeout if it needs more time",
+                      name, needs ? duration_text(*needs) : "unlimited time", duration_text(room)));
     }
   }
 
@@ -208,7 +209,9 @@ class UnitReviewer {
   void check_starters(const SystemdUnit& work) {
     const std::string name = work.id();
     if (is_enabled_at_boot(work)) {
-      add_hazard(name + " is started at boot, whoever has the lock: systemctl disable " + name);
+      add_hazard(name +
+                 " starts at boot even if another host holds the lock; run systemctl disable " +
+                 name);
       return;
     }
     walk(work, starters_of(work), [&](const SystemdUnit& unit, const SystemdUnit& started) {
@@ -218,15 +221,15 @@ class UnitReviewer {
         return UnitNames{};  // This unit is checked separately.
       }
       if (is_enabled_at_boot(unit)) {
-        add_hazard(fmt::format(
-            "{0} is enabled and starts {1} on hosts that do not hold the lock: systemctl disable "
-            "--now {0}",
-            id, name));
+        add_hazard(
+            fmt::format("{0} is enabled and starts {1} on hosts that do not hold the lock; run "
+                        "systemctl disable --now {0}",
+                        id, name));
       } else if (unit.is_active() && unit.is_trigger() && !(is_member && runs_here_)) {
-        add_hazard(fmt::format(
-            "{0} is active and can start {1} while this host does not hold the lock: systemctl "
-            "stop {0}",
-            id, name));
+        add_hazard(
+            fmt::format("{0} is active and can start {1} while this host does not hold the lock; "
+                        "run systemctl stop {0}",
+                        id, name));
       } else if (unit.is_active() && !is_member && (unit.is_target() || id.ends_with(".device"))) {
         add_hazard(fmt::format(
             "{0} starts {1}{2} on hosts that do not hold the lock: remove the dependency of {0} on "
@@ -270,10 +273,10 @@ class UnitReviewer {
                       wrapper.id(), fmt::join(unstopped, "', '")));
     }
     if (!unwatched.empty()) {
-      review_.problems.push_back(fmt::format(
-          "{} only starts other units, and stays active when they fail: name them in the package "
-          "file with '{}'",
-          wrapper.id(), fmt::join(unwatched, "', '")));
+      review_.problems.push_back(
+          fmt::format("{} only starts other units, and stays active when they fail; add '{}' to "
+                      "the package file",
+                      wrapper.id(), fmt::join(unwatched, "', '")));
     }
   }
 

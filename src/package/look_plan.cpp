@@ -62,7 +62,7 @@ Sight LookPlan::end(const std::vector<Resource>& resources, const std::vector<St
     const Resource& resource = resources[under_way_[nth]];
     if (nth >= ends.size()) {
       seen.health = Health::unclear;
-      seen.detail = resource.name + ": nothing was heard of its status";
+      seen.detail = resource.name + ": its status check returned no result";
       continue;
     }
     if (past_ == Past::nothing && may_be_idle(resource.kind, ends[nth])) {

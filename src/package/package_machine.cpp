@@ -151,8 +151,8 @@ void PackageMachine::on_health(Health health, const std::string& detail, Nanosec
       } else if (state_ == starting) {
         next_look_ = now + std::min(kStartLook, settings_.pace);
       } else {
-        fail((health == Health::down ? "it is down, and nobody has stopped it: "
-                                     : "a part of it is down: ") +
+        fail((health == Health::down ? "the service stopped unexpectedly: "
+                                     : "part of the service is down: ") +
                  detail,
              now);
       }
@@ -173,7 +173,7 @@ void PackageMachine::on_unclear(const std::string& detail, Nanoseconds now) {
   }
   error_ = "status: " + detail;
   if (++unclear_ >= kUnclearLimit) {
-    fail("nobody can tell whether it runs: " + detail, now);
+    fail("cannot determine whether the service is running: " + detail, now);
   }
 }
 
@@ -226,7 +226,7 @@ void PackageMachine::decide_active(Nanoseconds now) {
         try_stop();
       } else if (busy_ == Busy::no && !wish_.maintenance &&
                  now - since_ >= settings_.start_timeout) {
-        fail("it was not up in time after its start", now);
+        fail("the service did not come up in time after it was started", now);
         try_stop();
       } else {
         look(now);

@@ -120,7 +120,7 @@ std::string Placement::by_preference(const PlacementSettings& settings, const Pa
       step_back_for_.clear();
       return {};
     }
-    return "it is left to " + step_back_for_ + ", which is preferred";
+    return "yielding to " + step_back_for_ + ", which is a preferred host";
   }
   const bool starts = state == PackageState::unknown;
   const bool runs_here = state == PackageState::running || state == PackageState::degraded;

@@ -178,7 +178,7 @@ LookAfter look_after(const PackageStep& stop) {
                          : agent ? ResourceKind::agent
                                  : ResourceKind::script,
                  .step = stop};
-  look.step.label = "look after " + stop.label;
+  look.step.label = "status check after " + stop.label;
   if (look.step.words.size() > 1) {
     look.step.words[1] = unit    ? "is-active"
                          : agent ? agent_word(Verb::probe)
@@ -206,8 +206,8 @@ std::set<std::string> units_in(const std::vector<PackageStep>& steps) {
 }
 
 std::string trouble_of(const StepEnd& end) {
-  std::string text = end.timed_out ? "took too long and was killed"
-                                   : "ended with status " + std::to_string(end.status);
+  std::string text = end.timed_out ? "timed out and was killed"
+                                   : "exited with status " + std::to_string(end.status);
   // The last line is the one that says why, mostly.
   std::string_view said = end.output;
   while (said.ends_with('\n')) {
@@ -215,7 +215,7 @@ std::string trouble_of(const StepEnd& end) {
   }
   said = said.substr(said.rfind('\n') + 1);
   if (!said.empty()) {
-    text += " and said " + quoted_text(said, kTroubleBytesMax);
+    text += " and printed " + quoted_text(said, kTroubleBytesMax);
   }
   return text;
 }
@@ -230,19 +230,21 @@ Result<Resource> parse_agent(std::string_view text) {
   constexpr std::string_view kOcf = "ocf:";
   const auto colon = id.rfind(':');
   if (!id.starts_with(kOcf) || colon < kOcf.size()) {
-    return refuse("an agent is named ocf:PROVIDER:TYPE, as in ocf:heartbeat:IPaddr2");
+    return refuse(
+        "expected an agent name of the form ocf:PROVIDER:TYPE, such as ocf:heartbeat:IPaddr2");
   }
   const std::string_view provider = id.substr(kOcf.size(), colon - kOcf.size());
   const std::string_view type = id.substr(colon + 1);
   if (!is_word(provider) || !is_word(type) || provider.starts_with('.') || type.starts_with('.')) {
-    return refuse("an agent is named ocf:PROVIDER:TYPE, as in ocf:heartbeat:IPaddr2");
+    return refuse(
+        "expected an agent name of the form ocf:PROVIDER:TYPE, such as ocf:heartbeat:IPaddr2");
   }
   Resource resource{.kind = ResourceKind::agent,
                     .name = std::string(provider) + '/' + std::string(type)};
   for (text = trimmed(text); !text.empty(); text = trimmed(text)) {
     auto parameter = take_parameter(text);
     if (!parameter) {
-      return refuse("parameters are NAME=VALUE or NAME=\"VALUE\"");
+      return refuse("write each parameter as NAME=VALUE or NAME=\"VALUE\"");
     }
     if (!resource.values.insert(*std::move(parameter)).second) {
       return refuse("a parameter is given twice");

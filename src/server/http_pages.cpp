@@ -37,12 +37,12 @@ std::string text_of(beast::string_view text) { return {text.data(), text.size()}
 HttpReply refusal_of(const error_code& ec) {
   if (ec == http::make_error_code(http::error::header_limit) ||
       ec == http::make_error_code(http::error::buffer_overflow)) {
-    return {.status = 431, .body = "the header of the request is too long\n"};
+    return {.status = 431, .body = "the request header is too long\n"};
   }
   if (ec == http::make_error_code(http::error::body_limit)) {
-    return {.status = 413, .body = "the body of the request is too long\n"};
+    return {.status = 413, .body = "the request body is too long\n"};
   }
-  return {.status = 400, .body = "no HTTP request that is understood here\n"};
+  return {.status = 400, .body = "malformed or unsupported HTTP request\n"};
 }
 
 HttpRequest request_of(const http::request<http::string_body>& request) {
@@ -123,8 +123,8 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
     if (!make) {
       send({.status = 405,
             .fields = {{"Allow", page.on_post ? "POST" : "GET"}},
-            .body =
-                "this is answered only to " + std::string(page.on_post ? "POST" : "GET") + '\n'});
+            .body = "this page only accepts the method " +
+                    std::string(page.on_post ? "POST" : "GET") + '\n'});
       return;
     }
     make(request, [self = shared_from_this()](HttpReply reply) { self->send(std::move(reply)); });

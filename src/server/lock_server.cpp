@@ -52,18 +52,19 @@ std::string_view transport_word(SocketAddress::Kind kind) {
 // Says by what the connections go.
 Result<std::string> choose_io(asio::io_context& loop, ServerIo wanted) {
   if (wanted == ServerIo::epoll) {
-    return "connections go by epoll";
+    return "using epoll for connections";
   }
   const auto begun = SocketRing::of(loop).begin();
   if (begun) {
-    return "connections go by io_uring";
+    return "using io_uring for connections";
   }
   if (wanted == ServerIo::uring) {
     return fail(Errc::bad_config,
-                fmt::format("there is no io_uring for this server: {}; permit it, or use epoll",
+                fmt::format("io_uring is not available: {}; allow it for this server, or use epoll",
                             begun.error().text));
   }
-  return fmt::format("connections go by epoll: there is no io_uring: {}", begun.error().text);
+  return fmt::format("using epoll for connections, because io_uring is not available: {}",
+                     begun.error().text);
 }
 
 // A list that cannot be read names none, and changes none.
@@ -131,7 +132,7 @@ class Server final : public LockServer {
                [this](const std::string& why) {
                  refused("system");
                  refusing_ = fmt::format(
-                     "cannot take a connection: {}; raise ulimit -n or lower --connections", why);
+                     "cannot accept a connection: {}; raise ulimit -n or lower --connections", why);
                  complain(refusing_);
                }});
       if (!listener) {
@@ -324,7 +325,7 @@ class Server final : public LockServer {
       } else {
         refused("tls");
       }
-      tell("connection ended: " + why->text);
+      tell("connection closed: " + why->text);
     }
     forget(id);
     try_stop();
@@ -332,7 +333,7 @@ class Server final : public LockServer {
 
   void refuse(asio::generic::stream_protocol::socket socket, bool tls) {
     refused("limit");
-    complain(fmt::format("refused a connection: there are {} already; raise --connections",
+    complain(fmt::format("refused a connection because {} are already open; raise --connections",
                          connections_.size()));
     if (!tls) {  // a client under TLS would take it for noise
       const std::string line =
@@ -398,12 +399,13 @@ class Server final : public LockServer {
     }
     for (const std::string_view key : locks_of(request.line)) {
       if (!options_.permissions->may_use(connection.client, key)) {
-        return fmt::format("the certificate of {} does not permit the lock {}",
+        return fmt::format("the certificate of {} does not grant access to lock {}",
                            connection.client.empty() ? "nobody" : connection.client, key);
       }
     }
     if (is_about_all_locks(request.line) && !options_.permissions->may_list(connection.client)) {
-      return fmt::format("the certificate of {} does not permit all locks", connection.client);
+      return fmt::format("the certificate of {} does not grant access to all locks",
+                         connection.client);
     }
     return {};
   }
@@ -425,7 +427,7 @@ class Server final : public LockServer {
       return;
     }
     std::string why =
-        "its store cannot be used by this process any more; look at the disk and the kernel's log";
+        "this server process can no longer use its store; check the disk and the kernel log";
     for (const auto& transaction : done.transactions) {
       why = transaction.failed ? transaction.failed->text : why;
     }
@@ -463,7 +465,7 @@ class Server final : public LockServer {
       }
       if (said.end) {
         refused("store");
-        complain("a client was refused: " + said.text.substr(0, said.text.size() - 1));
+        complain("refused a client: " + said.text.substr(0, said.text.size() - 1));
         at->second.socket->hold_reading(true);
         ending_.push_back(id);
       }

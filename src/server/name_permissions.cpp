@@ -15,10 +15,10 @@ constexpr std::size_t kBytesMax = 16 * 1024 * 1024;  // a line for each of very 
 // What cannot be the name of a client, though it may be meant as one; or nothing.
 std::string client_fault(std::string_view name) {
   if (name.starts_with("CN=") || name.starts_with("cn=")) {
-    return "write the common name alone: " + std::string(name.substr(3));
+    return "write only the common name: " + std::string(name.substr(3));
   }
   return name.ends_with(':') || name.ends_with('=')
-             ? "write the common name alone, a blank, and then the prefixes"
+             ? "write only the common name, followed by a space and the prefixes"
              : "";
 }
 
@@ -27,10 +27,10 @@ std::string prefix_fault(std::string_view prefix) {
     return "";
   }
   if (prefix.ends_with('*') && LockName::parse(prefix.substr(0, prefix.size() - 1))) {
-    return "write it without the *; it permits all locks whose names begin so";
+    return "remove the *; a prefix already matches every lock name that starts with it";
   }
   const auto name = LockName::parse(prefix);
-  return name ? "" : name.error().text + "; between prefixes stand blanks and nothing else";
+  return name ? "" : name.error().text + "; separate prefixes with spaces only";
 }
 
 }  // namespace
@@ -64,7 +64,7 @@ Result<NamePermissions> NamePermissions::parse(std::string_view bytes,
       return refuse_word(client, fault);
     }
     if (words->empty()) {
-      return refuse_word(client, "write prefixes of lock names behind it, or * for all locks");
+      return refuse_word(client, "add lock name prefixes after this name, or * for all locks");
     }
     for (const std::string& prefix : *words) {
       if (const auto fault = prefix_fault(prefix); !fault.empty()) {
@@ -72,7 +72,7 @@ Result<NamePermissions> NamePermissions::parse(std::string_view bytes,
       }
     }
     if (!permissions.prefixes_.emplace(client, std::move(*words)).second) {
-      return refuse_word(client, "stands there twice; write all prefixes into one line");
+      return refuse_word(client, "this name is listed twice; put all of its prefixes on one line");
     }
   }
   return permissions;

@@ -107,7 +107,7 @@ HttpReply StatusPages::health_page() {
   }
   if (const auto silent = store_silent_for(); silent >= kStoreLimit) {
     return {.status = 503,
-            .body = fmt::format("the store has not answered for {} s\n",
+            .body = fmt::format("the store has not responded for {} s\n",
                                 std::chrono::duration_cast<std::chrono::seconds>(silent).count())};
   }
   if (!problem_.empty()) {

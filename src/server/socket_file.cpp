@@ -24,12 +24,13 @@ Result<SocketFile> SocketFile::claim(std::string path) {
   }
   SocketFile file({}, lock);  // without the path: nothing is removed yet
   if (::flock(lock, LOCK_EX | LOCK_NB) != 0) {
-    return refuse(errno == EWOULDBLOCK ? "another server has it" : std::strerror(errno));
+    return refuse(errno == EWOULDBLOCK ? "another server is using this socket"
+                                       : std::strerror(errno));
   }
   struct stat at {};
   if (::lstat(path.c_str(), &at) == 0) {
     if (!S_ISSOCK(at.st_mode)) {
-      return refuse("something else has that name");
+      return refuse("the path exists and is not a socket");
     }
     if (::unlink(path.c_str()) != 0) {
       return refuse(std::strerror(errno));

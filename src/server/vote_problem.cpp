@@ -31,7 +31,7 @@ std::string vote_problem(const ServerIdentity& identity, const std::optional<Whe
     return fmt::format("no vote: this server is no longer a member of group {}", group.id);
   }
   if (!identity.active && group.epoch > Epoch{1}) {
-    return "no vote: a membership change has not finished; if this lasts, run dex-lock "
+    return "no vote: a membership change has not finished; if this persists, run dex-lock "
            "reconfigure again";
   }
   return "";

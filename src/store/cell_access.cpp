@@ -13,15 +13,16 @@ std::string aside_name(std::string_view key) { return fmt::format("aside.{}", ke
 Result<void> check_size(std::string_view what, std::size_t bytes, std::size_t least,
                         std::size_t most) {
   if (bytes < least || bytes > most) {
-    return fail(Errc::bad_argument, fmt::format("a {} in a store has {} to {} bytes, not {}", what,
-                                                least, most, bytes));
+    return fail(Errc::bad_argument,
+                fmt::format("a {} in a store must be {} to {} bytes long, not {}", what, least,
+                            most, bytes));
   }
   return {};
 }
 
 Result<void> check_key(std::string_view key) {
   if (key.starts_with('\0')) {
-    return fail(Errc::bad_argument, "a key in a store does not begin with a zero byte");
+    return fail(Errc::bad_argument, "a key in a store must not start with a zero byte");
   }
   return check_size("key", key.size(), 1, kCellKeyBytesMax);
 }

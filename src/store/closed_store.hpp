@@ -13,9 +13,9 @@ namespace dexlock {
 
 // The answer to whoever comes with such a name. `where_to`: as it was closed with.
 [[nodiscard]] inline Fault closed_to_new_names(std::string_view where_to) {
-  return Fault{FaultKind::denied, "takes no lock that was never used here, for all locks move " +
+  return Fault{FaultKind::denied, "refuses new lock names because its locks are migrating " +
                                       std::string(where_to) +
-                                      "; use the configuration of those lock servers"};
+                                      "; switch your configuration to the new lock servers"};
 }
 
 }  // namespace dexlock

@@ -145,8 +145,8 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
     if (!here) {
       replies[at] = fault_of(here.error());
     } else if (*here != where) {
-      replies[at] = Fault{FaultKind::not_member, "this store votes in " + where_text(*here) +
-                                                     ", not in " + where_text(where)};
+      replies[at] = Fault{FaultKind::not_member, "this store is a member of " + where_text(*here) +
+                                                     ", not of " + where_text(where)};
     } else if ((std::holds_alternative<Read>(request) && !store_->in_batch()) ||
                (alone_ && std::holds_alternative<Prepare>(request))) {
       replies[at] = look(name, where.epoch, request);
@@ -191,7 +191,7 @@ std::variant<Fault, BeatsNoted> EmbeddedAcceptor::note(const BriefBeats& asked) 
   const auto beats = parse_brief_beats(asked.list);
   if (!beats) {
     return Fault{FaultKind::refused,
-                 "request refused: the list of heartbeats cannot be read; it has NAME TOKEN BEAT "
+                 "request refused: cannot parse the list of heartbeats; expected NAME TOKEN BEAT "
                  "OPERATION for up to " +
                      std::to_string(kBriefBeatsMax) + " locks"};
   }
@@ -437,7 +437,8 @@ std::variant<Fault, Quiet> EmbeddedAcceptor::quiet(const Where& where, const std
   }
   const auto latest = latest_sign(state, parse_moments(store_->aside(name).value_or("")), granted);
   if (!latest) {
-    return Fault{FaultKind::refused, "how long its holders are silent is not known here"};
+    return Fault{FaultKind::refused,
+                 "this server does not know how long the lock's holders have been unresponsive"};
   }
   return Quiet{std::max(wall_time() - *latest, std::chrono::milliseconds(0))};
 }
@@ -505,7 +506,7 @@ Result<void> EmbeddedAcceptor::check_place(const Where& where) {
     return std::unexpected(here.error());
   }
   if (*here != where) {
-    return fail(Errc::store_gone, "this store votes in " + where_text(*here));
+    return fail(Errc::store_gone, "this store is a member of " + where_text(*here));
   }
   return {};
 }
@@ -517,7 +518,7 @@ Result<Where> EmbeddedAcceptor::place() {
       return std::unexpected(known.error());
     }
     if (!known->active) {
-      return fail(Errc::store_gone, "this store belongs to no group yet");
+      return fail(Errc::store_gone, "this store does not belong to a group yet");
     }
     place_ = Where{known->proposed->id, known->incarnation, known->proposed->epoch};
     alone_ = sole_ && known->proposed->members.size() == 1;

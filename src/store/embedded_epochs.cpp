@@ -26,7 +26,7 @@ constexpr std::size_t kSealedPartsMax = 32;
 Result<Group> read_group(std::string_view text) {
   auto group = parse_group(text);
   return group ? Result<Group>(std::move(*group))
-               : fail(Errc::store_damaged, "the store's note of its group is damaged");
+               : fail(Errc::store_damaged, "the store's record of its group is damaged");
 }
 
 // Tickets only order the queue, so damaged ones are dropped.
@@ -110,7 +110,8 @@ Result<Group> EmbeddedAcceptor::change_group(const GroupStep& step) {
     return begin(step.group);
   }
   if (step.group.epoch > Epoch{1}) {  // it would vote without knowing what was decided before
-    return fail(Errc::bad_config, "a later epoch is entered and loaded before it begins");
+    return fail(Errc::bad_config,
+                "a new epoch cannot begin until the store has joined it and loaded its locks");
   }
   if (step.kind == GroupStep::Kind::propose) {
     const auto stands = store_->set_meta_once(kProposed, group_text(step.group));
@@ -121,7 +122,7 @@ Result<Group> EmbeddedAcceptor::change_group(const GroupStep& step) {
     return std::unexpected(known.error());
   }
   if (known->proposed != step.group) {
-    return fail(Errc::bad_config, "this store was promised to another group");
+    return fail(Errc::bad_config, "this store is reserved for another group");
   }
   const auto stands = store_->set_meta_once(kActive, step.group.id);
   if (!stands) {
@@ -140,18 +141,18 @@ Result<Group> EmbeddedAcceptor::enter(const Group& group) {
       return std::unexpected(stands.error());
     }
     if (standing && stands->id != group.id) {
-      return fail(Errc::bad_config, "this store belongs to the group " + stands->id);
+      return fail(Errc::bad_config, "this store belongs to group " + stands->id);
     }
     if (standing && same_change(*stands, group)) {
       return std::nullopt;
     }
     if (standing && !may_enter(*stands, group)) {
       return fail(Errc::bad_config,
-                  "this store has entered epoch " + std::to_string(stands->epoch.value) +
-                      " of its group, with the members " + members_text(stands->members));
+                  "this store has already joined epoch " + std::to_string(stands->epoch.value) +
+                      " of its group, whose members are " + members_text(stands->members));
     }
     if (!standing && !member) {
-      return fail(Errc::bad_config, "this store is no member of the group");
+      return fail(Errc::bad_config, "this store is not a member of the group");
     }
     return group_text(group);
   };
@@ -172,7 +173,7 @@ Result<Group> EmbeddedAcceptor::begin(const Group& group) {
   }
   if (!known->proposed || known->proposed->id != group.id ||
       known->proposed->epoch != group.epoch) {
-    return fail(Errc::bad_config, "this store has not entered that epoch");
+    return fail(Errc::bad_config, "this store has not joined the requested epoch");
   }
   const auto loaded =
       known->active ? Result<std::optional<std::string>>("") : store_->meta(kLoaded);
@@ -180,7 +181,7 @@ Result<Group> EmbeddedAcceptor::begin(const Group& group) {
     return std::unexpected(loaded.error());
   }
   if (!*loaded) {
-    return fail(Errc::bad_config, "this store was not loaded with what its epoch begins with");
+    return fail(Errc::bad_config, "the locks for the new epoch have not been copied to this store");
   }
   const auto stands = store_->set_meta_once(kActive, group.id);
   return stands ? Result<Group>(*known->proposed) : std::unexpected(stands.error());
@@ -190,7 +191,7 @@ Result<SealedStore*> EmbeddedAcceptor::sealed_store() {
   if (!sealed_) {
     auto opened = SealedStore::open(store_->path());
     if (!opened || !*opened) {
-      return opened ? fail(Errc::store_gone, "nothing was sealed here")
+      return opened ? fail(Errc::store_gone, "this store has no records from an earlier epoch")
                     : std::unexpected(opened.error());
     }
     sealed_ = std::move(*opened);
@@ -208,7 +209,7 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
     return fail(Errc::store_busy, "another client is copying the locks");
   }
   if (!known->sealed || known->proposed->id != asked.group || *known->sealed != asked.epoch) {
-    return fail(Errc::store_gone, "this store keeps no records of that epoch");
+    return fail(Errc::store_gone, "this store has no records from the requested epoch");
   }
   Sealed found;
   const auto each = [&](std::string_view name, std::string_view kept,
@@ -244,7 +245,7 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
   if (!group || where != Where{group->id, known->incarnation, group->epoch} ||
       group->epoch == Epoch{1} ||
       std::ranges::find(group->members, known->incarnation) == group->members.end()) {
-    return fail(Errc::store_gone, "this store has not entered " + where_text(where));
+    return fail(Errc::store_gone, "this store has not joined " + where_text(where));
   }
   std::vector<EmbeddedStore::Put> puts;
   bool all = false;
@@ -253,7 +254,8 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
     for (const auto& [name, durable, tickets, damaged] : load->records) {
       if (damaged || durable.promised.epoch != where.epoch.value ||
           (durable.value && !durable.copied)) {
-        return fail(Errc::bad_argument, "no lock begins an epoch so: " + name);
+        return fail(Errc::bad_argument,
+                    "cannot start the new epoch with an invalid record for lock " + name);
       }
       puts.push_back(
           {name, kept_text(durable, 0),

@@ -106,10 +106,9 @@ Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open_anew(Options options,
 
 Result<void> EmbeddedStore::start() {
   if (machine_boot_.empty()) {
-    return fail(Errc::bad_config,
-                fmt::format("{}: /proc/sys/kernel/random/boot_id cannot be read, and without it a "
-                            "reboot could go unnoticed; mount /proc",
-                            directory_.path().native()));
+    return fail(Errc::bad_config, fmt::format("{}: cannot read /proc/sys/kernel/random/boot_id, "
+                                              "which is needed to detect reboots; mount /proc",
+                                              directory_.path().native()));
   }
   auto opened = WriteLock::open(directory_.turn());
   if (!opened) {
@@ -163,8 +162,8 @@ Result<void> EmbeddedStore::look_at_records() {
   if (*incarnation != directory_.incarnation()) {
     return fail(
         Errc::store_damaged,
-        fmt::format("{} belongs to another store than {} says; remove the whole directory and "
-                    "replace this lock server",
+        fmt::format("{} does not belong to the store identified by {}; remove the whole directory "
+                    "and replace this lock server",
                     records_->data_file().native(), (directory_.path() / "incarnation").native()));
   }
   const auto log = find_log(*txn);
@@ -186,16 +185,16 @@ SoftTable::Place EmbeddedStore::place() const {
 
 Result<void> EmbeddedStore::usable() const {
   if (pid_ != ::getpid()) {
-    return fail(Errc::io,
-                fmt::format("{}: the store was opened before a fork, by pid {}; open it in "
-                            "the process that uses it",
-                            directory_.path().native(), pid_));
+    return fail(
+        Errc::io,
+        fmt::format(
+            "{}: the store was opened by pid {} before a fork; open it in the process that uses it",
+            directory_.path().native(), pid_));
   }
   if (records_->failed()) {
-    return fail(Errc::io,
-                fmt::format("{}: an earlier sync or write failed; check the disk and the kernel's "
-                            "log, then start the process again",
-                            directory_.path().native()));
+    return fail(Errc::io, fmt::format("{}: an earlier sync or write failed; check the disk and the "
+                                      "kernel log, then restart the process",
+                                      directory_.path().native()));
   }
   return {};
 }

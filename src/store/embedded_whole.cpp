@@ -29,7 +29,7 @@ Result<bool> EmbeddedStore::seal(std::string_view name, std::string_view used,
   }
   if (!closed->value_or("").empty()) {
     return fail(Errc::bad_config,
-                fmt::format("{}: all its locks move {}; first end that, or undo it",
+                fmt::format("{}: its locks are migrating {}; finish or undo the migration first",
                             directory_.path().native(), **closed));
   }
   StoreDirectory::Facts facts{{own, **text}};
@@ -91,7 +91,7 @@ Result<bool> EmbeddedStore::sync_some(Writing& writing, const Generation& genera
     }
     const Change change = fn(*cell, writing.table->id());
     if (change.unsynced) {
-      done = fail(Errc::store_damaged, fmt::format("{}: what it keeps of {} cannot be synced",
+      done = fail(Errc::store_damaged, fmt::format("{}: cannot sync the stored data for {}",
                                                    directory_.path().native(), key));
     } else if (change.durable) {
       ++kept;
@@ -135,8 +135,8 @@ Result<void> EmbeddedStore::sync_all(const ChangeFunction& fn) {
       }
     }
   }
-  return fail(Errc::store_busy,
-              fmt::format("{}: others go on using it", directory_.path().native()));
+  return fail(Errc::store_busy, fmt::format("{}: other processes are still using this store",
+                                            directory_.path().native()));
 }
 
 }  // namespace dexlock

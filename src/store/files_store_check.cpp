@@ -73,14 +73,14 @@ std::optional<std::string> damage(const fs::path& lock) {
   const auto content = read_small(lock / ("c." + std::string((*parts)[1])), kContentBytesMax);
   const auto words = content ? split_fields(*content, ' ', 3) : std::optional<Fields>{};
   if (!words || words->size() != 3 || (*words)[2] != "end\n") {
-    return "has no whole content file";
+    return "has no complete content file";
   }
   const std::string_view value = (*words)[1];
   if (!content_is_intact((*parts)[1], (*words)[0], value)) {
     return "has a content file that fails its checksum";
   }
   if (!parse_durable(value.substr(0, value.find('~')))) {
-    return "has a content file that cannot be understood";
+    return "has a content file that cannot be parsed";
   }
   return std::nullopt;
 }
@@ -115,8 +115,8 @@ Result<std::string> check_files_store(const fs::path& path) {
       if (!fs::is_directory(directory, ignored)) {
         return fail(Errc::store_damaged,
                     directory.string() +
-                        " was removed: this server has no vote on that lock; put it "
-                        "back from no backup, but make this server anew");
+                        " was removed, so this server cannot vote on that lock; do not restore it "
+                        "from a backup; replace this server with dex-lock reconfigure");
       }
       if (mark) {
         continue;
@@ -124,8 +124,8 @@ Result<std::string> check_files_store(const fs::path& path) {
       ++locks;
       if (const auto wrong = damage(directory)) {
         return fail(Errc::store_damaged, directory.string() + " " + *wrong +
-                                             ": this server has no vote on that lock until it is "
-                                             "made anew");
+                                             ", so this server cannot vote on that lock; replace "
+                                             "this server with dex-lock reconfigure");
       }
     }
   }

@@ -25,7 +25,7 @@ Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table) 
   const auto number =
       parts && parts->size() == 2 ? parse_number((*parts)[0], kSmallNumberMax) : std::nullopt;
   if (!number || ((*parts)[1] != kNoTable && !is_store_id((*parts)[1]))) {
-    return fail(Errc::store_damaged, "the store's note of its unsynced promises is damaged");
+    return fail(Errc::store_damaged, "the store's record of its unsynced votes is damaged");
   }
   const std::string_view noted = (*parts)[1];
   const bool lost = noted != kNoTable && noted != table;

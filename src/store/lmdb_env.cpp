@@ -42,7 +42,7 @@ Result<void> reserve_lock_file(const std::filesystem::path& file) {
     return {};  // what else is wrong LMDB tells
   }
   ::unlink(file.c_str());
-  return fail(Errc::store_full, file.native() + ": the disk is full; make room");
+  return fail(Errc::store_full, file.native() + ": the disk is full; free up some space");
 }
 
 std::size_t rounded_up(std::size_t bytes) {
@@ -99,7 +99,7 @@ Result<void> LmdbEnv::finish_open() {
   ::fcntl(fd, F_SETFD, FD_CLOEXEC);  // the only one that LMDB leaves open over exec
   const auto opened = identity_of(fd);
   if (!opened) {
-    return std::unexpected(os_error(data_file_, "cannot look at it", opened.error()));
+    return std::unexpected(os_error(data_file_, "cannot stat it", opened.error()));
   }
   identity_ = *opened;
   drop_dead_readers();
@@ -140,7 +140,7 @@ Result<LmdbEnv::Txn> LmdbEnv::begin_write() {
 
 Result<LmdbEnv::Txn> LmdbEnv::begin_write_as_is() {
   if (failed_) {
-    return std::unexpected(error_of("cannot write it", MDB_PANIC));
+    return std::unexpected(error_of("cannot write to it", MDB_PANIC));
   }
   if (++writes_ % kWritesPerReaderCheck == 0) {
     drop_dead_readers();
@@ -154,7 +154,7 @@ Result<LmdbEnv::Txn> LmdbEnv::begin_write_as_is() {
     if (code == MDB_PANIC) {
       failed_ = true;
     }
-    return std::unexpected(error_of("cannot begin to write it", code));
+    return std::unexpected(error_of("cannot start a write transaction", code));
   }
   MDB_dbi dbi = 0;
   mdb_dbi_open(txn, nullptr, 0, &dbi);  // cannot fail for the unnamed one
@@ -251,7 +251,7 @@ Result<void> LmdbEnv::make_room() {
     failed_ = true;  // the old map is gone as well
     mdb_txn_abort(reader_);
     reader_ = nullptr;
-    return std::unexpected(error_of("cannot map more of it (raise ulimit -v)", code));
+    return std::unexpected(error_of("cannot grow its memory map (raise ulimit -v)", code));
   }
   return {};
 }
@@ -304,12 +304,12 @@ Error LmdbEnv::error_of(std::string_view action, int code) const {
   };
   switch (code) {
     case MDB_MAP_FULL:
-      return with(Errc::store_full, "its map is full; use shorter or fewer names");
+      return with(Errc::store_full,
+                  "the store has reached its maximum size; use fewer or shorter lock names");
     case MDB_PANIC:
-      return with(
-          Errc::io,
-          "an earlier sync or write of this process failed; check the disk and the kernel's "
-          "log, then start the process again");
+      return with(Errc::io,
+                  "an earlier sync or write in this process failed; check the disk and the kernel "
+                  "log, then restart the process");
     case MDB_READERS_FULL:
       return with(Errc::store_busy, "too many processes have it open; try again");
     default:
@@ -318,10 +318,9 @@ Error LmdbEnv::error_of(std::string_view action, int code) const {
   if (code > 0) {
     return os_error(data_file_, action, code);
   }
-  return with(Errc::store_damaged,
-              fmt::format("{}; this store must not be used again, remove its directory and replace "
-                          "this lock server",
-                          mdb_strerror(code)));
+  return with(Errc::store_damaged, fmt::format("{}; this store must not be used again, so remove "
+                                               "its directory and replace this lock server",
+                                               mdb_strerror(code)));
 }
 
 LmdbEnv::Txn::Txn(Txn&& other) noexcept
@@ -369,7 +368,7 @@ Result<void> LmdbEnv::Txn::put_raw(std::string_view key, std::string_view text) 
 
 Result<void> LmdbEnv::Txn::after_put(int code, std::string_view key, std::string_view text) {
   if (code != MDB_SUCCESS) {
-    return std::unexpected(env_->error_of("cannot write it", code));
+    return std::unexpected(env_->error_of("cannot write to it", code));
   }
   if (puts_ != nullptr) {
     note_put(*puts_, table_, key, text);
@@ -393,8 +392,8 @@ Result<std::optional<std::string>> LmdbEnv::Txn::get_own(std::string_view name) 
   if (text && *text == kDamagedText) {
     return fail(
         Errc::store_damaged,
-        fmt::format("{} is damaged: its entry \"{}\" fails its checksum; this store must not "
-                    "be used again, remove its directory and replace this lock server",
+        fmt::format("{} is damaged: its entry \"{}\" fails its checksum; this store must not be "
+                    "used again, so remove its directory and replace this lock server",
                     env_->data_file_.native(), name));
   }
   return text;
@@ -453,7 +452,7 @@ Result<void> LmdbEnv::Txn::walk_after(
 
 Result<void> LmdbEnv::Txn::commit() {
   if (const int stamped = entries_.stamp(); stamped != MDB_SUCCESS) {
-    return std::unexpected(env_->error_of("cannot write it", stamped));
+    return std::unexpected(env_->error_of("cannot write to it", stamped));
   }
   int code = mdb_txn_commit(std::exchange(txn_, nullptr));
   if (code == MDB_SUCCESS) {
@@ -463,13 +462,13 @@ Result<void> LmdbEnv::Txn::commit() {
   if (code == EIO && !header_in_doubt && env_->cannot_extend()) {
     code = ENOSPC;  // LMDB's word for a write that found room for a part only
   }
-  Error error = env_->error_of("cannot commit to it", code);
+  Error error = env_->error_of("cannot commit the transaction", code);
   if (header_in_doubt || error.code != Errc::store_full) {
     // A failed sync must not be tried again: the system may have dropped the pages.
     env_->failed_ = true;
     error.code = Errc::io;
     error.text +=
-        "; what was being written may or may not be there, and this process will not use the store "
+        "; the change may or may not have been saved, and this process will not use the store "
         "again";
   }
   return std::unexpected(std::move(error));

@@ -26,7 +26,7 @@ Result<OpenStores::Store> OpenStores::get(const FileIdentity& records,
     if (failed_.contains(records)) {
       return fail(Errc::io,
                   "an earlier sync of this store failed in this process; check the disk and the "
-                  "kernel's log, then start the process again");
+                  "kernel log, then restart the process");
     }
     stores_.emplace(records, Store{});
   }

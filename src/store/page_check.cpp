@@ -270,7 +270,7 @@ std::string find_page_damage(int fd, std::size_t file_size, PageCheck extent) {
   const std::size_t page_size = newer.free_list.page_size;
   const std::size_t pages = file_size / page_size;
   if (std::max(newer.last_page, older.last_page) >= pages + kUnwrittenPagesMax) {
-    return fmt::format("it is cut off after {} of {} pages", pages, newer.last_page + 1);
+    return fmt::format("it is truncated after {} of {} pages", pages, newer.last_page + 1);
   }
   TreeWalk walk(fd, newer);
   const bool whole =
@@ -307,7 +307,7 @@ Result<void> check_pages(const std::filesystem::path& data_file, PageCheck exten
     return {};
   }
   return fail(Errc::store_damaged,
-              fmt::format("{} is damaged: {}; this store must not be used again, remove its "
+              fmt::format("{} is damaged: {}; this store must not be used again, so remove its "
                           "directory and replace this lock server",
                           data_file.native(), damage));
 }

@@ -50,7 +50,7 @@ Result<void> RedoLog::create(const std::filesystem::path& path) {
     return done;
   }
   if (::rename(made.c_str(), path.c_str()) != 0) {
-    return std::unexpected(os_error(path, "cannot rename the new log to it", errno));
+    return std::unexpected(os_error(path, "cannot move the new log into place", errno));
   }
   return sync_directory(path.parent_path());
 }
@@ -62,10 +62,9 @@ Result<std::unique_ptr<RedoLog>> RedoLog::open(const std::filesystem::path& path
     if (identity.error() != ENOENT) {
       return std::unexpected(os_error(path, "cannot open it", identity.error()));
     }
-    return fail(Errc::store_damaged,
-                fmt::format("{} is missing, and with it may be what the store has promised; remove "
-                            "the whole directory and replace this lock server",
-                            path.native()));
+    return fail(Errc::store_damaged, fmt::format("{} is missing, so votes may be lost; remove the "
+                                                 "whole directory and replace this lock server",
+                                                 path.native()));
   }
   ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_RANDOM);  // page by page, as it was written
   return std::unique_ptr<RedoLog>(new RedoLog(path, std::move(fd), *identity));
@@ -89,12 +88,12 @@ Result<void> RedoLog::note_start() {
   const std::size_t from = std::min(static_cast<std::size_t>(size), kLogBytes - kLogEnd.size());
   const std::string rest = std::string(kLogBytes - kLogEnd.size() - from, '\0').append(kLogEnd);
   if (!write_all(fd_.get(), rest, from) || ::fdatasync(fd_.get()) != 0) {
-    return std::unexpected(os_error(path_, "cannot write it", errno));
+    return std::unexpected(os_error(path_, "cannot write to it", errno));
   }
   state_ = state_file_.read().value_or(state_);
   state_.running = true;
   if (!state_file_.write(state_) || !state_file_.sync()) {
-    return std::unexpected(os_error(path_.native() + ".state", "cannot write it", errno));
+    return std::unexpected(os_error(path_.native() + ".state", "cannot write to it", errno));
   }
   return sync_directory(path_.parent_path());
 }
@@ -127,7 +126,7 @@ Result<void> RedoLog::append(std::string_view puts, bool sync) {
                                             .synced = state_.synced,
                                             .puts = puts});
   if (!write_all(fd_.get(), entry, end_)) {
-    return std::unexpected(os_error(path_, "cannot write it", errno));
+    return std::unexpected(os_error(path_, "cannot write to it", errno));
   }
   if (sync && ::fdatasync(fd_.get()) != 0) {
     return fail(Errc::io, os_error(path_, "cannot sync it", errno).text);
@@ -170,8 +169,8 @@ Result<RedoLog::Replayed> RedoLog::replay(std::uint64_t checkpoint, std::string_
   // A checkpoint begins with a synced commit.
   if (std::max(first.checkpoint, state_.checkpoint) > checkpoint) {
     return refuse(
-        "was written over newer records than there are: an older state was restored, or the disk "
-        "has lost them");
+        "is newer than the store's records, so either an old copy was restored or the disk has "
+        "lost data");
   }
   if (noted ? noted->running && !text->ends_with(kLogEnd) : text->size() < kLogBytes) {
     return refuse(

@@ -183,9 +183,9 @@ ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
   if (step.durable_changed) {
     const std::size_t holders = next.durable.value ? next.durable.value->holders.size() : 0;
     if (holders > kFilesHoldersMax) {
-      return fault(FaultKind::refused,
-                   "more than " + std::to_string(kFilesHoldersMax) +
-                       " holders of one lock do not fit on a server with files");
+      return fault(FaultKind::refused, "a plain-file store cannot record more than " +
+                                           std::to_string(kFilesHoldersMax) +
+                                           " holders of one lock");
     }
     proposed_ = std::move(next);
     return ask(Asked::swap, swap_line());
@@ -246,14 +246,14 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
   }
   if (asked == Asked::post || !learn(result)) {
     known_.reset();
-    return fault(FaultKind::corrupt, "its store answers what cannot be understood; look at " +
-                                         place_.key + " in its directory");
+    return fault(FaultKind::corrupt, "its store returned an invalid reply; check " + place_.key +
+                                         " in the store's directory");
   }
   if (std::holds_alternative<Read>(*request_) || std::holds_alternative<Post>(*request_)) {
     return answer(Verdict::state);
   }
   if (++lost_ > kLostMax) {
-    return fault(FaultKind::busy, "too many clients write this lock at once");
+    return fault(FaultKind::busy, "too many clients are updating this lock concurrently");
   }
   return evaluate(true, asked == Asked::durable_get);
 }
@@ -264,7 +264,7 @@ ShellAcceptor::Output ShellAcceptor::on_swapped(std::string_view pointer) {
   known_->pointer = pointer;
   if (!parse_pointer(pointer)) {
     known_.reset();
-    return fault(FaultKind::corrupt, "its store acknowledges what cannot be understood");
+    return fault(FaultKind::corrupt, "its store returned an invalid acknowledgment");
   }
   return answer(verdict_);
 }
@@ -336,8 +336,8 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
   }
   if (word == "corrupt") {
     return fault(FaultKind::corrupt, "the files of this lock are damaged (" + place_.key + detail +
-                                         "), so this server cannot vote on it. Do not edit them. " +
-                                         "Check the disk, then run dex-lock reconfigure");
+                                         "), so this server cannot vote on it; do not edit them; " +
+                                         "check the disk, then run dex-lock reconfigure");
   }
   if (word == "write" || word == "sync") {
     return fault(FaultKind::full, "cannot write its store (disk full, or no permission?)" + detail);
@@ -350,12 +350,12 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
   if (word == "sealed") {
     return fault(FaultKind::not_member, "it has left epoch " +
                                             std::to_string(place_.where.epoch.value) +
-                                            " of its group: the members are others now");
+                                            " of its group, because the membership has changed");
   }
   if (word == "gone") {
-    return fault(FaultKind::not_member, "its store is gone, or was replaced");
+    return fault(FaultKind::not_member, "its store was removed or replaced");
   }
-  return fault(FaultKind::refused, "its store refuses the request:" + detail);
+  return fault(FaultKind::refused, "its store refused the request:" + detail);
 }
 
 }  // namespace dexlock

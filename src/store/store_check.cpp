@@ -95,7 +95,7 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
   }
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
-    return std::unexpected(os_error(env.data_file(), "cannot make a pipe", errno));
+    return std::unexpected(os_error(env.data_file(), "cannot create a pipe", errno));
   }
   const UniqueFd answer(ends[0]);
   UniqueFd child_end(ends[1]);
@@ -122,8 +122,8 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
       break;
   }
   return fail(Errc::store_damaged,
-              fmt::format("{} cannot be read to its end; this store must not be used again, remove "
-                          "its directory and replace this lock server",
+              fmt::format("{} cannot be read completely; this store must not be used again, so "
+                          "remove its directory and replace this lock server",
                           env.data_file().native()));
 }
 

@@ -49,7 +49,7 @@ std::string line_of(std::string text) {
 
 Result<void> rename_to(const fs::path& from, const fs::path& to) {
   if (::rename(from.c_str(), to.c_str()) != 0) {
-    return std::unexpected(os_error(to, "cannot rename to it", errno));
+    return std::unexpected(os_error(to, "cannot move the new file into place", errno));
   }
   return {};
 }
@@ -137,7 +137,7 @@ Result<void> share_as(const fs::path& path, const fs::path& place) {
       return done;
     }
   }
-  return error ? std::unexpected(os_error(place, "cannot look at it", error.value()))
+  return error ? std::unexpected(os_error(place, "cannot stat it", error.value()))
                : share(path, place);
 }
 
@@ -162,9 +162,9 @@ Result<void> create(const fs::path& path) {
     if (error == EBUSY) {
       return refuse(
           Errc::bad_config, path,
-          "is a mount point; name a directory below it, such as " + (path / "dex-lock").native());
+          "is a mount point; use a subdirectory, such as " + (path / "dex-lock").native());
     }
-    return std::unexpected(os_error(path, "cannot rename the new store to it", error));
+    return std::unexpected(os_error(path, "cannot move the new store into place", error));
   }
   return sync_directory(path.parent_path());
 }
@@ -173,7 +173,7 @@ Result<fs::path> full_path(const fs::path& given) {
   std::error_code error;
   fs::path path = fs::absolute(given, error).lexically_normal();
   if (given.empty() || error) {
-    return fail(Errc::bad_config, "a store needs the path of a directory");
+    return fail(Errc::bad_config, "the store's directory path is empty");
   }
   return path.has_filename() ? path : path.parent_path();  // PATH/ is PATH
 }
@@ -188,9 +188,7 @@ Result<void> check_place(const fs::path& path) {
   if (const auto shared = network_file_system_of(path)) {
     return refuse(
         Errc::bad_config, path,
-        fmt::format("is on {}, which machines share; name a directory on a local disk of this "
-                    "machine",
-                    *shared));
+        fmt::format("is on a shared file system ({}); use a directory on a local disk", *shared));
   }
   return {};
 }
@@ -207,11 +205,11 @@ Result<void> share(const fs::path& store, const fs::path& made) {
   struct ::stat facts {};
   struct ::stat made_facts {};
   if (::stat(store.c_str(), &facts) != 0 || ::stat(made.c_str(), &made_facts) != 0) {
-    return std::unexpected(os_error(made, "cannot look at it", errno));
+    return std::unexpected(os_error(made, "cannot stat it", errno));
   }
   const bool other_owner = facts.st_uid != made_facts.st_uid || facts.st_gid != made_facts.st_gid;
   if (other_owner && ::geteuid() == 0 && ::chown(made.c_str(), facts.st_uid, facts.st_gid) != 0) {
-    return std::unexpected(os_error(made, "cannot give it to the owner of the store", errno));
+    return std::unexpected(os_error(made, "cannot change its owner to the store's owner", errno));
   }
   const mode_t mode = facts.st_mode & (S_ISDIR(made_facts.st_mode) ? 07777U : 0666U);
   if ((facts.st_mode & 077U) != 0 && ::chmod(made.c_str(), mode) != 0) {
@@ -266,7 +264,7 @@ Result<StoreDirectory> StoreDirectory::open_existing(const fs::path& path) {
   UniqueFd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (fd.get() < 0) {
     if (errno == ENOTDIR) {
-      return refuse(Errc::bad_config, path, "is no directory; a store is one");
+      return refuse(Errc::bad_config, path, "is not a directory, so it cannot be used as a store");
     }
     return std::unexpected(os_error(path, "cannot open the store", errno));
   }
@@ -275,7 +273,7 @@ Result<StoreDirectory> StoreDirectory::open_existing(const fs::path& path) {
   }
   const auto identity = identity_of(fd.get());
   if (!identity) {
-    return std::unexpected(os_error(path, "cannot look at it", identity.error()));
+    return std::unexpected(os_error(path, "cannot stat it", identity.error()));
   }
   StoreDirectory directory(path, std::move(fd), *identity);
   if (auto done = directory.read(); !done) {
@@ -293,17 +291,18 @@ Result<void> StoreDirectory::read() {
     std::error_code ignored;
     if (fs::exists(records(), ignored)) {
       return refuse(Errc::store_damaged, path_ / "format",
-                    "is missing, though there are records; restore this file, or remove the whole "
-                    "directory and replace this lock server");
+                    "is missing, but the store contains records; restore this file, or remove the "
+                    "whole directory and replace this lock server");
     }
     return refuse(Errc::bad_config, path_,
-                  "is not empty and holds no store; name another directory");
+                  "is not empty and does not contain a store; use another directory");
   }
   if (std::ranges::find(kFormats, line_of(*format)) == kFormats.end()) {
-    return refuse(Errc::bad_config, path_,
-                  fmt::format("is a store of the format \"{}\", this program needs \"{}\"; use the "
-                              "program that fits, or name another directory",
-                              line_of(*format), kLmdbFormat));
+    return refuse(
+        Errc::bad_config, path_,
+        fmt::format("has the store format \"{}\", but this program needs \"{}\"; use a version of "
+                    "dex-lock that supports the format, or use another directory",
+                    line_of(*format), kLmdbFormat));
   }
   incarnation_fd_ = open_small(incarnation_file_);
   const auto identity = identity_of(incarnation_fd_.get());
@@ -311,8 +310,8 @@ Result<void> StoreDirectory::read() {
   incarnation_ = line_of(read_small(incarnation_fd_.get(), kIdLineBytes).value_or(""));
   if (!identity || !is_store_id(incarnation_)) {
     return refuse(Errc::store_damaged, incarnation_file_,
-                  "is missing or holds no id; remove the whole directory and replace this lock "
-                  "server");
+                  "is missing or does not contain a valid ID; remove the whole directory and "
+                  "replace this lock server");
   }
   if (auto done = take_new_records(); !done) {
     return done;
@@ -330,15 +329,16 @@ Result<void> StoreDirectory::read() {
 Result<void> StoreDirectory::still_there(const fs::path& file, const FileIdentity& identity) const {
   const auto now = identity_of(file);
   if (!now) {
-    return refuse(Errc::store_gone, file,
-                  fmt::format("the store was removed while it was in use ({}); restore nothing, "
-                              "start the program that uses it again, such as dex-lock serve",
-                              std::strerror(now.error())));
+    return refuse(
+        Errc::store_gone, file,
+        fmt::format("the store was removed while it was in use ({}); do not restore it from a "
+                    "backup; restart the program that uses it, such as dex-lock serve",
+                    std::strerror(now.error())));
   }
   if (*now != identity) {
     return refuse(Errc::store_gone, file,
-                  "the store was replaced while it was in use; start the program that uses it "
-                  "again, such as dex-lock serve");
+                  "the store was replaced while it was in use; restart the program that uses it, "
+                  "such as dex-lock serve");
   }
   return {};
 }
@@ -353,8 +353,9 @@ Result<void> StoreDirectory::still_there() const {
                                ? read_small(incarnation_fd_.get(), kIdLineBytes)
                                : read_small(incarnation_file_, kIdLineBytes);
   if (!incarnation || line_of(*incarnation) != incarnation_) {
-    return refuse(Errc::store_gone, path_,
-                  "holds another store than the one that was opened; start the program again");
+    return refuse(
+        Errc::store_gone, path_,
+        "now contains a different store from the one that was opened; restart the program");
   }
   return {};
 }

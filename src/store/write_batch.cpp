@@ -51,8 +51,9 @@ Result<std::optional<std::uint64_t>> checkpoint_of(LmdbEnv::Txn& records) {
     return std::nullopt;
   }
   const auto checkpoint = parse_number(**text, UINT64_MAX);
-  return checkpoint ? Result<std::optional<std::uint64_t>>(*checkpoint)
-                    : fail(Errc::store_damaged, "the store's note of its log is damaged");
+  return checkpoint
+             ? Result<std::optional<std::uint64_t>>(*checkpoint)
+             : fail(Errc::store_damaged, "the store's record of its log position is damaged");
 }
 
 std::pair<std::string, std::string> checkpoint_fact(std::uint64_t checkpoint) {

@@ -86,20 +86,22 @@ std::array<std::string, 3> words_of(std::string_view text) {
 std::string describe(std::string_view signature) {
   const auto [pid, start, space] = words_of(signature);
   if (pid.empty()) {
-    return "a process that did not say which has it; fuser -v on the file names it";
+    return "an unknown process holds it; run fuser -v on the file to find the process";
   }
   if (space != pid_namespace()) {
-    return fmt::format("a process of another container (pid {} there) has it", pid);
+    return fmt::format("a process in another container (pid {} there) holds it", pid);
   }
   const auto holder = process(pid);
   if (!holder || holder->start != start) {
-    return fmt::format("pid {} had it and is gone; fuser -v on the file names who has it now", pid);
+    return fmt::format(
+        "pid {} held it but has exited; run fuser -v on the file to find the current holder", pid);
   }
   if (holder->state == 'T' || holder->state == 't') {
-    return fmt::format("pid {} ({}) has it and is stopped; kill -CONT {} or end it", pid,
-                       holder->name, pid);
+    return fmt::format(
+        "pid {} ({}) holds it and is stopped; resume it with kill -CONT {}, or terminate it", pid,
+        holder->name, pid);
   }
-  return fmt::format("pid {} ({}, state {}) has it; try again", pid, holder->name, holder->state);
+  return fmt::format("pid {} ({}, state {}) holds it; try again", pid, holder->name, holder->state);
 }
 
 // Whole-file lock of the open file description: unlike the older kind it does not end when another
@@ -149,13 +151,13 @@ Result<std::unique_ptr<WriteLock>> WriteLock::open(const std::filesystem::path& 
     if (error != ENOENT) {
       return std::unexpected(os_error(path, "cannot open it", error));
     }
-    return fail(Errc::store_damaged,
-                fmt::format("{} is missing; stop all that use this store, then create it empty",
-                            path.native()));
+    return fail(Errc::store_damaged, fmt::format("{} is missing; stop all processes that use this "
+                                                 "store, then create it as an empty file",
+                                                 path.native()));
   }
   const auto identity = identity_of(fd.get());
   if (!identity) {
-    return std::unexpected(os_error(path, "cannot look at it", identity.error()));
+    return std::unexpected(os_error(path, "cannot stat it", identity.error()));
   }
   return std::unique_ptr<WriteLock>(new WriteLock(path, std::move(fd), *identity));
 }

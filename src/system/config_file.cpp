@@ -52,20 +52,18 @@ std::string_view trimmed(std::string_view text) {
 
 bool is_quote(char c) { return c == '\'' || c == '"'; }
 
-constexpr std::string_view kOpenQuote = "a quote is opened and not closed; close it";
+constexpr std::string_view kOpenQuote = "a closing quote is missing";
 
 // What nobody can have meant at the start of `text`, outside quotes; or nothing.
 std::string_view stranger(std::string_view text) {
-  constexpr std::string_view kBlank =
-      "has a no-break space, which only looks like a blank; type a blank instead";
-  constexpr std::string_view kCurly =
-      "has a curly quote, as word processors make them; type a plain ' or \" instead";
+  constexpr std::string_view kBlank = "contains a no-break space; replace it with a normal space";
+  constexpr std::string_view kCurly = "contains a curly quote; replace it with a plain ' or \"";
   constexpr std::array<std::pair<std::string_view, std::string_view>, 11> kStrangers{{
       {"\xc2\xa0", kBlank},
       {"\xe2\x80\xaf", kBlank},
       {"\xe2\x80\x8b", kBlank},
       {"\xe3\x80\x80", kBlank},
-      {kByteOrderMark, "has a byte-order mark in its middle; remove the line and type it anew"},
+      {kByteOrderMark, "contains a byte-order mark; delete the line and retype it"},
       {"\xe2\x80\x98", kCurly},
       {"\xe2\x80\x99", kCurly},
       {"\xe2\x80\x9a", kCurly},
@@ -109,7 +107,7 @@ bool has_control_bytes(std::string_view text) {
   });
 }
 
-constexpr std::string_view kControl = "control bytes are not allowed in it";
+constexpr std::string_view kControl = "control characters are not allowed";
 
 }  // namespace
 
@@ -130,17 +128,17 @@ Result<std::optional<std::string>> read_config_file(const std::filesystem::path&
     return refuse_errno(path, errno);
   }
   if (!S_ISREG(status.st_mode)) {
-    return refuse_config(path, "is no regular file; put a text file there or remove it");
+    return refuse_config(path, "is not a regular file; replace it with a text file, or remove it");
   }
   auto content = read_small(file.get(), bytes_max + 1);
   if (!content) {
     return refuse_errno(path, content.error());
   }
   if (content->size() > bytes_max) {
-    return refuse_config(path,
-                         fmt::format("has more than {} KiB, so it is no configuration of dex-lock; "
-                                     "correct or remove it",
-                                     bytes_max / 1024));
+    return refuse_config(
+        path, fmt::format(
+                  "is larger than {} KiB, the limit for a configuration file; correct or remove it",
+                  bytes_max / 1024));
   }
   return std::move(*content);
 }
@@ -209,7 +207,8 @@ Result<std::string> config_value(const std::filesystem::path& file, const Config
     }
     const auto behind = trimmed(text.substr(end + 1));
     if (!behind.empty() && (behind.front() != '#' || !kBlanks.contains(text[end + 1]))) {
-      return refuse_config(file, line, "goes on behind the quotes; put all of it into them");
+      return refuse_config(
+          file, line, "has text after the closing quote; put the whole value inside the quotes");
     }
     text = text.substr(1, end - 1);
   } else {

@@ -103,7 +103,7 @@ Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits
     return fail(Errc::bad_argument, fmt::format("{} {}: {}", what, quoted_text(text), why));
   };
   constexpr std::string_view kHow =
-      "not a duration; write seconds like 30 or 2.5, or 500ms, 30s, 2m, 1h, 1d, 1h30m";
+      "not a duration; use seconds (30, 2.5) or units (500ms, 30s, 2m, 1h, 1d, 1h30m)";
   std::uint64_t ms = 0;
   bool was_zero = true;
   std::uint64_t smallest = 0;  // unit so far; none yet
@@ -120,13 +120,13 @@ Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits
   } while (!rest.empty());
   const milliseconds max = std::min(limits.max, kDurationMax);
   if (ms > static_cast<std::uint64_t>(kDurationMax.count()) || milliseconds(ms) > max) {
-    return refuse("too long; at most " + duration_text(max));
+    return refuse("too long; the maximum is " + duration_text(max));
   }
   if (ms == 0 && !was_zero) {
-    return refuse("shorter than a millisecond; write 0 or at least 1ms");
+    return refuse("shorter than a millisecond; use 0 or at least 1ms");
   }
   if (milliseconds(ms) < limits.min) {
-    return refuse("too short; at least " + duration_text(limits.min));
+    return refuse("too short; the minimum is " + duration_text(limits.min));
   }
   return milliseconds(ms);
 }

@@ -52,8 +52,8 @@ Result<void*> plugin_function(const Plugin& plugin, const char* function) {
   if (library == nullptr) {
     const std::string_view why = ::dlerror();
     return why.starts_with(plugin.file)  // and not its place, or another library
-               ? refused(fmt::format("{} is not installed where this program looks", plugin.file),
-                         fmt::format("{}, or name its directory in LD_LIBRARY_PATH", plugin.remedy))
+               ? refused(fmt::format("{} was not found in the library search path", plugin.file),
+                         fmt::format("{}, or add its directory to LD_LIBRARY_PATH", plugin.remedy))
                : refused(why, plugin.remedy);
   }
   using Version = const char* (*)();
@@ -61,7 +61,7 @@ Result<void*> plugin_function(const Plugin& plugin, const char* function) {
   void* const found = ::dlsym(library, function);
   if (version == nullptr || found == nullptr || std::string_view(version()) != DEXLOCK_VERSION) {
     return refused(fmt::format("{} belongs to another version of dex-lock", place_of(library)),
-                   "install both anew");
+                   "install the same version of dex-lock and the plugin");
   }
   return found;
 }

@@ -37,17 +37,16 @@ std::string_view advice_for(int error) {
   switch (error) {
     case ENOSPC:
     case EDQUOT:
-      return "; make room on that file system";
+      return "; free up space on that file system";
     case EROFS:
       return "; the file system is mounted read-only";
     case EFBIG:
       return "; raise the limit on file sizes (ulimit -f)";
     case EACCES:
     case EPERM:
-      return "; use the store as the user it belongs to, or give this user read and write "
-             "permission";
+      return "; run as the user who owns the store, or give this user read and write permission";
     case EIO:
-      return "; check the disk and the kernel's log";
+      return "; check the disk and the kernel log";
     case EMFILE:
     case ENFILE:
       return "; raise the limit on open files";
@@ -125,7 +124,7 @@ Result<void> write_synced(const std::filesystem::path& path, std::string_view te
   while (!text.empty()) {
     const ssize_t wrote = ::write(fd.get(), text.data(), std::min(text.size(), kPieceBytes));
     if (wrote < 0 && errno != EINTR) {
-      return std::unexpected(os_error(path, "cannot write it", errno));
+      return std::unexpected(os_error(path, "cannot write to it", errno));
     }
     text.remove_prefix(wrote > 0 ? static_cast<std::size_t>(wrote) : 0);
   }

@@ -126,7 +126,7 @@ std::optional<std::string> read_fields(std::string_view& rest, Greeting& greetin
     const std::string_view field = rest.substr(0, blank);
     const auto equals = field.find('=');
     if (equals == 0 || equals == std::string_view::npos) {
-      return quoted_text(field) + " is no KEY=VALUE";
+      return quoted_text(field) + " is not of the form KEY=VALUE";
     }
     const auto at = std::ranges::find(kKeys, field.substr(0, equals));
     if (at == kKeys.end()) {
@@ -135,7 +135,7 @@ std::optional<std::string> read_fields(std::string_view& rest, Greeting& greetin
       }
     } else if (std::exchange(seen.at(static_cast<std::size_t>(at - kKeys.begin())), true) ||
                !read_field(*at, field.substr(equals + 1), greeting, group)) {
-      return quoted_text(field) + " cannot be read or is repeated";
+      return quoted_text(field) + " is invalid or repeated";
     }
     if (blank == std::string_view::npos) {
       return "dir= is missing";
@@ -149,7 +149,7 @@ std::optional<std::string> read_fields(std::string_view& rest, Greeting& greetin
   }
   if (greeting.proposed && greeting.proposed->epoch > Epoch{1}) {
     if (!group.addresses.empty() && group.addresses.size() != greeting.proposed->members.size()) {
-      return "at= does not fit the members";
+      return "at= does not match the list of members";
     }
     greeting.proposed->addresses = std::move(group.addresses);
     greeting.proposed->before = std::move(group.before);
@@ -165,9 +165,10 @@ std::string_view first_word(std::string_view& rest) {
 }
 
 std::unexpected<GreetingTrouble> unreadable(const std::string& why) {
-  return std::unexpected(GreetingTrouble{std::string(kUnreadable),
-                                         "its greeting makes no sense: " + why +
-                                             "; is dex-lock there damaged or of another version?"});
+  return std::unexpected(GreetingTrouble{
+      std::string(kUnreadable),
+      "its handshake is invalid: " + why +
+          "; check whether dex-lock on that server is damaged or a different version"});
 }
 
 }  // namespace
@@ -190,7 +191,7 @@ std::string greeting_line(const GreetingTrouble& trouble) {
 
 std::expected<Greeting, GreetingTrouble> parse_greeting_line(std::string_view line) {
   if (line.size() > kLineBytesMax || has_control_bytes(line)) {
-    return unreadable("it is too long or has control bytes in it");
+    return unreadable("it is too long or contains control characters");
   }
   std::string_view rest = line;
   const std::string start = std::string(kName) + ' ' + std::to_string(kGreetingVersion) + ' ';
@@ -207,7 +208,8 @@ std::expected<Greeting, GreetingTrouble> parse_greeting_line(std::string_view li
     return std::unexpected(GreetingTrouble{*reason, printable(rest.substr(0, kDetailBytesMax))});
   }
   if (format != "files" && format != "lmdb") {
-    return unreadable("stores of the format " + quoted_text(format) + " are not known here");
+    return unreadable("the store format " + quoted_text(format) +
+                      " is not supported by this version");
   }
   Greeting greeting{.format = std::string(format)};
   if (const auto why = read_fields(rest, greeting)) {
@@ -215,7 +217,7 @@ std::expected<Greeting, GreetingTrouble> parse_greeting_line(std::string_view li
   }
   if (greeting.active && greeting.active->incarnation != greeting.incarnation) {
     return unreadable("it is active as " + quoted_text(greeting.active->incarnation) +
-                      ", which is another store");
+                      ", which is a different store");
   }
   const std::string_view directory = rest.substr(kDirectory.size());
   if (directory.empty() || directory.size() > kDirectoryBytesMax) {

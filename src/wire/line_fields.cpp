@@ -42,14 +42,14 @@ std::string_view LineFields::remainder(std::string_view name) {
 
 bool LineFields::finish() {
   if (problem_.empty() && more_) {
-    problem_ = "it goes on with " + quoted_text(rest_) + " where it should end";
+    problem_ = "unexpected text " + quoted_text(rest_) + " at the end of the line";
   }
   return problem_.empty();
 }
 
 void LineFields::refuse(std::string_view name, std::string_view text) {
   if (problem_.empty()) {
-    problem_ = std::string(name) + ' ' + quoted_text(text) + " cannot be read";
+    problem_ = std::string(name) + ' ' + quoted_text(text) + " is invalid";
   }
 }
 
@@ -63,11 +63,11 @@ bool is_printable(std::string_view text) {
 
 std::optional<std::string> trouble_with_line(std::string_view line) {
   if (line.size() > kLineBytesMax) {
-    return "a line of " + std::to_string(line.size()) + " bytes, at most " +
+    return "the line is " + std::to_string(line.size()) + " bytes long, but at most " +
            std::to_string(kLineBytesMax) + " are allowed";
   }
   if (!is_printable(line)) {
-    return "bytes that are not printable ASCII in " + quoted_text(line);
+    return "non-printable or non-ASCII bytes in " + quoted_text(line);
   }
   return std::nullopt;
 }

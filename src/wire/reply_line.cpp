@@ -156,7 +156,7 @@ ServerFacts read_facts(LineFields& fields) {
 }
 
 SealedRecords read_sealed(LineFields& fields) {
-  const Follows follows = fields.next("mark of the end", kFollows);
+  const Follows follows = fields.next("end marker", kFollows);
   const std::string_view text = fields.remainder("list of records");
   auto records = parse_sealed(text);
   if (!records) {
@@ -184,7 +184,7 @@ std::optional<ServerReply> read_reply(std::string_view word, LineFields& fields)
     return Activated{fields.next("place", parse_where)};
   }
   if (word == "keys") {
-    const bool more = fields.next("mark of the end", kMore);
+    const bool more = fields.next("end marker", kMore);
     return Keys{fields.next("list of names", parse_names), more};
   }
   if (word == "sealed") {
@@ -246,9 +246,9 @@ std::expected<NumberedReply, WireError> parse_reply_line(std::string_view line) 
   LineFields fields(line);
   const std::uint32_t id = fields.next("number", parse_small);
   const auto refuse = [id](const std::string& why) {
-    return std::unexpected(WireError{
-        id, "the reply cannot be used: " + why +
-                "; if client and server are of different versions, upgrade the older one"});
+    return std::unexpected(
+        WireError{id, "invalid reply: " + why +
+                          "; if the client and server versions differ, upgrade the older one"});
   };
   if (auto why = trouble_with_line(line)) {
     return refuse(*why);

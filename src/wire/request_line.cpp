@@ -254,10 +254,10 @@ Request read_beat(LineFields& fields) {
   return heartbeat;
 }
 
-Request read_read(LineFields& fields) { return Read{fields.next("kind of reading", kDurable)}; }
+Request read_read(LineFields& fields) { return Read{fields.next("read mode", kDurable)}; }
 
 Request read_post(LineFields& fields) {
-  const bool remove = fields.next("kind of posting", kRemove);
+  const bool remove = fields.next("post mode", kRemove);
   return Post{fields.next("ticket", parse_ticket), remove};
 }
 
@@ -290,7 +290,7 @@ EnterGroup read_enter(LineFields& fields) {
 
 LoadRecords read_load(LineFields& fields) {
   LoadRecords asked{.where = fields.next("place", parse_where), .records = {}};
-  asked.all = fields.next("mark of the end", kAll);
+  asked.all = fields.next("end marker", kAll);
   const std::string_view text = fields.remainder("list of records");
   auto records = parse_sealed(text);
   if (!records) {
@@ -355,7 +355,7 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
     return asked;
   }
   if (verb == "unwatch") {
-    return Unwatch{fields.next("number of a watch", parse_line_number)};
+    return Unwatch{fields.next("watch number", parse_line_number)};
   }
   if (verb == "history") {
     ListHolds asked{.where = fields.next("place", parse_where)};
@@ -464,9 +464,9 @@ std::expected<NumberedRequest, WireError> parse_request_line(std::string_view li
   LineFields fields(line);
   const std::uint32_t id = fields.next("request number", parse_line_number);
   const auto refuse = [id](const std::string& why) {
-    return std::unexpected(WireError{
-        id, "request refused: " + why +
-                "; if client and server are of different versions, upgrade the older one"});
+    return std::unexpected(
+        WireError{id, "request refused: " + why +
+                          "; if the client and server versions differ, upgrade the older one"});
   };
   if (auto why = trouble_with_line(line)) {
     return refuse(*why);

@@ -72,7 +72,7 @@ std::string supervised_text(const PackageView& view) {
   std::string text;
   for (const HostView& host : view.hosts) {
     if (host.alive) {
-      text += (text.empty() ? "; there is one on " : ", ") + host.name;
+      text += (text.empty() ? "; supervisors are running on " : ", ") + host.name;
     }
   }
   return text;
@@ -180,11 +180,13 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
   const std::string from = active == nullptr ? "" : active->name;
   const HostView* target = view->host(to);
   if (!to.empty() && (target == nullptr || !target->alive)) {
-    return fail(Errc::held_by_other, fmt::format("not moved: no supervisor of {} is on {}{}",
-                                                 package, to, supervised_text(*view)));
+    return fail(Errc::held_by_other,
+                fmt::format("not moved: no supervisor for {} is running on {}{}", package, to,
+                            supervised_text(*view)));
   }
   if (to.empty() && active == nullptr) {
-    return fail(Errc::held_by_other, fmt::format("not moved: {} is active nowhere", package));
+    return fail(Errc::held_by_other,
+                fmt::format("not moved: {} is not active on any host", package));
   }
   if (!to.empty() && to == from) {
     return std::nullopt;
@@ -194,7 +196,7 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
         Errc::held_by_other,
         fmt::format("not moved: {} {} take {} now: {}", to.empty() ? "no other host" : to,
                     to.empty() ? "can" : "cannot", package,
-                    view->control.maintenance ? "it is in maintenance" : hosts_text(*view)));
+                    view->control.maintenance ? "it is in maintenance mode" : hosts_text(*view)));
   }
   const auto changed = change(package, [&](ControlRecord& control) {
     ++control.move;
@@ -216,7 +218,7 @@ Result<void> forget_package(const std::string& package) {
   const bool is_supervised = std::ranges::any_of(view.hosts, &HostView::confirmed);
   if (!is_supervised && view.token != 0) {
     return fail(Errc::held_by_other,
-                package + " may be up without a supervisor: " + hosts_text(view));
+                package + " may still be running without a supervisor: " + hosts_text(view));
   }
   const auto here = packages_here();
   if (!is_supervised && std::ranges::find(here, package) != here.end()) {
@@ -244,7 +246,7 @@ Result<void> forget_package(const std::string& package) {
     return forget_text(control_of(package));
   }
   return forgotten > 0 ? Result<void>()
-                       : fail(Errc::held_by_other, "nothing to forget: each host of " + package +
+                       : fail(Errc::held_by_other, "nothing to forget: every host of " + package +
                                                        " has a supervisor: " + hosts_text(view));
 }
 

@@ -97,7 +97,7 @@ int signal_supervisor(const FailoverOptions& options, int signal) {
   }
   const int pid = supervisor_in(*directory);
   if (pid <= 0 || ::kill(pid, signal) != 0) {
-    complain("no supervisor of " + package + " runs on this host");
+    complain("no supervisor for " + package + " is running on this host");
     return kNotDone;
   }
   return static_cast<int>(ExitStatus::ok);
@@ -118,7 +118,8 @@ int run_package(const FailoverOptions& options) {
   }
   const std::string host = short_host_name();
   if (const auto checked = check_package_name(host); !checked) {
-    return usage_error("the name of this host, " + checked.error().text + "; set DEXLOCK_HOST");
+    return usage_error("cannot use this host's name: " + checked.error().text +
+                       "; set DEXLOCK_HOST");
   }
   const auto done = supervise({.settings = std::move(*settings),
                                .directory = *directory,
@@ -144,7 +145,8 @@ bool is_known(const std::string& name) {
   if (!views || views->contains(name)) {
     return true;
   }
-  complain("no package " + name + ": no host has one of this name; see dex-lock failover status");
+  complain("unknown package " + name +
+           ": no host has a package with this name; see dex-lock failover status");
   return false;
 }
 
@@ -163,7 +165,7 @@ int start_package(const FailoverOptions& options) {
   if (const auto wanted = want_running(options.names.front(), Running::yes); !wanted) {
     return failed_by(wanted.error());
   }
-  return wait_until(options, "does not run",
+  return wait_until(options, "is not running",
                     [](const PackageView& view) { return host_of(view) != nullptr; });
 }
 
@@ -174,12 +176,14 @@ int stop_package(const FailoverOptions& options) {
   if (const auto wanted = want_running(options.names.front(), Running::no); !wanted) {
     const int status = failed_by(wanted.error());
     if (status == kNotDone) {
-      complain("to stop it without the lock servers, on its host: systemctl stop dex-failover@" +
-               options.names.front());
+      complain(
+          "to stop the package without the lock servers, run this on its host: systemctl stop "
+          "dex-failover@" +
+          options.names.front());
     }
     return status;
   }
-  return wait_until(options, "is not stopped",
+  return wait_until(options, "has not stopped",
                     [](const PackageView& view) { return view.is_stopped(); });
 }
 
@@ -203,12 +207,12 @@ int set_maintenance(FailoverOptions options) {
   const auto word = std::ranges::find_if(
       options.names, [](const std::string& name) { return name == "on" || name == "off"; });
   if (word == options.names.end()) {
-    return usage_error(
-        fmt::format("say whether maintenance begins or ends: {0} {1} on, or {0} {1} off",
-                    "dex-lock failover maintenance", options.names.front()));
+    return usage_error(fmt::format("on or off is missing; use {0} {1} on, or {0} {1} off",
+                                   "dex-lock failover maintenance", options.names.front()));
   }
   if (options.names.size() == 1) {
-    return usage_error("say of which package: dex-lock failover maintenance PACKAGE " + *word);
+    return usage_error("the package name is missing; use dex-lock failover maintenance PACKAGE " +
+                       *word);
   }
   const bool on = *word == "on";
   options.names.erase(word);
@@ -233,7 +237,7 @@ int show_status(const FailoverOptions& options) {
     return failed_by(sight.error());
   }
   if (sight->doubt.empty() && sight->packages.empty() && !options.json) {
-    complain(fmt::format("no supervisor of {} has reported yet; on each host: {} {}",
+    complain(fmt::format("no supervisor for {} has reported yet; start one on each host with {} {}",
                          options.names.empty() ? "any package" : options.names.front(),
                          "dex-lock failover run",
                          options.names.empty() ? "PACKAGE" : options.names.front()));
@@ -245,10 +249,9 @@ int show_status(const FailoverOptions& options) {
   if (!options.json && !sight->packages.empty()) {
     static_cast<void>(print(failover_table(sight->packages)));
   }
-  complain(
-      sight->doubt +
-      ". What is shown may be old. A package that runs goes on until its lock is lost; none is "
-      "started");
+  complain(sight->doubt +
+           "; this status may be out of date; running packages keep running until their lock is "
+           "lost, and no package will be started");
   return kNotDone;
 }
 
@@ -296,19 +299,19 @@ int check_packages(const FailoverOptions& options) {
       }
       if (settings->watchdog.empty()) {
         text +=
-            "  if supervisor and guard are killed in the same instant, and no supervisor is "
-            "started "
-            "again within the timeout, the package goes on without a lock: only a watchdog answers "
-            "that\n";
+            "  no watchdog is set: if the supervisor and the guard are both killed and no "
+            "supervisor restarts within the timeout, the package keeps running without its lock\n";
       }
       if (settings->fence.empty()) {
-        text += "  without fence a host whose package cannot be stopped is only reported\n";
+        text +=
+            "  no fence command is set: if the package cannot be stopped, the failure is only "
+            "reported\n";
       }
       status = std::max(status, print(text));
     }
   }
   if (!views) {
-    complain("the other hosts' settings were not compared: " + views.error().text);
+    complain("cannot compare the settings with those of the other hosts: " + views.error().text);
     status = status == 0 ? kNotDone : status;
   }
   return status;
@@ -325,30 +328,30 @@ struct Action {
 
 constexpr std::array kActions{
     Action{"run", "PACKAGE",
-           "supervise it on this host; TERM stops it here and lets another host start it", 1, 1,
+           "supervise the package on this host; SIGTERM hands it over to another host", 1, 1,
            run_package},
-    Action{"start", "PACKAGE", "let it run on one of the hosts", 1, 1, start_package},
-    Action{"stop", "PACKAGE", "stop it on all hosts; it stays stopped after a reboot", 1, 1,
-           stop_package},
-    Action{"move", "PACKAGE", "move it to the host of --to, or to any other host", 1, 1,
-           move_package},
+    Action{"start", "PACKAGE", "start the package on one of its hosts", 1, 1, start_package},
+    Action{"stop", "PACKAGE", "stop the package on all hosts; it stays stopped after a reboot", 1,
+           1, stop_package},
+    Action{"move", "PACKAGE", "move the package to the host given by --to, or to any other host", 1,
+           1, move_package},
     Action{"maintenance", "PACKAGE on|off",
-           "on: no supervisor checks, starts or stops it, so that you can work on it", 1, 2,
+           "while on, supervisors do not check, start or stop the package", 1, 2,
            [](const FailoverOptions& o) { return set_maintenance(o); }},
-    Action{"status", "[PACKAGE]", "show where it runs, and what each host does with it", 0, 1,
-           show_status},
+    Action{"status", "[PACKAGE]", "show where the package is running and its state on each host", 0,
+           1, show_status},
     Action{"forget", "PACKAGE",
-           "remove hosts without a supervisor from the status; if none has one, the package", 1, 1,
+           "forget hosts that have no supervisor, or the whole package if none has one", 1, 1,
            forget},
     Action{"list", "", "list the packages that are configured on this host", 0, 0,
            [](const FailoverOptions&) { return list_packages(); }},
     Action{"metrics", "",
-           "print packages, locks and lock servers for Prometheus, also without a majority", 0, 0,
+           "print Prometheus metrics for packages, locks and servers, even without a quorum", 0, 0,
            [](const FailoverOptions&) { return print_metrics(); }},
     Action{"check-conf", "[PACKAGE...]",
-           "check settings and programs, and compare them with the other hosts", 0, 1000,
+           "check the settings and programs, and compare them with the other hosts", 0, 1000,
            check_packages},
-    Action{"reload", "PACKAGE", "make this host's supervisor read the settings again", 1, 1,
+    Action{"reload", "PACKAGE", "make this host's supervisor reload its settings", 1, 1,
            [](const FailoverOptions& o) { return signal_supervisor(o, SIGUSR1); }},
     Action{"restart", "PACKAGE", "restart this host's supervisor; the package keeps running", 1, 1,
            [](const FailoverOptions& o) { return signal_supervisor(o, SIGQUIT); }},
@@ -375,14 +378,14 @@ const Action* action_called(const std::string& name) {
 std::string no_action(const FailoverOptions& options) {
   for (const std::string& word : options.names) {
     if (const Action* const meant = action_called(word)) {
-      return "failover: the action comes first: dex-lock failover " + typed(*meant);
+      return "failover: the action must come first; use dex-lock failover " + typed(*meant);
     }
   }
   std::vector<std::string> names;
   for (const Action& action : kActions) {
     names.emplace_back(action.name);
   }
-  return "failover: no action " + options.action + did_you_mean(options.action, names) +
+  return "failover: unknown action " + options.action + did_you_mean(options.action, names) +
          " See dex-lock failover --help";
 }
 
@@ -399,38 +402,38 @@ int failover_command(std::span<const std::string> words) {
   }
   CLI::App app(
       "Keeps a service, called a package, running on exactly one of several hosts. Each host runs "
-      "a "
-      "supervisor for it (run). The supervisor that gets the package's lock starts the package, "
-      "checks it, and stops it before another host can get the lock. start, stop, move and "
-      "maintenance work from any host, for all hosts.",
+      "a supervisor for the package (the run action). The supervisor that acquires the package's "
+      "lock starts the package, monitors it, and stops it before another host can acquire the "
+      "lock. You can run start, stop, move and maintenance on any host, and they apply to all "
+      "hosts.",
       "dex-lock failover");
   app.group("Failover");
   app.footer(help_of_actions() + R"(environment:
-  DEXLOCK_HOST  name of this host; default: its host name up to the first dot
+  DEXLOCK_HOST  this host's name (default: the host name up to the first dot)
 files:
   /etc/dex-lock/failover/PACKAGE.conf  settings of the package
-  /etc/dex-lock/failover/PACKAGE  script with start, stop and status, if the settings name no other
+  /etc/dex-lock/failover/PACKAGE  default script for start, stop and status
 examples:
-  # on each host; as a service: systemctl enable --now dex-failover@web
+  # run a supervisor on each host (or: systemctl enable --now dex-failover@web)
   dex-lock failover run web
-  # where does it run?
+  # show where the package is running
   dex-lock failover status
-  # move it to another host now
+  # move the package to another host
   dex-lock failover move web --to hostb
-  # work on it by hand, then let the supervisors go on
+  # pause supervision while you work on the service, then resume it
   dex-lock failover maintenance web on
   dex-lock failover maintenance web off
-  # for the textfile collector of Prometheus' node_exporter
+  # write metrics for the node_exporter textfile collector
   dex-lock failover metrics > dexlock.new && mv dexlock.new dexlock.prom
 )");
   FailoverOptions options;
-  app.add_option("ACTION", options.action, "what to do, see below")->required();
+  app.add_option("ACTION", options.action, "one of the actions listed below")->required();
   app.add_option("PACKAGE", options.names, "name of the package");
   app.add_option("--to", options.to,
-                 "move: the host, in any letter case, with or without its domain")
+                 "move: the target host (case-insensitive; the domain is optional)")
       ->type_name("HOST");
   app.add_option("--wait", options.wait,
-                 "start, stop, move: wait up to this long until it is done (60 s)")
+                 "start, stop, move: how long to wait for the result (default: 60 s)")
       ->type_name("DURATION");
   app.add_flag("--json", options.json, "status: print JSON");
   if (const auto status = parse_words(app, words)) {
@@ -442,7 +445,8 @@ examples:
   }
   if (options.names.size() < action->names_min || options.names.size() > action->names_max) {
     return usage_error(
-        fmt::format("failover {}: type dex-lock failover {}", action->name, typed(*action)));
+        fmt::format("failover {}: wrong number of arguments; use dex-lock failover {}",
+                    action->name, typed(*action)));
   }
   for (const std::string& name : options.names) {
     if (const auto checked = check_package_name(name); !checked) {
@@ -450,7 +454,7 @@ examples:
     }
   }
   if (!options.to.empty() && options.action != "move") {
-    return usage_error("--to is for move");
+    return usage_error("--to can only be used with move");
   }
   if (!read_duration(options.wait, {}, "--wait", options.wait_limit)) {
     return static_cast<int>(ExitStatus::usage);

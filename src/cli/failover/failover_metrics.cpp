@@ -19,12 +19,13 @@ class FailoverMetrics {
   explicit FailoverMetrics(const PackageViews& views) : views_(views) {}
 
   void write_packages() {
-    of_packages("failover_wanted", "1 if operators want the package to run.",
+    of_packages("failover_wanted", "1 if the package is set to run, 0 if it is set to be stopped.",
                 [](const PackageView& view) { return view.control.run ? 1 : 0; });
-    of_packages("failover_maintenance", "1 while the package is left alone.",
+    of_packages("failover_maintenance", "1 while the package is in maintenance mode.",
                 [](const PackageView& view) { return view.control.maintenance ? 1 : 0; });
     out_.begin("failover_state", MetricKind::gauge,
-               "1 for what the host does with the package; all 0: no supervisor is there.");
+               "1 for the package's current state on the host. All states are 0 if the host has no "
+               "supervisor.");
     each_host([this](const PackageView& view, const HostView& host) {
       for (std::size_t at = 0; at < kPackageStateNames.size(); ++at) {
         out_.sample("",
@@ -35,28 +36,33 @@ class FailoverMetrics {
       }
     });
     const std::int64_t now = std::time(nullptr);
-    of_hosts("failover_state_seconds", "Since the state last changed, by the host's clock.",
+    of_hosts("failover_state_seconds",
+             "Seconds since the state last changed, according to the host's clock.",
              [now](const PackageView&, const HostView& host) {
                return std::max<std::int64_t>(now - host.report.since, 0);
              });
-    of_hosts("failover_failures", "Failures of the package on the host that still count.",
+    of_hosts("failover_failures",
+             "Number of recent failures of the package on the host that have not expired.",
              [](const PackageView&, const HostView& host) { return host.report.failures; });
-    of_hosts("failover_active", "1 for the host that has the package.",
+    of_hosts("failover_active", "1 if the package is active on the host.",
              [](const PackageView& view, const HostView& host) {
                return view.active() == &host ? 1 : 0;
              });
-    of_hosts("failover_supervisor_alive", "1 while a supervisor of the package is on the host.",
+    of_hosts("failover_supervisor_alive",
+             "1 while a supervisor for the package is running on the host.",
              [](const PackageView&, const HostView& host) { return host.alive ? 1 : 0; });
   }
 
   void write_servers(const ServersStatus& servers) {
-    out_.single("majority", MetricKind::gauge, "1 if locks can be taken.",
+    out_.single("majority", MetricKind::gauge,
+                "1 if a majority of the lock servers is available, so that locks can be acquired.",
                 servers.has_majority() ? 1 : 0);
-    of_servers("server_reachable", "1 if the lock server answers.", servers,
+    of_servers("server_reachable", "1 if the lock server is reachable.", servers,
                [](const ServerStatus& server) { return server.reachable ? 1 : 0; });
-    of_servers("server_votes", "1 if the lock server answers and has a vote.", servers,
+    of_servers("server_votes", "1 if the lock server is reachable and voting.", servers,
                [](const ServerStatus& server) { return server.votes ? 1 : 0; });
-    out_.begin("server_answer_seconds", MetricKind::gauge, "Time of the latest answer to a ping.");
+    out_.begin("server_answer_seconds", MetricKind::gauge,
+               "Round-trip time of the latest ping, in seconds.");
     for (const ServerStatus& server : servers.servers) {
       if (server.answer) {
         out_.sample("", metric_labels({{"server", label_text(server.name)}}),
@@ -66,11 +72,11 @@ class FailoverMetrics {
   }
 
   void write_locks(const std::vector<LockStatus>& locks) {
-    of_locks("lock_held", "1 if somebody holds the lock and the lease goes on.", locks,
+    of_locks("lock_held", "1 if the lock is held and its lease has not expired.", locks,
              [](const LockStatus& lock) {
                return std::ranges::all_of(lock.holders, &HolderStatus::lapsed) ? 0 : 1;
              });
-    of_locks("lock_waiters", "Who stands in line for the lock.", locks,
+    of_locks("lock_waiters", "Number of waiters in the lock's queue.", locks,
              [](const LockStatus& lock) { return lock.waiters.size(); });
   }
 

@@ -60,7 +60,7 @@ std::string hosts_text(const PackageView& view) {
   if (view.token != 0 && view.active() == nullptr) {
     text += fmt::format("{}the lock {} is held", text.empty() ? "" : "; ", lock_of(view.name));
   }
-  return text.empty() ? "no supervisor of it is there" : text;
+  return text.empty() ? "no supervisor is running for it" : text;
 }
 
 std::string wanted_text(const ControlRecord& control) {
