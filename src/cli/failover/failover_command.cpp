@@ -385,8 +385,8 @@ std::string no_action(const FailoverOptions& options) {
   for (const Action& action : kActions) {
     names.emplace_back(action.name);
   }
-  return "failover: unknown action " + options.action + did_you_mean(options.action, names) +
-         " See dex-lock failover --help";
+  return "failover: unknown action " + options.action + " (see dex-lock failover --help)" +
+         did_you_mean(options.action, names);
 }
 
 }  // namespace
