@@ -130,7 +130,7 @@ void Assembly::check_same_store(std::size_t index) {
     if (other != index && servers_[other].identity &&
         servers_[other].identity->incarnation == servers_[index].identity->incarnation) {
       report(true, names_[std::min(other, index)] + " and " + names_[std::max(other, index)] +
-                       " are one and the same store: list each server once in lock_servers");
+                       " are the same store; list each server once in lock_servers");
     }
   }
 }
@@ -143,8 +143,9 @@ std::vector<GroupStep> Assembly::advance() {
       server.active = false;
     } else if (server.identity && server.identity->active) {
       if (!server.identity->proposed || server.identity->proposed->id != *server.identity->active) {
-        report(false,
-               names_[index] + ": its store has lost what it knew of its group; it has no vote");
+        report(false, names_[index] +
+                          ": its store has lost the record of its group, so it has no vote; "
+                          "replace it with dex-lock reconfigure");
         continue;
       }
       if (is_up_to_date(*server.identity->proposed)) {
@@ -195,27 +196,27 @@ std::vector<GroupStep> Assembly::complete_activation() {
 void Assembly::adopt(std::size_t index, const Group& group) {
   const auto& incarnation = servers_[index].identity->incarnation;
   if (!std::ranges::binary_search(group.members, incarnation)) {
-    report(false, names_[index] + ": its store is a copy of another (it is no member of its own " +
-                      "group " + group.id + "); it has no vote; empty its directory");
+    report(false, names_[index] + ": its store is a copy of another store in group " + group.id +
+                      ", so it has no vote; empty its store directory");
     return;
   }
   if (group_ && group_->id != group.id) {
-    report(true, names_[index] + " belongs to another group (" + group.id + ") than the other " +
-                     "listed servers (" + group_->id + "): correct lock_servers");
+    report(true, names_[index] + " belongs to a different group (" + group.id +
+                     ") than the other listed servers (" + group_->id + "); correct lock_servers");
     return;
   }
   if (remembered_ && *remembered_ != group.id) {
-    report(true, "the listed servers were group " + *remembered_ + " for this host and are group " +
-                     group.id +
-                     " now: other hosts may still use the former; if this is meant, run " +
-                     "init-lock --new-group");
+    report(true, "the listed servers now belong to group " + group.id +
+                     ", but this host last used them as group " + *remembered_ +
+                     ", which other hosts may still use; if the change is intended, run init-lock "
+                     "--new-group");
     return;
   }
   const bool fits = group.members.size() == servers_.size();
   if (!fits && group.epoch == Epoch{1}) {
     wrong_length_ = names_[index] + " belongs to a group of " +
                     std::to_string(group.members.size()) + " servers, but lock_servers lists " +
-                    std::to_string(servers_.size()) + ": use the same list on every client";
+                    std::to_string(servers_.size()) + "; use the same list on every client";
     return;
   }
   if (!fits || (group_ && group_->epoch < group.epoch)) {
@@ -235,9 +236,9 @@ void Assembly::check_membership(std::size_t index) {
   // It may have been away while the others went on, or be a copy that has forgotten its votes.
   if (server.identity && server.identity->proposed && server.identity->proposed->id == group_->id &&
       server.identity->proposed->epoch < group_->epoch) {
-    report(false, names_[index] + ": its store is from before the lock servers were changed; it " +
-                      "has no vote. Take it in with dex-lock reconfigure, or remove it from " +
-                      "lock_servers");
+    report(false, names_[index] +
+                      ": this server missed a membership change, so it has no vote; add it again "
+                      "with dex-lock reconfigure, or remove it from lock_servers");
     return;
   }
   if (!server.identity ||
@@ -246,19 +247,20 @@ void Assembly::check_membership(std::size_t index) {
   }
   if (group_->epoch.value > 1 ||
       (server.identity->proposed && server.identity->proposed->id == group_->id)) {
-    report(false, names_[index] + ": is no member of the group of lock servers; it has no vote. " +
-                      "Take it in with dex-lock reconfigure, or remove it from lock_servers");
+    report(false, names_[index] +
+                      ": this server is not a member of the group, so it has no vote; add it with "
+                      "dex-lock reconfigure, or remove it from lock_servers");
     return;
   }
   if (server.identity->proposed) {
-    report(true, names_[index] + " is proposed for another group (" +
-                     server.identity->proposed->id + ") than the other listed servers form (" +
-                     group_->id + "): correct lock_servers");
+    report(true, names_[index] + " is about to join a different group (" +
+                     server.identity->proposed->id + ") than the other listed servers (" +
+                     group_->id + "); correct lock_servers");
     return;
   }
-  report(false, names_[index] + ": its store is blank although the group " + group_->id +
-                    " was formed with another one; it has no vote (was its directory removed, or " +
-                    "is remote_path different there?)");
+  report(false, names_[index] + ": its store is empty and is not part of group " + group_->id +
+                    ", so it has no vote; check whether its directory was removed or remote_path "
+                    "has changed");
 }
 
 std::optional<Group> Assembly::moved_to() const {
@@ -414,10 +416,11 @@ std::vector<GroupStep> Assembly::form() {
     }
   }
   if (remembered_) {
-    report(true,
-           "the listed servers were group " + *remembered_ + " for this host, and all of " +
-               "their stores are blank now (another remote_path, another ssh user, a lost " +
-               "mount?): nothing is formed anew; if this is meant, run init-lock --new-group");
+    report(
+        true,
+        "this host last used the listed servers as group " + *remembered_ +
+            ", but all of their stores are now empty; check for a missing mount or a changed "
+            "remote_path or SSH user. To start over with a new group, run init-lock --new-group");
     return {};
   }
   std::vector<GroupStep> creations;
@@ -449,11 +452,11 @@ std::vector<GroupStep> Assembly::form_of_stores() {
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     Server& server = servers_[index];
     if (server.identity->proposed && *server.identity->proposed != group) {
-      report(true, names_[index] + " was promised to another group (" +
+      report(true, names_[index] + " was reserved for another group (" +
                        server.identity->proposed->id +
-                       ") by a client with another list of servers: " +
-                       "use one list everywhere, and empty the store's directory on " +
-                       names_[index] + " if no lock was ever taken there");
+                       ") by a client with a different list of servers; use the same list on every "
+                       "client, and empty the store directory on " +
+                       names_[index] + " if it has never granted a lock");
       return {};
     }
     const bool stands = server.identity->proposed == group;
@@ -504,14 +507,14 @@ std::string Assembly::lost_majority() const {
   }
   return std::to_string(lost) + " of " + std::to_string(servers_.size()) +
          " lock servers have lost their stores (" + names +
-         "), so nobody can get a lock. If lock_servers was just changed, run dex-lock " +
-         "reconfigure. Else bring the directories back (a lost mount, another remote_path or ssh " +
-         "user?). If they are lost for ever: " +
-         (lost < servers_.size() ? "dex-lock reconfigure --from-minority goes on with the others. "
-                                   "Or "
+         "), so no lock can be acquired. If you just changed lock_servers, run dex-lock "
+         "reconfigure. Otherwise, check for a missing mount or a changed remote_path or SSH user. "
+         "If the stores are permanently lost, " +
+         (lost < servers_.size() ? "run dex-lock reconfigure --from-minority to continue with the "
+                                   "other servers. To start over instead, "
                                  : "") +
-         "end all that uses the locks, remove the store's directory on every lock server, then " +
-         "run init-lock --new-group on every client host";
+         "stop every program that uses the locks, remove the store directory on every lock server, "
+         "then run init-lock --new-group on every client host";
 }
 
 std::string Assembly::waiting_for() const {
@@ -525,21 +528,23 @@ std::string Assembly::waiting_for() const {
   std::string missing;
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     if (!servers_[index].identity) {
-      missing +=
-          (missing.empty() ? "" : "; ") +
-          (servers_[index].down.empty() ? names_[index] + ": no answer yet" : servers_[index].down);
+      missing += " | " + (servers_[index].down.empty() ? names_[index] + ": no answer yet"
+                                                       : servers_[index].down);
     }
   }
   if (!wrong_length_.empty()) {
-    return wrong_length_ + (missing.empty() ? "" : ", unless it missed a change; " + missing);
+    return wrong_length_ + (missing.empty()
+                                ? ""
+                                : " (or the server may have missed a membership change)" + missing);
   }
   if (remembered_ && !missing.empty()) {
-    return std::to_string(majority(servers_.size())) + " of " + std::to_string(servers_.size()) +
-           " lock servers are needed: " + missing;
+    return "too few lock servers are available (" + std::to_string(majority(servers_.size())) +
+           " of " + std::to_string(servers_.size()) + " needed)" + missing;
   }
-  return missing.empty() ? "the group of the listed servers is being formed"
-                         : "the servers have not formed their group yet, which needs all of them " +
-                               std::string("once: ") + missing;
+  return missing.empty() ? "the listed servers are still forming their group"
+                         : "the lock servers have not formed a group yet, and all of them must be "
+                           "reachable to form it" +
+                               missing;
 }
 
 }  // namespace dexlock

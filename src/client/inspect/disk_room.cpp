@@ -20,8 +20,8 @@ Diagnosis judged_room(std::optional<std::uint64_t> free_bytes,
   if (!free_bytes) {
     return {.grade = Grade::warn,
             .check = "disk",
-            .text = "free space not measured: it cannot tell",
-            .remedy = "look there with df"};
+            .text = "free space was not measured, because the system does not report it",
+            .remedy = "check it with df on that host"};
   }
   std::string text = fmt::format("{} MB free", *free_bytes / 1'000'000);
   if (free_inodes) {
@@ -30,11 +30,11 @@ Diagnosis judged_room(std::optional<std::uint64_t> free_bytes,
   Diagnosis found{.check = "disk", .text = std::move(text)};
   if (*free_bytes < kScarceBytes || free_inodes.value_or(kScarceInodes) < kScarceInodes) {
     found.grade = Grade::warn;
-    found.remedy = "make room before it is full: a full store cannot vote";
+    found.remedy = "free up disk space soon, because a server with a full disk cannot vote";
   }
   if (*free_bytes < kNoBytes || free_inodes.value_or(kNoInodes) < kNoInodes) {
     found.grade = Grade::fail;
-    found.remedy = "make room: a full store cannot vote";
+    found.remedy = "free up disk space, because a server with a full disk cannot vote";
   }
   return found;
 }

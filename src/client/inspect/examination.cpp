@@ -101,10 +101,9 @@ class ServersExamination {
           server,
           {.grade = slow ? Grade::warn : Grade::ok,
            .check = "server",
-           .text = fmt::format("greets after {} ms, answers after {} ms", in_ms(one.greeting),
-                               in_ms(one.answer)),
-           .remedy = slow ? "look at its load, and the network to it: each change waits for a "
-                            "majority of servers"
+           .text = fmt::format("connect {} ms, ping {} ms", in_ms(one.greeting), in_ms(one.answer)),
+           .remedy = slow ? "check the server's load and network connection, because every lock "
+                            "operation waits for a majority of the servers"
                           : ""});
     }
   }
@@ -166,10 +165,10 @@ class ServersExamination {
             {.grade = Grade::fail,
              .check = "group",
              .text = one.group.empty()
-                         ? "its store belongs to no group"
-                         : "its list of members is another one (group " + one.group + ")",
-             .remedy = "bring the right directory back; if it is lost, run dex-lock reconfigure "
-                       "(docs/servers.md)"});
+                         ? "its store does not belong to any group"
+                         : "its store has a different list of members (group " + one.group + ")",
+             .remedy = "make sure that the server uses its original store directory; if that is "
+                       "lost, run dex-lock reconfigure (docs/servers.md)"});
       }
     }
     tell_(
@@ -200,26 +199,29 @@ class ServersExamination {
       return {.grade = Grade::warn,
               .check = "server",
               .text = name + "no answer (" + endpoint.trouble + ")",
-              .remedy = "look at that member, and the network to it"};
+              .remedy = "check that etcd member and its network connection"};
     }
     if (!endpoint.alarms.empty()) {
-      return {.grade = Grade::fail,
-              .check = "server",
-              .text = fmt::format("{}alarm {}", name, fmt::join(endpoint.alarms, ", ")),
-              .remedy = "compact, defragment, and disarm it with etcdctl"};
+      return {
+          .grade = Grade::fail,
+          .check = "server",
+          .text = fmt::format("{}alarm {}", name, fmt::join(endpoint.alarms, ", ")),
+          .remedy = "use etcdctl to compact and defragment the database, then disarm the alarm"};
     }
     if (endpoint.version.empty()) {
-      return {.grade = Grade::ok,
-              .check = "server",
-              .text = name + "answers; it tells its version and size to users with the role root",
-              .remedy = ""};
+      return {
+          .grade = Grade::ok,
+          .check = "server",
+          .text = name +
+                  "reachable; etcd reports its version and size only to users with the root role",
+          .remedy = ""};
     }
     const bool old = is_too_old(endpoint.version);
     return {.grade = old ? Grade::fail : Grade::ok,
             .check = "server",
-            .text = fmt::format("{}etcd {}, its database has {:.1f} MB", name, endpoint.version,
+            .text = fmt::format("{}etcd {}, database size {:.1f} MB", name, endpoint.version,
                                 static_cast<double>(endpoint.bytes) / 1e6),
-            .remedy = old ? "etcd 3.4 or later is needed" : ""};
+            .remedy = old ? "upgrade to etcd 3.4 or later" : ""};
   }
 
   void tell_disks() const {
@@ -258,26 +260,33 @@ class ServersExamination {
       }
       return {.grade = Grade::fail,
               .check = "sync",
-              .text = fault != nullptr ? fault->text : "a commit does not come to an end",
-              .remedy = fault != nullptr ? "" : "look at the disk, and the kernel's log"};
+              .text = fault != nullptr ? fault->text : "a test commit did not finish in time",
+              .remedy = fault != nullptr ? "" : "check the disk and the kernel log"};
     }
     const bool slow = took->time > kSlowCommit;
     return {.grade = slow ? Grade::warn : Grade::ok,
             .check = "sync",
             .text = fmt::format("a commit takes {} ms", in_ms(took->time)),
-            .remedy = slow ? "each change waits for that: look at the disk's load" : ""};
+            .remedy =
+                slow ? "check the load on the disk, because every lock operation waits for a commit"
+                     : ""};
   }
 
   static Diagnosis judged_sync(const std::string& how) {
-    Diagnosis found{.check = "sync", .text = "it says: by " + how + "; how fast is not measured"};
+    Diagnosis found{
+        .check = "sync",
+        .text = "the server reports the sync method '" + how + "'; its speed was not measured"};
     if (how == "none") {
-      found = {.grade = Grade::fail,
-               .check = "sync",
-               .text = "nothing is made durable there: a crash of it may give a lock to two",
-               .remedy = "install sync, fsync or perl there, and remove allow_unsynced_store"};
+      found = {
+          .grade = Grade::fail,
+          .check = "sync",
+          .text =
+              "the server does not sync writes to disk, so a crash could give a lock two holders",
+          .remedy = "install sync, fsync or perl on the server, and remove allow_unsynced_store"};
     } else if (how == "all") {
       found.grade = Grade::warn;
-      found.remedy = "that syncs all of the machine: install GNU coreutils or perl there";
+      found.remedy =
+          "this method syncs every file system, so install GNU coreutils or perl on the server";
     }
     return found;
   }
@@ -310,24 +319,28 @@ class ServersExamination {
       tell_about(server, {.grade = Grade::fail,
                           .check = "locks",
                           .text = inspection_.server(server).down->text,
-                          .remedy = "look at its disk: it greets, but cannot read its store"});
+                          .remedy = "check the server's disk, because it accepts connections but "
+                                    "cannot read its store"});
       return;
     }
     if (scan.faults.empty()) {
-      tell_about(server, {.check = "locks",
-                          .text = fmt::format("{0} locks, {0} read, all sound, {1} behind others",
-                                              scan.names, behind)});
+      tell_about(server,
+                 {.check = "locks",
+                  .text = fmt::format("{0} locks, {0} read, none damaged, {1} behind other servers",
+                                      scan.names, behind)});
       return;
     }
     const Fault& first = scan.faults.front();
     const bool denied = first.kind == FaultKind::denied;
-    tell_about(server, {.grade = denied ? Grade::warn : Grade::fail,
-                        .check = "locks",
-                        .text = denied ? "not looked at: " + without_name(server, first.text)
-                                       : fmt::format("{} of {} cannot be read: {}", scan.failures,
-                                                     std::max(scan.names, scan.failures),
-                                                     without_name(server, first.text)),
-                        .remedy = denied ? "run doctor with a certificate that permits all" : ""});
+    tell_about(
+        server,
+        {.grade = denied ? Grade::warn : Grade::fail,
+         .check = "locks",
+         .text = denied ? "not checked: " + without_name(server, first.text)
+                        : fmt::format("{} of {} cannot be read: {}", scan.failures,
+                                      std::max(scan.names, scan.failures),
+                                      without_name(server, first.text)),
+         .remedy = denied ? "run doctor with a certificate that has access to all locks" : ""});
   }
 
   // One after the other, so that each tells as much as it can.
@@ -359,39 +372,44 @@ class ServersExamination {
         continue;
       }
       if (is_local(server)) {
-        tell_about(server, {.check = "clock", .text = "this machine's own"});
+        tell_about(server, {.check = "clock", .text = "the server uses this host's clock"});
         continue;
       }
       if (is_etcd(server)) {
-        tell_about(server, {.check = "clock",
-                            .text = "its clocks decide when tickets and idle records end, and "
-                                    "nothing else"});
+        tell_about(
+            server,
+            {.check = "clock",
+             .text = "etcd's clocks only determine when queue entries and idle records expire"});
         continue;
       }
       const auto bounds = rates_[server].bounds();
-      tell_about(server, bounds ? judged_rate(*bounds)
-                                : Diagnosis{.grade = Grade::warn,
-                                            .check = "clock",
-                                            .text = "its rate is not measured: " +
-                                                    std::string(options_.clock_time.count() == 0
-                                                                    ? "no time was given to it"
-                                                                    : "it cannot tell"),
-                                            .remedy = "compare by hand, or see that the clock "
-                                                      "there is disciplined"});
+      tell_about(
+          server,
+          bounds ? judged_rate(*bounds)
+                 : Diagnosis{
+                       .grade = Grade::warn,
+                       .check = "clock",
+                       .text = "the clock rate was not measured, because " +
+                               std::string(options_.clock_time.count() == 0
+                                               ? "the measuring time is 0"
+                                               : "the server did not report its time"),
+                       .remedy =
+                           "compare the clocks manually, or make sure that the server runs NTP"});
     }
   }
 
   // Each of the two clocks may be wrong by the drift that is allowed.
   static Diagnosis judged_rate(const RateBounds& bounds) {
     const double surely = std::max({bounds.least, -bounds.most, 0.0});
-    Diagnosis found{.check = "clock",
-                    .text = fmt::format("runs {:+.0f} to {:+.0f} ppm against this host's",
-                                        bounds.least, bounds.most)};
+    Diagnosis found{
+        .check = "clock",
+        .text = fmt::format("the clock drifts by {:+.0f} to {:+.0f} ppm relative to this host",
+                            bounds.least, bounds.most)};
     if (surely > kDriftPpm) {
       found.grade = surely > 2 * kDriftPpm ? Grade::fail : Grade::warn;
       found.remedy = fmt::format(
-          "no clock may run more than {} ppm wrong, or a lock may have two holders: look at both "
-          "clock sources and what disciplines them",
+          "a drift of more than {} ppm could give a lock two holders, so check the clock source "
+          "and time synchronization on both hosts",
           kDriftPpm);
     }
     return found;

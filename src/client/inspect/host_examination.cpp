@@ -38,8 +38,8 @@ std::optional<Answer> within(milliseconds limit, std::function<Answer()> what) {
 Diagnosis hanging(std::string check, std::string_view what) {
   return {.grade = Grade::fail,
           .check = std::move(check),
-          .text = fmt::format("{} does not answer", what),
-          .remedy = "look at the disk it is on, and the kernel's log"};
+          .text = fmt::format("timed out while accessing {}", what),
+          .remedy = "check the disk that it is stored on, and the kernel log"};
 }
 
 struct Room {
@@ -54,7 +54,7 @@ Room try_to_write(const std::filesystem::path& directory) {
   const int fd = ::mkstemp(name.data());
   const std::string_view text = "written by dex-lock doctor\n";
   if (fd < 0 || ::write(fd, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-    room.trouble = os_error(directory, "write a file there", errno);
+    room.trouble = os_error(directory, "cannot write a test file", errno);
   }
   if (fd >= 0) {
     ::close(fd);
@@ -110,7 +110,7 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   }
   const Config& config = **loaded;
   if (config.embedded_default) {
-    tell({.check = check, .text = "none found: the locks are those of " + lock_scope_text(config)});
+    tell({.check = check, .text = "none found; lock scope: " + lock_scope_text(config)});
   } else {
     tell({.check = check,
           .text = fmt::format("{}, {} lock server{}", config.source, config.servers.size(),
@@ -126,7 +126,7 @@ std::optional<LocalPaths> examine_state(milliseconds limit, const TellDiagnosis&
   const std::string check = "state";
   const auto paths = within<Result<LocalPaths>>(limit, [] { return local_paths(); });
   if (!paths) {
-    tell(hanging(check, "the directory of this user's state"));
+    tell(hanging(check, "this user's state directory"));
     return std::nullopt;
   }
   if (!*paths) {
@@ -145,7 +145,7 @@ std::optional<LocalPaths> examine_state(milliseconds limit, const TellDiagnosis&
   }
   Diagnosis found = judged_room(room->free_bytes, room->free_inodes);
   found.check = check;
-  found.text = directory.native() + " can be written, " + found.text;
+  found.text = directory.native() + " is writable, " + found.text;
   tell(found);
   return **paths;
 }
@@ -166,9 +166,9 @@ void examine_ssh(const Config& config, const TellDiagnosis& tell) {
   if (!is_program(program)) {
     tell({.grade = Grade::fail,
           .check = "ssh",
-          .text = program + " is not found, or may not be run",
-          .remedy = given == nullptr ? "install OpenSSH's client"
-                                     : "correct the environment's DEXLOCK_SSH"});
+          .text = program + " was not found or is not executable",
+          .remedy = given == nullptr ? "install the OpenSSH client"
+                                     : "correct the environment variable DEXLOCK_SSH"});
     return;
   }
   const char* agent = std::getenv("SSH_AUTH_SOCK");
@@ -176,13 +176,14 @@ void examine_ssh(const Config& config, const TellDiagnosis& tell) {
   if (has_agent && ::access(agent, R_OK | W_OK) != 0) {
     tell({.grade = Grade::warn,
           .check = "ssh",
-          .text = fmt::format("SSH_AUTH_SOCK names {}, which cannot be used", agent),
-          .remedy = "start the agent again, or unset it; keys in files without a passphrase need "
-                    "none"});
+          .text = fmt::format("SSH_AUTH_SOCK points to {}, which is not accessible", agent),
+          .remedy = "restart ssh-agent or unset SSH_AUTH_SOCK (key files without a passphrase need "
+                    "no agent)"});
     return;
   }
   tell({.check = "ssh",
-        .text = fmt::format("{} is there, {}", program, has_agent ? "an agent, too" : "no agent")});
+        .text = fmt::format("{} is installed, and {}", program,
+                            has_agent ? "an SSH agent is available" : "no SSH agent is in use")});
 }
 
 void examine_clock_source(const TellDiagnosis& tell) {
@@ -191,7 +192,7 @@ void examine_clock_source(const TellDiagnosis& tell) {
   if (!text) {
     tell({.grade = Grade::warn,
           .check = "clock",
-          .text = "this host's clock source is not known: there is no /sys to tell it"});
+          .text = "this host's clock source is unknown, because it cannot be read from /sys"});
     return;
   }
   const std::string source = text->substr(0, text->find('\n'));
@@ -199,8 +200,9 @@ void examine_clock_source(const TellDiagnosis& tell) {
   tell({.grade = coarse ? Grade::warn : Grade::ok,
         .check = "clock",
         .text = "this host's clock source is " + source,
-        .remedy =
-            coarse ? "it may lose time under load: find out why the kernel uses no other" : ""});
+        .remedy = coarse ? "this source can lose time under load, so find out why the kernel does "
+                           "not use a better one"
+                         : ""});
 }
 
 void tell_tolerance(const ExamineOptions& options, const TellDiagnosis& tell) {
@@ -211,15 +213,15 @@ void tell_tolerance(const ExamineOptions& options, const TellDiagnosis& tell) {
   const StopLadder ladder = stop_ladder(terms);
   const Nanoseconds evicted = observation_time(terms, true, kDriftPpm);
   tell({.check = "tolerance",
-        .text = fmt::format(
-            "with timeout {} and stop timeout {}: a clock may run {:g} % wrong; a holder may be "
-            "paused or cut off for {} and goes on; a dead one is followed after {}",
-            seconds(terms.lease), seconds(terms.stop), kDriftPpm / 1e4,
-            seconds(terms.lease - renewal_period(terms)), seconds(evicted))});
+        .text = fmt::format("with timeout {} and stop timeout {}: clocks may drift by {:g}%; a "
+                            "holder keeps its lock through a pause or network outage of up to {}; "
+                            "a dead holder's lock is taken over after {}",
+                            seconds(terms.lease), seconds(terms.stop), kDriftPpm / 1e4,
+                            seconds(terms.lease - renewal_period(terms)), seconds(evicted))});
   tell({.check = "tolerance",
         .text = fmt::format(
-            "dex-lock run asks its command to stop {} after the last renewal, and kills it by {}: "
-            "{} before anybody else may start, for a pause of `run` just then",
+            "dex-lock run asks its command to stop {} after the last renewal, and kills it after "
+            "{} at the latest; this leaves a safety margin of {} before the next holder can start",
             seconds(ladder.signal_at), seconds(ladder.kill_at),
             seconds(ladder.gone_by - ladder.kill_at))});
 }

@@ -149,7 +149,7 @@ void Inspection::on_greeting(std::size_t index, const LinkGreeting& greeting) {
     if (step.kind == GroupStep::Kind::look) {
       Server& other = servers_[step.server];
       if (other.asked > 0) {  // a new connection would lose the answers
-        on_down(step.server, Error{Errc::no_quorum, other.shown + ": is connected anew"});
+        on_down(step.server, Error{Errc::no_quorum, other.shown + ": reconnecting"});
         continue;
       }
       other.opening = true;
@@ -260,7 +260,7 @@ void Inspection::settle() {
       grace = grace.value_or(grace_after(now - start));
       for (std::size_t index = 0; index < servers_.size(); ++index) {
         if (servers_[index].asked > 0 && now - servers_[index].heard >= *grace) {
-          drop(index, "no answer yet; a majority has answered");
+          drop(index, "no answer yet (a majority has already answered)");
         }
       }
     }
@@ -315,7 +315,7 @@ void Inspection::look_at_clock() {
         continue;
       }
       if (server.opening) {
-        give_up(index, "no lock server greets");
+        give_up(index, "no handshake from a lock server");
       } else if (server.connected && server.asked > 0) {
         give_up(index, "no answer");
       }

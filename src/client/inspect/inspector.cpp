@@ -99,17 +99,17 @@ class ClusterInspector final : public Inspector {
     std::vector<std::vector<PastHold>> kept;
     for (std::size_t server = 0; server < inspection_.size(); ++server) {
       if (inspection_.voter(server)) {
-        inspection_.ask(server, ListHolds{inspection_.place(server), name},
-                        [&, server](const Told& told) {
-                          if (const auto* past = std::get_if<PastHolds>(&told)) {
-                            kept.push_back(past->holds);
-                          } else if (const auto* fault = std::get_if<Fault>(&told)) {
-                            sight.troubles.push_back(fault->kind == FaultKind::refused
-                                                         ? inspection_.server(server).shown +
-                                                               ": keeps no history"
-                                                         : fault->text);
-                          }
-                        });
+        inspection_.ask(
+            server, ListHolds{inspection_.place(server), name}, [&, server](const Told& told) {
+              if (const auto* past = std::get_if<PastHolds>(&told)) {
+                kept.push_back(past->holds);
+              } else if (const auto* fault = std::get_if<Fault>(&told)) {
+                sight.troubles.push_back(fault->kind == FaultKind::refused
+                                             ? inspection_.server(server).shown +
+                                                   ": this server does not keep a history"
+                                             : fault->text);
+              }
+            });
       }
     }
     inspection_.settle();
@@ -236,25 +236,26 @@ std::string ServersStatus::verdict() const {
   const std::string of_all = " of " + std::to_string(servers.size());
   std::string text = std::to_string(reachable()) + of_all + " lock servers reachable";
   if (!usable) {
-    return text + ": this list of servers cannot be used, see the problem above";
+    return text + ": this list of servers cannot be used; see the problem above";
   }
   if (group.empty() && reachable() == servers.size() && !has_majority()) {
-    return text + ": no group yet, and a server has a problem; fix that before the first call";
+    return text + ": no group yet, and a server has a problem; fix it before you use a lock";
   }
   if (group.empty()) {
-    return text + (has_majority() ? ": no group yet, the first call forms it"
-                                  : ": no group yet, and all of them are needed once to form it; " +
-                                        std::string("bring the others up"));
+    return text +
+           (has_majority()
+                ? ": no group yet; it is formed when you first use a lock"
+                : ": no group yet; all servers must be reachable to form it, so start the others");
   }
   if (voting() != reachable()) {
-    text += ", " + std::to_string(voting()) + " with a vote";
+    text += ", " + std::to_string(voting()) + " voting";
   }
   if (reachable() >= majority && !has_majority()) {
-    return text + ": no majority of votes, nobody can get a lock";
+    return text + ": too few servers can vote, so no lock can be acquired";
   }
   return text + (has_majority() ? ": a majority"
-                                : ": no majority, nobody can get a lock; bring servers up until " +
-                                      std::to_string(majority) + of_all + " answer");
+                                : ": no majority, so no lock can be acquired; at least " +
+                                      std::to_string(majority) + of_all + " must be reachable");
 }
 
 Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options) {

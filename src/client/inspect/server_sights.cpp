@@ -84,7 +84,8 @@ void check_etcd_quota(Inspection& inspection, std::size_t index, ServerProbe& pr
         if (std::ranges::any_of(endpoint.alarms, [](const std::string& alarm) {
               return alarm.contains("NOSPACE");
             })) {
-          probe.report.problem = "etcd is out of space; compact, defragment and disarm its alarm";
+          probe.report.problem =
+              "etcd is out of space; compact and defragment it, then disarm the alarm";
         }
       }
     }
@@ -107,7 +108,7 @@ void check_writing(Inspection& inspection, std::size_t index, ServerProbe& probe
   } else if (worth_trying && !greeting.identity.incarnation.empty()) {
     inspection.ask(index, TryCommit{}, [&probe](const Told& told) { probe.note_fault(told); });
   } else if (probe.facts.free_bytes == 0U) {
-    probe.report.problem = "its disk is full; make room";
+    probe.report.problem = "its disk is full; free up some space";
   }
 }
 
@@ -142,13 +143,13 @@ ServersStatus servers_sight(const Inspection& inspection) {
       one.trouble = server.shown + ": no answer yet";
     } else if (!one.votes) {
       one.trouble = assembly.is_between(index)
-                        ? server.shown + ": a membership change has not finished there"
+                        ? server.shown + ": a membership change has not finished on this server"
                         : problem_of(assembly, server.shown);
     }
     if (server.connected && !one.votes && one.trouble.empty() && !sight.group.empty()) {
       one.trouble = server.shown + ": its store is not active in the group yet; " +
-                    (sight.epoch > 1 ? "dex-lock reconfigure takes it in"
-                                     : "the next call that wants a lock makes it so");
+                    (sight.epoch > 1 ? "run dex-lock reconfigure to add it"
+                                     : "the next lock request will activate it");
     }
     sight.servers.push_back(std::move(one));
   }
@@ -157,7 +158,7 @@ ServersStatus servers_sight(const Inspection& inspection) {
   }
   if (unfinished && !sight.has_majority()) {
     sight.problems.emplace_back(
-        "a membership change has not finished; if this lasts, run dex-lock reconfigure again");
+        "a membership change has not finished; if this persists, run dex-lock reconfigure again");
   }
   if (auto advice = inspection.advice()) {
     sight.problems.push_back(std::move(*advice));

@@ -92,7 +92,7 @@ class Succession {
       done = done ? copy_locks() : done;
     }
     if (begun() < needed) {
-      return done ? too_few(begun(), next_.members.size(), "new lock servers have begun")
+      return done ? too_few(begun(), next_.members.size(), "new lock servers have been activated")
                   : std::unexpected(done.error());
     }
     report_.group = next_;
@@ -186,7 +186,7 @@ class Succession {
       } else if (standing && standing->id == next_.id && standing->epoch == next_.epoch) {
         rival_ = standing;
         part.state = Participation::failed;
-        part.error = one.shown + ": has entered a different change of the lock servers";
+        part.error = one.shown + ": is taking part in a different membership change";
       }
       if (part.is_new || part.is_old) {
         participants_[server] = std::move(part);
@@ -236,15 +236,15 @@ class Succession {
         none_entering, [this] { return ready_new() >= majority(next_.members.size()); },
         kEnterLimit);
     if (ready_new() < majority(next_.members.size())) {
-      return too_few(ready_new(), next_.members.size(), "new lock servers can take over");
+      return too_few(ready_new(), next_.members.size(), "new lock servers are ready to take over");
     }
     if (usable_old() < majority(old_size)) {
-      return too_few(usable_old(), old_size, "old lock servers answer");
+      return too_few(usable_old(), old_size, "old lock servers are reachable");
     }
     if (usable_old() > old_size) {
-      return fail(
-          Errc::store_damaged,
-          "more lock servers have the locks than the group had, so one may be a copy of another");
+      return fail(Errc::store_damaged,
+                  "more servers store this group's locks than the group has members, so one server "
+                  "may be a copy of another");
     }
     if (overtaken_) {
       return std::unexpected(*overtaken_);
@@ -256,8 +256,9 @@ class Succession {
     if (has_sealed()) {
       return {};
     }
-    return overtaken_ ? std::unexpected(*overtaken_)
-                      : too_few(sealed(), old_size, "old lock servers could be sealed");
+    return overtaken_
+               ? std::unexpected(*overtaken_)
+               : too_few(sealed(), old_size, "old lock servers could be paused for the change");
   }
 
   [[nodiscard]] bool any_entering() const {
@@ -288,8 +289,7 @@ class Succession {
       if (one.is_new && begun() > 0) {
         // It was away; or it is a copy of one that has begun, and has forgotten its votes.
         one.error = inspection_.server(server).shown +
-                    ": was away while the lock servers were changed; run dex-lock reconfigure once "
-                    "more to take it in";
+                    ": missed the membership change; run dex-lock reconfigure again to add it";
         continue;
       }
       one.state = Participation::entering;
@@ -311,8 +311,8 @@ class Succession {
       return;
     }
     one.error = fmt::format(
-        "another client has changed the group of lock servers to epoch {} meanwhile; check it with "
-        "dex-lock status",
+        "another client changed the group of lock servers in the meantime (now epoch {}); check "
+        "the group with dex-lock status",
         stands->epoch.value);
     overtaken_ = Error{Errc::bad_config, one.error};
   }
@@ -393,8 +393,8 @@ class Succession {
       lines.insert(lines.end(), transfer_->read_errors().begin(), transfer_->read_errors().end());
     }
     return fail(Errc::no_quorum,
-                fmt::format("{} of {} {}, and {} are needed{}{}", done, of, what, majority(of),
-                            lines.empty() ? "" : "; ", fmt::join(lines, "; ")));
+                fmt::format("only {} of {} {} ({} needed){}{}", done, of, what, majority(of),
+                            lines.empty() ? "" : " | ", fmt::join(lines, " | ")));
   }
 
   const Group& next_;

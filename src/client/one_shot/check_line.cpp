@@ -12,9 +12,9 @@ Result<void> check_line(std::string_view what, const std::string& text) {
     return fail(Errc::bad_argument, std::string(what) + " must be one line of text");
   }
   if (escape_text(text).size() > kNoteBytesMax) {
-    return fail(Errc::bad_argument, std::string(what) + " is too long: at most " +
-                                        std::to_string(kNoteBytesMax) +
-                                        " bytes, where a blank counts as three");
+    return fail(Errc::bad_argument,
+                std::string(what) + " is too long; the limit is " + std::to_string(kNoteBytesMax) +
+                    " bytes, and each space or special character counts as three");
   }
   return {};
 }

@@ -23,8 +23,8 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
   if (std::ranges::any_of(
           servers, [](const ServerEntry& one) { return one.kind == ServerEntry::Kind::etcd; })) {
     return fail(Errc::bad_config,
-                "an etcd cluster cannot refuse locks that were never used: stop all that use it, "
-                "then move each lock by its name");
+                "cannot move all locks at once, because etcd cannot block new lock names; stop all "
+                "clients of the cluster, then migrate each lock by name");
   }
   Inspection inspection(context.config, context.memory,
                         {.answer = kNamesConnectLimit, .connect = kNamesConnectLimit});
@@ -47,7 +47,7 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
                          ++known[name];
                        }
                      } else if (const auto* fault = std::get_if<Fault>(&told)) {
-                       troubles += "; " + fault->text;
+                       troubles += " | " + fault->text;
                        too_old = too_old || fault->kind == FaultKind::refused;
                      }
                    });
@@ -57,12 +57,12 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
   if (done < quorum) {
     for (std::size_t server = 0; server < inspection.size(); ++server) {
       const auto& down = inspection.server(server).down;
-      troubles += down ? "; " + down->text : "";
+      troubles += down ? " | " + down->text : "";
     }
     return fail(too_old ? Errc::bad_config : Errc::no_quorum,
-                std::to_string(quorum) + " of " + std::to_string(inspection.size()) +
-                    " old lock servers are needed to refuse locks that were never used, and " +
-                    std::to_string(done) + " do" + troubles);
+                "only " + std::to_string(done) + " of " + std::to_string(inspection.size()) +
+                    " old lock servers could be set to refuse new lock names (" +
+                    std::to_string(quorum) + " needed)" + troubles);
   }
   std::vector<std::string> names;
   for (const auto& [name, by] : known) {

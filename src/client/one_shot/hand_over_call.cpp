@@ -38,8 +38,9 @@ Result<ClientId> find_waiter(const std::vector<Ticket>& waiting, const std::stri
         (shown.empty() ? ": " : ", ") + quoted_text(who_or_id(ticket.who, ticket.claim.client));
   }
   return fail(Errc::held_by_other,
-              (found.empty() ? "nobody that waits is called " : "several that wait are called ") +
-                  quoted_text(wanted) + "; who waits" + (shown.empty() ? ": nobody" : shown));
+              (found.empty() ? "no waiter matches " : "more than one waiter matches ") +
+                  quoted_text(wanted) +
+                  (shown.empty() ? "; the queue is empty" : "; the waiters are" + shown));
 }
 
 class HandOverCall {
@@ -72,11 +73,12 @@ class HandOverCall {
     }
     const Error why = call_.why_no_quorum();
     if (may_have_left()) {
-      return fail(
-          Errc::outcome_unknown,
-          "given up, but not known whether it was handed over; look with show-lock: " + why.text);
+      return fail(Errc::outcome_unknown,
+                  "this owner gave up the lock, but the handover was not confirmed; run show-lock "
+                  "to check | " +
+                      why.text);
     }
-    return fail(why.code, why.text + "; it is held as before");
+    return fail(why.code, why.text + " | this owner still holds the lock");
   }
 
  private:
@@ -96,11 +98,11 @@ class HandOverCall {
 
   void on_ready() {
     if (owned_.saved.group != call_.cluster().group()->id) {
-      end_with(not_done("this owner holds the lock of this name on other lock servers"));
+      end_with(not_done("this owner acquired the lock from a different group of lock servers"));
     } else if (call_.cluster().has_files_store()) {
       end_with(
-          not_done("nobody can wait in line where a lock server is reached by ssh; "
-                   "release-lock it"));
+          not_done("a handover needs a queue, and groups with SSH servers have none; use "
+                   "release-lock instead"));
     } else {
       LockDriver& driver =
           call_.drive(Claim{.client = owned_.saved.client},
@@ -109,7 +111,7 @@ class HandOverCall {
       if (driver.session().holds(now())) {
         driver.view();
       } else {
-        end_with(not_done("lost: its lease has run out"));
+        end_with(not_done("lost: the lease has expired"));
       }
     }
   }
@@ -127,8 +129,8 @@ class HandOverCall {
       end_with(not_done("lost: " + lost->why));
     } else if (std::holds_alternative<AlarmRaised>(event)) {
       call_.fail_with(Error{Errc::store_damaged,
-                            "two values were proposed under one ballot: two clients run with one "
-                            "identity (a cloned machine?); this lock cannot be used"});
+                            "this lock cannot be used, because two clients with the same identity "
+                            "wrote conflicting records; check for a cloned machine"});
     }
   }
 
@@ -149,9 +151,10 @@ class HandOverCall {
     if (declined.declined != Declined::held || declined.record.gate.state != GateState::open) {
       return closed_text(Closed{.declined = declined.declined, .record = declined.record});
     }
-    return declined.record.holders.size() > 1 ? "nobody that waits can have it beside the others"
-           : to_                              ? "that one does not wait any more"
-                                              : "nobody waits for it";
+    return declined.record.holders.size() > 1
+               ? "no waiter can share the lock with its other holders"
+           : to_ ? "that waiter has left the queue"
+                 : "no client is waiting for the lock";
   }
 
   [[nodiscard]] std::vector<LockHolder> shown_heirs(const Record& record) const {
@@ -167,8 +170,9 @@ class HandOverCall {
       end_with(ChangeOutcome{.done = true, .reason = {}, .holders = *heirs_});
       return;
     }
-    call_.fail_with(Error{Errc::outcome_unknown,
-                          "given up, but not known to whom it went; look with show-lock"});
+    call_.fail_with(
+        Error{Errc::outcome_unknown,
+              "the lock was released, but its new holder is unknown; run show-lock to check"});
   }
 
   OwnedLock& owned_;
@@ -184,7 +188,7 @@ Result<ChangeOutcome> hand_over_lock(const OneShotOptions& options,
                                      const std::optional<std::string>& to, Remarks& remarks) {
   if (to && to->find_first_not_of(' ') == std::string::npos) {
     return fail(Errc::bad_argument,
-                "--to is empty, which fits all who wait; leave it out for who is next");
+                "--to is empty; name a waiter, or omit --to to hand the lock to the next waiter");
   }
   auto owned = OwnedLock::open(options, kHandOverLimit);
   if (!owned) {

@@ -38,7 +38,7 @@ Result<Record> changed(const Result<OperatorCall::Outcome>& outcome) {
       case Declined::not_held:
         return fail(Errc::lease_lost, "the lock is not held with this token");
       case Declined::held:
-        return fail(Errc::bad_argument, "only who holds a lock alone may store a value with it");
+        return fail(Errc::bad_argument, "only an exclusive holder can store a value with the lock");
       default:
         return fail(Errc::bad_argument, why_not(*declined));
     }
@@ -71,8 +71,8 @@ std::string why_closed(const std::string& name, const Record& record) {
   if (gate.state == GateState::moved || is_note_of_migration(gate.note)) {
     return gate_text(gate);
   }
-  return "frozen" + (gate.note.empty() ? "" : ": " + gate.note) + "; dex-lock unfreeze " + name +
-         " opens it";
+  return "frozen" + (gate.note.empty() ? "" : ": " + gate.note) + "; run dex-lock unfreeze " +
+         name + " to unfreeze it";
 }
 
 bool is_asked(const Record& record, const Plea& plea) {

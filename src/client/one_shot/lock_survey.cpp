@@ -89,12 +89,12 @@ Result<void> survey_locks(Inspection& present, std::span<const std::size_t> vote
   const std::size_t readable = voters.size() - locks.unreadable.size();
   if (readable < needed && plan.changes) {
     std::string text = fmt::format(
-        "the locks must be readable on {} of the present lock servers, but are on only {}", needed,
-        readable);
+        "the locks must be readable on {} of the current lock servers, but only {} can be read",
+        needed, readable);
     for (const auto& [server, why] : locks.unreadable) {
-      text += "; " + why;
+      text += " | " + why;
     }
-    return fail(Errc::no_quorum, text + ". Nothing was changed");
+    return fail(Errc::no_quorum, text + " | nothing was changed");
   }
   plan_repairs(present, locks, readable, needed, plan);
   plan.locks = locks.names.size();

@@ -33,8 +33,9 @@ Result<ClientContext> context_of(const std::optional<std::string>& dir, std::str
   }
   std::error_code error;
   if (dir->empty() || !std::filesystem::is_directory(*dir, error)) {
-    return fail(Errc::bad_config, std::string(option) + " " + *dir +
-                                      ": no directory; name the one that has the lock_servers");
+    return fail(Errc::bad_config,
+                std::string(option) + " " + *dir +
+                    ": not a directory; specify the directory that contains the lock_servers file");
   }
   return ClientContext::load(
       {.explicit_dir = *dir, .installation_dir = {}, .user_dir = {}, .system_dir = {}});
@@ -92,7 +93,8 @@ class Side {
     }
     const Group& group = *(*call)->call().cluster().group();
     if (group_ && (group_->id != group.id || group_->epoch != group.epoch)) {
-      return fail(Errc::bad_config, servers() + ": lead to another group than just now");
+      return fail(Errc::bad_config, "the group of the lock servers " + servers() +
+                                        " changed during the migration; run the command again");
     }
     group_ = group;
     call_ = std::move(*call);
@@ -108,7 +110,8 @@ class Side {
     auto outcome = call_->amend(Alter{.change = std::move(step), .opens = opens});
     if (outcome && call_->call().cluster().group()->epoch != group_->epoch) {
       return fail(Errc::bad_config,
-                  servers() + ": were changed meanwhile (dex-lock reconfigure); run this again");
+                  "the lock servers " + servers() +
+                      " were reconfigured during the migration; run the command again");
     }
     return outcome;
   }
@@ -188,13 +191,13 @@ Result<Migration> migration_between(Side& from, Side& to) {
   }
   if (from.group().id == to.group().id) {
     return fail(Errc::bad_argument,
-                "--from and --to lead to the same lock servers (group " + to.group().id + ")");
+                "--from and --to refer to the same lock servers (group " + to.group().id + ")");
   }
   if (from.group().epoch > to.group().epoch) {
     if (auto raised = to.raise_epoch(from.group().epoch); !raised) {
       return fail(raised.error().code,
-                  "the tokens of the new lock servers must go on above those "
-                  "of the old ones: " +
+                  "cannot raise the fencing tokens of the new lock servers above those of the old "
+                  "servers: " +
                       raised.error().text);
     }
   }
@@ -341,7 +344,8 @@ class MigrateCall {
         return std::unexpected(outcome.error());
       }
       if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
-        return not_done("somebody has changed it meanwhile; it is " + state_of(declined->record),
+        return not_done("another client changed the lock in the meantime; it is now " +
+                            state_of(declined->record),
                         declined->record);
       }
       done.holders = shown_holders(record_of(*outcome));

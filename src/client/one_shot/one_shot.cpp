@@ -31,7 +31,7 @@ constexpr milliseconds kLeaveLimit{200};
 constexpr milliseconds kAnswerTime{20};  // from the end of a call's patience to its exit status
 
 constexpr const char* kNameTheOwner =
-    "Give get-lock and release-lock the same --owner NAME, or set DEXLOCK_OWNER for both";
+    "Pass get-lock and release-lock the same --owner NAME, or set DEXLOCK_OWNER for both";
 
 milliseconds in_ms(Nanoseconds span) { return std::chrono::duration_cast<milliseconds>(span); }
 
@@ -60,16 +60,17 @@ bool has_lapsed(const OwnedLock& lock, Instant at) {
 }
 
 std::string lapsed_text(const Saved& saved, Instant at) {
-  return "lost: TIMEOUT (" + duration_text(in_ms(saved.lease)) + ") was over " +
+  return "lost: TIMEOUT (" + duration_text(in_ms(saved.lease)) + ") expired " +
          duration_text(in_ms(-Belief(saved.start, saved.lease).remaining(at))) +
-         " before this call; call get-lock more often, or with a longer TIMEOUT. The next call "
-         "tries to get the lock again";
+         " before this call; call get-lock more often, or use a longer TIMEOUT. The next call will "
+         "try to acquire the lock again";
 }
 
 std::string busy_text(const Busy& busy, const Sharing& asked) {
   std::string text = held_text(busy.record, asked);
   if (busy.takeover) {
-    text += "; if it is dead, free in " + std::to_string(in_ms(*busy.takeover).count()) + " ms";
+    text += "; if the holder is dead, the lock can be taken over in " +
+            std::to_string(in_ms(*busy.takeover).count()) + " ms";
   }
   return text;
 }
@@ -199,8 +200,8 @@ class GetCall {
       call_.finish();
     } else if (std::holds_alternative<AlarmRaised>(event)) {
       call_.fail_with(Error{Errc::store_damaged,
-                            "two values were proposed under one ballot: two clients run with one "
-                            "identity (a cloned machine?); this lock cannot be used"});
+                            "this lock cannot be used, because two clients with the same identity "
+                            "wrote conflicting records; check for a cloned machine"});
     } else if (std::holds_alternative<NoQuorum>(event)) {
       call_.finish();
     }
@@ -250,12 +251,13 @@ class GetCall {
           given_up(driver != nullptr ? driver->session().saved() : prepared_.saved)));
     }
     if (fresh_) {
-      outcome.reason = "confirmed, but too little of the lease is left";
+      outcome.reason =
+          "the servers confirmed the lock, but too little of the lease is left to use it";
       return outcome;
     }
     Error why = call_.why_no_quorum();
     if (renews_) {
-      why.text = "lost: it cannot be renewed: " + why.text;
+      why.text = "lost: the lease cannot be renewed: " + why.text;
     }
     return std::unexpected(std::move(why));
   }
@@ -346,30 +348,30 @@ Result<void> release(OwnedLock& prepared, milliseconds limit,
     return std::unexpected(saved.error());
   }
   OneShotCall call(prepared.context, prepared.name, keeper);
-  const bool done = call.run(
-      limit, {.on_ready =
-                  [&] {
-                    if (prepared.saved.group != call.cluster().group()->id) {
-                      call.finish();  // it is held elsewhere, if at all
-                      return;
-                    }
-                    LockDriver& driver = call.drive(Claim{.client = prepared.saved.client},
-                                                    Terms{.lease = milliseconds(1)}, {},
-                                                    prepared.who(), prepared.state);
-                    driver.resume(prepared.saved);
-                    driver.release();
-                  },
-              .on_event =
-                  [&](const Event& event) {
-                    if (std::holds_alternative<Released>(event)) {
-                      call.finish();
-                    } else if (std::holds_alternative<Closed>(event)) {
-                      call.fail_with(Error{Errc::bad_config,
-                                           "a newer version of dex-lock wrote the record of this "
-                                           "lock; upgrade"});
-                    }
-                  },
-              .on_change = [] {}});
+  const bool done =
+      call.run(limit, {.on_ready =
+                           [&] {
+                             if (prepared.saved.group != call.cluster().group()->id) {
+                               call.finish();  // it is held elsewhere, if at all
+                               return;
+                             }
+                             LockDriver& driver = call.drive(Claim{.client = prepared.saved.client},
+                                                             Terms{.lease = milliseconds(1)}, {},
+                                                             prepared.who(), prepared.state);
+                             driver.resume(prepared.saved);
+                             driver.release();
+                           },
+                       .on_event =
+                           [&](const Event& event) {
+                             if (std::holds_alternative<Released>(event)) {
+                               call.finish();
+                             } else if (std::holds_alternative<Closed>(event)) {
+                               call.fail_with(Error{Errc::bad_config,
+                                                    "a newer version of dex-lock wrote the record "
+                                                    "of this lock; upgrade dex-lock on this host"});
+                             }
+                           },
+                       .on_change = [] {}});
   call.collect_remarks(remarks);
   if (call.error()) {
     return std::unexpected(*call.error());
@@ -421,10 +423,10 @@ Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
   }
   auto outcome = GetCall(*prepared, options).run(remarks);
   if (outcome && outcome->held && prepared->owner.ends_with_call) {
-    remarks.warnings.push_back("held by " + prepared->owner.shown +
-                               ", which ends with this call: nobody can renew or release the "
-                               "lock. " +
-                               kNameTheOwner);
+    remarks.warnings.push_back(
+        "held by " + prepared->owner.shown +
+        ", which exits after this call, so the lock cannot be renewed or released. " +
+        kNameTheOwner);
   }
   return outcome;
 }
@@ -460,7 +462,7 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
     remarks.warnings.push_back(std::move(*warning));
   }
   if (config.embedded_default) {
-    remarks.notes.push_back("the locks are those of " + lock_scope_text(config));
+    remarks.notes.push_back("lock scope: " + lock_scope_text(config));
   }
   const auto former = options.new_group ? prepared->context.memory.group() : std::nullopt;
   prepared->context.begins_anew = options.new_group;
@@ -505,9 +507,9 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   }
   if (former == call.cluster().group()->id) {
     remarks.warnings.push_back(
-        "no new group: the lock servers still have the stores of group " + *former +
-        ", with all its locks. To begin anew, first end all that uses the locks and remove the "
-        "store's directory on every lock server");
+        "no new group was formed, because the lock servers still store group " + *former +
+        " and all its locks. To start over, first stop every program that uses the locks, then "
+        "remove the store directory on every lock server");
   }
   return {};
 }

@@ -217,17 +217,16 @@ Error OneShotCall::why_no_quorum() const {
   for (std::size_t server = 0; server < cluster_->size(); ++server) {
     const auto view = cluster_->view(server, name_);
     if (view.down) {
-      down += (down.empty() ? "" : "; ") + view.down->text;
+      down += " | " + view.down->text;
       const bool is_configuration = must_correct(view.down->code);
       denied = denied || view.down->code == Errc::not_permitted;
       all_configuration = all_configuration && is_configuration;
       refused += is_configuration ? 1U : 0U;
     } else if (!view.greeting) {
-      down +=
-          (down.empty() ? "" : "; ") + view.shown + ": no answer yet" + view.instead_of_greeting;
+      down += " | " + view.shown + ": no answer yet" + view.instead_of_greeting;
       all_configuration = false;
     } else if (!view.fault.empty()) {
-      down += (down.empty() ? "" : "; ") + view.fault;
+      down += " | " + view.fault;
       all_configuration = false;
     }
   }
@@ -236,14 +235,16 @@ Error OneShotCall::why_no_quorum() const {
                        cluster_->size() - refused < majority(cluster_->size());
   const Errc code = !useless ? Errc::no_quorum : denied ? Errc::not_permitted : Errc::bad_config;
   if (!cluster_->group() && !context_.memory.group()) {
-    return Error{code, down.empty() ? cluster_->assembly().waiting_for() : down};
+    return Error{code, down.empty() ? cluster_->assembly().waiting_for()
+                                    : "not all lock servers can be used" + down};
   }
-  const std::string needed = std::to_string(majority(cluster_->size())) + " of " +
-                             std::to_string(cluster_->size()) + " lock servers are needed";
+  const std::string needed = " (" + std::to_string(majority(cluster_->size())) + " of " +
+                             std::to_string(cluster_->size()) + " needed)";
   for (const AssemblyProblem& problem : cluster_->assembly().problems()) {  // who has no vote
-    down += (down.empty() ? "" : "; ") + problem.text;
+    down += " | " + problem.text;
   }
-  return Error{code, needed + (down.empty() ? ", and too few answer in time" : ": " + down)};
+  return Error{code, std::string("too few lock servers ") +
+                         (down.empty() ? "answered in time" : "are available") + needed + down};
 }
 
 void OneShotCall::collect_warnings(Remarks& remarks) const {

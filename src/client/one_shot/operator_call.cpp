@@ -75,8 +75,8 @@ Result<OperatorCall::Outcome> OperatorCall::amend(const Amendment& amendment) {
           call_.finish();
         } else if (std::holds_alternative<AlarmRaised>(event)) {
           call_.fail_with(Error{Errc::store_damaged,
-                                "two values were proposed under one ballot: two clients run with "
-                                "one identity (a cloned machine?); this lock cannot be used"});
+                                "this lock cannot be used, because two clients with the same "
+                                "identity wrote conflicting records; check for a cloned machine"});
         }
       });
   if (call_.error()) {
@@ -88,7 +88,9 @@ Result<OperatorCall::Outcome> OperatorCall::amend(const Amendment& amendment) {
   const Error why = call_.why_no_quorum();
   if (driver.session().may_be_amended()) {
     return fail(Errc::outcome_unknown,
-                "not known whether it was done; look with show-lock, or do it again: " + why.text);
+                "the change may or may not have been applied; check with show-lock, or run the "
+                "command again | " +
+                    why.text);
   }
   return std::unexpected(why);
 }
@@ -120,16 +122,17 @@ Result<ChangeOutcome> Drain::run(milliseconds limit) {
           }
         });
     return ChangeOutcome{
-        .done = false, .reason = "somebody has lifted the hold meanwhile", .holders = {}};
+        .done = false, .reason = "another client unfroze the lock in the meantime", .holders = {}};
   }
   if (drained_) {
     return ChangeOutcome{.done = true, .reason = {}, .holders = {}};
   }
-  return ChangeOutcome{.done = false,
-                       .reason = latest_
-                                     ? "on hold, but still " + held_text(*latest_)
-                                     : "on hold, but too few lock servers tell whether it is held",
-                       .holders = latest_ ? shown_holders(*latest_) : std::vector<LockHolder>{}};
+  return ChangeOutcome{
+      .done = false,
+      .reason = latest_
+                    ? "on hold, but still " + held_text(*latest_)
+                    : "on hold, but too few lock servers answered to determine whether it is held",
+      .holders = latest_ ? shown_holders(*latest_) : std::vector<LockHolder>{}};
 }
 
 void Drain::on_event(const Event& event) {

@@ -47,7 +47,7 @@ Result<ChangeOutcome> break_lock(const std::string& name, std::uint64_t token, R
                       .reason = {},
                       .holders = shown_holders(record)};
   if (!shown.done) {
-    shown.reason = "nobody holds it with token " + std::to_string(token) + "; it is " +
+    shown.reason = "the lock is not held with token " + std::to_string(token) + "; it is " +
                    (record.is_free() ? "free" : held_text(record));
   }
   return shown;
@@ -59,7 +59,8 @@ Result<ChangeOutcome> hold_lock(const HoldOptions& options, Remarks& remarks) {
   }
   if (is_note_of_migration(options.note)) {
     return fail(Errc::bad_argument,
-                "the note must not begin as that of a lock that is moving does");
+                "the note must not start with \"moving here\" or \"moving away\", because migrate "
+                "uses those");
   }
   auto call = OperatorCall::open(options.name);
   if (!call) {
@@ -98,8 +99,8 @@ Result<ChangeOutcome> lift_hold(const std::string& name, Remarks& remarks, bool 
   if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
     const std::string remedy =
         is_arriving(declined->record.gate)
-            ? "; finish that with dex-lock migrate, or give it up: unfreeze it on the old lock "
-              "servers, then here with --force"
+            ? "; run dex-lock migrate to finish the move. To cancel it instead, unfreeze the lock "
+              "on the old lock servers, then unfreeze it here with --force"
             : "";
     return ChangeOutcome{.done = false,
                          .reason = why_not(*declined) + remedy,

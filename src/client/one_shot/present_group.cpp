@@ -83,13 +83,13 @@ Error two_groups(const std::string& old_servers, const std::string& new_servers,
                  const std::string& otherwise) {
   return Error{
       Errc::bad_config,
-      fmt::format("there are two separate groups of lock servers, so one lock can have two "
-                  "holders: the old one ({0}) and the new one ({1}). A client has probably used "
-                  "the new list before the locks were moved. To fix this, put the old list back on "
-                  "every client, empty the stores of the new servers, and run dex-lock reconfigure "
-                  "--from '{0}' with the new list. To keep the locks of both groups, use dex-lock "
-                  "migrate --all instead{2}",
-                  old_servers, new_servers, otherwise)};
+      fmt::format(
+          "there are two separate groups of lock servers, so one lock can have two holders: the "
+          "old one ({0}) and the new one ({1}) | a client probably used the new list before the "
+          "locks were moved | to fix this, put the old list back on every client, empty the stores "
+          "of the new servers, and run dex-lock reconfigure --from '{0}' with the new list | to "
+          "keep the locks of both groups, use dex-lock migrate --all instead{2}",
+          old_servers, new_servers, otherwise)};
 }
 
 std::string list_text(const AddressList& list) { return fmt::format("{}", fmt::join(list, " ")); }
@@ -130,11 +130,12 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
     return shown_names(*own);
   }
   if (lists.empty()) {
-    return fail(Errc::bad_config,
-                fmt::format("none of these lock servers has ever had a lock. To move locks to "
-                            "them, name the current servers with {}. If there are no locks to "
-                            "move, just start using the new list",
-                            kFromExample));
+    return fail(
+        Errc::bad_config,
+        fmt::format(
+            "none of these lock servers has ever had a lock. To move locks to them, name the "
+            "current servers with {}. If there are no locks to move, just start using the new list",
+            kFromExample));
   }
   if (lists.size() == 1 && !local_used_last && !lists.begin()->empty()) {
     note = "this moves the locks of the servers that this host uses: " + list_text(*lists.begin());
@@ -148,10 +149,9 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
   if (local_used_last && own) {
     known.push_back("'" + own->servers.front().shown + "' (the local store)");
   }
-  return fail(Errc::bad_config,
-              fmt::format("it is unclear which locks to move, because this host knows {}. Name the "
-                          "current servers with {}",
-                          fmt::join(known, " and "), kFromExample));
+  return fail(Errc::bad_config, fmt::format("it is unclear which locks to move, because this host "
+                                            "knows {}. Name the current servers with {}",
+                                            fmt::join(known, " and "), kFromExample));
 }
 
 // Tries one list after another until it has an address for each member of the newest epoch.
@@ -217,8 +217,8 @@ class GroupSearch {
     }
     if (!servers_) {
       return fail(Errc::bad_config,
-                  fmt::format("this host does not remember which servers the group has now; name "
-                              "them as lock_servers did: {}",
+                  fmt::format("this host has no record of the group's current servers; pass the "
+                              "previous contents of lock_servers with {}",
                               kFromExample));
     }
     return PresentGroup{.servers = std::move(servers_),
@@ -296,10 +296,11 @@ Result<std::optional<Group>> group_of_new_list(const Inspection& target) {
       continue;
     }
     if (latest && latest->id != group->id) {
-      return fail(Errc::bad_config,
-                  target.server(index).shown +
-                      " belongs to another group than the others of the new list: empty its "
-                      "store's directory if nobody needs its locks, or leave it out");
+      return fail(
+          Errc::bad_config,
+          target.server(index).shown +
+              " belongs to a different group than the other servers in the new list; remove it "
+              "from the list, or empty its store directory if no client needs its locks");
     }
     const bool votes = target.server(index).greeting->identity.active.has_value();
     if (!latest || latest->epoch < group->epoch || (latest->epoch == group->epoch && votes)) {
@@ -351,7 +352,7 @@ Result<void> check_no_second_group(const ClientContext& context, const Group& gr
     if (!other.is_local && !other.servers.empty()) {
       return std::unexpected(two_groups(
           list_text(other.servers), listed,
-          fmt::format(". If the groups are meant to be separate, pass --from '{}'", listed)));
+          fmt::format(" | if the groups are meant to be separate, pass --from '{}'", listed)));
     }
   }
   return {};

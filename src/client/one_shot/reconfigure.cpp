@@ -70,13 +70,13 @@ class MemberChange final : public Reconfiguration {
   Result<bool> look(std::vector<SuccessionReport>& completed) {
     if (context_.config.embedded_default) {
       return fail(Errc::bad_config,
-                  "there is no list of lock servers; write the one that there shall be into "
-                  "lock_servers, then run this again");
+                  "no lock servers are configured; list the servers that you want in lock_servers, "
+                  "then run the command again");
     }
     if (is_etcd(context_.config)) {
       return fail(Errc::bad_config,
-                  "an etcd cluster changes its members itself: etcdctl member remove ID, then "
-                  "etcdctl member add NAME --peer-urls=URL");
+                  "reconfigure cannot change the members of an etcd cluster; run etcdctl member "
+                  "remove ID, then etcdctl member add NAME --peer-urls=URL");
     }
     target_.connect();
     if (auto all = all_answer(); !all) {
@@ -149,7 +149,7 @@ class MemberChange final : public Reconfiguration {
     }
     if (!report) {
       return fail(report.error().code,
-                  report.error().text + ". Fix these servers and run dex-lock reconfigure again");
+                  report.error().text + " | fix the problem and run dex-lock reconfigure again");
     }
     if (!same_change(report->group, next)) {
       return std::unexpected(changed_meanwhile());
@@ -173,13 +173,13 @@ class MemberChange final : public Reconfiguration {
     for (std::size_t server = 0; server < target_.size(); ++server) {
       const Inspection::Server& one = target_.server(server);
       if (!one.connected) {
-        silent += (silent.empty() ? "" : "; ") + (one.down ? one.down->text : one.shown);
+        silent += " | " + (one.down ? one.down->text : one.shown + ": no answer");
       }
     }
-    return silent.empty()
-               ? Result<void>()
-               : fail(Errc::no_quorum,
-                      "every server of the new list must answer, or not be in it: " + silent);
+    return silent.empty() ? Result<void>()
+                          : fail(Errc::no_quorum,
+                                 "every server in the new list must be reachable" + silent +
+                                     " | start these servers, or remove them from lock_servers");
   }
 
   // Returns false if a server of the new list has entered this epoch without beginning it.
@@ -255,9 +255,10 @@ class MemberChange final : public Reconfiguration {
   }
 
   [[nodiscard]] Error cannot_complete(const Error& why) const {
-    return Error{why.code, "an earlier change of the group cannot be completed: " + why.text +
-                               ". If what it needs is lost for good: --from-minority " +
-                               (stuck_ ? stuck_->first.id : group_.id)};
+    return Error{why.code,
+                 "an earlier membership change cannot be completed: " + why.text +
+                     " | if the servers that it needs are permanently lost, pass --from-minority " +
+                     (stuck_ ? stuck_->first.id : group_.id)};
   }
 
   // Sets group_. After the loss of a majority, it may connect to more servers.
@@ -284,7 +285,7 @@ class MemberChange final : public Reconfiguration {
       return fail(Errc::bad_config, problem->text);
     }
     if (!group) {
-      return fail(Errc::no_quorum, "the present group of lock servers cannot be found: " +
+      return fail(Errc::no_quorum, "the current group of lock servers cannot be found: " +
                                        present.servers->assembly().waiting_for());
     }
     group_ = *group;
@@ -306,7 +307,8 @@ class MemberChange final : public Reconfiguration {
     plan_ = {.group = group_.id, .epoch = group_.epoch.value};
     const std::vector<std::size_t> left = latest_voters(servers, group_);
     if (left.empty()) {
-      return fail(Errc::no_quorum, "no lock server answers that has had the locks of this group");
+      return fail(Errc::no_quorum,
+                  "none of the servers that store this group's locks can be reached");
     }
     survivors_ = shown(servers, left);
     plan_members(servers);
@@ -325,10 +327,10 @@ class MemberChange final : public Reconfiguration {
     if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
         pending && pending->members != wanted().members) {
       plan_.pause *= 2;
-      plan_.notes.push_back(fmt::format(
-          "an earlier change to {} was decided but not carried out; it will be completed if its "
-          "servers are available, and abandoned otherwise",
-          fmt::join(pending->addresses, " ")));
+      plan_.notes.push_back(
+          fmt::format("an earlier change to {} was decided but not carried out; it will be "
+                      "completed if its servers are available, and abandoned otherwise",
+                      fmt::join(pending->addresses, " ")));
     }
     return {};
   }
@@ -399,19 +401,21 @@ class MemberChange final : public Reconfiguration {
   Result<void> may_go_on(std::size_t voters, std::size_t needed) const {
     if (options_.from_minority && voters >= needed) {
       return fail(Errc::bad_config,
-                  "a majority of the present lock servers answers: no need for --from-minority");
+                  "a majority of the current lock servers is reachable; run the command without "
+                  "--from-minority");
     }
     if (options_.from_minority && *options_.from_minority != group_.id) {
-      return fail(Errc::bad_config, "the group is " + group_.id +
-                                        "; to go on with what is left of it, and forget " +
-                                        "what only the lost servers knew, name just that id");
+      return fail(Errc::bad_config,
+                  "the group is " + group_.id +
+                      "; pass this ID to --from-minority to continue with the remaining servers "
+                      "and discard any changes that only the lost servers stored");
     }
     return voters >= needed || options_.from_minority
                ? Result<void>()
                : fail(Errc::no_quorum,
-                      std::to_string(needed) + " of " + std::to_string(group_.members.size()) +
-                          " present lock servers are needed, and " + std::to_string(voters) +
-                          " answer. If the others are lost for good: --from-minority " + group_.id);
+                      fmt::format("only {} of the {} current lock servers can vote ({} needed); if "
+                                  "the others are permanently lost, pass --from-minority {}",
+                                  voters, group_.members.size(), needed, group_.id));
   }
 
   Result<void> create_stores() {
@@ -428,7 +432,7 @@ class MemberChange final : public Reconfiguration {
     for (std::size_t server = 0; server < target_.size(); ++server) {
       while (trouble.empty() && identity(server).incarnation.empty()) {
         if (target_.server(server).down || std::chrono::steady_clock::now() >= end) {
-          trouble = target_.server(server).shown + ": no store could be made there";
+          trouble = target_.server(server).shown + ": cannot create a store on this server";
         }
         target_.pause(kLook);
       }
@@ -445,7 +449,8 @@ class MemberChange final : public Reconfiguration {
       if (!greeting || greeting->identity.incarnation != identity(server).incarnation ||
           greeting->identity.proposed != identity(server).proposed) {
         return fail(Errc::bad_config,
-                    now.server(server).shown + ": is not as it was when this began; run it again");
+                    now.server(server).shown +
+                        ": its store changed after reconfigure started; run the command again");
       }
     }
     if (!options_.from_minority) {
@@ -455,14 +460,14 @@ class MemberChange final : public Reconfiguration {
     before.connect();
     if (votes(before, group_) >= majority(group_.members.size())) {
       return fail(Errc::bad_config,
-                  "a majority of the present lock servers answers again: no need for "
-                  "--from-minority");
+                  "a majority of the current lock servers is reachable again; run the command "
+                  "without --from-minority");
     }
     return shown(before, latest_voters(before, group_)) == survivors_
                ? Result<void>()
                : fail(Errc::bad_config,
-                      "other servers of the present group answer than when this began; run it "
-                      "again");
+                      "the set of reachable lock servers changed after reconfigure started; run "
+                      "the command again");
   }
 
   // The group with the members of the new list.

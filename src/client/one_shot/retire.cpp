@@ -18,10 +18,10 @@ constexpr std::chrono::seconds kRetireLimit{15};
 constexpr std::chrono::seconds kRetireGrace{1};
 
 std::unexpected<Error> still_in_group(const ServerEntry& entry) {
-  return fail(Errc::bad_argument,
-              entry.shown +
-                  " is still in the group. Remove it from lock_servers and run dex-lock "
-                  "reconfigure first");
+  return fail(
+      Errc::bad_argument,
+      entry.shown +
+          " is still in the group. Remove it from lock_servers and run dex-lock reconfigure first");
 }
 
 // The epoch must have begun on a majority. Otherwise the server may still be needed to finish it.
@@ -37,10 +37,9 @@ Result<Group> group_without(const ClientContext& context, const ServerEntry& ent
     voters += current.voter(server) ? 1U : 0U;
   }
   if (voters < majority(current.size())) {
-    return fail(Errc::no_quorum,
-                "cannot retire " + entry.shown +
-                    ", because the configured lock servers have no working majority. Run dex-lock "
-                    "status for details");
+    return fail(Errc::no_quorum, "cannot retire " + entry.shown +
+                                     ", because the configured lock servers have no working "
+                                     "majority. Run dex-lock status for details");
   }
   if (std::ranges::any_of(current.config().servers,
                           [&](const ServerEntry& one) { return is_same_place(one, entry); })) {
@@ -51,7 +50,7 @@ Result<Group> group_without(const ClientContext& context, const ServerEntry& ent
 
 Error retiree_error(const Inspection& target) {
   const Inspection::Server& server = target.server(0);
-  return {Errc::no_quorum, server.down ? server.down->text : server.shown + ": does not answer"};
+  return {Errc::no_quorum, server.down ? server.down->text : server.shown + ": cannot be reached"};
 }
 
 Result<Group> apply_step(Inspection& target, GroupStep::Kind kind, const Group& group) {

@@ -149,7 +149,7 @@ Result<std::string> check_lock_store(const std::string& path) {
   }
   std::error_code ignored;
   if (!std::filesystem::exists(place, ignored)) {
-    return place.string() + ": no store yet; it is made at first use";
+    return place.string() + ": no store yet; it is created on first use";
   }
   if (is_files_store(place)) {
     return check_files_store(place);

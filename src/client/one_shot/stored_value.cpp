@@ -16,10 +16,9 @@ std::optional<StoredValue> stored_value(const Record& record) {
 
 Result<void> check_value(const std::string& text) {
   if (escape_text(text).size() > kDataBytesMax) {
-    return fail(Errc::bad_argument, "the value is too long: at most " +
-                                        std::to_string(kDataBytesMax) +
-                                        " bytes, of which any but A-Z a-z 0-9 . _ @ / + - count "
-                                        "three times");
+    return fail(Errc::bad_argument,
+                "the value is too long; the limit is " + std::to_string(kDataBytesMax) +
+                    " bytes, and each byte outside A-Z a-z 0-9 . _ @ / + - counts as three");
   }
   return {};
 }

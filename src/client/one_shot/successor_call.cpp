@@ -39,8 +39,8 @@ Result<Group> change_successor(const ClientContext& present, const Group& next,
   if (!decided) {
     return fail(Errc::bad_config,
                 amended != nullptr
-                    ? "what the lock servers noted of their next group cannot be read: upgrade "
-                      "dex-lock here"
+                    ? "cannot read the membership change that is recorded on the lock servers; "
+                      "upgrade dex-lock on this host"
                     : "the addresses of the lock servers are too long; use shorter names");
   }
   return *decided;
@@ -73,9 +73,10 @@ std::optional<Group> pending_successor(Inspection& present) {
 }
 
 Error changed_meanwhile() {
-  return Error{Errc::bad_config,
-               "another client has just changed the group of lock servers, or an earlier change "
-               "had to be completed first; check it with dex-lock status, then run this again"};
+  return Error{
+      Errc::bad_config,
+      "another client has just changed the group of lock servers, or an earlier change had to be "
+      "completed first; check the group with dex-lock status, then run the command again"};
 }
 
 }  // namespace dexlock

@@ -84,8 +84,8 @@ Result<void> check_stores_can_join(const Inspection& target, const Group& group)
     if (identity.proposed && identity.proposed->id != group.id) {
       return fail(Errc::bad_config,
                   one.shown +
-                      " belongs to another group, or was about to join one. Empty its store's "
-                      "directory if no client needs its locks, or leave it out");
+                      " belongs to another group, or was about to join one. Remove it from "
+                      "lock_servers, or empty its store directory if no client needs its locks");
     }
     const auto [first, is_new] = address_by_id.emplace(identity.incarnation, one.shown);
     if (!is_new && !identity.incarnation.empty()) {
@@ -122,8 +122,10 @@ Result<void> check_capacity(Inspection& target, const KnownLocks& locks) {
   return problems.empty()
              ? Result<void>()
              : fail(Errc::store_full,
-                    fmt::format("{}. Nothing was changed. Fix the disk, or leave the server out",
-                                fmt::join(problems, "; ")));
+                    fmt::format(
+                        "not every new lock server can store the locks, so nothing was changed | "
+                        "{} | fix the disk, or remove the server from lock_servers",
+                        fmt::join(problems, " | ")));
 }
 
 }  // namespace dexlock
