@@ -27,7 +27,7 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
   return fmt::format(
       "warning: the locks on {} are separate from those on {}, which this host has used before, so "
       "the same lock can be held on both. If the new servers were meant to take over those locks, "
-      "stop the jobs that use the new list and run dex-lock reconfigure for the next steps",
+      "stop the jobs that use the new list and run dex-lock reconfigure to see the next steps",
       fmt::join(shown_names(context.config), " "), used_group_text(used.front()));
 }
 

@@ -10,22 +10,22 @@ namespace dexlock {
 std::string closed_text(const Closed& closed) {
   switch (closed.declined) {
     case Declined::too_new:
-      return "a newer version of dex-lock wrote the record of this lock; upgrade";
+      return "this lock was written by a newer version of dex-lock; upgrade dex-lock on this host";
     case Declined::no_room:
       return "the lock has " + std::to_string(closed.record.holders.size()) +
              " holders and no room for another; the limits are " +
              std::to_string(kFilesHoldersMax) + " holders on SSH servers, " +
              std::to_string(kHoldersMax) + " on other servers, and " +
-             std::to_string(kRecordBytesMax) + " bytes per lock; wait until a holder has left";
+             std::to_string(kRecordBytesMax) + " bytes per lock; wait until a holder releases it";
     case Declined::used_up:
-      return "all fencing tokens of this lock are used up; use another name";
+      return "this lock has run out of fencing tokens; use another lock name";
     case Declined::set_back:
-      return "the lock servers were set back to an earlier state, as by a backup: they know of no "
-             "token above " +
+      return "the lock servers were rolled back, for example by restoring a backup: their highest "
+             "token for this lock is " +
              std::to_string(closed.record.count) +
-             " for this lock, and this host does; stop all that works under locks of these "
-             "servers, remove the store's directory on each, and run init-lock --new-group on "
-             "every client host";
+             ", but this host has seen a higher one; stop all jobs that use these servers, remove "
+             "the store directory on each server, and run dex-lock init-lock --new-group on every "
+             "client host";
     case Declined::held:
     case Declined::gate_closed:
     case Declined::not_held:
@@ -33,7 +33,7 @@ std::string closed_text(const Closed& closed) {
   }
   return gate_text(closed.record.gate) +
          (closed.record.gate.state == GateState::moved
-              ? "; give this client the configuration of those lock servers"
+              ? "; configure this client to use the new lock servers"
               : "");
 }
 

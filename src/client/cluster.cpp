@@ -195,7 +195,7 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   }
   if (has_replaced_addresses_ && is_reached_elsewhere(index, greeting.identity.incarnation)) {
     on_down(index, Error{Errc::no_quorum,
-                         server.shown + ": is a server that is already used at another address"});
+                         server.shown + ": this server is already in use under another address"});
     return;
   }
   server.replacement.reset();
@@ -356,7 +356,7 @@ void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request
   Server& server = servers_.at(index);
   if (server.pending.size() >= options_.pending_max) {
     fail_later(index, asked,
-               {FaultKind::busy, server.shown + ": too many requests wait for this server"});
+               {FaultKind::busy, server.shown + ": too many requests are pending for this server"});
     return;
   }
   // The id tells the server too: then the handler for the link needs no memory of its own.
@@ -552,7 +552,7 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
   const auto* answer = std::get_if<Answer>(&reply);
   if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
     tell(index, pending.attempt,
-         Fault{FaultKind::corrupt, server.shown + ": answers for another epoch"});
+         Fault{FaultKind::corrupt, server.shown + ": replied for a different epoch of the group"});
     return;
   }
   if (const auto* fault = std::get_if<Fault>(&reply)) {
@@ -636,8 +636,9 @@ void Cluster::on_timer() {
       open(server);
     } else if (server.opening && server.greet_by <= now) {
       on_down(index,
-              Error{Errc::no_quorum, server.shown + ": connected, but no lock server greets" +
-                                         server.link->instead_of_greeting()});
+              Error{Errc::no_quorum,
+                    server.shown + ": connected, but received no response from a lock server" +
+                        server.link->instead_of_greeting()});
     }
     const auto expired = static_cast<std::uint32_t>(std::ranges::count_if(
         server.pending,
@@ -646,7 +647,7 @@ void Cluster::on_timer() {
     server.silent += expired;
     if (server.connected && server.silent >= kSilentMax) {
       server.silent = 0;
-      on_down(index, Error{Errc::no_quorum, server.shown + ": hangs; connecting again"});
+      on_down(index, Error{Errc::no_quorum, server.shown + ": not responding; reconnecting"});
     }
   }
   search_addresses();

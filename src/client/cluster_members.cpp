@@ -28,7 +28,7 @@ void Cluster::greet_anew(std::size_t index, std::chrono::milliseconds pause) {
   Server& server = servers_[index];
   disconnect(index);
   server.open_again = Clock::now() + pause;
-  hold_back_sent(index, server.shown + ": its group is being given other members");
+  hold_back_sent(index, server.shown + ": its group is being reconfigured");
   schedule_timer();
 }
 

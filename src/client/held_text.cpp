@@ -43,10 +43,10 @@ std::string mismatch_text(const Sharing& held, const Sharing& asked) {
     return "";
   }
   return fmt::format(
-      "; this call has {} and the holder {}, so it gets nothing until all holders "
-      "have left{}",
+      "; this call uses {} but the holder uses {}, so the lock cannot be acquired until all "
+      "holders release it{}",
       option_text(asked), option_text(held),
-      is_writer ? "" : ": use the same option in every call");
+      is_writer ? "" : "; use the same option in every call");
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ JobDone job_of(const DoneJob& done) {
 
 std::string done_text(const DoneJob& done) {
   if (done.token.value == 0) {
-    return done.key + " is done; who did it and when is only kept for the latest " +
+    return done.key + " is done; details are kept only for the latest " +
            std::to_string(kDoneJobsMax) + " jobs";
   }
   return done.key + " is done: by " + done.who + ", token " + std::to_string(done.token.value) +

@@ -204,7 +204,7 @@ EtcdAcceptor::Output EtcdAcceptor::settle(Verdict verdict, const EtcdSight& seen
   if (maybe_done_ && writes_record(request_) && verdict != Verdict::accepted &&
       verdict != Verdict::two_values) {
     return fault(FaultKind::unreachable,
-                 "no answer in time, and others have changed the lock since");
+                 "no answer in time, and other clients have changed the lock in the meantime");
   }
   return answer(verdict, seen);
 }
@@ -218,9 +218,10 @@ EtcdAcceptor::Output EtcdAcceptor::without_record(const EtcdSight& seen, bool fr
   }
   if (seen.is_orphaned()) {
     const std::string name = place_.keys.name;
-    return fault(FaultKind::corrupt,
-                 "the record of lock " + name + " was removed while it was held; when its holder " +
-                     "has ended, remove the keys " + place_.keys.beats().key + "*");
+    return fault(FaultKind::corrupt, "the record of lock " + name +
+                                         " was removed while it was held; after its holder " +
+                                         "has exited, remove the keys " + place_.keys.beats().key +
+                                         "*");
   }
   if (std::holds_alternative<Accept>(request_)) {
     return settle(Verdict::low, seen, fresh);
@@ -295,8 +296,9 @@ EtcdAcceptor::Output EtcdAcceptor::conclude(const EtcdOutcome& outcome) {
   const std::size_t parts = reading_txn(place_).ranges.size();
   if (outcome.cluster != place_.cluster) {
     memory_->known.reset();
-    return fault(FaultKind::not_member,
-                 "another etcd cluster answers than the one of this group; correct lock_servers");
+    return fault(
+        FaultKind::not_member,
+        "this is not the etcd cluster that the group was created in; correct lock_servers");
   }
   if (next_ && outcome.succeeded) {
     return std::holds_alternative<Post>(request_) ? on_posted(outcome.revision)
@@ -311,13 +313,13 @@ EtcdAcceptor::Output EtcdAcceptor::conclude(const EtcdOutcome& outcome) {
   if (outcome.ranges.size() != parts || outcome.ranges.back().size() != 1 ||
       outcome.ranges.back()[0].mod_revision != place_.group.revision) {
     memory_->known.reset();
-    return fault(FaultKind::not_member, "its keys were removed, or belong to another group now");
+    return fault(FaultKind::not_member, "its keys were removed, or now belong to another group");
   }
   const auto seen = sight_of(place_.keys, place_.where.epoch, outcome);
   if (!seen) {
     memory_->known.reset();
-    return fault(FaultKind::corrupt, "the keys of lock " + place_.keys.name + " below " +
-                                         place_.keys.prefix + " are not what this program writes");
+    return fault(FaultKind::corrupt, "the keys of lock " + place_.keys.name + " under " +
+                                         place_.keys.prefix + " are not in dex-lock's format");
   }
   remember(*seen);
   if (std::holds_alternative<Post>(request_)) {
@@ -329,7 +331,7 @@ EtcdAcceptor::Output EtcdAcceptor::conclude(const EtcdOutcome& outcome) {
     return answer(*verdict, *seen);
   }
   if (changed && !outcome.succeeded && ++lost_ > kEtcdLostMax) {
-    return fault(FaultKind::busy, "too many clients write this lock at once");
+    return fault(FaultKind::busy, "too many clients are updating this lock concurrently");
   }
   if (std::holds_alternative<Read>(request_) && !seen->is_orphaned()) {
     return answer(Verdict::state, *seen);

@@ -57,8 +57,8 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
     if (stream < 0) {
       loop_->soon([self = shared_from_this(), on_end = handlers.on_end] {
         if (!self->stopped_) {
-          on_end({GrpcCode::unavailable, "no more calls on this connection"});
-          self->end("no more calls on this connection");
+          on_end({GrpcCode::unavailable, "the connection accepts no further requests"});
+          self->end("the connection accepts no further requests");
         }
       });
     } else if (call.limit_ms > 0) {
@@ -121,12 +121,13 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
 
   void on_limit(const Limit& limit) {
     const bool silent = limit.long_enough && came_ == limit.came_before;
-    if (!session_.end(limit.stream, {GrpcCode::deadline_exceeded,
-                                     open_ ? "no answer in time" : "no connection in time"})) {
+    if (!session_.end(limit.stream,
+                      {GrpcCode::deadline_exceeded,
+                       open_ ? "no answer in time" : "the connection attempt timed out"})) {
       return;
     }
     if (silent) {
-      end("nothing came in time");
+      end("the connection timed out");
     } else {
       send();
     }
@@ -142,7 +143,7 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
       self->session_.ping();
       self->send();
       self->ping_ = self->loop_->after(kPingLimit, [self, came_before = self->came_] {
-        self->came_ == came_before ? self->end("nothing came after a ping") : self->ping_later();
+        self->came_ == came_before ? self->end("no response to a ping") : self->ping_later();
       });
     });
   }
@@ -153,7 +154,7 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
       return;
     }
     secure_ = tls_->begin(endpoint_.host);
-    secure_ ? shake_hands() : end("TLS handshake: no memory");
+    secure_ ? shake_hands() : end("TLS handshake: out of memory");
   }
 
   void shake_hands() {
@@ -189,13 +190,13 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
     const auto more = secure_->open(text);
     take(text);
     if (!more.value_or(false)) {
-      end(more ? "the server has ended the connection" : more.error().text);
+      end(more ? "the server closed the connection" : more.error().text);
     }
   }
 
   void take(std::string_view text) {
     if (!session_.receive(text)) {
-      end("the server has ended the connection");
+      end("the server closed the connection");
     } else {
       send();
     }

@@ -174,7 +174,7 @@ class GrpcService final : public EtcdService {
         [this](pb::AuthenticateResponse& got) -> std::expected<bool, EtcdTrouble> {
           if (got.token().empty() || !GrpcSession::is_field_value(got.token())) {
             return std::unexpected(
-                EtcdTrouble{Kind::refused, "its word for who has signed in cannot be sent"});
+                EtcdTrouble{Kind::refused, "etcd returned an unusable authentication token"});
           }
           fields_["token"] = got.token();
           return true;
@@ -230,8 +230,7 @@ class GrpcService final : public EtcdService {
                if (status.code != GrpcCode::ok) {
                  handler(std::unexpected(EtcdTrouble{kind_of(status), status.text}));
                } else if (!*answer) {
-                 handler(std::unexpected(
-                     EtcdTrouble{Kind::unknown, "its answer cannot be understood"}));
+                 handler(std::unexpected(EtcdTrouble{Kind::unknown, "invalid response"}));
                } else {
                  handler(result(**answer));
                }

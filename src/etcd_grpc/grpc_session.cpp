@@ -295,7 +295,7 @@ void GrpcSession::finish(Stream stream, std::uint32_t http2_error) {
 
 GrpcStatus GrpcSession::status_of(const Open& open, std::uint32_t http2_error) {
   if (open.broken) {
-    return {GrpcCode::internal, "its answer is too long, or compressed"};
+    return {GrpcCode::internal, "the response is too long or is compressed"};
   }
   if (open.code >= 0) {
     return {static_cast<GrpcCode>(std::min(open.code, 16)), open.text};

@@ -78,13 +78,14 @@ Result<KeeperPlace> KeeperPlace::claim(const std::filesystem::path& directory) {
     return cannot(kLockName);
   }
   if (::flock(place.lock_.get(), LOCK_EX | LOCK_NB) != 0) {
-    return errno == EWOULDBLOCK ? fail(Errc::held_by_other, "another keeper serves this user")
+    return errno == EWOULDBLOCK ? fail(Errc::held_by_other,
+                                       "another connection keeper is already running for this user")
                                 : cannot(kLockName);
   }
   ::unlinkat(place.directory_.get(), kSocketName, 0);  // of a keeper that was killed
   UniqueFd listener = new_socket();
   if (listener.get() < 0 || with_address(::bind, listener, place.directory_) != 0) {
-    return cannot("its socket cannot be made");
+    return cannot("its socket cannot be created");
   }
   struct stat made {};
   if (::fstatat(place.directory_.get(), kSocketName, &made, AT_SYMLINK_NOFOLLOW) != 0 ||

@@ -25,7 +25,7 @@ bool has_parent_component(std::string_view text) {
 
 std::unexpected<Error> refuse(std::string_view text, std::string_view why) {
   return fail(Errc::bad_argument,
-              "lock name " + quoted_text(text) + " is refused: " + std::string(why));
+              "invalid lock name " + quoted_text(text) + ": " + std::string(why));
 }
 
 }  // namespace
@@ -40,7 +40,7 @@ Result<LockName> LockName::parse(std::string_view text) {
   }
   const auto bad = std::ranges::find_if_not(text, [](char c) { return kNameAlphabet.has(c); });
   if (bad != text.end()) {
-    return refuse(text, quoted_text(std::string_view(&*bad, 1)) + " is not allowed in it; use " +
+    return refuse(text, quoted_text(std::string_view(&*bad, 1)) + " is not allowed; use " +
                             std::string(kAlphabet));
   }
   if (text.front() == '/' || text.front() == '-') {
@@ -48,7 +48,7 @@ Result<LockName> LockName::parse(std::string_view text) {
                             "; begin with a letter, a digit or one of . _ : @ +");
   }
   if (has_parent_component(text)) {
-    return refuse(text, "it has a part \"..\" between slashes; use other words there");
+    return refuse(text, "it contains \"..\" as a path component; choose another name");
   }
   return LockName(std::string(text));
 }

@@ -329,7 +329,7 @@ void Session::on_failed(SessionOutput& output, const Refused* refused, Instant n
 void Session::alarm(SessionOutput& output, const Ballot& ballot) {
   task_ = Nothing{};
   if (belief()) {
-    lose(output, "two values were proposed under one ballot");
+    lose(output, "conflicting updates to the lock were detected");
   }
   output.events.emplace_back(AlarmRaised{ballot});
 }

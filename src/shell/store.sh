@@ -57,7 +57,7 @@ if test -n "$older_root"; then
 if test -n "$older_root" && test "$looks" != 1; then
   test -e "$file" || { mkdir -p "${file%/*}"; echo "the locks are in $root" > "$file"; sync; } 2> /dev/null
   refuse_store_in "$older_root"; until test -e "$place"; do place=${place%/*}; place=${place:-/}; done
-  test -e "$file" || test ! -w "$place" || die unusable "$file cannot be made"; fi
+  test -e "$file" || test ! -w "$place" || die unusable "cannot create $file"; fi
 if test ! -e "$root/proposed" && test ! -e "$root/records"; then
   IFS=$newline; for other in $misread; do IFS=' '; refuse_store_in "$other"; done; IFS=' '
   set +f; set -- "$root #"*; set -f             # a comment that has a slash in it makes directories around the store
@@ -66,10 +66,10 @@ if test ! -e "$root/proposed" && test ! -e "$root/records"; then
 read_line "$root/format"; format=$line
 case $format in
 'dex-lock files 1'|'dex-lock files 2') ;;     # 2: it has left the first epoch
-'dex-lock lmdb '*) serve_natively; die format "$root is a native store, and dex-lock is not found here or not wanted";;
+'dex-lock lmdb '*) serve_natively; die format "$root is a native store, but dex-lock is missing or disabled on this server";;
 '') test ! -e "$root/format" || die unusable "$root/format cannot be read"
   test -e "$root/incarnation" || test -n "$nothing" || serve_natively;;
-*) die format "$root/format names another format or version";; esac
+*) die format "$root/format has an unsupported format or version";; esac
 place=$root; test -z "$nothing" || until test -e "$place"; do place=${place%/*}; place=${place:-/}; done
 test -d "$place" || why=$(mkdir -p "$root" 2>&1) || die unusable "$why"
 dir=; { cd "$place" && dir=$PWD && cd /; } 2> /dev/null
@@ -80,24 +80,24 @@ for sync_by in file fsync dd perl python all none; do
   flush "$dir" && { case $sync_by in all|none) ;; *) ! flush /proc/uptime;; esac; } && break
 done 2> /dev/null
 test "$sync_by$unsynced" != none0 ||
-  die nosync "no sync, fsync, dd conv=fsync, perl or python3 here: nothing can be made durable"
-test "$place" = "$root" || if test -w "$dir"; then serve_nothing; else die unusable "$root cannot be made"; fi
+  die nosync "cannot flush writes to disk: no sync, fsync, dd conv=fsync, perl or python3 found"
+test "$place" = "$root" || if test -w "$dir"; then serve_nothing; else die unusable "cannot create $root"; fi
 if test -z "$format"; then                    # blank: who links first decides; after a crash anyone completes it
   set +f; set -- "$dir"/*; set -f
   test -e "$dir/format" || for file do case ${file##*/} in '*'|tmp|incarnation|lost+found) ;;
-    *) die unusable "$dir has other files but no store: name an empty or a new directory";; esac; done
+    *) die unusable "$dir has other files but no store: use an empty or new directory";; esac; done
   test -z "$nothing" || serve_nothing
   temp=$dir/tmp/$$.$connection.0
   why=$({ mkdir -p "$temp" && echo "$connection" > "$temp/0" && echo 'dex-lock files 1' > "$temp/format" &&
     mv -f "$temp/0" "$temp/incarnation"; } 2>&1) || die unusable "$why"
   exec 2> /dev/null
-  if mv -f "$temp/0" "$temp/1"; then die unusable "a rename of a missing file succeeds in $dir"; fi
+  if mv -f "$temp/0" "$temp/1"; then die unusable "unsafe file system in $dir: renaming a missing file succeeds"; fi
   flush "$temp/incarnation" "$temp/format" || die unusable "sync fails in $dir"
   ln "$temp/incarnation" "$dir/incarnation"; ln "$temp/format" "$dir/format"
   flush "$dir" || die unusable "sync fails in $dir"
   flush "$dir/.."; rm -rf "$temp"; read_line "$dir/format"
   case $line in 'dex-lock files '[12]) ;;
-  *) die unusable "no file can be linked in $dir, or a native store began there";; esac; fi
+  *) die unusable "cannot create hard links in $dir, or it holds a native store";; esac; fi
 exec 2> /dev/null
 read_line "$dir/incarnation"; incarnation=$line; case $incarnation in *[!0-9a-f]*) incarnation=;; esac
 test ${#incarnation} = 24 || die corrupt "$dir/incarnation is missing or damaged"

@@ -78,7 +78,7 @@ class OpensslSession final : public TlsSession {
       switch (SSL_get_error(ssl_.get(), got)) {
         case SSL_ERROR_WANT_READ:
           if (lost_) {
-            return fail(Errc::io, "no memory for what it sent; free some");
+            return fail(Errc::io, "out of memory while receiving TLS data");
           }
           return true;
         case SSL_ERROR_ZERO_RETURN:
@@ -228,7 +228,7 @@ Result<void> show(SSL_CTX* context, const Pem& certificate, const Pem& key,
   if (SSL_CTX_use_PrivateKey(context, secret.get()) != 1 ||
       SSL_CTX_check_private_key(context) != 1) {
     return fail(Errc::bad_config,
-                fmt::format("{}: does not belong to {}", key.name, certificate.name));
+                fmt::format("{}: does not match the certificate {}", key.name, certificate.name));
   }
   return {};
 }
@@ -242,7 +242,7 @@ Result<TlsContext> make(TlsSide side, bool foreign, const Pem& certificate, cons
   SSL_CTX* const raw = context.get();
   if (!context ||
       SSL_CTX_set_min_proto_version(raw, foreign ? TLS1_2_VERSION : TLS1_3_VERSION) != 1) {
-    return fail(Errc::bad_config, "this system's OpenSSL has no TLS 1.3");
+    return fail(Errc::bad_config, "this system's OpenSSL does not support TLS 1.3");
   }
   CertificateDates dates{
       .valid_from = {}, .expires = std::chrono::sys_seconds::max(), .authority_expires = {}};

@@ -29,27 +29,28 @@ std::string why_not_believed(TlsSide side, long verdict) {
   const char* reason = X509_verify_cert_error_string(verdict);
   switch (verdict) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
-      return with(reason, "renew it there");
+      return with(reason, "renew the certificate on that machine");
     case X509_V_ERR_CERT_NOT_YET_VALID:
-      return with(reason, "compare the clocks of both machines");
+      return with(reason, "check the clocks on both machines");
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return with("it is for another name",
-                  "lock_servers must name the server as its certificate does");
+      return with("it was issued for a different name",
+                  "lock_servers must use a name that appears in the server's certificate");
     default:
-      return with(reason, fmt::format("{} must be who has signed it", authority_of(side)));
+      return with(reason,
+                  fmt::format("{} must contain the authority that signed it", authority_of(side)));
   }
 }
 
 std::string why_refused(TlsSide side, unsigned long why) {
   switch (ERR_GET_REASON(why)) {
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
-      return fmt::format("TLS was refused: our certificate has expired; renew {}",
+      return fmt::format("TLS was refused: the local certificate has expired; renew {}",
                          certificate_of(side));
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
       return fmt::format(
-          "TLS was refused: our certificate is of an unknown authority; {} must be "
-          "signed by one that the other side believes",
+          "TLS was refused: the local certificate was signed by an unknown authority; {} must be "
+          "signed by an authority that the other side trusts",
           certificate_of(side));
     default:
       return "TLS was refused: " + openssl_text(why);
@@ -62,7 +63,7 @@ std::string openssl_text(unsigned long error) {
   if (reason != nullptr) {
     return reason;
   }
-  return error == 0 ? "for no reason given" : fmt::format("error {:#x} of OpenSSL", error);
+  return error == 0 ? "no reason given" : fmt::format("OpenSSL error {:#x}", error);
 }
 
 }  // namespace dexlock

@@ -120,18 +120,21 @@ std::unexpected<Error> cannot_run(const std::string& program, int error) {
         Errc::bad_config,
         fmt::format("cannot run '{}': {}; install it, or correct its name", program, reason));
   }
-  return fail(Errc::io, fmt::format("cannot start '{}': {}; free processes, memory or descriptors",
-                                    program, reason));
+  return fail(
+      Errc::io,
+      fmt::format(
+          "cannot start '{}': {}; check the limits on processes, memory and file descriptors",
+          program, reason));
 }
 
 Result<void> check_words(const std::vector<std::string>& argv) {
   if (argv.empty() || argv.front().empty()) {
-    return fail(Errc::bad_argument, "no program to run was given; name one");
+    return fail(Errc::bad_argument, "no program to run was given");
   }
   for (const std::string& word : argv) {
     if (word.find('\0') != std::string::npos) {
       return fail(Errc::bad_argument,
-                  "a word of the command to run contains a NUL byte; remove the byte");
+                  "an argument of the command contains a NUL byte; remove the byte");
     }
   }
   return {};

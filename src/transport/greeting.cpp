@@ -48,13 +48,13 @@ std::optional<Result<std::string>> GreetingFinder::feed(std::string_view line) {
       decision_ = std::string(line);
     } else if (*version > kVersion) {
       decision_ = fail(Errc::bad_config,
-                       fmt::format("lock server {} is newer: it speaks version {}, this dex-lock "
-                                   "version {}; upgrade dex-lock on this machine",
+                       fmt::format("lock server {} is newer: it uses protocol version {}, but this "
+                                   "dex-lock uses version {}; upgrade dex-lock on this machine",
                                    shown_, *version, kVersion));
     } else {
       decision_ = fail(Errc::bad_config,
-                       fmt::format("this dex-lock is newer: it speaks version {}, lock server {} "
-                                   "version {}; upgrade dex-lock on that server",
+                       fmt::format("this dex-lock is newer: it uses protocol version {}, but lock "
+                                   "server {} uses version {}; upgrade dex-lock on that server",
                                    kVersion, shown_, *version));
     }
     return decision_;
@@ -73,10 +73,12 @@ std::optional<Result<std::string>> GreetingFinder::feed(std::string_view line) {
 }
 
 Result<std::string> GreetingFinder::too_much() const {
-  return fail(Errc::bad_config,
-              fmt::format("lock server {} prints too much and no greeting: {} lines, the first is "
-                          "'{}'; silence its login files for logins without a terminal",
-                          shown_, lines_, first_noise_));
+  return fail(
+      Errc::bad_config,
+      fmt::format(
+          "lock server {} printed too much output before the handshake ({} lines, starting with "
+          "'{}'); make sure that its login scripts print nothing in non-interactive sessions",
+          shown_, lines_, first_noise_));
 }
 
 }  // namespace dexlock

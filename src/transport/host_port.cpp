@@ -43,21 +43,24 @@ std::optional<HostPort> split_host_port(std::string_view text) {
 
 std::string host_fault(std::string_view host, bool bracketed) {
   if (host.empty()) {
-    return "the host is empty";
+    return "the host name is empty";
   }
   if (host.size() > kHostBytesMax) {
-    return fmt::format("the host has more than {} bytes", kHostBytesMax);
+    return fmt::format("the host name is longer than {} bytes", kHostBytesMax);
   }
   if (host.front() == '-') {
-    return "a host must not begin with -, ssh would take it for an option";
+    return "a host name must not begin with -, because ssh would treat it as an option";
   }
   if (bracketed) {
     const auto address = host.substr(0, host.find('%'));
     const bool is_address = address.contains(':') &&
                             address.find_first_not_of("0123456789abcdefABCDEF:.") == address.npos;
-    return is_address && consists_of(host, ":.%_-") ? "" : "no IPv6 address between [ and ]";
+    return is_address && consists_of(host, ":.%_-")
+               ? ""
+               : "the text between [ and ] is not an IPv6 address";
   }
-  return consists_of(host, "._+-") ? "" : "a host is letters, digits and . _ + -";
+  return consists_of(host, "._+-") ? ""
+                                   : "a host name may contain only letters, digits and . _ + -";
 }
 
 std::optional<int> parse_port(std::string_view text) {

@@ -37,9 +37,10 @@ static_assert(kReadChunk <= kReadTurn && kReadTurn <= kReadRest);
 enum class ReadEnd { again, closed };
 
 std::unexpected<Error> cannot_watch(const error_code& ec) {
-  return fail(Errc::io, fmt::format("cannot watch a child process: {}; free memory, descriptors or "
-                                    "epoll watches (fs.epoll.max_user_watches)",
-                                    ec.message()));
+  return fail(Errc::io,
+              fmt::format("cannot watch a child process: {}; check the limits on memory, file "
+                          "descriptors and epoll watches (fs.epoll.max_user_watches)",
+                          ec.message()));
 }
 
 }  // namespace
@@ -169,7 +170,7 @@ void LineProcess::Impl::on_output_ready(const error_code& ec) {
     return;
   }
   if (ec) {
-    end_with(fmt::format("its output cannot be watched: {}", ec.message()));
+    end_with(fmt::format("cannot monitor the process's output: {}", ec.message()));
     return;
   }
   const ReadEnd end = read_lines(kReadTurn);
@@ -182,7 +183,7 @@ void LineProcess::Impl::on_output_ready(const error_code& ec) {
   }
   error_code ignored;
   out_.close(ignored);
-  expect_end("it closed its output but went on running");
+  expect_end("the process closed its output but kept running");
 }
 
 void LineProcess::Impl::on_error_text_ready(const error_code& ec) {
@@ -203,7 +204,8 @@ void LineProcess::Impl::on_exit_ready(const error_code& ec) {
   }
   if (ec) {
     // Cannot be watched any more: the destructor of child_ sees to the reaping.
-    why_ = why_.empty() ? fmt::format("its end cannot be watched: {}", ec.message()) : why_;
+    why_ =
+        why_.empty() ? fmt::format("cannot wait for the process to exit: {}", ec.message()) : why_;
     child_.kill_group();
     finish(ChildStatus{});
     return;
@@ -311,8 +313,8 @@ void LineProcess::Impl::write(std::string_view bytes) {
   }
   const std::size_t waiting = queued_.size() + (sending_now_ ? sending_.size() : 0);
   if (bytes.size() > kChildQueueMax - std::min(waiting, kChildQueueMax)) {
-    end_with(
-        fmt::format("it does not read: more than {} bytes are waiting for it", kChildQueueMax));
+    end_with(fmt::format("the process is not reading its input: more than {} bytes are queued",
+                         kChildQueueMax));
     return;
   }
   queued_.append(bytes);
@@ -335,7 +337,7 @@ void LineProcess::Impl::send_queued() {
                       if (ec) {
                         self->reads_input_ = false;
                         self->queued_.clear();
-                        self->expect_end("it closed its input but went on running");
+                        self->expect_end("the process closed its input but kept running");
                       } else if (!self->queued_.empty()) {
                         self->send_queued();
                       }

@@ -86,7 +86,7 @@ class LineSocket::Impl final : public SocketStream::User {
               return;
             }
             if (ec) {
-              self->end(Error{Errc::io, "its name cannot be resolved: " + ec.message()});
+              self->end(Error{Errc::io, "cannot resolve the host name: " + ec.message()});
               return;
             }
             asio::async_connect(
@@ -94,7 +94,7 @@ class LineSocket::Impl final : public SocketStream::User {
                 [connected](const error_code& refused, const auto&) { connected(refused); });
           });
     } catch (const boost::system::system_error& error) {  // no thread to be had for it
-      end_later(Error{Errc::io, "its name cannot be resolved: " + error.code().message()});
+      end_later(Error{Errc::io, "cannot resolve the host name: " + error.code().message()});
     }
   }
 
@@ -105,7 +105,7 @@ class LineSocket::Impl final : public SocketStream::User {
       return;
     }
     if (unsent() + bytes.size() > kSocketQueueMax) {
-      end_later(Error{Errc::io, fmt::format("does not read what it asked for: {} MB wait for it",
+      end_later(Error{Errc::io, fmt::format("is not reading from the connection: {} MB are queued",
                                             kSocketQueueMax >> 20U)});
       return;
     }
@@ -145,7 +145,7 @@ class LineSocket::Impl final : public SocketStream::User {
     try {
       endpoint = asio::local::stream_protocol::endpoint(path);
     } catch (const boost::system::system_error&) {
-      end_later(Error{Errc::bad_config, "the path of a socket has at most 107 bytes"});
+      end_later(Error{Errc::bad_config, "a socket path must not be longer than 107 bytes"});
       return;
     }
     auto socket = std::make_shared<asio::local::stream_protocol::socket>(io_);
@@ -181,13 +181,13 @@ class LineSocket::Impl final : public SocketStream::User {
     }
     secure_ = tls_->begin(host_);
     if (!secure_) {
-      end_later(Error{Errc::io, "no memory for TLS; free some"});
+      end_later(Error{Errc::io, "cannot start TLS: out of memory"});
       return;
     }
     handshake_limit_.expires_after(kHandshakeLimit);
     handshake_limit_.async_wait([self = self()](const error_code& ec) {
       if (!ec && !self->open_) {
-        self->end(Error{Errc::io, "the TLS handshake takes too long"});
+        self->end(Error{Errc::io, "the TLS handshake timed out"});
       }
     });
     asio::post(io_, [self = self()] { self->shake_hands(); });

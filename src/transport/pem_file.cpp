@@ -28,23 +28,25 @@ Result<void> check_pem(PemKind kind, const std::filesystem::path& file, std::str
   const bool key = kind == PemKind::key;
   const auto refuse = [&](std::string_view why, std::string_view command, std::string_view ending) {
     return fail(Errc::bad_config,
-                fmt::format("{0}: {1}; openssl {2} -in {0} -out {0}.{3}, and name that file",
+                fmt::format("{0}: {1}; run `openssl {2} -in {0} -out {0}.{3}` and use the new file",
                             file.native(), why, command, ending));
   };
   if (is_pkcs12(text)) {
-    return refuse("is PKCS #12, PEM is needed", "pkcs12 -nodes", "pem");
+    return refuse("is in PKCS #12 format, but PEM is required", "pkcs12 -nodes", "pem");
   }
   if (is_der(text)) {
-    return refuse("is DER, PEM is needed", key ? "pkey -inform DER" : "x509 -inform DER", "pem");
+    return refuse("is in DER format, but PEM is required",
+                  key ? "pkey -inform DER" : "x509 -inform DER", "pem");
   }
   if (key && text.contains("ENCRYPTED")) {
-    return refuse("has a passphrase, and nobody is there to be asked for it", "pkey", "plain");
+    return refuse("is protected by a passphrase, which dex-lock cannot prompt for", "pkey",
+                  "plain");
   }
   const std::string_view end_of_line = key ? "PRIVATE KEY-----" : "CERTIFICATE-----";
   if (!text.contains(end_of_line)) {
     return fail(Errc::bad_config,
-                fmt::format("{}: has no {} in PEM: a line -----BEGIN {}", file.native(),
-                            key ? "private key" : "certificate", end_of_line));
+                fmt::format("{}: contains no {} in PEM format; expected a line with -----BEGIN {}",
+                            file.native(), key ? "private key" : "certificate", end_of_line));
   }
   return {};
 }

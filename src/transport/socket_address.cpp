@@ -25,7 +25,7 @@ Result<SocketAddress> parse_unix(std::string_view text) {
   }
   if (path.size() > kUnixPathBytesMax) {
     return fail(Errc::bad_config,
-                fmt::format("the path of a socket has at most {} bytes", kUnixPathBytesMax));
+                fmt::format("a socket path must not be longer than {} bytes", kUnixPathBytesMax));
   }
   return SocketAddress{.kind = SocketAddress::Kind::unix_socket,
                        .path = std::move(path),
@@ -37,7 +37,7 @@ Result<SocketAddress> parse_unix(std::string_view text) {
 Result<SocketAddress> parse_tcp(std::string_view text, SocketAddress::Kind kind) {
   const auto split = split_host_port(text.substr(6));
   if (!split) {
-    return fail(Errc::bad_config, fmt::format("write {}://HOST:PORT or {}://[V6ADDRESS]:PORT",
+    return fail(Errc::bad_config, fmt::format("expected {}://HOST:PORT or {}://[V6ADDRESS]:PORT",
                                               text.substr(0, 3), text.substr(0, 3)));
   }
   if (const auto fault = host_fault(split->host, split->bracketed); !fault.empty()) {
@@ -72,7 +72,7 @@ Result<SocketAddress> parse_socket_address(std::string_view text) {
   if (scheme == "tls://") {
     return parse_tcp(text, SocketAddress::Kind::tls);
   }
-  return fail(Errc::bad_config, "write unix:/PATH, tcp://HOST:PORT or tls://HOST:PORT");
+  return fail(Errc::bad_config, "expected unix:/PATH, tcp://HOST:PORT or tls://HOST:PORT");
 }
 
 Result<SocketAddress> parse_http_address(const std::string& text, const std::string& option) {
@@ -82,7 +82,7 @@ Result<SocketAddress> parse_http_address(const std::string& text, const std::str
                                                               : "tcp://" + text);
   return address ? address
                  : fail(Errc::bad_argument,
-                        option + " " + text + ": write PORT, ADDRESS:PORT or unix:/PATH");
+                        option + " " + text + ": expected PORT, ADDRESS:PORT or unix:/PATH");
 }
 
 bool is_loopback(const SocketAddress& address) {

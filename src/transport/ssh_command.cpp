@@ -38,21 +38,23 @@ Result<void> check_target(const SshTarget& target) {
   const bool strange = std::ranges::any_of(whole, [](char c) { return is_control(c) || c == ' '; });
   if (host.empty() || strange || whole.starts_with('-') || host.starts_with('-') ||
       whole.starts_with('@')) {
-    return fail(Errc::bad_config,
-                fmt::format("lock server '{}' is no host name that ssh can be given; correct it in "
-                            "conf/lock_servers",
-                            printable(whole)));
+    return fail(
+        Errc::bad_config,
+        fmt::format(
+            "lock server '{}' is not a valid host name for ssh; correct it in conf/lock_servers",
+            printable(whole)));
   }
   if (target.port && (*target.port < 1 || *target.port > kPortMax)) {
-    return fail(Errc::bad_config, fmt::format("lock server '{}' has port {}; give one of 1 to {}",
-                                              printable(whole), *target.port, kPortMax));
+    return fail(Errc::bad_config,
+                fmt::format("lock server '{}' has port {}; use a port from 1 to {}",
+                            printable(whole), *target.port, kPortMax));
   }
   return {};
 }
 
 std::unexpected<Error> bad_sshopt(std::string_view word, std::string_view reason) {
   return fail(Errc::bad_config,
-              fmt::format("sshopt has '{}', {}; remove it", printable(word), reason));
+              fmt::format("sshopt contains '{}', {}; remove it", printable(word), reason));
 }
 
 std::vector<std::string> ssh_program() {
@@ -87,68 +89,68 @@ struct Row {
 constexpr Row kRows[] = {
     {{"HOST IDENTIFICATION HAS CHANGED", "has changed and you have requested strict"},
      Errc::bad_config,
-     "its host key has changed, or another machine answers in its place",
-     "find out why; if the new key is right run `{forget_key}` and then `{by_hand}` once"},
+     "its host key has changed, or a different machine is responding at its address",
+     "find out why; if the new key is correct, run `{forget_key}` and then `{by_hand}` once"},
     {{"REVOKED HOST KEY"},
      Errc::bad_config,
      "its host key is marked as revoked",
      "give the server a new host key, then run `{by_hand}` once"},
     {{"Host key verification failed", "host key is known for"},
      Errc::bad_config,
-     "its host key is not known here",
-     "run `{by_hand}` once, compare the fingerprint, answer yes"},
+     "its host key is not known on this machine",
+     "run `{by_hand}` once, verify the fingerprint, and answer yes"},
     {{"UNPROTECTED PRIVATE KEY FILE"},
      Errc::bad_config,
-     "ssh refuses a private key that others can read",
+     "ssh refuses a private key that other users can read",
      "run `chmod 600` on that key file"},
     {{"Too many authentication failures"},
      Errc::bad_config,
      "it refused the login: too many keys were offered",
-     "name one key with `-o IdentitiesOnly=yes -i KEYFILE` in conf/sshopt"},
+     "select one key with `-o IdentitiesOnly=yes -i KEYFILE` in conf/sshopt"},
     {{"Permission denied ("},
      Errc::bad_config,
      "it refused the login",
-     "put a key of this user, usable without a passphrase prompt, into authorized_keys there "
-     "(ssh-copy-id), until `{by_hand}` works without a question"},
+     "add this user's public key to authorized_keys on the server (ssh-copy-id), and check that "
+     "`{by_hand}` logs in without any prompt"},
     {{"Temporary failure in name resolution"},
      Errc::no_quorum,
-     "its name cannot be looked up now",
-     "check the network and DNS of this machine"},
+     "its host name cannot be resolved at the moment",
+     "check this machine's network and DNS"},
     {{"Could not resolve hostname"},
      Errc::bad_config,
-     "its name is not known",
+     "its host name cannot be resolved",
      "correct it in conf/lock_servers, or add it to DNS, /etc/hosts or ~/.ssh/config"},
     {{"Cannot execute command-line and remote command"},
      Errc::bad_config,
-     "the ssh configuration gives this host a RemoteCommand",
+     "the ssh configuration sets RemoteCommand for this host",
      "add `-o RemoteCommand=none` to conf/sshopt"},
     {{"onfiguration option", "unknown option", "usage: ssh", "Bad owner or permissions on",
       "command-line line "},
      Errc::bad_config,
-     "ssh refuses its options",
+     "ssh rejected its options",
      "correct conf/sshopt or ~/.ssh/config"},
     {{"Unable to negotiate"},
      Errc::bad_config,
-     "it and this ssh have no algorithm in common",
-     "upgrade the older of the two, or allow one with -o in conf/sshopt"},
+     "the server and the local ssh client have no algorithm in common",
+     "upgrade the older of the two, or enable an algorithm with -o in conf/sshopt"},
     {{"Connection refused"},
      Errc::no_quorum,
-     "no ssh server accepts connections at port {port}",
+     "no ssh server accepts connections on port {port}",
      "start sshd on {host}, or correct the port"},
     {{"Connection timed out", "Operation timed out", "Timeout, server", "timed out during banner"},
      Errc::no_quorum,
-     "it does not answer",
-     "check that {host} is up and that no firewall drops ssh to port {port}"},
+     "it does not respond",
+     "check that {host} is up and that no firewall blocks port {port}"},
     {{"No route to host", "Network is unreachable", "Host is down"},
      Errc::no_quorum,
-     "there is no way to it through the network",
-     "check the network here, the route, and that {host} is up"},
+     "there is no network route to it",
+     "check this machine's network and routes, and that {host} is up"},
     {{"Connection closed by", "Connection reset by", "closed by remote host", "Broken pipe",
       "kex_exchange_identification"},
      Errc::no_quorum,
      "it closed the connection",
-     "look into sshd's log on {host}; common reasons are MaxStartups, PerSourcePenalties, a "
-     "reboot, or a firewall"},
+     "check the sshd log on {host}; common causes are MaxStartups, PerSourcePenalties, a reboot, "
+     "or a firewall"},
 };
 
 // Without the control bytes and the blanks around it.
@@ -194,7 +196,8 @@ std::string fill_in(std::string_view remedy, const SshTarget& target) {
       port == 22 ? fmt::format("ssh {}", user_host) : fmt::format("ssh -p {} {}", port, user_host);
   const std::string forget_key = port == 22 ? fmt::format("ssh-keygen -R {}", host)
                                             : fmt::format("ssh-keygen -R '[{}]:{}'", host, port);
-  const std::string port_text = target.port ? fmt::format("{}", port) : "22 (or ~/.ssh/config's)";
+  const std::string port_text =
+      target.port ? fmt::format("{}", port) : "22 (or the port in ~/.ssh/config)";
   return fmt::format(fmt::runtime(remedy), fmt::arg("by_hand", by_hand),
                      fmt::arg("forget_key", forget_key), fmt::arg("host", host),
                      fmt::arg("port", port_text));
@@ -238,25 +241,24 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
   for (std::size_t i = 0; i < sshopt.size(); ++i) {
     const std::string& word = sshopt[i];
     if (std::ranges::any_of(word, is_control)) {
-      return bad_sshopt(word, "which has control characters");
+      return bad_sshopt(word, "which includes control characters");
     }
     if (word.size() < 2 || word[0] != '-' || word == "--") {
-      return bad_sshopt(word, "which is no option of ssh");
+      return bad_sshopt(word, "which is not an ssh option");
     }
     for (std::size_t letter = 1; letter < word.size(); ++letter) {
       if (unusable.contains(word[letter])) {
-        return bad_sshopt(word, "an option with which ssh cannot serve as a connection");
+        return bad_sshopt(word, "which prevents dex-lock from using the ssh connection");
       }
       if (!with_argument.contains(word[letter])) {
         continue;
       }
       if (word[letter] != 'o' && word.substr(letter + 1).starts_with(' ')) {
-        return bad_sshopt(word,
-                          "one word for an option and its value; write no quotes around "
-                          "both");
+        return bad_sshopt(
+            word, "which quotes an option and its value as one argument, although ssh needs two");
       }
       if (letter + 1 == word.size() && ++i == sshopt.size()) {
-        return bad_sshopt(word, "an option whose value is missing");
+        return bad_sshopt(word, "an option that is missing its value");
       }
       break;
     }
@@ -309,40 +311,40 @@ Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end, std::strin
   const std::string said = in_brackets(last_words(printed, end.error_text));
   const std::string by_hand = fill_in("`{by_hand}`", target);
   if (!end.why.empty()) {
-    return {Errc::no_quorum, fmt::format("{}: the connection was given up: {}{}; check with {}",
+    return {Errc::no_quorum, fmt::format("{}: the connection was dropped: {}{}; check with {}",
                                          server, printable(end.why), said, by_hand)};
   }
   if (end.signal != 0) {
     return {Errc::no_quorum,
-            fmt::format("{}: ssh was killed by signal {} (SIG{}); find out who stopped it", server,
-                        end.signal, signal_name(end.signal))};
+            fmt::format("{}: ssh was killed by signal {} (SIG{}); find out what sent the signal",
+                        server, end.signal, signal_name(end.signal))};
   }
   if (end.exit_status == kSshOwnFailure) {
     if (auto explained = explain_own_failure(target, server, end.error_text)) {
       return *std::move(explained);
     }
     return {Errc::no_quorum,
-            fmt::format("{}: ssh failed{}; see what {} says", server, said, by_hand)};
+            fmt::format("{}: ssh failed{}; check the output of {}", server, said, by_hand)};
   }
   if (end.exit_status == kShellCannotExec || end.exit_status == kShellNotFound) {
-    return {
-        Errc::bad_config,
-        fmt::format("{}: a program is missing there{}; the login needs a plain shell and /bin/sh",
-                    server, said)};
+    return {Errc::bad_config, fmt::format("{}: a required program is missing on the server{}; the "
+                                          "account needs a plain shell and /bin/sh",
+                                          server, said)};
   }
   if (end.exit_status == 0) {
     return {Errc::no_quorum,
-            fmt::format("{}: the other side ended the connection{}; see what {} says", server, said,
-                        by_hand)};
+            fmt::format("{}: the server closed the connection{}; check the output of {}", server,
+                        said, by_hand)};
   }
   if (end.exit_status < 0) {
     return {Errc::no_quorum,
-            fmt::format("{}: ssh ended, nobody knows how{}; let this program wait for its children",
+            fmt::format("{}: ssh exited with an unknown status{}; make sure that this program does "
+                        "not ignore SIGCHLD or reap child processes elsewhere",
                         server, said)};
   }
   return {Errc::no_quorum,
-          fmt::format("{}: the command there ended with status {}{}; see what {} says", server,
-                      end.exit_status, said, by_hand)};
+          fmt::format("{}: the remote command exited with status {}{}; check the output of {}",
+                      server, end.exit_status, said, by_hand)};
 }
 
 LoginRefusal login_refusal(std::string_view error_text) {
@@ -369,9 +371,11 @@ Error explain_login_pause(const SshTarget& target, std::string_view error_text,
 std::string explain_silence(const SshTarget& target, std::string_view printed,
                             std::string_view error_text) {
   const std::string words = last_words(printed, error_text);
-  return fmt::format("{}; see where {} hangs: a login file there may start another program",
-                     words.empty() ? "" : fmt::format(", it says '{}'", words),
-                     fill_in("`{by_hand} true`", target));
+  return fmt::format(
+      "{}; check where {} hangs, because a login script on the server may be starting another "
+      "program",
+      words.empty() ? "" : fmt::format(" (its last output was '{}')", words),
+      fill_in("`{by_hand} true`", target));
 }
 
 }  // namespace dexlock

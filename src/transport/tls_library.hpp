@@ -6,9 +6,10 @@
 
 namespace dexlock {
 
-constexpr Plugin kTlsPlugin{.file = "libdexlock_tls.so",
-                            .purpose = "TLS",
-                            .remedy = "install the package dex-lock or all of the build"};
+constexpr Plugin kTlsPlugin{
+    .file = "libdexlock_tls.so",
+    .purpose = "TLS",
+    .remedy = "install the dex-lock package, or install all files of the build"};
 constexpr const char* kTlsPluginMake = "dexlock_tls_make";
 
 using TlsMakeFunction = void (*)(TlsSide side, const TlsFiles& files, Result<TlsContext>& made);

@@ -59,10 +59,11 @@ Result<ConfigTexts> read_texts(const path& dir, bool required) {
   for (const auto& [name, text] : files) {
     if (!*text && (is_ours || name == kServersFile)) {
       if (const auto misnamed = misnamed_file(dir, name)) {
-        return refuse_config(*misnamed,
-                             fmt::format("is not read under this name; call it {}, or remove it "
-                                         "if nobody needs it",
-                                         name));
+        return refuse_config(
+            *misnamed,
+            fmt::format(
+                "is ignored because of its name; rename it to {}, or remove it if it is not needed",
+                name));
       }
     }
   }
@@ -75,22 +76,21 @@ Result<void> add_server(const path& file, std::string_view word,
   if (!entry) {
     const bool is_list = word.find_first_of(",;") != std::string_view::npos;
     return refuse_config(
-        file,
-        entry.error().text + (is_list ? "; between servers stand blanks and nothing else" : ""));
+        file, entry.error().text + (is_list ? "; separate the servers with spaces only" : ""));
   }
   const auto same = std::ranges::find_if(
       servers, [&](const ServerEntry& other) { return is_same_place(other, *entry); });
   if (same != servers.end()) {
-    return refuse_config(
-        file,
-        fmt::format(
-            "lock server {} stands there twice{}; one server must have one "
-            "vote, remove one of them",
-            quoted_text(same->shown),
-            same->shown == entry->shown ? "" : fmt::format(" (also as {})", quoted_text(word))));
+    return refuse_config(file, fmt::format("lock server {} is listed twice{}; remove one of the "
+                                           "entries, because each server has only one vote",
+                                           quoted_text(same->shown),
+                                           same->shown == entry->shown
+                                               ? ""
+                                               : fmt::format(" (also as {})", quoted_text(word))));
   }
   if (servers.size() == kServersMax) {
-    return refuse_config(file, fmt::format("more than {} servers; 3 or 5 are usual", kServersMax));
+    return refuse_config(
+        file, fmt::format("lists more than {} servers; most groups have 3 or 5", kServersMax));
   }
   servers.push_back(std::move(*entry));
   return {};
@@ -117,8 +117,8 @@ Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_vie
   }
   if (servers.empty()) {
     return refuse_config(file,
-                         "is blank; write the lock servers into it, separated by blanks, or remove "
-                         "the configuration to use this machine's own store");
+                         "is empty; list the lock servers in it, separated by spaces, or remove "
+                         "the configuration to use local locks");
   }
   return servers;
 }
@@ -145,8 +145,9 @@ Result<std::vector<std::string>> parse_sshopt(const path& file, std::string_view
 }
 
 constexpr std::string_view kKnownOptions =
-    "known are: allow_unsynced_store yes|no, fast_ballots yes|no, tls_certificate FILE, tls_key "
-    "FILE, tls_authority FILE, etcd_user_file FILE, etcd_prefix PREFIX, etcd_idle DURATION";
+    "the valid options are: allow_unsynced_store yes|no, fast_ballots yes|no, tls_certificate "
+    "FILE, tls_key FILE, tls_authority FILE, etcd_user_file FILE, etcd_prefix PREFIX, etcd_idle "
+    "DURATION";
 
 // A number of days may be more than a duration elsewhere.
 Result<std::chrono::seconds> parse_idle(std::string_view value) {
@@ -167,7 +168,7 @@ Result<void> set_option(std::string_view key, std::string_view value, Config& co
                                    std::pair("fast_ballots", &config.fast_ballots)}) {
     if (key == name) {
       if (value != "yes" && value != "no") {
-        return fail(Errc::bad_config, "its value must be yes or no");
+        return fail(Errc::bad_config, "the value must be yes or no");
       }
       *flag = value == "yes";
       return {};
@@ -184,12 +185,12 @@ Result<void> set_option(std::string_view key, std::string_view value, Config& co
   }
   if (key == "etcd_prefix") {
     if (!value.starts_with('/') || !value.ends_with('/') || value.contains('#')) {
-      return fail(Errc::bad_config, "it must begin and end with / and contain no #");
+      return fail(Errc::bad_config, "the prefix must begin and end with / and must not contain #");
     }
     if (is_ambiguous_prefix(value)) {
       return fail(Errc::bad_config,
-                  "none of its parts may be lock, beat, wait, mark or past: its keys could be "
-                  "those of a shorter prefix");
+                  "the prefix must not have a component named lock, beat, wait, mark or past, "
+                  "because its keys could collide with the keys of a shorter prefix");
     }
     config.etcd_prefix = value;
     return {};
@@ -220,10 +221,10 @@ Result<void> parse_options(const path& file, std::string_view text, Config& conf
       return refuse_config(file, line, fmt::format("{}; {}", why, kKnownOptions));
     };
     if (words->size() != 2) {
-      return refuse_line("a key and its value must stand there");
+      return refuse_line("expected a key and a value");
     }
     if (std::ranges::find(seen, words->front()) != seen.end()) {
-      return refuse_line("the key stands there twice");
+      return refuse_line("the key is set twice");
     }
     seen.push_back(words->front());
     if (const auto done = set_option(words->front(), words->back(), config); !done) {
@@ -241,10 +242,10 @@ Result<void> check_tls(const path& dir, const Config& config) {
   const TlsFiles& files = config.tls;
   if (tls != config.servers.end() &&
       (files.certificate.empty() || files.key.empty() || files.authority.empty())) {
-    return refuse_config(
-        dir / "options",
-        fmt::format("lock server {} needs tls_certificate, tls_key and tls_authority there",
-                    quoted_text(tls->shown)));
+    return refuse_config(dir / "options",
+                         fmt::format("lock server {} needs tls_certificate, tls_key and "
+                                     "tls_authority to be set in this file",
+                                     quoted_text(tls->shown)));
   }
   return {};
 }
@@ -257,16 +258,17 @@ Result<void> check_etcd(const path& dir, const Config& config) {
   }
   if (config.servers.size() > 1) {
     return refuse_config(dir / "lock_servers",
-                         fmt::format("{} is a cluster by itself; write all its endpoints into one "
-                                     "entry and no other servers beside it",
+                         fmt::format("{} is an etcd cluster and cannot be combined with other "
+                                     "servers; list all of its endpoints in one entry",
                                      quoted_text(etcd->shown)));
   }
   if (etcd->etcd_tls &&
       (config.tls.authority.empty() || config.tls.certificate.empty() != config.tls.key.empty())) {
-    return refuse_config(dir / "options",
-                         fmt::format("lock server {} needs tls_authority there, and tls_key with "
-                                     "tls_certificate where it wants one",
-                                     quoted_text(etcd->shown)));
+    return refuse_config(
+        dir / "options",
+        fmt::format("lock server {} needs tls_authority to be set in this file; if it requires a "
+                    "client certificate, set both tls_certificate and tls_key as well",
+                    quoted_text(etcd->shown)));
   }
   return {};
 }
@@ -278,16 +280,18 @@ void add_warnings(Config& config) {
     config.warnings.push_back(single_server_warning(config.servers.front()));
   }
   if (count % 2 == 0) {
-    config.warnings.push_back(fmt::format(
-        "{} lock servers: an even number survives no more failures than {}; use an odd number",
-        count, count - 1));
+    config.warnings.push_back(
+        fmt::format("{} lock servers: this group tolerates no more failures than a group of {}; "
+                    "use an odd number of servers",
+                    count, count - 1));
   }
 }
 
 Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
   if (!texts.lock_servers) {
-    return refuse_config(dir / "lock_servers",
-                         "is missing; write the lock servers into it, separated by blanks");
+    return refuse_config(
+        dir / "lock_servers",
+        "is missing; create it and list the lock servers in it, separated by spaces");
   }
   Config config;
   std::error_code ignored;
@@ -332,8 +336,9 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
 }  // namespace
 
 std::string single_server_warning(const ServerEntry& server) {
-  return fmt::format("only one lock server ({}): while it is down nobody gets a lock; use 3",
-                     quoted_text(server.shown));
+  return fmt::format(
+      "only one lock server ({}): no lock can be acquired while it is down; use 3 servers",
+      quoted_text(server.shown));
 }
 
 Result<Config> embedded_config() {
@@ -365,13 +370,13 @@ Result<Config> explicit_config(const ConfigPlaces& places) {
   const path& dir = *places.explicit_dir;
   if (dir.empty()) {
     return fail(Errc::bad_config,
-                "DEXLOCK_CONF is set but empty; unset it or let it name a directory");
+                "DEXLOCK_CONF is set but empty; unset it or set it to a directory");
   }
   std::error_code error;
   if (!std::filesystem::is_directory(dir, error)) {
-    return fail(Errc::bad_config,
-                fmt::format("DEXLOCK_CONF names {}: {}; correct or unset it",
-                            quoted_text(dir.native()), error ? error.message() : "no directory"));
+    return fail(Errc::bad_config, fmt::format("DEXLOCK_CONF is set to {}: {}; correct or unset it",
+                                              quoted_text(dir.native()),
+                                              error ? error.message() : "not a directory"));
   }
   auto texts = read_texts(dir, !places.servers);
   if (!texts) {
@@ -412,9 +417,11 @@ Result<Config> first_config(const ConfigPlaces& places) {
       return config_from(dir, *texts);
     }
     if (const auto misplaced = misplaced_list(places, dir); misplaced && !places.servers) {
-      return refuse_config(*misplaced, fmt::format("is not read there; move it to {}, or remove it "
-                                                   "if nobody needs it",
-                                                   quoted_text(dir.native(), dir.native().size())));
+      return refuse_config(
+          *misplaced,
+          fmt::format(
+              "is ignored in this location; move it to {}, or remove it if it is not needed",
+              quoted_text(dir.native(), dir.native().size())));
     }
   }
   if (places.servers) {

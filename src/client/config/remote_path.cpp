@@ -18,12 +18,12 @@ std::string_view path_fault(std::string_view text) {
   if (text.starts_with(kName)) {
     const auto next = text.find_first_not_of(' ', kName.size());
     if (next != std::string_view::npos && (text[next] == '=' || text[next] == ':')) {
-      return "write the directory alone, without `remote_path=` before it";
+      return "write only the directory, without `remote_path=` before it";
     }
   }
   const bool is_drive = text.size() > 2 && text[1] == ':' && (text[2] == '\\' || text[2] == '/');
   if (is_drive || text.starts_with("\\\\")) {
-    return "this is a path of Windows; write one of the lock servers, as in /srv/locks";
+    return "this is a Windows path; specify a directory on the lock servers, such as /srv/locks";
   }
   return {};
 }
@@ -37,9 +37,9 @@ Result<RemotePath> parse_remote_path_file(const std::filesystem::path& file,
     return std::unexpected(lines.error());
   }
   if (lines->size() != 1) {
-    return refuse_config(file, lines->empty()
-                                   ? "is blank; write one directory into it or remove the file"
-                                   : "has more than one line; write one directory into it");
+    return refuse_config(
+        file, lines->empty() ? "is empty; put one directory path in it, or remove the file"
+                             : "has more than one line; it must contain a single directory path");
   }
   const ConfigLine& line = lines->front();
   auto value = config_value(file, line);
@@ -67,8 +67,8 @@ Result<RemotePath> parse_remote_path_file(const std::filesystem::path& file,
   }
   if (path->ends_with('/') && found.literal.starts_with(*path)) {
     return refuse_config(file, line,
-                         "remove the / at the end of the directory: older versions take the "
-                         "comment for a directory inside it");
+                         "remove the / at the end of the path, because older versions of dex-lock "
+                         "would read the comment as a subdirectory");
   }
   return found;
 }
@@ -82,21 +82,21 @@ Result<std::string> parse_remote_path(std::string_view text) {
     path.remove_prefix(std::min(path.find_first_not_of('/', 1), path.size()));
   }
   if (path.empty()) {
-    return refuse_path("it is empty; name a directory, as in .dex-lock");
+    return refuse_path("it is empty; specify a directory, such as .dex-lock");
   }
   if (path.size() > kRemotePathBytesMax) {
-    return refuse_path(fmt::format("longer than {} bytes", kRemotePathBytesMax));
+    return refuse_path(fmt::format("it is longer than {} bytes", kRemotePathBytesMax));
   }
   if (std::ranges::any_of(path, is_control)) {
-    return refuse_path("control bytes are not allowed in it");
+    return refuse_path("it must not contain control characters");
   }
   if (path.front() == '-') {
-    return refuse_path("it must not begin with -; write ./ before it");
+    return refuse_path("it must not begin with -; put ./ in front of it");
   }
   if (path.front() == '~') {
     return refuse_path(
-        "~ stands only for the own login directory, as in ~/locks; write / or ./ "
-        "before anything else");
+        "~ can only refer to the login user's home directory, as in ~/locks; start any other path "
+        "with / or ./");
   }
   return std::string(path);
 }

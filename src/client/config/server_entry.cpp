@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kEntryBytesMax = 1024;  // longer than any host name, user and path in use
 
 constexpr std::string_view kForms =
-    "write HOST, USER@HOST, HOST:PORT, [V6ADDRESS]:PORT, ssh://USER@HOST:PORT/PATH, dir:/PATH, "
+    "use HOST, USER@HOST, HOST:PORT, [V6ADDRESS]:PORT, ssh://USER@HOST:PORT/PATH, dir:/PATH, "
     "unix:/PATH, tcp://HOST:PORT, tls://HOST:PORT or etcd://HOST:PORT,HOST:PORT,HOST:PORT";
 
 std::string lower_case(std::string_view text) {
@@ -97,10 +97,11 @@ Result<ServerEntry> parse_dir(std::string_view entry) {
 
 std::string user_fault(std::string_view user) {
   if (user.empty()) {
-    return "the user before @ is empty";
+    return "the user name before @ is empty";
   }
   if (user.front() == '-' || user.back() == '\\' || !consists_of(user, "._+@\\-")) {
-    return "the user before @ must be letters, digits and . _ + - and not begin with -";
+    return "the user name before @ may contain only letters, digits and . _ + - and must not begin "
+           "with -";
   }
   return "";
 }
@@ -122,7 +123,7 @@ Result<ServerEntry> parse_ssh(std::string_view entry, std::string_view target, s
   }
   const auto split = split_host_port(host_text);
   if (!split) {
-    return refuse(entry, fmt::format("cannot be read; {}", kForms));
+    return refuse(entry, fmt::format("invalid address; {}", kForms));
   }
   if (const auto fault = host_fault(split->host, split->bracketed); !fault.empty()) {
     return refuse(entry, fmt::format("{}; {}", fault, kForms));
@@ -130,12 +131,14 @@ Result<ServerEntry> parse_ssh(std::string_view entry, std::string_view target, s
   if (split->port) {
     out.port = parse_port(*split->port);
     if (!out.port && split->port->contains(':')) {
-      return refuse(entry, "an IPv6 address must stand in brackets, as in [::1] or [::1]:22");
+      return refuse(entry, "an IPv6 address must be enclosed in brackets, as in [::1] or [::1]:22");
     }
     if (!out.port) {
-      return refuse(entry, fmt::format("port {} is no number from 1 to {}; a directory is written "
-                                       "as in ssh://HOST/PATH",
-                                       quoted_text(*split->port), kPortMax));
+      return refuse(
+          entry,
+          fmt::format(
+              "port {} is not a number from 1 to {}; to specify a directory, use ssh://HOST/PATH",
+              quoted_text(*split->port), kPortMax));
     }
   }
   out.user_host += split->host;
@@ -176,7 +179,7 @@ Result<ServerEntry> parse_etcd(std::string_view entry, bool tls) {
     const auto split = split_host_port(endpoint);
     const auto port = split && split->port ? parse_port(*split->port) : std::nullopt;
     if (!port || !host_fault(split->host, split->bracketed).empty()) {
-      return refuse(entry, "an etcd cluster is written etcd://HOST:PORT,HOST:PORT,HOST:PORT");
+      return refuse(entry, "specify an etcd cluster as etcd://HOST:PORT,HOST:PORT,HOST:PORT");
     }
     out.endpoints.emplace_back(endpoint);
     if (comma == rest.size()) {
@@ -196,15 +199,15 @@ bool is_same_place(const ServerEntry& a, const ServerEntry& b) {
 
 Result<ServerEntry> parse_server_entry(std::string_view text) {
   if (text.size() > kEntryBytesMax) {
-    return refuse(text, fmt::format("longer than {} bytes", kEntryBytesMax));
+    return refuse(text, fmt::format("the entry is longer than {} bytes", kEntryBytesMax));
   }
   if (std::ranges::any_of(text, is_control)) {
-    return refuse(text, "control bytes are not allowed in it");
+    return refuse(text, "the entry must not contain control characters");
   }
   if (!text.starts_with("etcd") && is_list(text)) {
     return refuse(text,
-                  "this is more than one; write blanks between lock servers, no commas and "
-                  "no quotes");
+                  "this entry contains more than one server; separate lock servers with spaces, "
+                  "without commas or quotes");
   }
   const std::string scheme = scheme_of(text);
   if (scheme == "dir") {
@@ -229,7 +232,7 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
     return parse_etcd(text, scheme == "etcds");
   }
   if (!scheme.empty() || text.contains("://")) {
-    return refuse(text, fmt::format("unknown kind of server; {}", kForms));
+    return refuse(text, fmt::format("unknown server type; {}", kForms));
   }
   if (const std::string meant = with_slashes(text); !meant.empty()) {
     return refuse(text, "two slashes are missing; write " + meant);

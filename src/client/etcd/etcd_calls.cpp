@@ -139,12 +139,12 @@ std::optional<EtcdTrouble> EtcdCalls::fault_in(const EtcdOutcome& outcome, const
                                                std::int64_t floor) const {
   if (cluster_ != 0 && outcome.cluster != cluster_) {
     return EtcdTrouble{Kind::stranger, "is etcd cluster " + cluster_text(outcome.cluster) +
-                                           ", but its locks were made in cluster " +
+                                           ", but its locks were created in cluster " +
                                            cluster_text(cluster_)};
   }
   if (outcome.revision > 0 && outcome.revision < floor) {
     return EtcdTrouble{Kind::went_back, "it is at revision " + std::to_string(outcome.revision) +
-                                            ", and was at " + std::to_string(floor)};
+                                            ", but was previously at " + std::to_string(floor)};
   }
   const auto is_odd = [&](const EtcdKeyValue& kv) {
     return kv.mod_revision <= 0 || kv.mod_revision > outcome.revision;
@@ -156,8 +156,7 @@ std::optional<EtcdTrouble> EtcdCalls::fault_in(const EtcdOutcome& outcome, const
                    std::ranges::any_of(outcome.ranges, [&](const auto& kvs) {
                      return std::ranges::any_of(kvs, is_odd);
                    });
-  return odd ? std::optional(EtcdTrouble{Kind::unknown, "an answer that cannot be understood"})
-             : std::nullopt;
+  return odd ? std::optional(EtcdTrouble{Kind::unknown, "invalid response"}) : std::nullopt;
 }
 
 bool EtcdCalls::is_credible(const EtcdNews& news) const {
@@ -241,7 +240,7 @@ void EtcdCalls::on_signed_in(std::size_t asked, const std::expected<bool, EtcdTr
   }
   EtcdTrouble trouble = done.error();
   if (trouble.kind == Kind::denied && options_.password.ends_with(' ')) {
-    trouble.text += ", and the password in etcd_user_file ends in a blank";
+    trouble.text += ", and the password in etcd_user_file ends with whitespace";
   }
   const bool elsewhere = is_of_endpoint(trouble.kind);
   hopeless_ = elsewhere ? hopeless_ + 1 : 0;

@@ -23,7 +23,7 @@ constexpr std::size_t kRememberedBytesMax = 64;
 Result<std::string> text_in(const std::filesystem::path& file) {
   auto content = read_config_file(file);
   if (content && !*content) {
-    return refuse_config(file, "is missing; options names it");
+    return refuse_config(file, "is missing, but the options file refers to it");
   }
   return content ? Result<std::string>(std::move(**content))
                  : std::unexpected(std::move(content.error()));
@@ -67,7 +67,7 @@ Result<EtcdAccess> read_etcd_access(std::vector<std::string> endpoints, const Tl
     const std::string line = text->substr(0, text->find('\n'));
     const auto colon = line.find(':');
     if (colon == std::string::npos || colon == 0) {
-      return refuse_config(user_file, "write NAME:PASSWORD into its first line");
+      return refuse_config(user_file, "the first line must be NAME:PASSWORD");
     }
     access.user = line.substr(0, colon);
     access.password = line.substr(colon + 1);

@@ -11,8 +11,8 @@ namespace dexlock {
 Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context&,
                                                        const EtcdService::Options&) {
   return fail(Errc::bad_config,
-              "etcd: a program that is linked statically cannot talk to etcd; use the Debian "
-              "package, or a build with DEXLOCK_ETCD");
+              "etcd: a statically linked program cannot connect to etcd; use the Debian package, "
+              "or a build with DEXLOCK_ETCD");
 }
 #else
 Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context& loop,

@@ -118,7 +118,7 @@ class EtcdLink final : public Link {
       requests_->ask(where, name, request, std::move(handler));
     } else {
       post([handler = std::move(handler), shown = options_.shown] {
-        handler(Fault{FaultKind::not_member, shown + ": serves another group"});
+        handler(Fault{FaultKind::not_member, shown + ": belongs to another group"});
       });
     }
   }
@@ -205,7 +205,7 @@ class EtcdLink final : public Link {
   [[nodiscard]] EtcdKeys keys_of(const std::string& name) const { return {options_.prefix, name}; }
 
   [[nodiscard]] Told cannot_tell() const {
-    return Fault{FaultKind::refused, options_.shown + ": this server cannot tell"};
+    return Fault{FaultKind::refused, options_.shown + ": this server does not support the query"};
   }
   [[nodiscard]] Told quiet_of(const EtcdOutcome& outcome) const {
     const auto latest = latest_sign_of(outcome);
@@ -264,7 +264,7 @@ class EtcdLink final : public Link {
     read_access([this](const Result<EtcdAccess>& found) {
       if (const auto access = settled(found); access && *access != access_) {
         down(
-            {Errc::no_quorum, options_.shown + ": connecting again with what is in its files now"});
+            {Errc::no_quorum, options_.shown + ": reconnecting with the updated credential files"});
       }
     });
   }
@@ -286,8 +286,8 @@ class EtcdLink final : public Link {
   void look_at_version(std::function<void()> then) {
     calls_->status(calls_->endpoint(), [this, then = std::move(then)](const auto& status) {
       if (status && is_too_old(status->version)) {
-        down({Errc::bad_config, options_.shown + ": is etcd " + printable(status->version) +
-                                    "; etcd 3.4 or later is needed"});
+        down({Errc::bad_config, options_.shown + ": runs etcd " + printable(status->version) +
+                                    "; etcd 3.4 or later is required"});
       } else {
         then();
       }
@@ -313,11 +313,12 @@ class EtcdLink final : public Link {
       const auto group = parse_etcd_group(kv.value);
       if (!group) {
         down({Errc::store_damaged,
-              options_.shown + ": its key " + group_key() + " is not what this program writes"});
+              options_.shown + ": its key " + group_key() + " is not in dex-lock's format"});
       } else if (group->cluster != cluster_text(cluster_)) {
-        down({Errc::bad_config, options_.shown + ": is etcd cluster " + cluster_text(cluster_) +
-                                    ", but its locks were made in cluster " + group->cluster +
-                                    " (restored from a snapshot?); see docs/etcd.md"});
+        down({Errc::bad_config,
+              options_.shown + ": is etcd cluster " + cluster_text(cluster_) +
+                  ", but its locks were created in cluster " + group->cluster +
+                  " (it may have been restored from a snapshot); see docs/etcd.md"});
       } else {
         group_ = *group;
         group_revision_ = kv.mod_revision;
@@ -337,17 +338,19 @@ class EtcdLink final : public Link {
       for (const auto& endpoint : endpoints) {
         const bool known = endpoint.trouble.empty();
         if (known && endpoint.cluster != cluster_text(cluster_)) {
-          down({Errc::bad_config, options_.shown + ": " + endpoint.name + " is of etcd cluster " +
-                                      endpoint.cluster + ", others of cluster " +
+          down({Errc::bad_config, options_.shown + ": " + endpoint.name +
+                                      " belongs to etcd cluster " + endpoint.cluster +
+                                      ", but other endpoints belong to cluster " +
                                       cluster_text(cluster_) + "; correct lock_servers"});
           return;
         }
         same += known ? 1 : 0;
       }
       if (same < majority(endpoints.size())) {
-        down({Errc::no_quorum, options_.shown + ": its locks cannot be made before most of the " +
-                                   std::to_string(endpoints.size()) + " endpoints have answered; " +
-                                   std::to_string(same) + " do"});
+        down({Errc::no_quorum,
+              options_.shown + ": cannot initialize the locks until a majority of the " +
+                  std::to_string(endpoints.size()) +
+                  " endpoints respond; the number responding is " + std::to_string(same)});
         return;
       }
       write_group(then);

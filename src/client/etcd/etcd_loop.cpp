@@ -38,7 +38,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
       resolver_.async_resolve(host, port, asio::ip::resolver_base::numeric_service,
                               [self = shared_from_this()](const error_code& ec, const auto& found) {
                                 if (ec || self->ended_) {
-                                  self->end("its name cannot be resolved: " + ec.message());
+                                  self->end("cannot resolve the host name: " + ec.message());
                                   return;
                                 }
                                 asio::async_connect(self->socket_, found,
@@ -48,7 +48,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
                               });
     } catch (const boost::system::system_error& error) {  // no thread to be had for it
       asio::post(loop_, [self = shared_from_this(), why = error.code().message()] {
-        self->end("its name cannot be resolved: " + why);
+        self->end("cannot resolve the host name: " + why);
       });
     }
   }
@@ -103,7 +103,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
                                 return;
                               }
                               if (ec) {
-                                self->end("the connection has ended: " + ec.message());
+                                self->end("the connection was closed: " + ec.message());
                                 return;
                               }
                               self->handlers_.on_bytes({self->chunk_.data(), got});
@@ -116,7 +116,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
                       [self = shared_from_this()](const error_code& ec, std::size_t) {
                         self->sending_ = std::exchange(self->queued_, {});
                         if (ec) {
-                          self->end("the connection has ended: " + ec.message());
+                          self->end("the connection was closed: " + ec.message());
                         } else if (!self->ended_ && !self->sending_.empty()) {
                           self->send_rest();
                         }

@@ -10,14 +10,16 @@ std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
   switch (trouble.kind) {
     case EtcdTrouble::Kind::denied:
     case EtcdTrouble::Kind::signed_out:
-      return "does not permit this (" + reason + "); its user needs to read and write " + of.prefix;
+      return "permission denied (" + reason + "); the etcd user needs read and write access to " +
+             of.prefix;
     case EtcdTrouble::Kind::untrusted:
-      return "no trust between it and this client (" + reason + "); look at the certificates";
+      return "certificate verification failed (" + reason +
+             "); check the client and server certificates";
     case EtcdTrouble::Kind::full:
-      return "out of space (" + reason + "); compact, defragment and disarm its alarm";
+      return "out of space (" + reason + "); compact and defragment etcd, then disarm its alarm";
     case EtcdTrouble::Kind::refused:
     case EtcdTrouble::Kind::no_lease:
-      return "refuses the request (" + reason + "); etcd 3.4 or later is needed";
+      return "rejected the request (" + reason + "); etcd 3.4 or later is required";
     case EtcdTrouble::Kind::went_back:
       return "was restored from a snapshot (" + reason + "); see docs/etcd.md";
     case EtcdTrouble::Kind::stranger:
@@ -26,8 +28,8 @@ std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
       break;
   }
   // TLS 1.3 has no better word for a certificate that the server does not take.
-  return (of.tls ? "no endpoint answers, or none takes this client's certificate ("
-                 : "no endpoint answers (") +
+  return (of.tls ? "no endpoint responds, or none accepts this client's certificate ("
+                 : "no endpoint responds (") +
          reason + ")";
 }
 

@@ -94,10 +94,11 @@ std::optional<std::string> GroupMembers::advice() const {
   if (instead) {
     std::ranges::sort(*instead);
   }
-  return instead ? std::optional(fmt::format("the group of lock servers has other members now; "
-                                             "{} should say: {}",
-                                             source_, fmt::join(*instead, " ")))
-                 : std::nullopt;
+  return instead
+             ? std::optional(fmt::format(
+                   "the members of the group of lock servers have changed; update {} to list: {}",
+                   source_, fmt::join(*instead, " ")))
+             : std::nullopt;
 }
 
 std::optional<std::string> GroupMembers::news() const {

@@ -39,9 +39,10 @@ std::optional<std::string> KnownPlaces::news() const {
   if (!before || *before == place_) {
     return std::nullopt;
   }
-  return "other locks than before on the same lock servers: this host now uses those in " + place_ +
-         ", and used those in " + *before +
-         ". Hosts that use different ones can hold the same lock at the same time: unless you want "
+  return "this host has switched to a different set of locks on the same lock servers: it now "
+         "uses " +
+         place_ + " instead of " + *before +
+         ". Hosts that use different sets can hold the same lock at the same time. Unless you want "
          "two sets of locks, give every host the same configuration";
 }
 

@@ -60,7 +60,7 @@ Fitness make_directory(const path& dir) {
     return {};
   }
   return std::unexpected(
-      Unfit{fmt::format("{} cannot be made: {}", quoted_text(dir.native()), errno_text(error)),
+      Unfit{fmt::format("cannot create {}: {}", quoted_text(dir.native()), errno_text(error)),
             is_lasting(error)});
 }
 
@@ -83,22 +83,21 @@ Fitness check_own(const path& dir, uid_t uid, mode_t forbidden) {
   const std::string shown = quoted_text(dir.native());
   struct stat status {};
   if (::stat(dir.c_str(), &status) != 0) {
-    return unfit(fmt::format("{} cannot be used: {}", shown, errno_text(errno)));
+    return unfit(fmt::format("cannot use {}: {}", shown, errno_text(errno)));
   }
   if (!S_ISDIR(status.st_mode)) {
-    return unfit(fmt::format("{} is no directory; remove it", shown));
+    return unfit(fmt::format("{} is not a directory; remove it", shown));
   }
   if (status.st_uid != uid) {
-    return unfit(
-        fmt::format("{} belongs to user {}, not to this user ({}); remove it or give it "
-                    "back with chown",
-                    shown, status.st_uid, uid));
+    return unfit(fmt::format(
+        "{} belongs to user {}, not to this user ({}); remove it or change its owner with chown",
+        shown, status.st_uid, uid));
   }
   if ((status.st_mode & forbidden) != 0) {
-    return unfit(fmt::format("other users have rights to {}; chmod 700 it", shown));
+    return unfit(fmt::format("other users have access to {}; run chmod 700 on it", shown));
   }
   if (::faccessat(AT_FDCWD, dir.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) != 0) {
-    return unfit(fmt::format("{} cannot be written: {}; repair that", shown, errno_text(errno)));
+    return unfit(fmt::format("cannot write to {}: {}; make it writable", shown, errno_text(errno)));
   }
   return {};
 }
@@ -107,7 +106,7 @@ Fitness prepare(const path& dir, const LocalPlaces& places) {
   const path existing = nearest_existing(dir);
   if (places.is_on_network(existing)) {
     return std::unexpected(
-        Unfit{fmt::format("{} is on a network file system, where locking files is unsafe",
+        Unfit{fmt::format("{} is on a network file system, where file locking is unsafe",
                           quoted_text(existing.native())),
               true});
   }
@@ -125,8 +124,9 @@ Fitness prepare(const path& dir, const LocalPlaces& places) {
 Fitness check_private(const path& dir, uid_t uid) {
   struct stat status {};
   if (::lstat(dir.c_str(), &status) != 0 || S_ISLNK(status.st_mode)) {
-    return unfit(fmt::format("{} is a link, which may be a trap of another user; remove it",
-                             quoted_text(dir.native())));
+    return unfit(
+        fmt::format("{} is a symbolic link, which another user may have planted; remove it",
+                    quoted_text(dir.native())));
   }
   return check_own(dir, uid, kOthersMayAnything);
 }
@@ -168,12 +168,13 @@ std::string file_name_of(std::string machine) {
   return machine;
 }
 
-constexpr std::string_view kRemedy = "or set DEXLOCK_STATE to a local directory of this user";
+constexpr std::string_view kRemedy =
+    "or set DEXLOCK_STATE to a local directory that this user owns";
 
 Result<LocalPaths> paths_below(const path& base) {
   LocalPaths paths{.state_dir = base / "state", .store_dir = base / "store"};
   if (auto made = make_directory(paths.state_dir); !made) {
-    return fail(Errc::io, fmt::format("{}; repair that {}", made.error().why, kRemedy));
+    return fail(Errc::io, fmt::format("{}; fix the problem {}", made.error().why, kRemedy));
   }
   return paths;
 }
@@ -183,19 +184,19 @@ Result<LocalPaths> explicit_paths(const LocalPlaces& places) {
   // A relative one would be another store in every working directory.
   if (!dir.is_absolute()) {
     return fail(Errc::bad_config,
-                fmt::format("DEXLOCK_STATE {} is no absolute path; correct or unset it",
+                fmt::format("DEXLOCK_STATE {} is not an absolute path; correct or unset it",
                             quoted_text(dir.native())));
   }
   std::error_code error;
   if (std::filesystem::exists(dir, error) && !std::filesystem::is_directory(dir, error)) {
-    return fail(
-        Errc::bad_config,
-        fmt::format("DEXLOCK_STATE {} is no directory, and must be one; correct or unset it",
-                    quoted_text(dir.native())));
+    return fail(Errc::bad_config,
+                fmt::format("DEXLOCK_STATE {} is not a directory; correct or unset it",
+                            quoted_text(dir.native())));
   }
   if (const auto ready = prepare(dir, places); !ready) {
-    return fail(Errc::bad_config,
-                fmt::format("DEXLOCK_STATE: {}; correct that or unset it", ready.error().why));
+    return fail(
+        Errc::bad_config,
+        fmt::format("DEXLOCK_STATE: {}; fix the problem or unset the variable", ready.error().why));
   }
   return paths_below(dir);
 }
@@ -219,7 +220,7 @@ Result<LocalPaths> local_paths_in(const LocalPlaces& places) {
     why = ready.error().why;
   }
   if (const auto ready = prepare_temporary(places); !ready) {
-    return fail(Errc::io, fmt::format("no place for local files: {}, and {} {}", why,
+    return fail(Errc::io, fmt::format("cannot find a directory for local state: {}, and {} {}", why,
                                       ready.error().why, kRemedy));
   }
   return paths_below(temporary_dir(places) / places.machine);

@@ -25,8 +25,8 @@ constexpr int kLooksMax = 10;  // at a process that calls exec at the same momen
 
 std::unexpected<Error> no_owner(std::string_view why) {
   return fail(Errc::bad_argument,
-              fmt::format("this call has no owner: {}; set DEXLOCK_OWNER (or --owner) to a name "
-                          "that only this job uses, or use dex-lock run",
+              fmt::format("cannot determine the lock owner for this call: {}; set DEXLOCK_OWNER "
+                          "(or --owner) to a name that only this job uses, or use dex-lock run",
                           why));
 }
 
@@ -41,8 +41,9 @@ Result<std::string> realm_text() {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
   });
   if (boot.empty()) {
-    return fail(Errc::io,
-                "the kernel's boot id cannot be read; is /proc mounted? use dex-lock run");
+    return fail(
+        Errc::io,
+        "cannot read the kernel's boot ID; check that /proc is mounted, or use dex-lock run");
   }
   return boot + "-" + pid_namespace();
 }
@@ -63,8 +64,8 @@ struct Ancestor {
 
 std::string invisible_text(pid_t pid) {
   const bool is_alive = ::kill(pid, 0) == 0 || errno == EPERM;
-  return is_alive ? fmt::format("its caller, process {}, is hidden in /proc", pid)
-                  : "its caller has ended meanwhile";
+  return is_alive ? fmt::format("the calling process {} is hidden in /proc", pid)
+                  : "the calling process has exited";
 }
 
 // The parent of `child`. Everything is read between two looks at `child` that show the same parent,
@@ -80,14 +81,14 @@ Result<Ancestor> parent_of(const ProcessStat& child) {
     const auto child_again = read_process_stat(child.pid);
     if (!child_again || !is_same_process(*child_again, child) ||
         child_again->parent != child.parent) {
-      return no_owner("its caller has ended meanwhile");
+      return no_owner("the calling process has exited");
     }
     if (parent_again && is_same_process(*parent_again, *parent) &&
         parent_again->flags == parent->flags && parent_again->command == parent->command) {
       return Ancestor{.stat = *parent, .program = std::move(program)};
     }
   }
-  return no_owner("its caller keeps changing");
+  return no_owner("the parent process keeps changing");
 }
 
 // fork copies the session and only setsid changes it, to one's own pid. A child in a session that
@@ -110,9 +111,10 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
   }
   for (int depth = 0; depth < kAncestorsMax; ++depth) {
     if (child->parent <= 1) {
-      return no_owner(child->parent == 1
-                          ? "its caller has ended meanwhile or is pid 1, which starts many jobs"
-                          : "its caller is outside this pid namespace");
+      return no_owner(
+          child->parent == 1
+              ? "the calling process has exited or is PID 1, which starts many unrelated jobs"
+              : "the calling process is outside this PID namespace");
     }
     const auto parent = parent_of(*child);
     if (!parent) {
@@ -121,22 +123,22 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
     const ProcessStat& stat = parent->stat;
     if (is_adopted(*child, stat)) {
       return no_owner(
-          fmt::format("its caller has ended meanwhile ({} adopted it)", process_text(stat)));
+          fmt::format("the calling process has exited (the parent is now {})", process_text(stat)));
     }
     if ((stat.flags & kKernelThread) != 0) {
-      return no_owner("the kernel started it");
+      return no_owner("this process was started by the kernel");
     }
     const bool was_started_by_exec = (stat.flags & kForkedWithoutExec) == 0;
     const ProgramRole role = role_of(parent->program);
     if (was_started_by_exec && role == ProgramRole::starter) {
-      return no_owner(fmt::format("{} starts jobs for many", process_text(stat)));
+      return no_owner(fmt::format("{} starts many unrelated jobs", process_text(stat)));
     }
     if (was_started_by_exec && (role == ProgramRole::ordinary || is_known(key_of(stat, realm)))) {
       return *parent;
     }
     child = stat;
   }
-  return no_owner(fmt::format("more than {} processes stand above it", kAncestorsMax));
+  return no_owner(fmt::format("this process has more than {} ancestors", kAncestorsMax));
 }
 
 Result<OwnerIdentity> named_owner(const std::string& name, const std::string& realm) {
@@ -146,8 +148,8 @@ Result<OwnerIdentity> named_owner(const std::string& name, const std::string& re
   };
   if (name.empty() || name.size() > kOwnerNameBytesMax || !std::ranges::all_of(name, is_allowed)) {
     return fail(Errc::bad_argument,
-                fmt::format("owner name {} is refused: use 1 to {} letters, digits and . _ : @ / "
-                            "+ - in DEXLOCK_OWNER or --owner",
+                fmt::format("invalid owner name {}: use 1 to {} letters, digits and . _ : @ / + - "
+                            "in DEXLOCK_OWNER or --owner",
                             quoted_text(name), kOwnerNameBytesMax));
   }
   std::string file_name = name;

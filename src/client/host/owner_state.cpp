@@ -57,7 +57,7 @@ Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
       const int fd = ::open(turn_file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
       if (fd < 0) {
         return fail(Errc::io, "cannot open " + turn_file_.string() + ": " + std::strerror(errno) +
-                                  "; make room or set DEXLOCK_STATE");
+                                  "; free disk space or set DEXLOCK_STATE");
       }
       turn_ = UniqueFd(fd);
     }
@@ -71,7 +71,7 @@ Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
       return fail(Errc::io, "cannot lock " + turn_file_.string() + ": " + std::strerror(errno));
     }
     if (elapsed_for_holder(began, now()) >= limit) {
-      return fail(Errc::store_busy, "another call of this owner is still under way");
+      return fail(Errc::store_busy, "another call by the same owner is still in progress");
     }
     ::nanosleep(&kPause, nullptr);
   }

@@ -40,7 +40,7 @@ const std::string& header() { return of_this_process<StateHeader>().text; }
 
 Error trouble(const fs::path& path, int error) {
   return Error{Errc::io, "cannot write the state file " + path.string() + ": " +
-                             std::strerror(error) + "; make room or set DEXLOCK_STATE"};
+                             std::strerror(error) + "; free disk space or set DEXLOCK_STATE"};
 }
 
 bool write_all(int fd, std::string_view text) {

@@ -71,7 +71,7 @@ class Observation final : public Election, private Connections::User {
 
   void on_read(const std::optional<Record>& record) {
     if (!record) {
-      note_trouble("too few lock servers answer");
+      note_trouble("too few lock servers are reachable");
       return;
     }
     note_trouble({});

@@ -32,22 +32,19 @@ constexpr milliseconds kLongest{kSmallNumberMax};
 Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   const bool makes_way = job.replace || job.replaceable;
   if ((!job.once.empty() || makes_way) && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(Errc::bad_argument,
-                "a job is done once, or makes way, only under a lock that is held alone");
+    return fail(Errc::bad_argument, "once, replace and replaceable require an exclusive lock");
   }
   if (job.replace && (!job.once.empty() || job.waiting_max || options.try_once)) {
     return fail(Errc::bad_argument,
-                "who stops the holder for a newer job takes its place: not with once, waiting_max "
-                "or a single try");
+                "replace cannot be combined with once, waiting_max or try_once");
   }
   if (job.order && !job.replace) {
     return fail(Errc::bad_argument, "order can only be used with replace");
   }
   if (escaped_size(job.once) > kJobKeyBytesMax) {
-    return fail(Errc::bad_argument, "the key of the job is too long: at most " +
-                                        std::to_string(kJobKeyBytesMax) +
-                                        " bytes, of which any but A-Z a-z 0-9 . _ @ / + - count "
-                                        "three times");
+    return fail(Errc::bad_argument,
+                "the job key is too long: the limit is " + std::to_string(kJobKeyBytesMax) +
+                    " bytes, and each byte outside A-Z a-z 0-9 . _ @ / + - counts as three");
   }
   return {};
 }
@@ -62,10 +59,11 @@ Result<void> check_options(const LeaseOptions& options) {
   const Sharing& sharing = options.sharing;
   if (sharing.mode == Sharing::Mode::permits &&
       (sharing.permits == 0 || sharing.permits > sharing.of || sharing.of > kSmallNumberMax)) {
-    return fail(Errc::bad_argument, "permits: at least 1, and at most as many as there are");
+    return fail(Errc::bad_argument,
+                "the number of permits must be between 1 and the semaphore's total");
   }
   if (options.fences && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(Errc::bad_argument, "only who holds a lock alone can fence its previous holder");
+    return fail(Errc::bad_argument, "fencing the previous holder requires an exclusive lock");
   }
   return {};
 }
@@ -97,7 +95,7 @@ class HeldLock final : public Lease {
       return std::unique_ptr<HeldLock>(new HeldLock(std::move(*context), std::move(*name).text(),
                                                     std::move(options), std::move(job)));
     } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
-      return fail(Errc::io, std::string("cannot ask for a lock: ") + error.what());
+      return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
     }
   }
 
@@ -126,7 +124,7 @@ class HeldLock final : public Lease {
   Result<void> check_thread() const {
     if (connections_->on_its_thread()) {
       return fail(Errc::bad_argument,
-                  "it waits, so it must not be called from where the library calls");
+                  "this function blocks and must not be called from a dex-lock callback");
     }
     return {};
   }
@@ -173,7 +171,7 @@ class HeldLock final : public Lease {
 
   Result<void> set_value(std::string text, milliseconds limit) override {
     if (!exclusive_) {
-      return fail(Errc::bad_argument, "only who holds a lock alone may store a value with it");
+      return fail(Errc::bad_argument, "storing a value requires an exclusive lock");
     }
     if (auto fits = check_value(text); !fits) {
       return fits;
@@ -233,7 +231,7 @@ class HeldLock final : public Lease {
     }
     const MutexLock turn(storing_);
     if (const std::string why = loss(); !why.empty()) {
-      return fail(Errc::lease_lost, "not held: " + why);
+      return fail(Errc::lease_lost, "the lock is not held: " + why);
     }
     return outcome_of([&](Done done) {
       post([ask = std::move(ask), done = std::move(done)](LeaseLoop& loop) mutable {
@@ -382,8 +380,9 @@ void note_job_done(Lease& lease) {
 
 Result<void> answer_wanted(Lease& lease, std::string text, milliseconds limit) {
   auto* one = dynamic_cast<HeldLock*>(&lease);
-  return one != nullptr ? one->answer(std::move(text), limit)
-                        : fail(Errc::bad_argument, "who holds several locks answers nobody");
+  return one != nullptr
+             ? one->answer(std::move(text), limit)
+             : fail(Errc::bad_argument, "answer_wanted() needs a lease on a single lock");
 }
 
 bool Lease::wait_for_background(milliseconds limit) { return Connections::wait_for_none(limit); }

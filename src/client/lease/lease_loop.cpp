@@ -28,7 +28,8 @@ constexpr std::chrono::seconds kTryGroupLimit{16};
 
 Result<void> unknown_value() {
   return fail(Errc::outcome_unknown,
-              "the lock ended before a majority confirmed the value; it may be stored or not");
+              "the lease ended before a majority of the lock servers confirmed the value; the "
+              "value may or may not have been stored");
 }
 
 // Only the holder adds keys, so the newest record it has seen shows what its release will drop.
@@ -91,8 +92,8 @@ void LeaseLoop::acquire(Done done) {
   }
   if (options_.fifo && cluster_.has_files_store()) {
     settle(fail(Errc::bad_config,
-                "first come, first served needs lock servers that keep a queue: native ones or "
-                "directories"));
+                "first-come, first-served order requires lock servers that keep a queue, such as "
+                "native servers or local directories"));
     return;
   }
   connections_.enter(*this);
@@ -170,8 +171,8 @@ void LeaseLoop::on_event(const Event& event) {
     on_stored({});
   } else if (std::holds_alternative<NotStored>(event)) {
     on_stored(fail(Errc::bad_argument,
-                   "not stored: the lock's record has no room for it, or a newer version wrote "
-                   "it"));
+                   "the value was not stored: the lock's record is full or was written by a newer "
+                   "version of dex-lock"));
   } else if (const auto* busy = std::get_if<Busy>(&event)) {
     on_busy(*busy);
   } else if (const auto* closed = std::get_if<Closed>(&event)) {
@@ -317,12 +318,13 @@ bool LeaseLoop::begin_storing(milliseconds limit, Done done) {
   on_stored(unknown_value());  // of an earlier one that was not waited for to the end
   storing_ = std::make_shared<PendingOutcome>(connections_.loop(), std::move(done));
   if (!driver_ || !driver_->session().belief()) {
-    on_stored(fail(Errc::lease_lost, "not held any more"));
+    on_stored(fail(Errc::lease_lost, "the lock is no longer held"));
     return false;
   }
   storing_->expire_after(limit, [] {
     return Error{Errc::outcome_unknown,
-                 "no majority has confirmed the value in time; it may be stored, now or later"};
+                 "the value was not acknowledged by a majority of the lock servers in time; it may "
+                 "have been stored, or may still be stored later"};
   });
   return true;
 }
@@ -347,8 +349,8 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
   }
   releasing_.back()->expire_after(limit, [] {
     return Error{Errc::no_quorum,
-                 "the release is not confirmed by a majority; the lock becomes free when its "
-                 "lease has run out"};
+                 "the release was not confirmed by a majority of the lock servers; the lock "
+                 "becomes free when its lease expires"};
   });
   given_up_ = true;
   renewal_.leave();
@@ -374,8 +376,8 @@ void LeaseLoop::on_released(const Released& released) {
   }
   if (job_done_ && !job_done) {
     settle_release(fail(Errc::lease_lost,
-                        "the lock was taken away before the lock servers knew "
-                        "that the job is done; it may be done once more"));
+                        "the lock was taken away before the lock servers recorded the job as done, "
+                        "so the job may be done once more"));
   } else if (was_broken) {
     settle_release(fail(Errc::lease_lost, "lock " + name_ +
                                               " was taken away before it was released; another "
@@ -398,7 +400,8 @@ void LeaseLoop::on_released(const Released& released) {
 
 void LeaseLoop::on_alarm() {
   const Error twins{Errc::store_damaged,
-                    "two clients run with one identity (a cloned machine?); stop one of them"};
+                    "two clients are using the same identity, possibly because a machine was "
+                    "cloned; stop one of them"};
   settle(std::unexpected(twins));
   settle_release(std::unexpected(twins));
 }

@@ -51,7 +51,8 @@ class Race {
     try {
       runners_.push_back(start_quiet_thread([this, name] { ask(name); }));
     } catch (const std::system_error& error) {
-      failed_.push_back({Errc::io, std::string("no thread for one more lock: ") + error.what()});
+      failed_.push_back(
+          {Errc::io, std::string("cannot start a thread for another lock: ") + error.what()});
       lock.unlock();
       over_.request_stop();
       return;
@@ -142,7 +143,7 @@ Result<std::unique_ptr<Lease>> Lease::acquire_any(LeaseOptions options,
                                                   const std::vector<std::string>& names,
                                                   std::stop_token stop) {
   if (names.empty()) {
-    return fail(Errc::bad_argument, "no lock is named");
+    return fail(Errc::bad_argument, "no lock name was given");
   }
   if (const auto fine = check_names(names); !fine) {
     return std::unexpected(fine.error());

@@ -78,7 +78,7 @@ bool LeaseLoop::is_superseded_in(const Record& record) const {
 }
 
 void LeaseLoop::on_superseded(const Plea& newer) {
-  std::string why = "a newer one is to have the lock: " + newer.who;
+  std::string why = "a newer run takes precedence: " + newer.who;
   if (const auto order = order_of(newer); order && order->number && job_.order) {
     why += "; its order is " + std::to_string(*order->number) + " and this run's is " +
            std::to_string(*job_.order);

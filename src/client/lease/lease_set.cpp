@@ -111,7 +111,8 @@ Result<std::unique_ptr<Lease>> Lease::acquire_all(LeaseOptions options,
     return acquire(std::move(options), std::move(stop));
   }
   if (options.fences) {
-    return fail(Errc::bad_argument, "a previous holder can be fenced for one lock at a time only");
+    return fail(Errc::bad_argument,
+                "fencing the previous holder requires a lease on a single lock");
   }
   std::vector<std::string> names = also;
   names.push_back(options.name);
@@ -146,7 +147,7 @@ Result<std::unique_ptr<Lease>> Lease::acquire_all(LeaseOptions options,
     }
     const bool in_time = !options.wait || WaitClock::now() - began < countable(*options.wait);
     if (stop.stop_requested() || options.try_once || !in_time) {
-      return fail(Errc::lease_lost, "a lock was lost while the others were awaited");
+      return fail(Errc::lease_lost, "one of the locks was lost while waiting for the others");
     }
   }
 }

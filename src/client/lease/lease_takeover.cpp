@@ -105,7 +105,7 @@ void LeaseLoop::check_holder_of_full_queue() {
 }
 
 void LeaseLoop::refuse_for_full_queue() {
-  on_turned_away({Errc::line_full, "as many as may wait do so already: " + last_reason_});
+  on_turned_away({Errc::line_full, "the queue is full: " + last_reason_});
 }
 
 // A host with saved state adds up its observations over several calls, so its limit stays strict.

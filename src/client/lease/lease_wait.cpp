@@ -102,9 +102,10 @@ void LeaseLoop::on_closed(const Closed& closed) {
   } else if (options_.try_once || !closed.waits) {
     const Gate& gate = closed.record.gate;
     const bool frozen = gate.state == GateState::hold && !is_note_of_migration(gate.note);
-    settle(fail(Errc::held_by_other,
-                (gate.state == GateState::open ? "" : "lock " + name_ + " is ") + why +
-                    (frozen ? "; dex-lock unfreeze " + name_ + " opens it" : "")));
+    settle(fail(
+        Errc::held_by_other,
+        (gate.state == GateState::open ? "" : "lock " + name_ + " is ") + why +
+            (frozen ? "; to allow it to be acquired again, run dex-lock unfreeze " + name_ : "")));
   } else {
     waits({.why = why});
   }
@@ -122,15 +123,15 @@ void LeaseLoop::on_no_quorum() {
 }
 
 std::string LeaseLoop::outage_text() const {
-  std::string why = "too few lock servers answer";
+  std::string why = "too few lock servers are reachable";
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto view = cluster_.view(server, name_);
     if (const std::string text = view.down ? view.down->text : view.fault; !text.empty()) {
-      why += "; " + text;
+      why += " | " + text;
     }
   }
   for (const AssemblyProblem& problem : cluster_.assembly().problems()) {  // who has no vote
-    why += "; " + problem.text;
+    why += " | " + problem.text;
   }
   return why;
 }
@@ -178,7 +179,7 @@ Error LeaseLoop::not_in_time() {
       continue;
     }
     const auto view = cluster_.view(server, name_);
-    silent += "; " + (view.down ? view.down->text : view.shown + ": no answer yet");
+    silent += " | " + (view.down ? view.down->text : view.shown + ": no answer yet");
   }
   const bool few = answered < majority(cluster_.size());
   return Error{few ? Errc::no_quorum : Errc::held_by_other, "not acquired in time" + silent};

@@ -16,7 +16,7 @@ Result<void> check_names(std::vector<std::string> names) {
   }
   std::ranges::sort(names);
   if (std::ranges::adjacent_find(names) != names.end()) {
-    return fail(Errc::bad_argument, "a lock is named twice");
+    return fail(Errc::bad_argument, "the same lock name was given twice");
   }
   return {};
 }

@@ -230,7 +230,7 @@ class FilesSession final : public Conversation {
   }
 
   Told cannot_tell() const {
-    return Fault{FaultKind::refused, options_.server + ": this server cannot tell"};
+    return Fault{FaultKind::refused, options_.server + ": this server does not support the query"};
   }
 
   // `= BLOCKS FREE INODES FREE UPTIME`, in kilobytes and seconds; `-` for what is not known.
@@ -291,7 +291,7 @@ class FilesSession final : public Conversation {
         listing->handler(result.starts_with("! write")
                              ? Fault{FaultKind::full, options_.server + ": cannot write its store"}
                              : Fault{FaultKind::not_member,
-                                     options_.server + ": its store is gone, or was replaced"});
+                                     options_.server + ": its store was removed or replaced"});
       } else if (listing->keys.names.size() + listing->awaited > kNamesToldMax) {
         listing->fault = too_many_names(options_.server);
       } else if (is_digest_key(result.substr(2))) {
@@ -414,8 +414,8 @@ class FilesSession final : public Conversation {
            stands->members == step.group.members)) {
         return *stands;
       }
-      why = "it is in epoch " + std::to_string(stands->epoch.value) + " of the group " +
-            stands->id + ", with the members " + members_text(stands->members);
+      why = "it is in epoch " + std::to_string(stands->epoch.value) + " of group " + stands->id +
+            ", with the members " + members_text(stands->members);
     }
     return fail(result.starts_with("! write") ? Errc::store_full : Errc::store_damaged,
                 options_.server + ": its store cannot join the group (" + why + ")");

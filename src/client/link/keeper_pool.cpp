@@ -57,7 +57,7 @@ void KeeperPool::call() {
   state_ = socket_.get() < 0 ? State::absent : State::asked;
   if (state_ == State::asked &&
       !send_message(socket_.get(), std::string(kKeeperHello) + use_.version)) {
-    give_up("the keeper has no room for another command");
+    give_up("the connection keeper is at capacity");
   }
 }
 
@@ -67,7 +67,9 @@ bool KeeperPool::is_greeted() {
     if (hear(message)) {
       state_ = State::in_use;
       if (message.text != std::string(kKeeperHello) + use_.version) {
-        give_up("the keeper that runs is of another version; not used, and asked to leave");
+        give_up(
+            "the running connection keeper has a different version; it was asked to exit and is "
+            "not used");
       }
     }
   }
@@ -77,11 +79,11 @@ bool KeeperPool::is_greeted() {
 bool KeeperPool::hear(KeeperMessage& message) {
   pollfd watched{.fd = socket_.get(), .events = POLLIN, .revents = 0};
   if (::poll(&watched, 1, static_cast<int>(kPatience.count())) != 1) {
-    give_up("the keeper does not answer; not used");
+    give_up("the connection keeper is not responding; continuing without it");
     return false;
   }
   if (receive_message(socket_.get(), message) != Received::message) {
-    give_up("the keeper has ended; not used");
+    give_up("the connection keeper has exited; continuing without it");
     return false;
   }
   return true;

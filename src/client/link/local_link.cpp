@@ -30,7 +30,8 @@ class LocalLink final : public Link {
     try {
       thread_ = std::make_unique<SideThread>(loop_);
     } catch (const std::system_error& error) {
-      const std::string why = options_.shown + ": no thread for its store: " + error.what();
+      const std::string why =
+          options_.shown + ": cannot start a thread for its store: " + error.what();
       boost::asio::post(loop_, [this, alive = alive_, why] {
         if (*alive) {
           handlers_.on_down(Error{Errc::io, why});
@@ -120,10 +121,12 @@ class LocalLink final : public Link {
   }
   template <class Asked>
   static Told answer_without_store(const std::filesystem::path&, const Asked&) {
-    return Fault{FaultKind::refused, "no store there"};
+    return Fault{FaultKind::refused, "the store does not exist"};
   }
 
-  static Told cannot_tell() { return Fault{FaultKind::refused, "this server cannot tell"}; }
+  static Told cannot_tell() {
+    return Fault{FaultKind::refused, "this server does not support the query"};
+  }
   static Told failed(const Error& error) {
     return Fault{error.code == Errc::store_gone ? FaultKind::not_member : FaultKind::corrupt,
                  error.text};
@@ -162,7 +165,7 @@ class LocalLink final : public Link {
     for (const std::string& part : found->parts) {
       auto records = parse_sealed(part);
       if (!records) {
-        return Fault{FaultKind::corrupt, "what was sealed there is damaged"};
+        return Fault{FaultKind::corrupt, "the locks saved for the reconfiguration are damaged"};
       }
       std::ranges::move(*records, std::back_inserter(sealed.records));
     }

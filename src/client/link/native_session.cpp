@@ -90,7 +90,7 @@ class NativeSession final : public Conversation {
       } else if (std::holds_alternative<Pong>(reply) && !told) {
         handler(Pong{});
       } else {
-        handler(Fault{FaultKind::refused, server_ + ": this server cannot tell"});
+        handler(Fault{FaultKind::refused, server_ + ": this server does not support the query"});
       }
     });
   }
@@ -138,7 +138,7 @@ class NativeSession final : public Conversation {
     if (!parsed) {
       parsed = NumberedReply{
           parsed.error().id,
-          Fault{FaultKind::refused, "its answer cannot be understood: " + parsed.error().text}};
+          Fault{FaultKind::refused, "sent an invalid response: " + parsed.error().text}};
     }
     auto& [id, reply] = *parsed;
     if (const auto watch = watches_.find(id); watch != watches_.end()) {
@@ -196,7 +196,8 @@ class NativeSession final : public Conversation {
     }
     const auto* fault = std::get_if<Fault>(&reply);
     return fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
-                            : Fault{FaultKind::refused, server_ + ": answers another question"};
+                            : Fault{FaultKind::refused,
+                                    server_ + ": sent a response that does not match the request"};
   }
 
   // That this was all is said once everything is stored.
@@ -216,7 +217,8 @@ class NativeSession final : public Conversation {
     if (!std::holds_alternative<Pong>(reply)) {
       const auto* fault = std::get_if<Fault>(&reply);
       load->fault = fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
-                                     : Fault{FaultKind::refused, server_ + ": cannot be loaded"};
+                                     : Fault{FaultKind::refused,
+                                             server_ + ": cannot copy the locks to this server"};
     }
     if (--load->unanswered > 0) {
       return;

@@ -61,8 +61,7 @@ class SocketLink final : public ConversationLink {
     if (!conversation_) {
       greet(line);
     } else if (!conversation_->on_line(line)) {
-      handlers_.on_down(
-          Error{Errc::store_damaged, address_.shown + ": answers what cannot be understood"});
+      handlers_.on_down(Error{Errc::store_damaged, address_.shown + ": sent an invalid response"});
     }
   }
 
@@ -73,7 +72,7 @@ class SocketLink final : public ConversationLink {
       return;
     }
     if (greeting->format != "lmdb") {
-      handlers_.on_down(Error{Errc::bad_config, address_.shown + ": no lock server of ours"});
+      handlers_.on_down(Error{Errc::bad_config, address_.shown + ": not a dex-lock server"});
       return;
     }
     conversation_ = make_native_session(

@@ -386,8 +386,8 @@ class SshLink final : public ConversationLink {
     }
     if (conversation_) {
       if (!conversation_->on_line(line)) {
-        handlers_.on_down(Error{Errc::store_damaged,
-                                options_.target.shown + ": answers what cannot be understood"});
+        handlers_.on_down(
+            Error{Errc::store_damaged, options_.target.shown + ": sent an invalid response"});
       }
       return;
     }

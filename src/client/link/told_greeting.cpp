@@ -50,7 +50,7 @@ Error told_trouble(const std::string& shown, const GreetingTrouble& trouble) {
   }
   if (trouble.reason == "nosync") {
     return Error{Errc::bad_config,
-                 text + " (write `allow_unsynced_store yes` to conf/options to accept that)"};
+                 text + " (to accept this risk, add `allow_unsynced_store yes` to conf/options)"};
   }
   return Error{Errc::bad_config, text};
 }
@@ -60,18 +60,17 @@ Error told_other_store(const std::string& shown, bool both, const std::string& o
   const std::string odd = shell_word(other);
   const std::string right = shell_word(root);
   const std::string remedy =
-      both ? fmt::format(
-                 "end what uses the locks, then remove one of them on every lock server, "
-                 "and if that is {} run there `mv {} {} && touch {}`",
-                 right, odd, right, odd)
-           : fmt::format("run on every lock server `mv {} {} && touch {}`; the locks stay held",
-                         odd, right, odd);
-  return Error{
-      Errc::bad_config,
-      fmt::format("{}: the locks would be in {}, but there is a store in {}, as which older "
-                  "versions of dex-lock read such a remote_path, and hosts that have these may "
-                  "use it: {}",
-                  shown, right, odd, remedy)};
+      both
+          ? fmt::format(
+                "stop all jobs that use the locks, then remove one of the two stores on every lock "
+                "server; if you remove {}, also run `mv {} {} && touch {}`",
+                right, odd, right, odd)
+          : fmt::format("run `mv {} {} && touch {}` on every lock server; held locks are preserved",
+                        odd, right, odd);
+  return Error{Errc::bad_config,
+               fmt::format("{}: remote_path refers to {}, but older versions of dex-lock read it "
+                           "as {}, where a store exists that older clients may still use; {}",
+                           shown, right, odd, remedy)};
 }
 
 }  // namespace dexlock

@@ -14,9 +14,8 @@ class LeftOutLink final : public ConversationLink {
 
   void open() override {
     report_down(Error{Errc::bad_config,
-                      "etcd: this small build cannot talk to it; a whole one can: "
-                      "cmake -S . -B build/release -DDEXLOCK_ETCD=ON && "
-                      "cmake --build build/release"});
+                      "etcd: this small build has no etcd support; create a full build with: cmake "
+                      "-S . -B build/release -DDEXLOCK_ETCD=ON && cmake --build build/release"});
   }
   void close() override { forget(); }
 };
