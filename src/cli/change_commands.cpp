@@ -40,7 +40,7 @@ std::string holder_shown(const LockHolder& holder) {
   std::string text =
       fmt::format("{}, token {}{}", holder.who, holder.token, sharing_shown(holder.sharing));
   if (holder.unchanged) {
-    text += ", no sign of life seen from here for " +
+    text += ", no heartbeat seen by this host for " +
             duration_text(std::max(*holder.unchanged, std::chrono::milliseconds(0)));
   }
   return text;
@@ -51,7 +51,7 @@ std::string holders_shown(const std::vector<LockHolder>& holders) {
   for (const LockHolder& holder : holders) {
     text += (text.empty() ? "held by " : "; and by ") + holder_shown(holder);
   }
-  return text.empty() ? "nobody holds it" : text;
+  return text.empty() ? "it has no holder" : text;
 }
 
 int refused(const std::string& why) {
@@ -66,7 +66,7 @@ struct Telling {
 
   CLI::Option* add_to(CLI::App& app) {
     auto* flag = app.add_flag("--json", json, "print one line of JSON");
-    app.add_flag("-v,--verbose", verbose, "print what happens");
+    app.add_flag("-v,--verbose", verbose, "print progress details");
     return flag;
   }
 };
@@ -104,11 +104,12 @@ int show_whom_to_break(const std::string& name, bool verbose) {
     return failed_by(holders.error());
   }
   if (holders->empty()) {
-    return refused("nobody holds " + name);
+    return refused(name + " is not held");
   }
   for (const LockHolder& holder : *holders) {
     complain(fmt::format("{} is held by {}", name, holder_shown(holder)));
-    complain(fmt::format("to take it away: dex-lock break {} --token {}", name, holder.token));
+    complain(
+        fmt::format("to break the lock, run: dex-lock break {} --token {}", name, holder.token));
   }
   return static_cast<int>(ExitStatus::usage);
 }
@@ -117,23 +118,23 @@ int show_whom_to_break(const std::string& name, bool verbose) {
 
 int break_command(std::span<const std::string> words) {
   CLI::App app(
-      "Takes a lock away from its holder at once. The holder's command may still run until its "
-      "next renewal. Without --token it only shows the holder.",
+      "Takes a lock away from its holder immediately. The holder's command may keep running until "
+      "its next renewal. Without --token, this command only shows the holder.",
       "dex-lock break");
-  app.group("Change a lock by hand");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # who has it, and with which token?
+  # show the holder and its token
   dex-lock break backup
-  # take it from that holder
+  # take the lock away from that holder
   dex-lock break backup --token 17
 )");
   std::string name;
   std::string token_text;
   Telling telling;
-  app.add_option("NAME", name, "the lock")->required();
-  auto* token_option =
-      app.add_option("--token", token_text, "fencing token of the holder, as break shows it")
-          ->type_name("TOKEN");
+  app.add_option("NAME", name, "name of the lock")->required();
+  auto* token_option = app.add_option("--token", token_text,
+                                      "the holder's fencing token, as shown by dex-lock break NAME")
+                           ->type_name("TOKEN");
   telling.add_to(app)->needs(token_option);
   if (const auto status = parse_words(app, words)) {
     return *status;
@@ -143,17 +144,21 @@ int break_command(std::span<const std::string> words) {
   }
   const auto token = token_of(token_text);
   if (!token) {
-    return usage_error("--token: a fencing token is a whole number from 1 to 9223372036854775807");
+    return usage_error("--token must be a whole number from 1 to 9223372036854775807");
   }
   Remarks remarks;
   const auto outcome = break_lock(name, *token, remarks);
-  const int status = told(name, outcome, remarks, "not broken: ", "", telling);
+  const int status = told(name, outcome, remarks, "the lock was not broken: ", "", telling);
   if (!outcome || !outcome->done) {
     return status;
   }
-  complain(fmt::format("broken: token {} holds {} no more; now {}", *token, name,
-                       holders_shown(outcome->holders)));
-  complain("the old holder's command may still run until its next renewal; its token is stale");
+  complain(fmt::format("broken: token {} no longer holds {}; {}", *token, name,
+                       outcome->holders.empty()
+                           ? "the lock is now free"
+                           : "the lock is now " + holders_shown(outcome->holders)));
+  complain(
+      "the previous holder's token is stale, but its command may keep running until its next "
+      "renewal");
   return status;
 }
 
@@ -177,10 +182,10 @@ struct Freezing {
   CLI::Option* wait_option = nullptr;
 
   void add_to(CLI::App& app) {
-    app.add_option("NAME", options.name, "the lock")->required();
-    note_option = app.add_option("--note", options.note, "the reason; waiting clients show it")
+    app.add_option("NAME", options.name, "name of the lock")->required();
+    note_option = app.add_option("--note", options.note, "reason to show to waiting clients")
                       ->type_name("TEXT");
-    wait_option = app.add_option("--wait", wait, "wait up to this long until the lock is free")
+    wait_option = app.add_option("--wait", wait, "wait up to this long for the lock to be free")
                       ->type_name("SECONDS");
     telling.add_to(app);
   }
@@ -196,9 +201,9 @@ struct Freezing {
     const auto outcome = hold_lock(options, remarks);
     const int status = told(options.name, outcome, remarks, "", "", telling);
     if (outcome && outcome->done && (!silent || telling.verbose || !outcome->holders.empty())) {
-      complain(
-          fmt::format("{0} is {1}; {2}; it is closed for everybody until dex-lock unfreeze {0}",
-                      options.name, state, holders_shown(outcome->holders)));
+      complain(fmt::format(
+          "{0} is {1}; {2}; no client can acquire it until you run dex-lock unfreeze {0}",
+          options.name, state, holders_shown(outcome->holders)));
     }
     return status;
   }
@@ -207,7 +212,7 @@ struct Freezing {
 int unfreeze(const std::string& name, bool by_force, const char* not_done, const Telling& telling) {
   Remarks remarks;
   const auto outcome = lift_hold(name, remarks, by_force);
-  return told(name, outcome, remarks, not_done, name + " is open; ", telling);
+  return told(name, outcome, remarks, not_done, name + " is no longer frozen; ", telling);
 }
 
 // As a mistyped name is. Only all servers together can tell: a dark one may have what a `freeze`
@@ -220,18 +225,20 @@ bool is_open_everywhere(const std::string& name) {
          });
 }
 
-constexpr const char* kForce = "even if the lock is moving here and may be held on its old servers";
+constexpr const char* kForce =
+    "unfreeze a lock that is being migrated to these servers, even though it may still be held on "
+    "the old ones";
 
 }  // namespace
 
 int freeze_command(std::span<const std::string> words) {
   CLI::App app(
-      "Freezes a lock for maintenance: nobody new gets it, on any host, until it is unfrozen. The "
-      "present holder keeps it.",
+      "Freezes a lock for maintenance. The current holder keeps the lock, but no other client can "
+      "acquire it until you unfreeze it.",
       "dex-lock freeze");
-  app.group("Change a lock by hand");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # close the lock, and wait up to an hour until its holder is done
+  # freeze the lock and wait up to an hour for its holder to finish
   dex-lock freeze backup --note "new disks" --wait 1h
 )");
   Freezing freezing;
@@ -241,16 +248,17 @@ int freeze_command(std::span<const std::string> words) {
 }
 
 int unfreeze_command(std::span<const std::string> words) {
-  CLI::App app("Opens a frozen lock again. The first waiter gets it at once.", "dex-lock unfreeze");
-  app.group("Change a lock by hand");
+  CLI::App app("Unfreezes a lock. If the lock is free, the first waiter acquires it immediately.",
+               "dex-lock unfreeze");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # maintenance is over
+  # make the lock available again after maintenance
   dex-lock unfreeze backup
 )");
   std::string name;
   bool by_force = false;
   Telling telling;
-  app.add_option("NAME", name, "the lock")->required();
+  app.add_option("NAME", name, "name of the lock")->required();
   app.add_flag("--force", by_force, kForce);
   telling.add_to(app);
   if (const auto status = parse_words(app, words)) {
@@ -260,17 +268,17 @@ int unfreeze_command(std::span<const std::string> words) {
     complain(name + " was not frozen");
     return static_cast<int>(ExitStatus::ok);
   }
-  return unfreeze(name, by_force, "not unfrozen: ", telling);
+  return unfreeze(name, by_force, "cannot unfreeze the lock: ", telling);
 }
 
 int hold_command(std::span<const std::string> words) {
-  CLI::App app("The old name of dex-lock freeze, and with --lift of dex-lock unfreeze.",
+  CLI::App app("An older name for dex-lock freeze. With --lift, it works like dex-lock unfreeze.",
                "dex-lock hold");
   Freezing freezing;
   bool lift = false;
   bool by_force = false;
   freezing.add_to(app);
-  auto* lift_option = app.add_flag("--lift", lift, "open the lock again")
+  auto* lift_option = app.add_flag("--lift", lift, "unfreeze the lock")
                           ->excludes(freezing.note_option)
                           ->excludes(freezing.wait_option);
   app.add_flag("--force", by_force, kForce)->needs(lift_option);
@@ -278,27 +286,30 @@ int hold_command(std::span<const std::string> words) {
     return *status;
   }
   // Scripts may expect silence; a person may believe to have the lock now.
-  return lift ? unfreeze(freezing.options.name, by_force, "not lifted: ", freezing.telling)
+  return lift ? unfreeze(freezing.options.name, by_force,
+                         "cannot unfreeze the lock: ", freezing.telling)
               : freezing.freeze("on hold", ::isatty(STDERR_FILENO) == 0);
 }
 
 int handover_command(std::span<const std::string> words) {
   CLI::App app(
-      "Hands a lock that this program holds to a waiter. If nobody waits, the program keeps it.",
+      "Hands over a lock that the calling program holds to a waiter. If there are no waiters, the "
+      "program keeps the lock.",
       "dex-lock handover");
-  app.group("Change a lock by hand");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # in the script that holds the lock: hand it to the next in line
+  # in the script that holds the lock: hand it over to the next waiter
   dex-lock handover backup
-  # hand it to the waiter on host2
+  # hand it over to the waiter on host2
   dex-lock handover backup --to host2
 )");
   OneShotOptions options;
   std::string to;
   Telling telling;
-  app.add_option("NAME", options.name, "the lock")->required();
+  app.add_option("NAME", options.name, "name of the lock")->required();
   const auto* to_option =
-      app.add_option("--to", to, "the waiter, by any part of its shown name; default: the next")
+      app.add_option("--to", to,
+                     "any part of the waiter's displayed name (default: the next waiter)")
           ->type_name("WHO");
   const auto* owner = add_owner_option(app);
   telling.add_to(app);
@@ -309,7 +320,8 @@ int handover_command(std::span<const std::string> words) {
   Remarks remarks;
   const auto outcome =
       hand_over_lock(options, to_option->count() > 0 ? std::optional(to) : std::nullopt, remarks);
-  return told(options.name, outcome, remarks, "not handed over: ", "handed over; now ", telling);
+  return told(options.name, outcome, remarks,
+              "the lock was not handed over: ", "the lock was handed over; ", telling);
 }
 
 namespace {
@@ -328,7 +340,7 @@ int migrate_each(const std::vector<std::string>& names, MigrationOptions& option
           progress.clear();
         }
         worst = std::max(worst, told(name, outcome, std::exchange(remarks, {}),
-                                     name + " is not moved: ", name + " has moved; ", telling));
+                                     name + " was not moved: ", name + " has moved; ", telling));
       });
   return worst;
 }
@@ -347,19 +359,22 @@ struct Moving {
 
   void add_to(CLI::App& app) {
     auto* names_option = app.add_option("NAME", names, "the locks to move");
-    auto* all_flag = app.add_flag("--all", all,
-                                  "all locks; the old lock servers refuse unused names from now on")
-                         ->excludes(names_option);
+    auto* all_flag =
+        app.add_flag("--all", all,
+                     "move all locks, and make the old lock servers refuse new lock names")
+            ->excludes(names_option);
     app.add_flag("--give-up", give_up,
-                 "undo --all: the old lock servers accept unused names again. Only while no client "
-                 "has the new configuration")
+                 "undo --all, so that the old lock servers accept new lock names again; use this "
+                 "only if no client has the new configuration yet")
         ->excludes(names_option)
         ->excludes(all_flag);
     from_option = app.add_option("--from", from,
-                                 "configuration of the old lock servers; default: the one in use")
+                                 "configuration directory for the old lock servers (default: the "
+                                 "current configuration)")
                       ->type_name("DIR");
-    app.add_option("--to", options.to, "configuration of the new lock servers")->type_name("DIR");
-    wait_option = app.add_option("--wait", wait, "wait up to this long until a lock is free")
+    app.add_option("--to", options.to, "configuration directory for the new lock servers")
+        ->type_name("DIR");
+    wait_option = app.add_option("--wait", wait, "wait up to this long for each lock to be free")
                       ->type_name("SECONDS");
     telling.add_to(app);
   }
@@ -375,9 +390,10 @@ struct Moving {
       return ended(give_up_migration(options.from));
     }
     if (options.to.empty() || (names.empty() && !all)) {
-      return usage_error(options.to.empty()
-                             ? "name the configuration of the new lock servers: --to DIR"
-                             : "name the locks to move, or --all");
+      return usage_error(
+          options.to.empty()
+              ? "--to DIR is required; DIR is the configuration directory for the new lock servers"
+              : "specify the locks to move, or pass --all");
     }
     options.on_wait = said_once(telling.verbose);
     if (all) {
@@ -394,13 +410,14 @@ struct Moving {
       }
       names = std::move(*begun);
       complain(
-          fmt::format("{} locks to move; the old lock servers refuse all others now, so give "
-                      "the clients the new configuration",
+          fmt::format("{} locks to move; the old lock servers now refuse new lock names, so switch "
+                      "your clients to the new configuration",
                       names.size()));
     }
     const int status = migrate_each(names, options, telling);
     if (!all && status == static_cast<int>(ExitStatus::ok)) {
-      complain("the old lock servers still grant locks that were never used; --all prevents that");
+      complain(
+          "the old lock servers still accept new lock names; use --all to make them refuse those");
     }
     return status;
   }
@@ -410,16 +427,16 @@ struct Moving {
 
 int migrate_command(std::span<const std::string> words) {
   CLI::App app(
-      "Moves locks to other lock servers. Nobody gets a lock while it moves. Its tokens go on "
-      "counting, and the old servers tell clients where it is. After a crash or a refusal, run the "
-      "same command again.",
+      "Moves locks to a different group of lock servers. A lock cannot be acquired while it is "
+      "being moved. Its fencing tokens keep increasing, and the old servers report its new "
+      "location to clients. If the command fails or is interrupted, run it again.",
       "dex-lock migrate");
-  app.group("Change a lock by hand");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # all locks; wait up to an hour until each is free. Give the clients the new
-  # configuration when the command says so
+  # move all locks, waiting up to an hour for each to be free; switch your
+  # clients to the new configuration when the command prompts you
   dex-lock migrate --all --to /etc/dex-lock.new --wait 1h
-  # one lock, if it is free now
+  # move one lock if it is free now
   dex-lock migrate --from /etc/dex-lock.old --to /etc/dex-lock backup
 )");
   Moving moving;

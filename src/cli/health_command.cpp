@@ -38,7 +38,7 @@ int health_command(std::span<const std::string> words) {
       "dex-lock health");
   app.group("Run a lock server");
   app.footer(R"(examples:
-  # of a server that was started with --metrics 7412
+  # check a server that was started with --metrics 7412
   dex-lock health
   dex-lock health unix:/run/dex-lock/health
   # for an orchestrator that restarts the server when the check fails
@@ -47,7 +47,8 @@ int health_command(std::span<const std::string> words) {
   bool live = false;
   app.add_flag("--live", live, "check only that the server is running and not stuck");
   std::string where = "7412";
-  app.add_option("ADDRESS", where, "PORT, ADDRESS:PORT or unix:/PATH, as `serve --metrics` has it")
+  app.add_option("ADDRESS", where,
+                 "the address passed to `serve --metrics`: PORT, ADDRESS:PORT or unix:/PATH")
       ->capture_default_str()
       ->type_name("");
   if (const auto status = parse_words(app, words)) {
@@ -66,7 +67,8 @@ int health_command(std::span<const std::string> words) {
   constexpr std::string_view kHeaderEnd = "\r\n\r\n";
   const std::size_t header = reply.find(kHeaderEnd);
   if (!reply.starts_with("HTTP/1.") || header == std::string::npos) {
-    complain("no lock server answers at " + where + "; is it running with --metrics?");
+    complain("no lock server responded at " + where +
+             "; check that the server is running and was started with --metrics");
     return static_cast<int>(ExitStatus::not_held);
   }
   if (live && reply.ends_with("here are /health /metrics\n")) {

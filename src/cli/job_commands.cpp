@@ -37,9 +37,10 @@ Result<std::uint64_t> held_token(const std::string& name, const std::optional<st
   if (*own && (*own)->token != 0) {
     return (*own)->token;
   }
-  return fail(Errc::lease_lost, "lock " + name +
-                                    " is not held here: this must be called inside dex-lock run, "
-                                    "or by the program that got the lock with get-lock");
+  return fail(Errc::lease_lost,
+              "lock " + name +
+                  " is not held by the calling program; run this command inside dex-lock run, or "
+                  "from the program that acquired the lock with get-lock");
 }
 
 // Apart from the answer no.
@@ -61,7 +62,7 @@ std::string table(const JobList& jobs, const std::string& key) {
                         shown_moment(since_1970(job)), shown_text(job.who));
   }
   if (jobs.older > 0 && key.empty()) {
-    text += fmt::format("(and {} older, which can be checked by key)\n", jobs.older);
+    text += fmt::format("(and {} older jobs; pass a KEY to check one)\n", jobs.older);
   } else if (jobs.older > 0) {
     text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(key), "-", "-", "-");
   }
@@ -90,31 +91,31 @@ std::string json_of(const std::string& name, const JobList& jobs) {
 
 int once_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows the jobs that `dex-lock run --once` has done under the lock NAME. A lock remembers at "
-      "least 256 keys, with details for the latest 16. With KEY: status 0 if that job is done, "
-      "else 1.",
+      "Lists the jobs that `dex-lock run --once` has completed under the lock NAME. A lock stores "
+      "at least 256 keys, with details for the latest 16. If you pass KEY, the exit status is 0 if "
+      "that job is done and 1 otherwise.",
       "dex-lock once");
   app.group("Hold a lock");
   app.footer(R"(examples:
-  # which nights have their report?
+  # list the nightly jobs that have completed
   dex-lock once nightly
-  # let the job run once more today
+  # allow today's job to run again
   dex-lock once nightly $(date +%F) --reset
 )");
   std::string name;
   std::string key;
   bool reset = false;
   bool json = false;
-  app.add_option("NAME", name, "the lock")->required();
-  auto* key_option = app.add_option("KEY", key, "this job only");
+  app.add_option("NAME", name, "name of the lock")->required();
+  auto* key_option = app.add_option("KEY", key, "select only the job with this key");
   auto* reset_flag =
-      app.add_flag("--reset", reset, "forget that it is done; without KEY: all jobs");
+      app.add_flag("--reset", reset, "allow the job to run again; without KEY, reset all jobs");
   app.add_flag("--json", json, "print one line of JSON")->excludes(reset_flag);
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
   if (key_option->count() > 0 && key.empty()) {
-    return usage_error("once: KEY is empty");
+    return usage_error("once: KEY must not be empty");
   }
   if (reset) {
     return job_ended(forget_jobs(name, key));
@@ -130,21 +131,22 @@ int once_command(std::span<const std::string> words) {
 
 int value_command(std::span<const std::string> words) {
   CLI::App app(
-      "Prints the value stored with the lock NAME: where a job goes on, which version is live. "
-      "Status 1: none is. Whoever holds the lock alone stores one with --set.",
+      "Prints the value stored with the lock NAME, such as a job's checkpoint or the deployed "
+      "version. Exits with 1 if no value is stored. The exclusive holder of the lock can store a "
+      "value with --set.",
       "dex-lock value");
   app.group("Hold a lock");
   app.footer(R"(examples:
-  # in a job under `dex-lock run import`: go on where the last one ended
+  # in a job under `dex-lock run import`: resume where the last run stopped
   from=$(dex-lock value import) || [ $? -eq 1 ] || exit
   dex-lock value import --set $((from + 1000))
 )");
   std::string name;
   std::string text;
   bool json = false;
-  app.add_option("NAME", name, "the lock")->required();
+  app.add_option("NAME", name, "name of the lock")->required();
   auto* set_option =
-      app.add_option("--set", text, "store this; the lock must be held here")->type_name("TEXT");
+      app.add_option("--set", text, "store this value; you must hold the lock")->type_name("TEXT");
   const auto* owner = add_owner_option(app);
   app.add_flag("--json", json, "print one line of JSON")->excludes(set_option);
   if (const auto status = parse_words(app, words)) {
@@ -175,29 +177,30 @@ int value_command(std::span<const std::string> words) {
 
 int ask_command(std::span<const std::string> words) {
   CLI::App app(
-      "Asks whoever holds the lock NAME to let it go, and waits for that or for an answer. Nothing "
-      "is taken from anybody. Status 0: nobody who was asked holds it any more; 1: it is held "
-      "still.",
+      "Asks the current holder to release the lock NAME, then waits for the release or for an "
+      "answer. The holder is free to keep the lock. Exits with 0 if the holder no longer has the "
+      "lock, or with 1 if it still does.",
       "dex-lock ask");
   app.group("Hold a lock");
   app.footer(R"(examples:
-  # may I have the staging system?
+  # ask the holder to release the staging system
   dex-lock ask staging --message "demo at 3 pm"
-  # its holder hears that by `dex-lock run --on-wanted`, and answers
-  dex-lock ask staging --answer "yours at half past two"
+  # answer as the holder, after `dex-lock run --on-wanted` has notified you
+  dex-lock ask staging --answer "yours at 2:30"
 )");
   std::string name;
   std::string message;
   std::string answer;
   std::string wait = "10";
-  app.add_option("NAME", name, "the lock")->required();
+  app.add_option("NAME", name, "name of the lock")->required();
   auto* message_option =
-      app.add_option("--message", message, "what to tell the holder")->type_name("TEXT");
-  auto* wait_option = app.add_option("--wait", wait, "wait so long for the lock or an answer")
-                          ->type_name("SECONDS")
-                          ->capture_default_str();
+      app.add_option("--message", message, "message to send to the holder")->type_name("TEXT");
+  auto* wait_option =
+      app.add_option("--wait", wait, "wait up to this long for a release or an answer")
+          ->type_name("SECONDS")
+          ->capture_default_str();
   auto* answer_option =
-      app.add_option("--answer", answer, "as the holder: what to tell those who ask")
+      app.add_option("--answer", answer, "answer requests for a lock that you hold")
           ->type_name("TEXT")
           ->excludes(message_option)
           ->excludes(wait_option);
@@ -218,18 +221,19 @@ int ask_command(std::span<const std::string> words) {
     return job_failed(outcome.error());
   }
   if (outcome->free && !outcome->closed.empty()) {
-    complain((outcome->holder.empty() ? "nobody holds " + name : name + " was released") +
+    complain((outcome->holder.empty() ? name + " is not held" : name + " was released") +
              ", but it is " + shown_text(outcome->closed));
     return kOk;
   }
   if (outcome->free) {
-    complain(outcome->holder.empty() ? "nobody holds " + name
+    complain(outcome->holder.empty() ? name + " is not held"
                                      : "released; " + name + " is now " + outcome->holder);
     return kOk;
   }
-  complain(outcome->holder + (outcome->answer.empty()
-                                  ? "; no answer: it may not listen (run --on-wanted)"
-                                  : "; its answer: " + shown_text(outcome->answer)));
+  complain(outcome->holder +
+           (outcome->answer.empty()
+                ? "; the holder did not answer and may be running without --on-wanted"
+                : "; the holder answered: " + shown_text(outcome->answer)));
   return kNot;
 }
 

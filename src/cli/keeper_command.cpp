@@ -18,23 +18,24 @@ constexpr int kFirstFd = 3;
 
 int keeper_command(std::span<const std::string> words) {
   CLI::App app(
-      "Keeps ssh connections open for the next get-lock, release-lock or show-lock of this user. "
-      "These commands start it themselves. It ends after DEXLOCK_KEEPER_IDLE seconds (60) without "
-      "a call. It cannot keep tls connections.",
+      "Keeps SSH connections open so that your next get-lock, release-lock or show-lock can reuse "
+      "them. Those commands start the keeper automatically. It exits after it has been idle for "
+      "DEXLOCK_KEEPER_IDLE seconds (default: 60). It does not keep TLS connections open.",
       "dex-lock keeper");
   app.group("Hold a lock in a script");
   app.footer(R"(examples:
-  # by hand, to stay for an hour after the last call
+  # start the keeper manually and let it exit after an idle hour
   DEXLOCK_KEEPER_IDLE=3600 dex-lock keeper
 )");
   bool started = false;
-  app.add_flag("--started", started, "by a command, which is at descriptor 3")->group("");
+  app.add_flag("--started", started, "started by a command that is connected on file descriptor 3")
+      ->group("");
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
   const auto idle = keeper_idle_time();
   if (!idle || idle->count() == 0) {
-    return usage_error(idle ? "DEXLOCK_KEEPER_IDLE is 0: no keeper is wanted"
+    return usage_error(idle ? "the keeper is disabled because DEXLOCK_KEEPER_IDLE is 0"
                             : std::string(kBadKeeperIdle));
   }
   const auto directory = own_state_directory();

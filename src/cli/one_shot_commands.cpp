@@ -31,8 +31,8 @@ enum class Takes { name, timeouts, step };
 
 void warn_of_long_step(const OneShotOptions& options) {
   if (options.step >= options.timeout) {
-    complain("the lock is lost before your next call: STEP is " + duration_text(options.step) +
-             " and TIMEOUT " + duration_text(options.timeout) +
+    complain("the lock will expire before your next call because STEP is " +
+             duration_text(options.step) + " and TIMEOUT is " + duration_text(options.timeout) +
              "; make TIMEOUT at least four times as long as STEP");
   }
 }
@@ -44,12 +44,13 @@ std::optional<int> read_arguments(CLI::App& app, Takes takes, std::span<const st
   std::string timeout = "30";
   std::string timeout2 = "0";
   std::string step = "1";
-  app.add_option("NAME", name, "lock to use")->capture_default_str();
+  app.add_option("NAME", name, "name of the lock")->capture_default_str();
   if (takes != Takes::name) {
     app.add_option("TIMEOUT", timeout, "seconds until the lock is lost if it is not renewed")
         ->capture_default_str();
-    app.add_option("TIMEOUT2", timeout2,
-                   "extra seconds before others may take a lost lock: time to stop work")
+    app.add_option(
+           "TIMEOUT2", timeout2,
+           "stop timeout: extra seconds to stop work before another client can take a lost lock")
         ->capture_default_str();
   }
   if (takes == Takes::step) {
@@ -58,10 +59,10 @@ std::optional<int> read_arguments(CLI::App& app, Takes takes, std::span<const st
     app.add_flag("--print-token", arguments.print_token,
                  "print the fencing token if the lock is held");
     app.add_flag("--print-wanted", arguments.print_wanted,
-                 "print who has asked for the lock with dex-lock ask, if anybody has");
+                 "print any request for the lock made with dex-lock ask");
   }
   const auto* owner = add_owner_option(app);
-  app.add_flag("-v,--verbose", arguments.verbose, "print what happens");
+  app.add_flag("-v,--verbose", arguments.verbose, "print progress details");
   if (const auto status = parse_words(app, words)) {
     return status;
   }
@@ -100,29 +101,33 @@ int carry_out(CLI::App& app, std::span<const std::string> words, Arguments& argu
 }  // namespace
 
 int init_lock_command(std::span<const std::string> words) {
-  CLI::App app("Checks the configuration and the lock servers, and forgets what this program held.",
-               "init-lock");
+  CLI::App app(
+      "Checks the configuration and the lock servers, and resets the calling program's local lock "
+      "state.",
+      "init-lock");
   app.group("Hold a lock in a script");
   app.footer(R"(examples:
-  # once, after the list of servers has changed
+  # run once after the list of servers has changed
   init-lock --verbose
-  # at the start of a script, with the same times as its get-lock
+  # run at the start of a script, with the same timeouts as get-lock
   init-lock backup 30 5
 )");
   Arguments arguments;
   app.add_flag("--new-group", arguments.options.new_group,
-               "the servers were reinstalled: register them as a new group");
+               "register the servers as a new group after they have been reinstalled");
   return carry_out(app, words, arguments, init_lock);
 }
 
 int get_lock_command(std::span<const std::string> words) {
-  CLI::App app("Tries once to get the lock, or renews it if this program holds it. Status 0: held.",
-               "get-lock");
+  CLI::App app(
+      "Tries once to acquire the lock, or renews it if the calling program already holds it. Exits "
+      "with 0 if the program now holds the lock.",
+      "get-lock");
   app.group("Hold a lock in a script");
   app.footer(R"(examples:
   # hold a lock during a long loop
   while get-lock backup 30 5 1; do a_small_step; sleep 1; done
-  # give the token to a resource that refuses old tokens
+  # pass the token to a resource that rejects stale tokens
   token=$(get-lock --print-token backup) && write_with "$token"
 )");
   Arguments arguments;
@@ -144,7 +149,7 @@ int get_lock_command(std::span<const std::string> words) {
   if (arguments.print_token) {
     std::printf("%llu\n", static_cast<unsigned long long>(result->token));
     if (std::fflush(stdout) != 0) {
-      complain("cannot print the token");
+      complain("cannot write the token to stdout");
       return static_cast<int>(ExitStatus::damaged);
     }
   }
@@ -162,13 +167,14 @@ int get_lock_command(std::span<const std::string> words) {
 
 int release_lock_command(std::span<const std::string> words) {
   CLI::App app(
-      "Releases the lock. Status 0: a majority has confirmed it, or this program held nothing.",
+      "Releases the lock. Exits with 0 if a majority of the servers confirmed the release, or if "
+      "the calling program did not hold the lock.",
       "release-lock");
   app.group("Hold a lock in a script");
   app.footer(R"(examples:
-  # in the script that got it
+  # release the lock in the script that acquired it
   release-lock backup
-  # from another program: both name the owner
+  # release it from another program; both must pass the same --owner
   release-lock --owner night-shift backup
 )");
   Arguments arguments;
@@ -176,11 +182,11 @@ int release_lock_command(std::span<const std::string> words) {
 }
 
 int show_lock_command(std::span<const std::string> words) {
-  CLI::App app("Shows the holder of a lock, its waiters, and what each lock server knows.",
+  CLI::App app("Shows the holder of a lock, its waiters, and its state on each lock server.",
                "show-lock");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # who holds it?
+  # show who holds the lock
   show-lock backup
 )");
   Arguments arguments;
@@ -196,18 +202,19 @@ int show_lock_command(std::span<const std::string> words) {
 
 int server_init_command(std::span<const std::string> words) {
   CLI::App app(
-      "For a lock server at boot, before sshd: cleans up after a crash and checks the store.",
+      "Checks a lock server's store and cleans up after a crash. Run it at boot, before sshd "
+      "starts.",
       "lock-server-init");
   app.group("Run a lock server");
   app.footer(R"(examples:
-  # at boot, before sshd
+  # run at boot, before sshd starts
   lock-server-init --verbose /srv/locks
 )");
   std::string path;
   bool verbose = false;
-  app.add_option("DIRECTORY", path, "the store; default: the configured remote_path")
+  app.add_option("DIRECTORY", path, "the store's directory (default: the configured remote_path)")
       ->type_name("DIRECTORY");
-  app.add_flag("-v,--verbose", verbose, "print what was found");
+  app.add_flag("-v,--verbose", verbose, "print the result of the check");
   if (const auto status = parse_words(app, words)) {
     return *status;
   }

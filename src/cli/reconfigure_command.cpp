@@ -52,17 +52,17 @@ std::string plan_text(const ReconfigurationPlan& plan) {
   std::string text;
   for (const PlannedMember& member : plan.members) {
     text += fmt::format("{:<7} {}{}\n", word_of(member.part), member.address,
-                        member.trouble.empty() ? "" : "  (" + member.trouble + ")");
+                        member.trouble.empty() ? "" : "  (" + shown_message(member.trouble) + ")");
   }
   text += fmt::format("{} locks, {} held; locks will be unavailable for up to about {}\n",
                       plan.locks, plan.held, shown_time(plan.pause));
-  text += fmt::format("servers that may fail without harm: {} now, {} afterwards\n",
-                      plan.may_fail_now, plan.may_fail_after);
+  text += fmt::format("server failures tolerated: {} now, {} after the change\n", plan.may_fail_now,
+                      plan.may_fail_after);
   for (const std::string& note : plan.notes) {
-    text += shown_text(note) + '\n';
+    text += shown_message(note, "\n  ") + '\n';
   }
   text +=
-      names_text("these locks may be lost by their holders, whose timeouts are shorter than that",
+      names_text("holders may lose these locks because their timeouts are too short for the pause",
                  plan.too_brief);
   text +=
       names_text("these locks are damaged on too many servers and will be frozen", plan.to_freeze);
@@ -70,7 +70,7 @@ std::string plan_text(const ReconfigurationPlan& plan) {
                      plan.doubtful);
   if (plan.wait.count() > 0) {
     text += fmt::format(
-        "the lost servers may have known other locks and holders, which cannot be listed\n"
+        "the lost servers may have stored other locks and holders that cannot be listed here\n"
         "will wait {} for leases to expire; a job whose timeout plus stop timeout is longer may "
         "still be running then, and its lock could get a second holder\n"
         "if any client uses a longer timeout, pass it with --longest-timeout\n",
@@ -128,7 +128,7 @@ int failed(const Error& error) {
 }
 
 bool agrees() {
-  complain("go on? [y/N]");
+  complain("continue? [y/N]");
   std::string answer;
   return std::getline(std::cin, answer) && (answer == "y" || answer == "Y" || answer == "yes");
 }
@@ -136,26 +136,29 @@ bool agrees() {
 void report_damaged_locks(const Reconfigured& done) {
   for (const std::string& name : done.frozen) {
     complain(
-        fmt::format("the lock {0} was damaged on too many servers and is now frozen. Check "
-                    "that no job uses it, then run dex-lock unfreeze {0}",
+        fmt::format("the lock {0} was damaged on too many servers and is now frozen; check that no "
+                    "job uses it, then run dex-lock unfreeze {0}",
                     name));
   }
   for (const std::string& file : done.lost) {
     complain(
         fmt::format("the lock stored as {} was damaged on too many servers and could not be "
-                    "copied. Stop any job that holds it",
+                    "copied; stop any job that holds it",
                     file));
   }
 }
 
 int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
   for (const std::string& trouble : done.troubles) {
-    complain("not there yet, run this again once it answers: " + trouble);
+    complain(
+        "one server missed the change, so the new member list is not there yet; run this command "
+        "again when that server is reachable | " +
+        trouble);
   }
   report_damaged_locks(done);
   return print(json ? plan_json(plan, &done)
-                    : fmt::format("done: epoch {}, {} locks, unavailable for {}. Give the other "
-                                  "clients the new lock_servers when it suits\n",
+                    : fmt::format("done: epoch {}, {} locks, unavailable for {}. Update "
+                                  "lock_servers on the other clients when convenient\n",
                                   done.epoch, done.locks, shown_time(done.pause)));
 }
 
@@ -181,7 +184,7 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
   }
   if (!json) {
     const std::string text =
-        plan.changes ? plan_text(plan) : "the group has just these members: nothing to do\n";
+        plan.changes ? plan_text(plan) : "the group already matches lock_servers: nothing to do\n";
     if (const int said = print(text); said != 0) {
       return said;
     }
@@ -190,8 +193,8 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
     return json ? print(plan_json(plan, nullptr)) : static_cast<int>(ExitStatus::ok);
   }
   if (!yes && (::isatty(STDIN_FILENO) == 0 || !agrees())) {
-    complain(::isatty(STDIN_FILENO) == 0 ? "nothing is done without --yes where nobody can be asked"
-                                         : "nothing is done");
+    complain(::isatty(STDIN_FILENO) == 0 ? "stdin is not a terminal; pass --yes to confirm"
+                                         : "canceled; the servers were not changed");
     return static_cast<int>(ExitStatus::usage);
   }
   const auto done = (*change)->run();
@@ -203,19 +206,20 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
 
 int reconfigure_command(std::span<const std::string> words) {
   CLI::App app(
-      "Gives the group of lock servers the members that lock_servers lists now: replaces a lost "
-      "server, retires one, adds some. Locks stay with their holders, and waiters keep their "
-      "places. Run it on one host, then give the others the new list. After a crash, run it again.",
+      "Adds, removes or replaces lock servers so that the group matches lock_servers. Holders keep "
+      "their locks, and waiters keep their place in the queue. Run it on one client, then update "
+      "lock_servers on the others. If the command is interrupted, run it again.",
       "dex-lock reconfigure");
-  app.group("Change a lock by hand");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # a server is lost: put another one into its place in lock_servers, then
+  # replace a lost server, after editing lock_servers
   dex-lock reconfigure
-  # what would happen?
+  # show the plan without changing anything
   dex-lock reconfigure --dry-run
-  # on a host that has never used the old list
+  # run on a host that has never used the old list
   dex-lock reconfigure --from 'lock1 lock2 lock3'
-  # two of three servers are lost for good; it says which id to type
+  # recover after permanently losing two of three servers; if ID is wrong,
+  # the command prints the correct one
   dex-lock reconfigure --from-minority ID --longest-timeout 1h
 )");
   std::string from;
@@ -225,20 +229,20 @@ int reconfigure_command(std::span<const std::string> words) {
   bool dry_run = false;
   bool json = false;
   const auto* from_option =
-      app.add_option("--from", from, "the present list, if this host does not remember it")
+      app.add_option("--from", from,
+                     "the group's current servers, if this host has not cached them")
           ->type_name("SERVERS");
-  auto* minority_option =
-      app.add_option("--from-minority", group,
-                     "a majority is lost for good: go on with what is left of this group")
-          ->type_name("GROUP");
-  const auto* longest_option =
-      app.add_option("--longest-timeout", longest,
-                     "with --from-minority: the longest timeout plus stop timeout that any client "
-                     "uses; default 60s")
-          ->type_name("SECONDS")
-          ->needs(minority_option);
-  app.add_flag("--yes", yes, "do not ask");
-  app.add_flag("--dry-run", dry_run, "only say what would be done");
+  auto* minority_option = app.add_option("--from-minority", group,
+                                         "recover the group with this ID from its remaining "
+                                         "servers after a majority is permanently lost")
+                              ->type_name("GROUP");
+  const auto* longest_option = app.add_option("--longest-timeout", longest,
+                                              "the longest timeout plus stop timeout that any "
+                                              "client uses, for --from-minority (default: 60s)")
+                                   ->type_name("SECONDS")
+                                   ->needs(minority_option);
+  app.add_flag("--yes", yes, "do not ask for confirmation");
+  app.add_flag("--dry-run", dry_run, "show the plan without changing anything");
   app.add_flag("--json", json, "print one line of JSON");
   if (const auto status = parse_words(app, words)) {
     return *status;

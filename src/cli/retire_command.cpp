@@ -12,13 +12,13 @@ namespace dexlock {
 
 int retire_command(std::span<const std::string> words) {
   CLI::App app(
-      "Marks servers that have left the group, so that a host with the old list cannot form a "
-      "second group on them. Run it on a host that has the current list, after you have emptied a "
-      "former server, or if that server was down during `dex-lock reconfigure`.",
+      "Marks former lock servers as retired, so that a client with an outdated lock_servers cannot "
+      "form a second group on them. Use it if you have wiped a former server, or if that server "
+      "was down during `dex-lock reconfigure`. Run it on a host that has the current lock_servers.",
       "dex-lock retire");
-  app.group("Change a lock by hand");
+  app.group("Manage locks and servers");
   app.footer(R"(examples:
-  # lock3 was replaced with dex-lock reconfigure, and has been reinstalled since
+  # lock3 was replaced with dex-lock reconfigure and later reinstalled
   dex-lock retire locks@lock3
 )");
   std::vector<std::string> servers;
@@ -31,11 +31,11 @@ int retire_command(std::span<const std::string> words) {
   int status = 0;
   for (const std::string& server : servers) {
     const auto retired = retire_server(server);
-    const int one = !retired
-                        ? failed_by(retired.error())
-                        : print(server + (retired->redirects
-                                              ? ": retired; it sends clients to the current group\n"
-                                              : ": retired; it refuses to form a new group\n"));
+    const int one =
+        !retired ? failed_by(retired.error())
+                 : print(server + (retired->redirects
+                                       ? ": retired; it redirects clients to the current group\n"
+                                       : ": retired; it refuses to form a new group\n"));
     status = status == 0 ? one : status;
   }
   return status;

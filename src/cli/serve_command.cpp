@@ -66,22 +66,23 @@ struct ServeWords {
 
 std::optional<int> read_words(std::span<const std::string> words, ServeWords& out) {
   CLI::App app(
-      "Runs a lock server for many clients, until SIGTERM or SIGINT. SIGHUP reloads the "
+      "Runs a lock server until it receives SIGTERM or SIGINT. SIGHUP reloads the "
       "certificates and permissions.",
       "dex-lock serve");
   app.group("Run a lock server");
   app.footer(R"(examples:
-  # for the programs of this machine
+  # serve programs on this machine
   dex-lock serve --store /srv/locks --listen unix:/run/dex-lock/socket
-  # for the network: clients need a certificate
+  # serve the network; each client needs a certificate
   dex-lock serve --store /srv/locks --listen tls://0.0.0.0:7411 \
     --tls-certificate host.pem --tls-key host.key --tls-authority clients.pem
 )");
   app.add_option("--store", out.store, "directory of the store; created if missing")
       ->type_name("DIRECTORY")
       ->required();
-  app.add_option("--listen", out.listen,
-                 "unix:/PATH, tls://HOST:PORT or tcp://HOST:PORT; may be repeated")
+  app.add_option(
+         "--listen", out.listen,
+         "address to listen on: unix:/PATH, tls://HOST:PORT or tcp://HOST:PORT; may be repeated")
       ->type_name("ADDRESS")
       ->required()
       ->allow_extra_args(false);
@@ -89,10 +90,11 @@ std::optional<int> read_words(std::span<const std::string> words, ServeWords& ou
       ->type_name("FILE");
   app.add_option("--tls-key", out.key, "private key of this server (PEM)")->type_name("FILE");
   app.add_option("--tls-authority", out.authority,
-                 "authority that signs the clients' certificates (PEM)")
+                 "certificate authority that signs client certificates (PEM)")
       ->type_name("FILE");
   app.add_option("--permissions", out.permissions,
-                 "which client may use which locks: lines of NAME-IN-CERTIFICATE PREFIX...")
+                 "restrict clients to certain locks; each line of FILE has the form "
+                 "NAME-IN-CERTIFICATE PREFIX...")
       ->type_name("FILE");
   app.add_flag("--allow-plain-tcp", out.allow_plain_tcp,
                "allow tcp:// on addresses that other hosts can reach");
@@ -100,12 +102,12 @@ std::optional<int> read_words(std::span<const std::string> words, ServeWords& ou
       ->capture_default_str()
       ->check(CLI::Range(1, 1'000'000));
   app.add_option("--metrics", out.metrics,
-                 "serve HTTP at PORT (this machine only), ADDRESS:PORT or unix:/PATH: GET /metrics "
-                 "(Prometheus), GET /health and GET /live")
+                 "serve /metrics (Prometheus), /health and /live over HTTP at PORT (this machine "
+                 "only), ADDRESS:PORT or unix:/PATH")
       ->type_name("ADDRESS");
   CLI::Option* log = app.add_option("--log", out.log,
-                                    "quiet: problems only; changes: locks and connections, too; "
-                                    "requests: every request, too")
+                                    "what to log: quiet (problems only), changes (also locks and "
+                                    "connections; the default) or requests (also every request)")
                          ->transform(CLI::CheckedTransformer(
                              std::map<std::string, LogLevel>{{"quiet", LogLevel::quiet},
                                                              {"changes", LogLevel::changes},
@@ -113,12 +115,12 @@ std::optional<int> read_words(std::span<const std::string> words, ServeWords& ou
                          ->option_text("LEVEL");
   app.add_option(
          "--io", out.io,
-         "how connections are served: uring; epoll; auto: uring where the system permits it")
+         "I/O method: uring, epoll or auto (the default, which uses uring if it is available)")
       ->transform(CLI::CheckedTransformer(std::map<std::string, ServerIo>{
           {"auto", ServerIo::automatic}, {"epoll", ServerIo::epoll}, {"uring", ServerIo::uring}}))
       ->option_text("KIND");
   bool quiet = false;
-  app.add_flag("-q,--quiet", quiet, "the same as --log quiet")->excludes(log);
+  app.add_flag("-q,--quiet", quiet, "same as --log quiet")->excludes(log);
   const auto status = parse_words(app, words);
   if (quiet) {
     out.log = LogLevel::quiet;
@@ -139,9 +141,10 @@ Result<LockServerOptions> options_from(const ServeWords& words) {
     tls = tls || address->kind == SocketAddress::Kind::tls;
     if (address->kind == SocketAddress::Kind::tcp && !words.allow_plain_tcp &&
         !is_loopback(*address)) {
-      return fail(Errc::bad_argument, "--listen " + text +
-                                          ": others could read and change the traffic; use tls://, "
-                                          "or --allow-plain-tcp in a private network");
+      return fail(Errc::bad_argument,
+                  "--listen " + text +
+                      ": plain TCP lets others read and modify the traffic; use tls://, or pass "
+                      "--allow-plain-tcp on a private network");
     }
     options.listen.push_back(std::move(*address));
   }
@@ -180,7 +183,7 @@ void raise_open_files(std::size_t connections) {
   ::setrlimit(RLIMIT_NOFILE, &files);
   if (files.rlim_max < connections + kOwnFiles) {
     complain(
-        fmt::format("at most {} files may be open here, too few for {} connections; raise the "
+        fmt::format("the limit of {} open files is too low for {} connections; raise the "
                     "hard limit (ulimit -Hn, LimitNOFILE) or lower --connections",
                     files.rlim_max, connections));
   }
@@ -243,8 +246,7 @@ int serve_command(std::span<const std::string> words) {
   };
   signals.async_wait([&](const boost::system::error_code& ec, int signal) {
     if (!ec) {
-      tell_news("stopping: told to by SIG" + signal_name(signal) +
-                "; what has been asked is still answered");
+      tell_news("stopping: received SIG" + signal_name(signal) + "; finishing pending requests");
       stop();
     }
   });
@@ -252,7 +254,7 @@ int serve_command(std::span<const std::string> words) {
   notify_manager("READY=1");
   loop.run();
   server->reset();
-  tell_news("ended: the store is closed");
+  tell_news("stopped: the store is closed");
   return status;
 }
 

@@ -8,7 +8,7 @@
 #include "cli/dashboard/dashboard_request.hpp"
 #include "cli/failover/failover_change.hpp"
 #include "cli/failover/failover_metrics.hpp"
-#include "failover/package_places.hpp"
+#include "cli/text/shown_text.hpp"\n #include "failover/package_places.hpp"
 #include "failover/package_settings.hpp"
 #include "store/machine.hpp"
 
@@ -76,7 +76,8 @@ Result<std::unique_ptr<Dashboard>> Dashboard::open(asio::io_context& loop,
     if (is_own_host(request.host, names)) {
       return std::nullopt;
     }
-    return refused(403, "the dashboard is not called by this name; if it shall be: --host NAME");
+    return refused(
+        403, "this host name is not allowed; to allow it, start the dashboard with --host NAME");
   };
   auto pages = HttpPages::open(loop, address, made->pages(),
                                {.connections = made->options_.connections,
@@ -191,7 +192,7 @@ HttpReply Dashboard::html() const {
 
 HttpReply Dashboard::metrics() const {
   if (look_ == nullptr) {
-    return refused(503, "nothing was seen yet");
+    return refused(503, "no data from the lock servers yet; try again shortly");
   }
   return {.type = "text/plain; version=0.0.4; charset=utf-8",
           .fields = {},
@@ -200,7 +201,8 @@ HttpReply Dashboard::metrics() const {
 
 void Dashboard::change(const HttpRequest& request, Answer answer) {
   if (!token_) {
-    answer(refused(403, "changes are not allowed here: --allow-changes"));
+    answer(refused(403,
+                   "this dashboard is read-only; start it with --allow-changes to allow changes"));
     return;
   }
   if (!is_same_origin(request)) {
@@ -209,7 +211,9 @@ void Dashboard::change(const HttpRequest& request, Answer answer) {
   }
   auto fields = form_fields(request);
   if (!fields || !same_secret((*fields)["token"], *token_)) {
-    answer(refused(403, "the page is not of this dashboard, or of an earlier run: load it again"));
+    answer(refused(
+        403,
+        "the page is out of date or came from a different dashboard; reload it and try again"));
     return;
   }
   const std::string package = (*fields)["package"];
@@ -217,7 +221,7 @@ void Dashboard::change(const HttpRequest& request, Answer answer) {
   const std::string action = (*fields)["action"];
   auto wanted = change_of(action, package, to);
   if (!wanted || !check_package_name(package) || (!to.empty() && !check_package_name(to))) {
-    answer(refused(400, "there is no such action, package or host"));
+    answer(refused(400, "the action, package name or host name is invalid"));
     return;
   }
   const std::string what =
@@ -228,14 +232,14 @@ void Dashboard::change(const HttpRequest& request, Answer answer) {
 void Dashboard::make_change(std::function<Result<void>()> change, const std::string& what,
                             Answer answer) {
   if (changes_waiting_ >= kDashboardChangesMax) {
-    answer(refused(503, "too many changes are under way; try again later"));
+    answer(refused(503, "too many changes are in progress; try again later"));
     return;
   }
   ++changes_waiting_;
   asio::post(changes_, [this, alive = alive_, what, change = std::move(change),
                         answer = std::move(answer)]() mutable {
     const auto done = change();
-    options_.on_news(what + ", asked for on the dashboard" +
+    options_.on_news(what + ", requested from the dashboard" +
                      (done ? "" : ": " + done.error().text));
     asio::post(loop_, [this, alive, done, answer = std::move(answer)] {
       if (!*alive) {
@@ -244,7 +248,8 @@ void Dashboard::make_change(std::function<Result<void>()> change, const std::str
       --changes_waiting_;
       stale_ = true;
       answer(done ? HttpReply{.status = 303, .fields = {{"Location", "/"}}, .body = "done\n"}
-                  : refused(http_status(done.error()), done.error().text));
+                  : refused(http_status(done.error()),
+                            shown_message(done.error().text, "\n  ", true)));
     });
   });
 }

@@ -38,7 +38,7 @@
     const width = Math.max(section.clientWidth, 300), left = Math.min(170, width / 3), height = 26;
     const x = (ms) => left + (width - left - 10) * (ms - begin) / (end - begin);
     const chart = shape('svg', {viewBox: `0 0 ${width} ${height * rows.size + 20}`, role: 'img'});
-    chart.append(shape('title', {}, 'When each host was active; the table below says the same'));
+    chart.append(shape('title', {}, 'When each host was active; the table below shows the same data'));
     [...rows.keys()].sort().forEach((name, at) => {
       const top = at * height;
       chart.append(
@@ -94,7 +94,7 @@
       heard = Date.now();
     } catch (error) {
       element('age').textContent =
-          `Old: the dashboard gave no answer for ${Math.round((Date.now() - heard) / 1000)} s.`;
+          `Out of date: the dashboard has not responded for ${Math.round((Date.now() - heard) / 1000)} s.`;
       element('age').className = 'old';
       delete seen.age;
     }

@@ -28,14 +28,15 @@ struct DashboardWords {
 
 std::optional<int> read_words(std::span<const std::string> words, DashboardWords& out) {
   CLI::App app(
-      "Serves a web page about packages, hosts, locks and lock servers, until SIGTERM or SIGINT. "
-      "GET /metrics is the same for Prometheus. The page is read-only unless you --allow-changes.",
+      "Serves a web page that shows failover packages, hosts, locks and lock servers. Prometheus "
+      "metrics are available at /metrics. The page is read-only unless you pass --allow-changes. "
+      "The command runs until it receives SIGTERM or SIGINT.",
       "dex-lock dashboard");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # for a browser on this machine: http://127.0.0.1:7480
+  # serve the page to this machine only, at http://127.0.0.1:7480
   dex-lock dashboard
-  # behind a web server that asks for a password
+  # run behind a web server that requires a password
   dex-lock dashboard --listen unix:/run/dex-lock/dashboard \
     --host locks.example.org --allow-changes
 )");
@@ -44,13 +45,13 @@ std::optional<int> read_words(std::span<const std::string> words, DashboardWords
       ->type_name("ADDRESS")
       ->capture_default_str();
   app.add_option("--host", out.host_names,
-                 "host name that browsers may use, besides the address, localhost and this host's "
-                 "name; may be repeated")
+                 "additional host name that browsers may use (IP addresses, localhost and this "
+                 "host's name are always allowed); may be repeated")
       ->type_name("HOST")
       ->allow_extra_args(false);
   app.add_flag("--public", out.is_public, "allow an address that other hosts can reach");
   app.add_flag("--allow-changes", out.allow_changes,
-               "let everybody who can open the page start, stop and move packages");
+               "let anyone who can open the page start, stop and move packages");
   app.add_option("--connections", out.connections, "maximum number of connections")
       ->capture_default_str()
       ->check(CLI::Range(1, 10'000));
@@ -68,14 +69,14 @@ Result<SocketAddress> address_of(const DashboardWords& words) {
     return address;
   }
   if (!words.is_public) {
-    return fail(Errc::bad_argument,
-                "--listen " + text +
-                    ": other hosts could read the page; use 127.0.0.1, or --public if they may");
+    return fail(Errc::bad_argument, "--listen " + text +
+                                        ": this address lets other hosts read the page; use "
+                                        "127.0.0.1, or pass --public to allow that");
   }
   if (words.allow_changes) {
     return fail(Errc::bad_argument,
-                "--public with --allow-changes: anybody could stop packages; use --listen "
-                "unix:/PATH behind a web server that asks for a password");
+                "--public cannot be combined with --allow-changes, because anyone could stop "
+                "packages; use --listen unix:/PATH behind a web server that requires a password");
   }
   return address;
 }
@@ -119,7 +120,7 @@ int dashboard_command(std::span<const std::string> words) {
   if (!dashboard) {
     return failed_by(dashboard.error());
   }
-  log.put("the dashboard is on " +
+  log.put("the dashboard is listening on " +
           (address->kind == SocketAddress::Kind::unix_socket
                ? address->shown
                : "http://" + address->shown.substr(std::string_view("tcp://").size())));

@@ -86,11 +86,12 @@ Cell since_cell(std::int64_t since) {
 }
 
 Table packages_table(const DashboardLook& look) {
-  Table table{.id = "packages",
-              .title = "Packages",
-              .heads = {"Package", "Wanted", "Host", "State", "Since", "Failures", "Last error"},
-              .none = "No package is known.",
-              .rows = {}};
+  Table table{
+      .id = "packages",
+      .title = "Packages",
+      .heads = {"Package", "Desired state", "Host", "State", "Since", "Failures", "Last error"},
+      .none = "No packages found.",
+      .rows = {}};
   for (const auto& [name, view] : look.packages) {
     const Cell wanted{wanted_text(view.control),
                       view.control.run && !view.control.maintenance ? "" : "busy"};
@@ -123,8 +124,8 @@ std::set<std::string> hosts_of(const DashboardLook& look) {
 Table hosts_table(const DashboardLook& look) {
   Table table{.id = "hosts",
               .title = "Hosts",
-              .heads = {"Host", "Supervisors", "Has", "Stands by for"},
-              .none = "No host is known.",
+              .heads = {"Host", "Supervisors", "Active for", "Standby for"},
+              .none = "No hosts found.",
               .rows = {}};
   for (const std::string& name : hosts_of(look)) {
     std::size_t all = 0;
@@ -154,9 +155,9 @@ Table hosts_table(const DashboardLook& look) {
 
 Table timeline_table(const DashboardLook& look) {
   Table table{.id = "timeline",
-              .title = "Who was active when",
-              .heads = {"Package", "Host", "From", "To", "Ended"},
-              .none = "No history is known.",
+              .title = "Active host history",
+              .heads = {"Package", "Host", "From", "To", "Outcome"},
+              .none = "No history is available.",
               .rows = {}};
   for (const auto& [package, view] : look.packages) {
     const auto found = look.histories.find(lock_of(package));
@@ -193,7 +194,7 @@ Table locks_table(const DashboardLook& look) {
   Table table{.id = "locks",
               .title = "Locks",
               .heads = {"Lock", "State", "Holder", "Since", "Token", "Waiting"},
-              .none = "No lock is known.",
+              .none = "No locks found.",
               .rows = {}};
   std::vector<const LockStatus*> locks;
   for (const LockStatus& lock : look.locks.locks) {
@@ -209,7 +210,7 @@ Table locks_table(const DashboardLook& look) {
   }
   for (std::size_t at = 0; at < locks.size(); ++at) {
     if (table.rows.size() >= kRowsMax) {
-      table.title += fmt::format(" ({} of {}; dex-lock list shows all)", at, locks.size());
+      table.title += fmt::format(" ({} of {}; run dex-lock list to see all)", at, locks.size());
       break;
     }
     const LockStatus& lock = *locks[at];
@@ -243,19 +244,19 @@ Table locks_table(const DashboardLook& look) {
 Table servers_table(const DashboardLook& look) {
   Table table{.id = "servers",
               .title = "Lock servers",
-              .heads = {"Server", "State", "Answers in", "Trouble"},
-              .none = "No lock server is known.",
+              .heads = {"Server", "State", "Response time", "Problem"},
+              .none = "No lock servers found.",
               .rows = {}};
   for (const ServerStatus& server : look.servers.servers) {
     table.rows.push_back({{server.name, ""},
-                          {!server.reachable ? "not reachable"
-                           : server.votes    ? "up, votes"
-                                             : "up, no vote",
+                          {!server.reachable ? "unreachable"
+                           : server.votes    ? "up, voting"
+                                             : "up, not voting",
                            !server.reachable ? "bad"
                            : server.votes    ? "good"
                                              : "busy"},
                           {shown_time(server.answer), ""},
-                          {server.trouble, ""}});
+                          {shown_message(server.trouble, "; ", true), ""}});
   }
   return table;
 }
@@ -276,14 +277,14 @@ std::string changes_html(const DashboardLook& look, const std::string& token) {
     packages.push_back(name);
   }
   return fmt::format(
-      R"(<section id="changes"><h2>Change</h2>
+      R"(<section id="changes"><h2>Manage a package</h2>
 <form method="post" action="/change"><input type="hidden" name="token" value="{}">
 <label>Package <select name="package" required>{}</select></label>
 <button name="action" value="start">Start</button>
 <button name="action" value="stop">Stop</button>
 <button name="action" value="maintenance-on">Maintenance on</button>
 <button name="action" value="maintenance-off">Maintenance off</button>
-<label>To host <select name="to"><option value="">any other</option>{}</select></label>
+<label>To host <select name="to"><option value="">any other host</option>{}</select></label>
 <button name="action" value="move">Move</button>
 </form></section>
 )",
@@ -327,8 +328,8 @@ std::string html_text(std::string_view raw) {
 std::string dashboard_html(const DashboardPage& page) {
   const DashboardLook none;
   const DashboardLook& look = page.look == nullptr ? none : *page.look;
-  const std::string verdict =
-      page.look == nullptr ? "Looking for the lock servers." : look.servers.verdict();
+  const std::string verdict = page.look == nullptr ? "Connecting to the lock servers."
+                                                   : shown_message(look.servers.verdict());
   return fmt::format(
       R"(<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><title>dex-lock</title>
@@ -349,8 +350,8 @@ std::string dashboard_html(const DashboardPage& page) {
       page.look != nullptr && look.servers.has_majority() ? "good" : "bad", html_text(verdict),
       page.look == nullptr || page.age > kOld ? "old" : "",
       page.look == nullptr
-          ? "Nothing was seen yet."
-          : fmt::format("As seen {} ago, at <span{}>{}</span>.", shown_time(page.age),
+          ? "No data yet."
+          : fmt::format("Updated {} ago, at <span{}>{}</span>.", shown_time(page.age),
                         moment_mark(look.at), shown_moment(look.at)),
       tables_html(look), page.token ? changes_html(look, *page.token) : "", dashboard_script());
 }

@@ -33,8 +33,8 @@ std::string_view grade_word(Grade grade) {
 std::string line_of(const Diagnosis& found) {
   return fmt::format("{:<4}  {}{}: {}{}\n", grade_word(found.grade), found.check,
                      found.server.empty() ? "" : ' ' + shown_text(found.server),
-                     shown_text(found.text),
-                     found.remedy.empty() ? "" : "; " + shown_text(found.remedy));
+                     shown_message(found.text),
+                     found.remedy.empty() ? "" : "; " + shown_message(found.remedy));
 }
 
 std::string json_of(const Diagnosis& found) {
@@ -51,14 +51,15 @@ std::string json_of(const Diagnosis& found) {
 
 int doctor_command(std::span<const std::string> words) {
   CLI::App app(
-      "Checks the configuration, this host, ssh, each lock server and the clocks, and says what to "
-      "do. Prints one line for each check: ok, warn or fail. Status 0: no fail.",
+      "Checks the configuration, this host, SSH, each lock server and the clocks, and suggests "
+      "fixes. Prints one line for each check, starting with ok, warn or fail. Exits with 0 if no "
+      "check failed.",
       "dex-lock doctor");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # before the first lock, and when something is wrong
+  # check a new setup, or diagnose a problem
   dex-lock doctor
-  # would leases of five seconds be safe here?
+  # check whether a five-second timeout is safe
   dex-lock doctor --timeout 5
 )");
   LookOptions look;
@@ -66,14 +67,15 @@ int doctor_command(std::span<const std::string> words) {
   std::string stop_timeout = "0";
   std::string clock_time = "3";
   look.add_to(app);
-  app.add_option("--timeout", timeout, "check for leases of this length")
+  app.add_option("--timeout", timeout, "lease timeout to check the setup against")
       ->type_name("SECONDS")
       ->capture_default_str();
-  app.add_option("--stop-timeout", stop_timeout, "check for leases with this stop time")
+  app.add_option("--stop-timeout", stop_timeout, "stop timeout to check the setup against")
       ->type_name("SECONDS")
       ->capture_default_str();
-  app.add_option("--clock-time", clock_time,
-                 "compare the clocks for this long; longer is more exact; 0: do not compare")
+  app.add_option(
+         "--clock-time", clock_time,
+         "how long to compare the clocks; longer is more accurate, and 0 skips the comparison")
       ->type_name("SECONDS")
       ->capture_default_str();
   if (const auto status = parse_words(app, words)) {

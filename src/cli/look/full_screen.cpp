@@ -62,7 +62,8 @@ Result<void> FullScreen::possible() {
   const char* kind = ::getenv("TERM");
   if (::isatty(STDOUT_FILENO) == 0 || kind == nullptr || std::string_view(kind) == "dumb") {
     return fail(Errc::bad_argument,
-                "stdout is no terminal that can be drawn on; use dex-lock list or dex-lock status");
+                "stdout is not a terminal that supports full-screen output; use dex-lock list or "
+                "dex-lock status instead");
   }
   return {};
 }

@@ -14,8 +14,8 @@ namespace dexlock {
 namespace {
 
 constexpr const char* kMayLack =
-    "this list may lack holders: old ones, and those before a crash or the loss of a server; times "
-    "are by the servers' wall clocks";
+    "this list may omit old holders and holders from before a server crashed or was lost; times "
+    "come from the servers' clocks";
 
 std::string how_text(const std::string& how) {
   return how == "expired" ? "expired, taken over" : how == "ended" ? "ended, not known how" : how;
@@ -39,17 +39,17 @@ std::string table(const std::vector<HoldStatus>& holds) {
 
 int history_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows the latest holders of a lock, the newest first, at most 20. Plain ssh servers keep no "
-      "history: there it shows the present and the previous holder only.",
+      "Shows up to 20 recent holders of a lock, newest first. Plain SSH servers keep no history, "
+      "so they report only the current and the previous holder.",
       "dex-lock history");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # who had it last night?
+  # find out who held the lock last night
   dex-lock history backup
 )");
   std::string name;
   LookOptions look{.majority_is_enough = true};
-  app.add_option("NAME", name, "the lock")->required();
+  app.add_option("NAME", name, "name of the lock")->required();
   look.add_to(app);
   const auto inspector = look.open(app, words);
   if (!inspector) {

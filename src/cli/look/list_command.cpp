@@ -48,22 +48,23 @@ std::string table(const std::vector<LockStatus>& locks) {
 
 int list_command(std::span<const std::string> words) {
   CLI::App app(
-      "Lists all locks that the reachable lock servers know. TOKEN: the holder's, or the last one "
-      "granted. BEAT: age of the last sign of life, known of holders on this machine only. WAIT: "
-      "number of waiters. lapsed: the holder's lease has run out, and the next client to ask gets "
-      "the lock.",
+      "Lists all locks on the reachable lock servers. TOKEN is the holder's fencing token, or the "
+      "last token granted. BEAT is the time since the last heartbeat, shown only for holders on "
+      "this machine. WAIT is the number of waiters. The state \"lapsed\" means that the holder's "
+      "lease has expired, so the next client that requests the lock will acquire it.",
       "dex-lock list");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # all locks
+  # list all locks
   dex-lock list
-  # names of the held locks, for a script
+  # print the names of the held locks under db/
   dex-lock list --json 'db/*' | jq -r '.locks[] | select(.held) | .name'
 )");
   std::string pattern = "*";
   LookOptions look{.majority_is_enough = true};
-  app.add_option("PATTERN", pattern,
-                 "only names that match, as in the shell: db/*; * matches slashes, too")
+  app.add_option(
+         "PATTERN", pattern,
+         "list only names that match this shell pattern, such as 'db/*'; * also matches slashes")
       ->type_name("PATTERN");
   look.add_to(app);
   const auto inspector = look.open(app, words);

@@ -21,8 +21,8 @@ void LookOptions::add_to(CLI::App& app, bool with_json) {
   }
   app.add_option("--patience", patience,
                  majority_is_enough
-                     ? "wait this long for every server, even if a majority has answered"
-                     : "give up on a server that does not answer within this time")
+                     ? "wait up to this long for every server, even after a majority has responded"
+                     : "give up on a server that does not respond within this time")
       ->each([this](const std::string&) { majority_is_enough = false; })
       ->type_name("SECONDS")
       ->capture_default_str();
@@ -59,7 +59,7 @@ int status_after(const ServersStatus& servers, const std::vector<std::string>& t
   if (servers.has_majority()) {
     return static_cast<int>(ExitStatus::ok);
   }
-  complain(servers.verdict() + "; dex-lock doctor says more");
+  complain(servers.verdict() + "; run dex-lock doctor for details");
   return static_cast<int>(servers.usable ? ExitStatus::not_held : ExitStatus::configuration);
 }
 

@@ -66,18 +66,18 @@ int show_json(const OneShotOptions& options, const InspectorOptions& inspecting)
 
 int show_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows the holder of a lock, its waiters, and what each lock server knows, like show-lock.",
+      "Shows the holder of a lock, its waiters, and its state on each lock server, like show-lock.",
       "dex-lock show");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # who holds it?
+  # show who holds the lock
   dex-lock show backup
-  # the same for a program
+  # print the same information as JSON
   dex-lock show backup --json
 )");
   OneShotOptions options;
   LookOptions look{.majority_is_enough = true};
-  app.add_option("NAME", options.name, "the lock")->capture_default_str();
+  app.add_option("NAME", options.name, "name of the lock")->capture_default_str();
   const auto* owner = add_owner_option(app);
   look.add_to(app);
   if (const auto status = parse_words(app, words)) {

@@ -20,7 +20,7 @@ std::string short_id(const std::string& id) { return id.substr(0, kShortIdBytes)
 
 std::string space_text(const ServerStatus& server) {
   if (!server.free_bytes) {
-    return "free space not known";
+    return "free space unknown";
   }
   std::string text = shown_bytes(server.free_bytes) + " free";
   if (server.free_inodes && server.inodes) {
@@ -31,20 +31,21 @@ std::string space_text(const ServerStatus& server) {
 
 std::string server_text(const ServerStatus& server) {
   std::string text = fmt::format("{}: {}\n", shown_text(server.name),
-                                 !server.reachable ? "not reachable"
-                                 : server.votes    ? "up, votes"
-                                                   : "up, no vote");
+                                 !server.reachable ? "unreachable"
+                                 : server.votes    ? "up, voting"
+                                                   : "up, not voting");
   if (!server.trouble.empty()) {
     const std::string named = server.name + ": ";
     text += "  " +
-            shown_text(server.trouble.starts_with(named) ? server.trouble.substr(named.size())
-                                                         : server.trouble) +
+            shown_message(server.trouble.starts_with(named) ? server.trouble.substr(named.size())
+                                                            : server.trouble,
+                          "\n    ") +
             '\n';
   }
   if (!server.reachable) {
     return text;
   }
-  text += fmt::format("  greeted in {}, answers in {}\n", shown_time(server.greeting),
+  text += fmt::format("  connect {}, ping {}\n", shown_time(server.greeting),
                       shown_time(server.answer));
   if (server.incarnation.empty()) {
     return text +
@@ -52,7 +53,7 @@ std::string server_text(const ServerStatus& server) {
   }
   text += fmt::format("  {} store in {}, sync {}, {}\n", server.format,
                       shown_text(server.directory), server.sync, space_text(server));
-  text += fmt::format("  incarnation {}, boot {}, {}\n", short_id(server.incarnation),
+  text += fmt::format("  store ID {}, boot ID {}, {}\n", short_id(server.incarnation),
                       short_id(server.boot),
                       server.group.empty()
                           ? "no group"
@@ -64,16 +65,16 @@ std::string text_of(const ServersStatus& sight) {
   const auto scope = lock_scope();
   std::string text =
       fmt::format("configuration: {}\n", sight.config.empty() ? "none" : shown_text(sight.config));
-  text += scope ? fmt::format("the locks are those of {}\n", shown_text(*scope)) : "";
+  text += scope ? fmt::format("lock scope: {}\n", shown_text(*scope)) : "";
   for (const ServerStatus& server : sight.servers) {
     text += server_text(server);
   }
   for (const std::string& problem : sight.problems) {
-    text += "problem: " + shown_text(problem) + '\n';
+    text += "problem: " + shown_message(problem, "\n  ") + '\n';
   }
   if (!sight.group.empty() && sight.has_majority() && sight.voting() < sight.servers.size()) {
     text +=
-        "a server that is lost for good: put another into lock_servers, then run dex-lock "
+        "if a server is permanently lost, replace it in lock_servers, then run dex-lock "
         "reconfigure\n";
   }
   return text + sight.verdict() + '\n';
@@ -83,14 +84,14 @@ std::string text_of(const ServersStatus& sight) {
 
 int status_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows each lock server and, in the last line, whether a majority of them can be reached. "
-      "Status 0: yes.",
+      "Shows the state of each lock server. The last line says whether a majority of the servers "
+      "is available. Exits with 0 if it is.",
       "dex-lock status");
   app.group("Run a lock server");
   app.footer(R"(examples:
-  # is there a majority?
+  # check whether a majority is available
   dex-lock status
-  # for a monitor: status 1 without a majority, within two seconds
+  # for monitoring: exit with 1 unless a majority responds within two seconds
   dex-lock status --json --patience 2
 )");
   LookOptions look;

@@ -98,7 +98,7 @@ bool draw(FullScreen& screen, const std::optional<Look>& look) {
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(
       std::chrono::system_clock::now().time_since_epoch());
   if (!look) {
-    return screen.draw({"dex-lock top: looking for the lock servers (q ends)"});
+    return screen.draw({"dex-lock top: connecting to the lock servers (press q to quit)"});
   }
   return screen.draw(top_screen(look->servers, look->locks, shown_moment(now),
                                 {.colour = wants_colour(),
@@ -148,12 +148,12 @@ std::optional<int> show(Looker& looker, CaughtSignals& signals) {
 
 int top_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows lock servers, held locks and waiters on the full screen, every second anew. q or "
-      "Ctrl-C ends it.",
+      "Shows lock servers, held locks and waiters in a full-screen view that refreshes every "
+      "second. Press q or Ctrl-C to quit.",
       "dex-lock top");
-  app.group("Look at locks");
+  app.group("Inspect locks");
   app.footer(R"(examples:
-  # until q is pressed
+  # watch the locks until you press q
   dex-lock top
 )");
   LookOptions look;

@@ -41,22 +41,22 @@ void add_servers(Paper& paper, const ServersStatus& servers, const TopLook& look
   for (const ServerStatus& server : servers.servers) {
     width = std::max(width, std::min(server.name.size(), kNameColumnsMax));
   }
-  paper.line(
-      fmt::format("{:<{}}  {:<13}  {:>8}  {:>9}", "SERVER", width, "STATE", "ANSWER", "FREE"),
-      Ink::bold);
+  paper.line(fmt::format("{:<{}}  {:<14}  {:>8}  {:>9}", "SERVER", width, "STATE", "PING", "FREE"),
+             Ink::bold);
   for (const ServerStatus& server : servers.servers) {
     const std::string name = cut_text(shown_text(server.name, look.utf8), width);
     if (!server.reachable) {
       const std::string named = server.name + ": ";
       const std::string why =
           server.trouble.starts_with(named) ? server.trouble.substr(named.size()) : server.trouble;
-      paper.line(fmt::format("{:<{}}  {}", name, width, "down: " + shown_text(why, look.utf8)),
-                 Ink::bad);
+      paper.line(
+          fmt::format("{:<{}}  {}", name, width, "down: " + shown_message(why, "; ", look.utf8)),
+          Ink::bad);
       continue;
     }
-    paper.line(fmt::format("{:<{}}  {:<13}  {:>8}  {:>9}", name, width,
-                           server.votes ? "up, votes" : "up, no vote", shown_time(server.answer),
-                           shown_bytes(server.free_bytes)),
+    paper.line(fmt::format("{:<{}}  {:<14}  {:>8}  {:>9}", name, width,
+                           server.votes ? "up, voting" : "up, not voting",
+                           shown_time(server.answer), shown_bytes(server.free_bytes)),
                server.votes ? Ink::plain : Ink::bad);
   }
 }
@@ -71,8 +71,9 @@ void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const Top
   }
   const std::size_t shown = std::min(lock.waiters.size(), kWaitersShownMax);
   for (std::size_t at = 0; at < shown; ++at) {
-    paper.line(fmt::format("{:<{}}  {:>22}  {} {}", "", width, "", look.utf8 ? "\u2514" : "waits:",
-                           shown_text(lock.waiters[at].who, look.utf8)));
+    paper.line(fmt::format(
+        "{:<{}}  {:>22}  {} {}", "", width, "",
+        look.utf8 ? "\u2514" : "waiting:", shown_text(lock.waiters[at].who, look.utf8)));
   }
   if (shown < lock.waiters.size()) {
     paper.line(
@@ -106,10 +107,10 @@ void add_locks(Paper& paper, const std::vector<LockStatus>& locks, const TopLook
 std::vector<std::string> top_screen(const ServersStatus& servers, const LocksStatus& locks,
                                     const std::string& time, const TopLook& look) {
   Paper paper(look);
-  paper.line(fmt::format("dex-lock top  {}  (q ends)", time), Ink::bold);
-  paper.line(servers.verdict(), servers.has_majority() ? Ink::good : Ink::bad);
+  paper.line(fmt::format("dex-lock top  {}  (press q to quit)", time), Ink::bold);
+  paper.line(shown_message(servers.verdict()), servers.has_majority() ? Ink::good : Ink::bad);
   for (const std::string& problem : servers.problems) {
-    paper.line(shown_text(problem, look.utf8), Ink::bad);
+    paper.line(shown_message(problem, "; ", look.utf8), Ink::bad);
   }
   paper.line("");
   add_servers(paper, servers, look);

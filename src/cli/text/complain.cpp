@@ -61,7 +61,8 @@ void complain_of(const Remarks& remarks, bool verbose, const std::string& said) 
 std::string cannot_run(const std::string& program, int error) {
   return "cannot run " + program + ": " + std::strerror(error) +
          (error == ENOENT && program.contains(' ')
-              ? "; this is one word: leave out the quotes, or put sh -c before it"
+              ? "; the whole string was treated as the program name, so remove the quotes or run "
+                "it with sh -c"
               : "");
 }
 

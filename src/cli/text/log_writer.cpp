@@ -49,8 +49,8 @@ struct LogWriter::Queue {
       }
       std::string text = std::exchange(lines, {});
       if (const std::size_t missing = std::exchange(dropped, 0); missing > 0) {
-        text += complaint("the log is read too slowly: " + std::to_string(missing) +
-                          " lines were dropped here");
+        text += complaint("the log reader is too slow: " + std::to_string(missing) +
+                          " lines were dropped");
       }
       lock.unlock();
       write_log(fd, text);

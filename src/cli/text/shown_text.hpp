@@ -22,8 +22,12 @@ namespace dexlock {
 // ASCII unless `utf8`.
 [[nodiscard]] std::string shown_text(std::string_view raw, bool utf8 = speaks_utf8());
 
-// The same for several lines, each with its newline.
+// Like shown_text(), but for several lines, each with its newline.
 [[nodiscard]] std::string shown_lines(std::string_view raw, bool utf8 = speaks_utf8());
+
+// Like shown_text(), but replaces each " | " that separates the parts of a message with `separator`.
+[[nodiscard]] std::string shown_message(std::string_view raw, std::string_view separator = "; ",
+                                        bool utf8 = speaks_utf8());
 
 // Cut to so many columns, one for each character.
 [[nodiscard]] std::string cut_text(std::string_view text, std::size_t columns);
