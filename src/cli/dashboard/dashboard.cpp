@@ -8,7 +8,8 @@
 #include "cli/dashboard/dashboard_request.hpp"
 #include "cli/failover/failover_change.hpp"
 #include "cli/failover/failover_metrics.hpp"
-#include "cli/text/shown_text.hpp"\n #include "failover/package_places.hpp"
+#include "cli/text/shown_text.hpp"
+#include "failover/package_places.hpp"
 #include "failover/package_settings.hpp"
 #include "store/machine.hpp"
 

@@ -25,7 +25,7 @@ namespace dexlock {
 // Like shown_text(), but for several lines, each with its newline.
 [[nodiscard]] std::string shown_lines(std::string_view raw, bool utf8 = speaks_utf8());
 
-// Like shown_text(), but replaces each " | " that separates the parts of a message with `separator`.
+// Like shown_text(), but replaces each " | " in a message with `separator`.
 [[nodiscard]] std::string shown_message(std::string_view raw, std::string_view separator = "; ",
                                         bool utf8 = speaks_utf8());
 
