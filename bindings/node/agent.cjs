@@ -65,7 +65,7 @@ class Agent {
   #begun = ""; // a line that has not come to its end
   #ahead = Infinity; // by so much its clock is ahead of uptime(), at most
   #pingedAt = -1; // This many events had been received at the latest ping.
-  #whyEnded = "dex-lock agent has ended: see what it wrote to stderr";
+  #whyEnded = "dex-lock agent has exited: see its messages on stderr";
 
   constructor() {
     // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help
@@ -106,7 +106,8 @@ class Agent {
     const id = this.#lines + 1;
     const line = `${JSON.stringify({id, ...request})}\n`;
     if (Buffer.byteLength(line) > LINE_MAX) {
-      throw new DexLockError(`too long for dex-lock agent: ${Buffer.byteLength(line)} bytes`, "bad_argument");
+      throw new DexLockError(
+        `the request is too long for dex-lock agent: ${Buffer.byteLength(line)} bytes`, "bad_argument");
     }
     this.#lines = id;
     if (this.ended) {
@@ -259,7 +260,7 @@ class Agent {
     if (event.event === "hello") {
       this.#pid = event.pid ?? this.process.pid;
       if (event.protocol !== PROTOCOL) {
-        this.#kill(`dex-lock agent speaks protocol ${event.protocol}, and this package ${PROTOCOL}: update the older`);
+        this.#kill(`dex-lock agent uses protocol ${event.protocol}, not ${PROTOCOL}; upgrade dex-lock or this package`);
       }
     } else if (event.event === "renewed") {
       for (const [lock, deadline] of event.deadlines) {

@@ -2,100 +2,102 @@
 
 /** Times are in milliseconds. */
 export interface LockOptions {
-  /** For the lock; 0: do not wait for a live holder. For ever, if left out. */
+  /** How long to wait for the lock. 0 does not wait for a live holder. The default is no limit. */
   wait?: number;
-  /** 30000: without a majority of the lock servers for so long it is lost. */
+  /** The lock is lost after this long without a majority of the lock servers. The default is 30000. */
   timeout?: number;
-  /** 0: then others wait that much longer, while the work stops. */
+  /** Other clients wait this much longer for a lost lock, so that the work can stop. The default is 0. */
   stopTimeout?: number;
-  /** Together with all others who ask so. */
+  /** Holds the lock together with other shared holders. */
   shared?: boolean;
-  /** So many (1) of the permits that `of` tells. */
+  /** The number of permits to acquire. The default is 1. */
   permits?: number;
+  /** The total number of permits of the semaphore. */
   of?: number;
-  /** Names of more locks: all or none. */
+  /** Additional locks to acquire. Either all locks are acquired or none. */
   also?: readonly string[];
-  /** One of `name` and these, whichever is free first: see `tokens`. */
+  /** Alternatives to `name`. The first free lock is acquired, and `tokens` shows which one. */
   any?: readonly string[];
-  /** Strictly first come, first served. */
+  /** Serves waiters strictly in order of arrival. */
   fifo?: boolean;
-  /** Deal with `previous` first, then call fenced(). */
+  /** Makes `previous` report a holder that did not release the lock. Stop that holder, then call fenced(). */
   fences?: boolean;
-  /** Gives up waiting. The lock that is held already stays. */
+  /** Cancels the wait. It does not release a lock that has already been acquired. */
   signal?: AbortSignal;
   /** Is called with the reason for waiting, and again when it changes. */
   onWaiting?: (why: string) => void;
-  /** The key of a job that is done once, whoever comes for it. `AlreadyDone` if it is. See done(). */
+  /** The key of a job that must run only once. lock() rejects with `AlreadyDone` if it is done. See done(). */
   once?: string;
-  /** `LineFull`, a kind of `Busy`, if so many wait already. */
+  /** Rejects with `LineFull`, a subclass of `Busy`, if this many clients are already waiting. */
   waitingMax?: number;
-  /** Whoever holds the lock is asked to stop for this newer work. Implies `replaceable`. */
+  /** Asks the current holder to stop for this newer work. Implies `replaceable`. */
   replace?: boolean;
   /** With `replace`, a number such as a build number. A lower number than the latest one is `Superseded`. */
   order?: number;
-  /** While it waits, `Superseded` when somebody newer comes; while it is held, see `wanted`. */
+  /** Rejects with `Superseded` if newer work arrives during the wait. A holder should check `wanted`. */
   replaceable?: boolean;
-  /** Is called each time that somebody asks for the lock while it is held. */
+  /** Is called whenever another client asks for the lock while it is held. */
   onWanted?: (wanted: Wanted) => void | PromiseLike<void>;
 }
 
-/** Somebody asks whoever holds the lock to let it go. */
+/** A request for the current holder to release the lock. */
 export interface Wanted {
   readonly who: string;
   /** May be empty. */
   readonly message: string;
-  /** For newer work. */
+  /** True if the request comes from newer work that uses `replace`. */
   readonly replace: boolean;
 }
 
-/** Who had the lock before and did not give it up by itself: its work may still go on. */
+/** A previous holder that did not release the lock. Its work may still be running. */
 export interface Predecessor {
   readonly token: number;
   readonly who: string;
-  /** By an operator; else its lease ran out. */
+  /** True if an operator broke the lock, and false if the lease expired. */
   readonly broken: boolean;
 }
 
 /** A lock that was acquired. */
 export interface Lock extends AsyncDisposable {
   readonly name: string;
-  /** Rises from holder to holder: pass it on to what you write to, which can refuse older ones. */
+  /** The fencing token, which increases with each holder. Send it with writes so stale ones can be rejected. */
   readonly token: number;
-  /** That of each lock which is held, by its name. */
+  /** The fencing token of each held lock, by lock name. */
   readonly tokens: Readonly<Record<string, number>>;
-  /** With `fences`: the latest holder that did not give the lock up, if nobody has dealt with it. */
+  /** With `fences`: the latest holder that did not release the lock and has not been fenced yet. */
   readonly previous: Predecessor | null;
-  /** Fires when the lock is lost, with a `Lost` for its reason; not when it is released. */
+  /** Fires when the lock is lost, but not when it is released. The reason is a `Lost` error. */
   readonly signal: AbortSignal;
-  /** With `replace`, `replaceable` or `onWanted`: who asked for the lock last, since it is held. */
+  /** With `replace`, `replaceable` or `onWanted`: the latest request for the lock since it was acquired. */
   readonly wanted: Wanted | null;
-  /** Neither released nor lost. */
+  /** True until the lock is released or lost. */
   readonly held: boolean;
-  /** For so many milliseconds it is surely held, whatever happens. Costs no question to anybody. */
+  /** Returns the number of milliseconds for which the lock is certain to be held. It contacts no lock server. */
   remaining(): number;
-  /** Throws `Lost` if it is not held for `need` more milliseconds. Call it before each step that matters. */
+  /** Throws `Lost` unless the lease lasts `need` more milliseconds. Call this before each critical step. */
   check(need?: number): void;
   /**
-   * Stop the work before. Rejects with `Lost` if the lock was lost meanwhile: others may have had it.
-   * After done() also with another error: nobody may know that the job is done.
+   * Releases the lock. Stop the work first. Rejects with `Lost` if the lock was lost while it was held.
+   * After done(), any other error means that the job may not have been recorded as done.
    */
   release(): Promise<void>;
-  /** Records that `previous` surely works no more. */
+  /** Records that the previous holder (`previous`) has been stopped. */
   fenced(): Promise<void>;
-  /** Stores a text with the lock, until a later holder stores another. readValue() has it. */
+  /** Stores a string with the lock until a holder replaces it. Use readValue() to read it. */
   storeValue(value: string): Promise<void>;
-  /** The job of `once` is done, and the release tells the others. Call it last in the block of `await using`. */
+  /** Makes the release record the `once` job as done. Call this at the end of an `await using` block. */
   done(): void;
-  /** Is shown to whoever asks for the lock. */
+  /** Sets the reply that is shown to clients that ask for the lock. */
   answer(text: string): Promise<void>;
 }
 
-/** Waits for the lock. `Busy`: somebody else has it still. */
+/** Acquires the lock. Rejects with `Busy` if another client still holds it when the wait ends. */
 export function lock(name: string, options?: LockOptions): Promise<Lock>;
 
 /**
- * Does the work under the lock, and gives its result. Rejects with `Lost` if the lock was lost meanwhile.
- * With `once` the job is done when the work has succeeded. If it was done before, gives `undefined` without the work.
+ * Runs `work` while holding the lock and returns its result. Rejects with `Lost` if the lock was lost meanwhile.
+ * With `once`, the job is recorded as done when `work` succeeds. If the job is already done, `work` is not called
+ * and the result is `undefined`.
  */
 export function withLock<Result>(name: string, work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result>;
 export function withLock<Result>(
@@ -106,48 +108,51 @@ export function withLock<Result>(
 
 export interface StoredValue {
   readonly value: string;
-  /** Of the holder that stored it. */
+  /** The token of the holder that stored the value. */
   readonly token: number;
-  /** Which has the lock still. */
+  /** True if that holder still holds the lock. */
   readonly byHolder: boolean;
 }
 
-/** The newest that a majority of the lock servers has. `null`: none was ever stored. */
+/** Returns the lock's latest value from a majority of the lock servers, or `null` if none was ever stored. */
 export function readValue(name: string): Promise<StoredValue | null>;
 
 export interface Leader {
-  /** What it said of itself with storeValue(). */
+  /** The value that the leader stored with storeValue(). */
   readonly value: string;
-  /** Each leader has a higher one than all before. */
+  /** The leader's fencing token, which is higher than any earlier leader's token. */
   readonly token: number;
 }
 
-/** The present leader, then each later one, until `signal`. `null`: nobody, or it has not said yet who it is. */
+/**
+ * Yields the current leader, then each new one, until `signal` is aborted.
+ * Yields `null` if there is no leader or the leader has not stored a value yet.
+ */
 export function observe(name: string, options?: {signal?: AbortSignal}): AsyncGenerator<Leader | null, never, void>;
 
-/** dex-lock refuses: the message says what is wrong, and `code` is its name in docs/agent.md. */
+/** The base class of dex-lock errors. `code` is one of the error names in docs/agent.md. */
 export class DexLockError extends Error {
   constructor(message: string, code?: string);
   readonly code: string;
 }
 
-/** Somebody else has the lock, and had it for as long as was to be waited. */
+/** Another client still held the lock when the wait ended. */
 export class Busy extends DexLockError {}
 
-/** As many as may wait for the lock do so already. */
+/** The queue for the lock is full. */
 export class LineFull extends Busy {}
 
-/** The job of `once` is done: there is nothing to do. */
+/** The job named by `once` is already done. */
 export class AlreadyDone extends DexLockError {}
 
-/** Somebody newer is to have the lock: there is nothing to do. */
+/** A newer request for the lock has replaced this one. */
 export class Superseded extends DexLockError {}
 
-/** Too few lock servers answer. Try again later. */
+/** Too few lock servers are reachable. Try again later. */
 export class NoMajority extends DexLockError {}
 
 /** The change may or may not have been made. Check before you repeat it. */
 export class OutcomeUnknown extends DexLockError {}
 
-/** The lock is not held any more: the work under it must have stopped. */
+/** The lock is no longer held. The work that it protects must not continue. */
 export class Lost extends DexLockError {}

@@ -141,8 +141,8 @@ class Lock {
       throw new Lost(`the lock is not held: ${this.name} was released`);
     }
     this.#told = true;
-    const lost = this.signal.reason?.message ?? `the lock ${this.name} is lost: its lease is over`;
-    throw new Lost(left > 0 ? `only ${left} ms are left of the lock ${this.name}` : lost);
+    const lost = this.signal.reason?.message ?? `the lock ${this.name} is lost: its lease has expired`;
+    throw new Lost(left > 0 ? `the lease on the lock ${this.name} has only ${left} ms left` : lost);
   }
 
   release() {

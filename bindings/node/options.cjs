@@ -77,7 +77,7 @@ function readOptions(name, all = {}) {
     if (Object.hasOwn(TIMES, key)) {
       request[TIMES[key]] = wholeTime(key, value);
     } else if (!OTHERS.has(key) && key !== "waitingMax") {
-      throw new DexLockError(`a lock has no option '${key}'; see dexlock.d.cts`, "bad_argument");
+      throw new DexLockError(`unknown lock option '${key}'; see dexlock.d.cts`, "bad_argument");
     } else if (typeof value === "function" || (typeof value === "number" && !Number.isFinite(value))) {
       if (key !== "waitingMax" || value !== Infinity) {
         warn(`the option '${key}' is ignored because it is ${typeof value === "function" ? "a function" : value}`);

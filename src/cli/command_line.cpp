@@ -41,37 +41,39 @@ namespace {
 
 constexpr std::array kCommands{
     Command{"run", run_command, false, "run a command while holding a lock"},
-    Command{"remaining", remaining_command, false, "seconds left before the command is stopped"},
-    Command{"agent", agent_command, false, "hold locks for a program that speaks JSON lines"},
-    Command{"guard", guard_command, false, "run a command unless its token is outdated"},
+    Command{"remaining", remaining_command, false,
+            "print the time left before the command is stopped"},
+    Command{"agent", agent_command, false, "hold locks for another program, using JSON lines"},
+    Command{"guard", guard_command, false, "run a command unless its fencing token is stale"},
     Command{"init-lock", init_lock_command, true, "check configuration and servers"},
-    Command{"get-lock", get_lock_command, true, "try once, or renew; 0 = held"},
+    Command{"get-lock", get_lock_command, true, "try once to acquire or renew a lock"},
     Command{"release-lock", release_lock_command, true, "release a lock"},
     Command{"show-lock", show_lock_command, true, "show the holder and waiters of a lock"},
-    Command{"once", once_command, false, "show which jobs of `run --once` are done"},
+    Command{"once", once_command, false, "show which `run --once` jobs are done"},
     Command{"value", value_command, false, "read or store the value of a lock"},
-    Command{"ask", ask_command, false, "ask the holder of a lock to let it go"},
+    Command{"ask", ask_command, false, "ask the holder of a lock to release it"},
     Command{"break", break_command, false, "take a lock away from its holder"},
-    Command{"freeze", freeze_command, false, "close a lock to everybody, for maintenance"},
-    Command{"unfreeze", unfreeze_command, false, "open a frozen lock again"},
+    Command{"freeze", freeze_command, false, "block a lock for maintenance"},
+    Command{"unfreeze", unfreeze_command, false, "make a frozen lock available again"},
     Command{"hold", hold_command, false, kHidden},
     Command{"handover", handover_command, false, "hand a lock to a waiter"},
     Command{"migrate", migrate_command, false, "move locks to other lock servers"},
     Command{"reconfigure", reconfigure_command, false, "replace, add or retire lock servers"},
     Command{"retire", retire_command, false, "stop a former server from forming a group"},
-    Command{"show", show_command, false, "the same as show-lock; with --json for programs"},
-    Command{"list", list_command, false, "list locks, who holds them, how many wait"},
+    Command{"show", show_command, false, "same as show-lock, with optional JSON output"},
+    Command{"list", list_command, false, "list locks with their holders and waiters"},
     Command{"history", history_command, false, "show the latest holders of a lock"},
-    Command{"doctor", doctor_command, false, "check everything, and say what to do"},
-    Command{"top", top_command, false, "watch locks and servers on a full screen"},
-    Command{"dashboard", dashboard_command, false, "a web page about packages and locks"},
-    Command{"status", status_command, false, "show the lock servers; 0 = a majority"},
-    Command{"failover", failover_command, false, "keep a service on one of several hosts"},
-    Command{"keeper", keeper_command, false, "keep ssh connections for the next commands"},
+    Command{"doctor", doctor_command, false, "diagnose problems and suggest fixes"},
+    Command{"top", top_command, false, "monitor locks and servers in a full-screen view"},
+    Command{"dashboard", dashboard_command, false,
+            "serve a web page that shows packages and locks"},
+    Command{"status", status_command, false, "show the status of the lock servers"},
+    Command{"failover", failover_command, false, "keep a service running on one of several hosts"},
+    Command{"keeper", keeper_command, false, "keep SSH connections open for later commands"},
     Command{"serve", serve_command, false, "run a lock server for many clients"},
-    Command{"health", health_command, false, "ask a lock server whether it is well; 0 = yes"},
+    Command{"health", health_command, false, "check whether a lock server is healthy"},
     Command{"lock-server-init", server_init_command, true, "check a lock server's store at boot"},
-    Command{"manual", manual_command, false, "write the manual pages, or a shell's completion"},
+    Command{"manual", manual_command, false, "generate manual pages or shell completion"},
     Command{"complete", complete_command, false, kHidden},
 };
 
@@ -85,7 +87,7 @@ int carry_out(const Command& command, std::span<const std::string> words) {
   } catch (const std::exception& error) {
     why = error.what();
   }
-  complain("cannot go on: " + why);
+  complain("cannot continue: " + why);
   const bool runs_another = command.run == run_command || command.run == guard_command;
   return static_cast<int>(runs_another ? ExitStatus::failed : ExitStatus::damaged);
 }
@@ -127,7 +129,7 @@ int run_command_line(int argc, char** argv) {
   for (const Command& command : kCommands) {
     names.emplace_back(command.summary == kHidden ? "" : command.name);
   }
-  complain("no command \"" + rest.front() + '"' + did_you_mean(rest.front(), names) +
+  complain("unknown command \"" + rest.front() + '"' + did_you_mean(rest.front(), names) +
            "; see dex-lock --help");
   return static_cast<int>(ExitStatus::usage);
 }

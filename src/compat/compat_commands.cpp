@@ -208,8 +208,8 @@ int run_compat_command(const CompatPlace& place, std::span<const std::string> wo
   const auto* const command =
       std::ranges::find(kCompatCommands, place.command, &CompatCommand::name);
   if (command == kCompatCommands.end()) {
-    return usage_error("no command \"" + place.command +
-                       "\"; a link must keep the name of what it links to");
+    return usage_error("unknown command \"" + place.command +
+                       "\"; a link must have the same name as the command that it points to");
   }
   OneShotOptions options;
   if (words.size() > command->words_max) {

@@ -22,9 +22,10 @@ CompatPlace CompatPlace::of_this_call(const std::string& called_as) {
 Result<void> CompatPlace::use() const {
   std::error_code ignored;
   if (!std::filesystem::is_directory(conf(), ignored)) {
-    return fail(Errc::bad_config, conf().native() +
-                                      " is no directory: make it, with the file lock_servers, "
-                                      "beside the command that is called");
+    return fail(
+        Errc::bad_config,
+        conf().native() +
+            " is not a directory; create it next to the command and put a lock_servers file in it");
   }
   ::setenv("DEXLOCK_CONF", conf().c_str(), 1);
   return {};

@@ -63,7 +63,7 @@ Result<void> HtspFile::write(const Htsp& htsp) const {
     const int number = errno;
     std::filesystem::remove(fresh, error);
     return fail(Errc::io, file_.native() + " cannot be written: " + std::strerror(number) +
-                              "; let this user write in that directory");
+                              "; give this user write access to the directory");
   }
   std::filesystem::rename(fresh, file_, error);
   if (error) {

@@ -42,7 +42,8 @@ std::string PauseMeter::explain_loss(const std::string& loss, nanoseconds now,
                              " (by a suspend, SIGSTOP or overload)";
   return pause_ < timeout / 2
              ? reason + ", and " + paused
-             : paused + " and could not renew it; a longer timeout would outlast such a pause";
+             : paused +
+                   " and could not renew the lease; use a longer timeout to survive such pauses";
 }
 
 }  // namespace dexlock

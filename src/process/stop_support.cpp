@@ -139,9 +139,10 @@ Result<void> check_stop_support() {
   }
   // The /proc of another PID namespace lists other processes under the same numbers.
   if (const auto own = read_own_stat(); !own || own->pid != ::getpid()) {
-    return fail(Errc::io, std::string(kCannotStop) +
-                              "/proc does not show this PID namespace; mount a /proc of its own, "
-                              "as unshare --mount-proc does");
+    return fail(Errc::io,
+                std::string(kCannotStop) +
+                    "/proc does not show this PID namespace; mount a new /proc for the namespace, "
+                    "as unshare --mount-proc does");
   }
   return {};
 }

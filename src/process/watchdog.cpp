@@ -44,8 +44,8 @@ Result<void> check_magic_close(const std::string& device, std::uint64_t options)
   }
   return fail(Errc::bad_argument,
               device +
-                  ": its driver has no magic close, so the end of dex-lock by kill -9 would "
-                  "disarm it; use another device, such as that of softdog");
+                  ": the driver does not support magic close, so killing dex-lock with kill -9 "
+                  "would disarm the watchdog; use another driver, such as softdog");
 }
 
 }  // namespace
@@ -64,8 +64,8 @@ Result<void> Watchdog::check(const std::string& device) {
   if (told_by_kernel(device, "nowayout") == "1") {
     return fail(Errc::bad_argument,
                 device +
-                    ": once armed nothing can disarm it (nowayout), so this machine would be "
-                    "reset although all is well; load its driver (" +
+                    ": this watchdog cannot be disarmed (nowayout), so it would reset the machine "
+                    "even after a normal exit; load its driver (" +
                     told_by_kernel(device, "identity") + ") with nowayout=0");
   }
   const std::string options = told_by_kernel(device, "options");
@@ -75,12 +75,12 @@ Result<void> Watchdog::check(const std::string& device) {
 
 Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& ladder) {
   const std::chrono::seconds most = watchdog_time(ladder);
-  const std::string sum = "others may have the lock after " + text_of(ladder.gone_by) +
-                          ", a renewal may come as late as " + text_of(ladder.degraded_at) +
-                          ", so it must be " + text_of(most) + " or less";
+  const std::string sum = "another client can acquire the lock after " + text_of(ladder.gone_by) +
+                          " and a renewal can take up to " + text_of(ladder.degraded_at) +
+                          ", so the watchdog timeout must be " + text_of(most) + " or less";
   if (most.count() == 0) {
-    return fail(Errc::bad_argument, device + ": it counts whole seconds; " + sum +
-                                        "; use a longer --timeout or --stop-timeout");
+    return fail(Errc::bad_argument, device + ": the watchdog timeout cannot be less than 1 s; " +
+                                        sum + "; use a longer --timeout or --stop-timeout");
   }
   if (const auto checked = check(device); !checked) {
     return std::unexpected(checked.error());
@@ -96,7 +96,7 @@ Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& lad
       ::ioctl(opened.get(), WDIOC_GETTIMEOUT, &time) != 0) {
     const std::string why = std::strerror(errno);
     static_cast<void>(!::write(opened.get(), &kDisarm, 1));
-    return fail(Errc::io, device + " is no watchdog whose time can be set: " + why);
+    return fail(Errc::io, device + " is not a watchdog with an adjustable timeout: " + why);
   }
   if (const auto checked = check_magic_close(device, support.options); !checked) {
     return std::unexpected(checked.error());  // and closed: disarmed
@@ -104,8 +104,9 @@ Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& lad
   Watchdog watchdog(std::move(opened), std::chrono::seconds(time));
   if (watchdog.time_ > most) {
     watchdog.disarm();
-    return fail(Errc::bad_argument, device + ": its time is " + text_of(watchdog.time_) +
-                                        " at least; " + sum +
+    return fail(Errc::bad_argument, device +
+                                        ": the shortest timeout that this watchdog supports is " +
+                                        text_of(watchdog.time_) + "; " + sum +
                                         "; use a longer --timeout or --stop-timeout");
   }
   return watchdog;

@@ -1,4 +1,4 @@
-"""Locks that hold on many hosts at once: dex-lock from Python.
+"""Distributed locks for Python, provided by dex-lock.
 
     with dexlock.Lock("nightly", wait=600) as lock:
         for row in rows:

@@ -69,7 +69,7 @@ class Agent:
         self._told: Dict[int, OnEvent] = {}
         self._is_pinging = False
         self._look_at = 0  # when a lease may be over, unless it is renewed
-        self._why_ended = "see what it wrote to stderr"
+        self._why_ended = "see its messages on stderr"
         self._wait_ready = ready_waiter()
         self._process, requests, self._output = _start_process()
         self._input = RequestPipe(requests)
@@ -87,7 +87,7 @@ class Agent:
         """`on_event` is told of all events with that number, until forget()."""
         line = json.dumps({"id": number, "do": do, **keys}, ensure_ascii=False).encode() + b"\n"
         if len(line) > LINE_MAX:
-            raise Error("too long for dex-lock agent: %d bytes" % len(line), "bad_argument")
+            raise Error("the request is too long for dex-lock agent: %d bytes" % len(line), "bad_argument")
         if self.program != os.getpid():
             on_event({"event": "ended", "why": "the lock belongs to the process that this one was forked from"})
             return
@@ -166,7 +166,7 @@ class Agent:
         """A lease ends in time also if the agent is stopped. All events that were sent before `now` have been read."""
         for number, deadline in list(self.deadlines.items()):
             if deadline <= now:
-                self._on_event({"event": "lost", "id": number, "why": "no news of it came in time"})
+                self._on_event({"event": "lost", "id": number, "why": "the agent did not report a renewal in time"})
         self._look_at = min(list(self.deadlines.values()), default=0)
 
     def _on_event(self, event: Event) -> None:
@@ -174,7 +174,7 @@ class Agent:
         kind = event["event"]
         number = event.get("id", 0)
         if kind == "hello" and event["protocol"] != PROTOCOL:
-            self._why_ended = "it speaks protocol %s, and this package %s" % (event["protocol"], PROTOCOL)
+            self._why_ended = "it uses protocol %s, but this package needs %s" % (event["protocol"], PROTOCOL)
             self._process.kill()
         elif kind == "renewed":
             for lock, deadline in event["deadlines"]:
@@ -202,7 +202,7 @@ class Agent:
         self._process.wait()
 
     def _end_event(self) -> Event:
-        return {"event": "ended", "why": "dex-lock agent has ended: " + self._why_ended}
+        return {"event": "ended", "why": "dex-lock agent has exited: " + self._why_ended}
 
 
 def _tell(told: OnEvent, event: Event) -> None:

@@ -63,9 +63,9 @@ class AsyncLock(LockBase):
         return True
 
     async def release(self) -> None:
-        """Stop the work before. Raises Lost if the lock was lost meanwhile: others may have had it.
+        """Releases the lock. Stop the work first. Raises Lost if the lock was lost while it was held.
 
-        After mark_done() also another Error: nobody may know that the job is done.
+        After mark_done(), any other Error means that the job may not have been recorded as done.
         """
         hold, turn = self._take_hold()
         self._task = None
@@ -77,7 +77,7 @@ class AsyncLock(LockBase):
             raise Lost("the lock was lost: " + hold.loss)
 
     async def check(self, need: float = 0) -> None:
-        """Raises Lost if it is not held for `need` more seconds. Call it before each step that matters."""
+        """Raises Lost unless the lease lasts `need` more seconds. Call this before each critical step."""
         hold = self._held()
         if not hold.lasts(need) and not hold.loss:
             try:
@@ -87,15 +87,15 @@ class AsyncLock(LockBase):
         hold.require(need)
 
     async def fenced(self) -> None:
-        """Records that `previous` surely works no more."""
+        """Records that the previous holder (`previous`) has been stopped."""
         await self._held().call_async("fenced")
 
     async def store_value(self, text: str) -> None:
-        """Stores a text with the lock, until a later holder stores another. read_value() has it."""
+        """Stores a string with the lock until a holder replaces it. Use read_value() to read it."""
         await self._held().call_async("store_value", value=text)
 
     async def answer(self, text: str) -> None:
-        """Is shown to whoever asks for the lock."""
+        """Sets the reply that is shown to clients that ask for the lock."""
         await self._held().call_async("answer", text=text)
 
     async def __aenter__(self) -> AsyncLock:
@@ -123,7 +123,7 @@ class AsyncLock(LockBase):
                 raise
 
     def __call__(self, function: Function) -> Function:
-        """As a decorator: each call holds the lock by itself."""
+        """Decorates a function so that each call acquires and releases the lock."""
         if not inspect.iscoroutinefunction(function):
             raise TypeError("AsyncLock is for an async def; use Lock for other functions")
 
@@ -172,7 +172,7 @@ class AsyncLock(LockBase):
             try:
                 self._turns.join(turn)
                 if self._turns.first() is not turn and not await woken.wait(wait):
-                    raise Busy("another task of this program has the lock: " + self.name)
+                    raise Busy("another task of this program holds the lock: " + self.name)
                 hold = await self._ask(self._rest_of(wait, began))
             except BaseException:
                 self._turns.leave(turn)

@@ -16,7 +16,7 @@ class Leader(NamedTuple):
 
 
 def observe(name: str) -> Iterator[Optional[Leader]]:
-    """The present leader, then each later one, for ever. None: nobody, or it has not said yet who it is."""
+    """Yields the current leader, then each new one. Yields None if there is none or it has stored no value yet."""
     asked = agent()
     number = asked.new_id()
     events: queue.Queue[Event] = queue.Queue()  # SimpleQueue would block all greenlets under eventlet.

@@ -6,7 +6,7 @@ from typing import Any, Dict, Type
 
 
 class Error(Exception):
-    """dex-lock refuses: the text says what is wrong, and `code` is its name in docs/agent.md."""
+    """The base class of dex-lock errors. `code` is one of the error names in docs/agent.md."""
 
     def __init__(self, text: str, code: str = "io") -> None:
         super().__init__(text)
@@ -14,26 +14,26 @@ class Error(Exception):
 
 
 class Busy(Error):
-    """Somebody else has the lock, and had it for as long as was to be waited."""
+    """Another client still held the lock when the wait ended."""
 
     def __init__(self, text: str, code: str = "held_by_other") -> None:
         super().__init__(text, code)
 
 
 class LineFull(Busy):
-    """As many as may wait for the lock do so already."""
+    """The queue for the lock is full."""
 
 
 class AlreadyDone(Error):
-    """The job of `once` is done: there is nothing to do."""
+    """The job named by `once` is already done."""
 
 
 class Superseded(Error):
-    """Somebody newer is to have the lock: there is nothing to do."""
+    """A newer request for the lock has replaced this one."""
 
 
 class NoMajority(Error):
-    """Too few lock servers answer. Try later."""
+    """Too few lock servers are reachable. Try again later."""
 
 
 class Deadlock(Error, RuntimeError):
@@ -44,11 +44,11 @@ class Deadlock(Error, RuntimeError):
 
 
 class OutcomeUnknown(Error):
-    """It may have happened or not: look before you do it again."""
+    """The change may or may not have been made. Check before you repeat it."""
 
 
 class Lost(Error):
-    """The lock is not held any more: the work under it must have stopped."""
+    """The lock is no longer held. The work that it protects must not continue."""
 
     def __init__(self, text: str, code: str = "lease_lost") -> None:
         super().__init__(text, code)
@@ -67,6 +67,6 @@ _KINDS: Dict[str, Type[Error]] = {
 
 
 def error_of(event: Dict[str, Any]) -> Error:
-    """Of an event `refused`."""
+    """Returns the exception for a `refused` event."""
     code = str(event.get("error"))
     return _KINDS.get(code, Error)(str(event.get("text")), code)

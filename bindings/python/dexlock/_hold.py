@@ -92,7 +92,7 @@ class Hold:
     def why_not_held(self) -> str:
         if self.process != os.getpid():
             return "it belongs to the process that this one was forked from"
-        return self.loss or "its lease is over"
+        return self.loss or "its lease has expired"
 
     def granted(self) -> Hold:
         """Raises why it was refused."""
@@ -114,7 +114,7 @@ class Hold:
         if left <= 0:
             raise Lost("the lock is lost: " + self.why_not_held())
         if left < need:
-            raise Lost("only %.3f s are left of the lock" % left)
+            raise Lost("the lease has only %.3f s left" % left)
 
     def call(self, do: str, **keys: Any) -> Event:
         return call(self.agent, do, lock=self._number, **keys)

@@ -25,10 +25,10 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 class Lock(LockBase):
-    """Held by one thread at a time of all that use this object, and by nobody else on any host.
+    """A distributed lock. Threads that share one Lock object hold it one at a time.
 
-    After a fork the lock stays the parent's. The child may acquire it for itself.
-    `on_lost` and `on_wanted` are called on threads of their own.
+    After a fork, the parent still holds the lock. The child can acquire it separately.
+    `on_lost` and `on_wanted` are called on separate threads.
     """
 
     @property
@@ -52,9 +52,9 @@ class Lock(LockBase):
         return True
 
     def release(self) -> None:
-        """Stop the work before. Raises Lost if the lock was lost meanwhile: others may have had it.
+        """Releases the lock. Stop the work first. Raises Lost if the lock was lost while it was held.
 
-        After mark_done() also another Error: nobody may know that the job is done.
+        After mark_done(), any other Error means that the job may not have been recorded as done.
         """
         if self._is_parents():
             return
@@ -67,22 +67,22 @@ class Lock(LockBase):
             raise Lost("the lock was lost: " + hold.loss)
 
     def check(self, need: float = 0) -> None:
-        """Raises Lost if it is not held for `need` more seconds. Call it before each step that matters."""
+        """Raises Lost unless the lease lasts `need` more seconds. Call this before each critical step."""
         hold = self._held()
         if not hold.lasts(need):
             hold.refresh()
         hold.require(need)
 
     def fenced(self) -> None:
-        """Records that `previous` surely works no more."""
+        """Records that the previous holder (`previous`) has been stopped."""
         self._held().call("fenced")
 
     def store_value(self, text: str) -> None:
-        """Stores a text with the lock, until a later holder stores another. read_value() has it."""
+        """Stores a string with the lock until a holder replaces it. Use read_value() to read it."""
         self._held().call("store_value", value=text)
 
     def answer(self, text: str) -> None:
-        """Is shown to whoever asks for the lock."""
+        """Sets the reply that is shown to clients that ask for the lock."""
         self._held().call("answer", text=text)
 
     def __enter__(self: SomeLock) -> SomeLock:
@@ -100,10 +100,10 @@ class Lock(LockBase):
                 raise
 
     def __call__(self, function: Function) -> Function:
-        """As a decorator: each call holds the lock by itself."""
+        """Decorates a function so that each call acquires and releases the lock."""
         if (inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function)
                 or inspect.isasyncgenfunction(function)):
-            raise TypeError("this function returns before its work begins, and the lock would be free by then: "
+            raise TypeError("this function returns before its body runs, so the lock would be released too early; "
                             "take the lock inside it, or use AsyncLock for an async def")
 
         @functools.wraps(function)
@@ -138,7 +138,7 @@ class Lock(LockBase):
             try:
                 self._turns.join(turn)
                 if self._turns.first() is not turn and not woken.wait(wait):
-                    raise Busy("another thread of this program has the lock: " + self.name)
+                    raise Busy("another thread of this program holds the lock: " + self.name)
                 hold = self._ask(self._rest_of(wait, began))
             except BaseException:
                 self._turns.leave(turn)

@@ -26,7 +26,7 @@ _calls_here: contextvars.ContextVar[Tuple[LockBase, ...]] = contextvars.ContextV
 
 
 class LockBase:
-    """The lock `name`; see __init__ for what it takes."""
+    """The lock called `name`. See __init__ for the options."""
 
     _AWAITS_CALLBACKS = False
     _RUNTIME_STATE: Tuple[str, ...] = ("_hold", "_turns", "_turn", "_calls", "_process", "_decorator", "_lost")
@@ -89,7 +89,7 @@ class LockBase:
         self._begin_anew()
 
     def locked(self) -> bool:
-        """Held by this object, and not lost."""
+        """Returns True if this object holds the lock and has not lost it."""
         return self.remaining() > 0
 
     def remaining(self) -> float:
@@ -103,26 +103,26 @@ class LockBase:
 
     @property
     def token(self) -> int:
-        """Rises from holder to holder: pass it on to what you write to, which can refuse older ones."""
+        """The fencing token, which increases with each holder. Send it with writes so stale ones can be rejected."""
         return self._held().token
 
     @property
     def tokens(self) -> Dict[str, int]:
-        """That of each lock which is held, by its name."""
+        """The fencing token of each held lock, by lock name."""
         return dict(self._held().tokens)
 
     @property
     def previous(self) -> Optional[Predecessor]:
-        """With `fences`: the latest holder that did not give the lock up, if nobody has dealt with it."""
+        """With `fences`: the latest holder that did not release the lock and has not been fenced yet."""
         return self._held().previous
 
     @property
     def wanted(self) -> Optional[Wanted]:
-        """With `replace`, `replaceable` or `on_wanted`: who asked for the lock last, since it is held."""
+        """With `replace`, `replaceable` or `on_wanted`: the latest request for the lock since it was acquired."""
         return self._held().wanted
 
     def mark_done(self) -> None:
-        """The job of `once` is done, and release() tells the others. Who uses `with` or a decorator needs no call."""
+        """Makes release() record the `once` job as done. A `with` block or a decorator does this for you."""
         self._held().note_done()
 
     def __repr__(self) -> str:
@@ -200,7 +200,7 @@ class LockBase:
         """Marks this object as released, and returns what has to be given back."""
         hold, turn = self._hold, self._turn
         if hold is None:
-            raise RuntimeError("release of a lock that is not held: " + self.name)
+            raise RuntimeError("cannot release a lock that is not held: " + self.name)
         self._hold = self._turn = None
         return hold, turn
 

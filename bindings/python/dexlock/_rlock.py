@@ -66,7 +66,7 @@ class RLock(Lock):
         if entry is None and self._is_parents():
             return None
         if entry is None:
-            raise RuntimeError("release of a lock that this thread or task does not hold: " + self.name)
+            raise RuntimeError("cannot release a lock that this thread or task does not hold: " + self.name)
         entry.depth -= 1
         if entry.depth > 0:
             return None

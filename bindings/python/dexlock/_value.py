@@ -15,7 +15,7 @@ class StoredValue(NamedTuple):
 
 
 def read_value(name: str) -> Optional[StoredValue]:
-    """The newest that a majority of the lock servers has. None: none was ever stored."""
+    """Returns the lock's latest value from a majority of the lock servers, or None if none was ever stored."""
     return _stored_value(call(agent(), "read_value", name=name))
 
 

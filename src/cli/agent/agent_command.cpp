@@ -158,8 +158,9 @@ class AgentLoop {
 
   void take(std::size_t number, const std::string* line) {
     if (line == nullptr) {
-      output_.put(bad_line_event(std::nullopt, number,
-                                 "too long: at most " + std::to_string(kAgentLineMax) + " bytes"));
+      output_.put(bad_line_event(
+          std::nullopt, number,
+          "the request is too long; the limit is " + std::to_string(kAgentLineMax) + " bytes"));
       return;
     }
     if (line->empty()) {
@@ -189,15 +190,16 @@ class AgentLoop {
 
 int agent_command(std::span<const std::string> words) {
   CLI::App app(
-      "Holds any number of locks for the program that started it, which writes requests to it and "
-      "reads events from it, each a line of JSON. It ends with its input, and releases all locks.",
+      "Holds any number of locks for the program that started it. The agent reads requests from "
+      "stdin and writes events to stdout, one JSON object per line. When stdin is closed, it "
+      "releases all locks and exits.",
       "dex-lock agent");
   app.group("Hold a lock");
-  app.footer(R"(requests, of which docs/agent.md has more:
+  app.footer(R"(requests (see docs/agent.md for the full list):
   {"id":1,"do":"acquire","name":"demo"}  wait for the lock demo, and hold it
   {"id":2,"do":"release","lock":1}  release it
 examples:
-  # by hand; Ctrl-D ends it
+  # type requests by hand; press Ctrl-D to exit
   dex-lock agent
 )");
   if (const auto status = parse_words(app, words)) {

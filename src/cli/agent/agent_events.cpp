@@ -174,7 +174,7 @@ std::string refused_event(AgentId id, const Error& error) {
 }
 
 std::string cancelled_request_event(AgentId id) {
-  return refusal(id, "cancelled", "cancelled before it was done");
+  return refusal(id, "cancelled", "the request was cancelled before it completed");
 }
 
 std::string bad_line_event(std::optional<AgentId> id, std::size_t line, const std::string& why) {

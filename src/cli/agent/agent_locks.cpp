@@ -36,7 +36,7 @@ void AgentLocks::obey(AgentRequest request) {
 
 void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
   if (locks_.contains(id) || observed_.contains(id)) {
-    output_.put(refused_event(id, {Errc::bad_argument, "this id is in use"}));
+    output_.put(refused_event(id, {Errc::bad_argument, "this id is already in use"}));
     return;
   }
   LeaseOptions& lease = request.lease;
@@ -204,7 +204,7 @@ void AgentLocks::give_back(AgentId id, milliseconds limit,
     try {
       Lease::async_release(std::move(locks_.at(id).lease), limit, here_, over);
     } catch (const std::system_error& error) {  // several locks take a thread
-      over(fail(Errc::io, std::string("not released in order: ") + error.what()));
+      over(fail(Errc::io, std::string("cannot release the lock cleanly: ") + error.what()));
     }
   });
 }
@@ -273,7 +273,7 @@ void AgentLocks::carry_out(AgentId id, const ReadValueRequest& request) {
 
 void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
   if (locks_.contains(id) || observed_.contains(id)) {
-    output_.put(refused_event(id, {Errc::bad_argument, "this id is in use"}));
+    output_.put(refused_event(id, {Errc::bad_argument, "this id is already in use"}));
     return;
   }
   auto observed = Election::observe(request.name,
@@ -305,7 +305,7 @@ void AgentLocks::aside(Ask ask, Tell tell) {
       here([told, answer] { told(std::move(*answer)); });
     }).detach();
   } catch (const std::system_error& error) {
-    told(fail(Errc::io, std::string("no thread for it: ") + error.what()));
+    told(fail(Errc::io, std::string("cannot start a thread for the request: ") + error.what()));
   }
 }
 

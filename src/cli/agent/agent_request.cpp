@@ -41,7 +41,7 @@ class RequestKeys {
   [[nodiscard]] std::optional<std::string> text(const char* key) {
     const auto* value = find(key);
     if (value != nullptr && !value->is_string()) {
-      note(key, "must be a text");
+      note(key, "must be a string");
     }
     return value != nullptr && value->is_string() ? std::optional(value->get<std::string>())
                                                   : std::nullopt;
@@ -51,11 +51,11 @@ class RequestKeys {
     std::vector<std::string> all;
     const auto* value = find(key);
     if (value != nullptr && !value->is_array()) {
-      note(key, "must be a list of texts");
+      note(key, "must be a list of strings");
     } else if (value != nullptr) {
       for (const auto& one : *value) {
         if (!one.is_string()) {
-          note(key, "must be a list of texts");
+          note(key, "must be a list of strings");
           break;
         }
         all.push_back(one.get<std::string>());
@@ -103,10 +103,10 @@ Sharing sharing_in(RequestKeys& keys) {
   const auto permits = keys.number("permits", kPermitCountMax);
   const auto of = keys.number("of", kPermitCountMax);
   if (shared && (permits || of)) {
-    keys.note("shared", "and permits exclude each other");
+    keys.note("shared", "cannot be combined with permits or of");
   }
   if (permits && !of) {
-    keys.note("permits", "needs of: how many there are");
+    keys.note("permits", "requires \"of\", the total number of permits");
   }
   if (of) {
     return {.mode = Sharing::Mode::permits,
@@ -137,14 +137,15 @@ AcquireRequest acquire_in(RequestKeys& keys) {
   request.listens = keys.flag("listen") || job.replace || job.replaceable;
   const bool is_job = !job.once.empty() || job.waiting_max || job.order || request.listens;
   if (is_job && !(request.also.empty() && request.any.empty())) {
-    keys.note("once, waiting_max, replace, replaceable and listen", "are for one lock");
+    keys.note("once, waiting_max, replace, replaceable and listen",
+              "cannot be combined with also or any");
   }
   LeaseOptions& lease = request.lease;
   const auto name = keys.text("name");
   if (request.any.empty()) {
     lease.name = keys.needed("name", name);
   } else if (!request.also.empty()) {
-    keys.note("also", "and any exclude each other");
+    keys.note("also", "cannot be combined with any");
   } else if (name) {
     request.any.insert(request.any.begin(), *name);
   }
@@ -219,12 +220,12 @@ std::expected<AgentRequest, BadAgentRequest> parse_agent_request(std::string_vie
   try {
     object = nlohmann::json::parse(line);
   } catch (const nlohmann::json::parse_error& error) {
-    return bad(std::nullopt, "no JSON: wrong at byte " + std::to_string(error.byte));
+    return bad(std::nullopt, "invalid JSON: syntax error at byte " + std::to_string(error.byte));
   } catch (const nlohmann::json::exception&) {
-    return bad(std::nullopt, "no JSON: a number is too large");
+    return bad(std::nullopt, "invalid JSON: a number is too large");
   }
   if (!object.is_object()) {
-    return bad(std::nullopt, "no JSON object: a request is {\"id\":...,\"do\":...}");
+    return bad(std::nullopt, "not a JSON object; a request has the form {\"id\":...,\"do\":...}");
   }
   RequestKeys keys(object);
   const AgentId id = keys.id("id");
@@ -237,7 +238,7 @@ std::expected<AgentRequest, BadAgentRequest> parse_agent_request(std::string_vie
   }
   const auto reader = readers().find(word);
   if (reader == readers().end()) {
-    return bad(id, "no request is called \"" + word + '"');
+    return bad(id, "unknown request \"" + word + '"');
   }
   AgentRequest request{.id = id, .what = reader->second(keys)};
   if (!keys.wrong().empty()) {

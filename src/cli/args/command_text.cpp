@@ -89,12 +89,26 @@ OptionText option_text(const CLI::Option& option) {
     out.text += " (" + range + ")";
   }
   if (const std::string needed = names_of(option.get_needs()); !needed.empty()) {
-    out.text += "; needs " + needed;
+    out.text += "; requires " + needed;
   }
-  if (const std::string others = names_of(option.get_excludes()); !others.empty()) {
-    out.text += "; not with " + others;
-  }
+  out.conflicts = names_of(option.get_excludes());
+  out.section = option.get_group();
   return out;
+}
+
+// Orders the options by section, in order of first appearance. A single section has no heading.
+void sort_into_sections(std::vector<OptionText>& options) {
+  std::size_t sections = 0;
+  for (auto next = options.begin(); next != options.end(); ++sections) {
+    const std::string section = next->section;
+    next = std::stable_partition(
+        next, options.end(), [&](const OptionText& option) { return option.section == section; });
+  }
+  if (sections == 1) {
+    for (OptionText& option : options) {
+      option.section.clear();
+    }
+  }
 }
 
 }  // namespace
@@ -146,6 +160,7 @@ CommandText command_text(const CLI::App& app) {
     }
     (option->get_positional() ? out.arguments : out.options).push_back(std::move(text));
   }
+  sort_into_sections(out.options);
   return out;
 }
 
@@ -169,7 +184,7 @@ std::vector<CommandText> all_command_texts() {
 }
 
 bool concerns(const ExitStatusText& row, std::string_view word) {
-  constexpr std::string_view kAllBut = "all but ";
+  constexpr std::string_view kAllBut = "all except ";
   if (row.commands == "all") {
     return true;
   }

@@ -28,7 +28,9 @@ struct OptionText {
   std::string value;                 // what follows, as "SECONDS"; empty for a flag
   std::vector<std::string> choices;  // all values there are, if these are words
   std::string text;
-  std::string initial;  // the value without the option; empty: none
+  std::string initial;      // the value without the option; empty: none
+  std::string conflicts{};  // The options that it excludes. Only the manual page lists them.
+  std::string section{};    // The heading that it appears under. Empty if options are not grouped.
   bool required = false;
   bool repeats = false;
 };

@@ -107,7 +107,12 @@ std::string help_text(const CommandText& command) {
   if (!command.arguments.empty()) {
     out += '\n';
   }
+  std::string_view heading;
   for (const OptionText& option : command.options) {
+    if (option.section != heading) {
+      out += (heading.empty() ? "" : "\n") + option.section + ":\n";
+      heading = option.section;
+    }
     out += listed(option);
   }
   for (const SectionText& section : command.sections) {

@@ -30,7 +30,7 @@ std::optional<KeeperUse> keeper_use(const std::filesystem::path& program, std::s
   }
   const auto idle = keeper_idle_time();
   if (!idle) {
-    note = std::string(kBadKeeperIdle) + "; no keeper is used";
+    note = std::string(kBadKeeperIdle) + "; continuing without the connection keeper";
   }
   if (!idle || idle->count() == 0 || program.empty()) {
     return std::nullopt;

@@ -16,7 +16,7 @@ namespace dexlock {
 // DEXLOCK_KEEPER_IDLE; nothing if it is no number of seconds.
 [[nodiscard]] std::optional<std::chrono::seconds> keeper_idle_time();
 inline constexpr std::string_view kBadKeeperIdle =
-    "DEXLOCK_KEEPER_IDLE: give whole seconds from 0 to 86400";
+    "DEXLOCK_KEEPER_IDLE must be a whole number of seconds from 0 to 86400";
 
 // Nothing where none is wanted: DEXLOCK_KEEPER_IDLE is 0 or no number, or this is a command of
 // `run`, all of whose processes end with its lock. `program`: dex-lock, by its path. `note`: if

@@ -19,7 +19,7 @@ bool write_page(const std::string& directory, const std::string& name, const std
   out << text;
   out.close();
   if (!out) {
-    complain("cannot write " + path);
+    complain("cannot write " + path + "; check that the directory exists and is writable");
   }
   return static_cast<bool>(out);
 }
@@ -35,13 +35,13 @@ bool write_pages(const std::string& directory, std::span<const CommandText> comm
 }  // namespace
 
 int manual_command(std::span<const std::string> words) {
-  CLI::App app("Writes the manual pages of all commands, or prints the completion for a shell.",
+  CLI::App app("Writes the manual pages for all commands, or prints a shell completion script.",
                "dex-lock manual");
   app.group("Other");
   app.footer(R"(examples:
-  # completion in this shell, without an installed package
+  # enable completion in this shell without installing a package
   source <(dex-lock manual --completion bash)
-  # read a page
+  # read a manual page
   dex-lock manual --man /tmp && man /tmp/dex-lock-run.1
 )");
   std::string directory;
@@ -49,7 +49,7 @@ int manual_command(std::span<const std::string> words) {
   auto* man =
       app.add_option("--man", directory, "write a manual page for each command into this directory")
           ->type_name("DIRECTORY");
-  app.add_option("--completion", shell, "print the completion for this shell")
+  app.add_option("--completion", shell, "print the completion script for this shell")
       ->check(CLI::IsMember({"bash", "zsh", "fish"}))
       ->type_name("SHELL")
       ->excludes(man);
@@ -62,7 +62,7 @@ int manual_command(std::span<const std::string> words) {
   }
   if (shell.empty()) {
     return usage_error(
-        "manual: say --man DIRECTORY or --completion SHELL; see dex-lock manual --help");
+        "manual: specify --man DIRECTORY or --completion SHELL; see dex-lock manual --help");
   }
   return print(completion_script(shell));
 }

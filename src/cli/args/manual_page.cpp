@@ -142,8 +142,16 @@ std::string manual_page(const CommandText& command, std::span<const CommandText>
     }
   }
   out += heading("options");
+  std::string_view subheading;
   for (const OptionText& option : command.options) {
-    out += entry(option_head(option), option_meaning(option));
+    if (option.section != subheading) {
+      out += ".SS \"" + upper_case(option.section.substr(0, 1)) + roff(option.section.substr(1)) +
+             "\"\n";
+      subheading = option.section;
+    }
+    const std::string conflicts =
+        option.conflicts.empty() ? "" : "; cannot be combined with " + option.conflicts;
+    out += entry(option_head(option), option_meaning(option) + conflicts);
   }
   for (const SectionText& section : command.sections) {
     out += section_page(section);
@@ -158,7 +166,7 @@ std::string manual_page(const CommandText& command, std::span<const CommandText>
 }
 
 std::string overview_page(std::span<const CommandText> all) {
-  std::string out = title_line("dex-lock", "locks for the whole network") + heading("synopsis") +
+  std::string out = title_line("dex-lock", "distributed lock manager") + heading("synopsis") +
                     "\\fBdex\\-lock\\fR \\fICOMMAND\\fR [OPTION]... [ARGUMENT]...\n";
   const auto sections = sections_of(kOverview);
   for (const SectionText& section : sections) {

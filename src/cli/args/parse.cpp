@@ -88,7 +88,7 @@ std::optional<int> parse_words(CLI::App& app, std::span<const std::string> words
   try {
     app.parse(std::move(reversed));
     if (const auto option = empty_option(app)) {
-      complain(*option + " is empty; give it a value, or leave it out");
+      complain(*option + " is empty; give it a value or omit it");
       return static_cast<int>(ExitStatus::usage);
     }
     return std::nullopt;
@@ -135,7 +135,9 @@ bool read_duration(const std::string& text, const DurationLimits& limits, const 
 }
 
 const CLI::Option* add_owner_option(CLI::App& app) {
-  return app.add_option("--owner", "name of the holder, instead of the calling program")
+  return app
+      .add_option("--owner",
+                  "hold the lock under this owner name instead of as the calling program")
       ->type_name("OWNER");
 }
 

@@ -31,7 +31,7 @@ inline constexpr DurationLimits kStepLimits{std::chrono::milliseconds(0), kLonge
 // `word`, if word processors have not made one long dash of its `--`.
 [[nodiscard]] std::string with_plain_dashes(const std::string& word);
 inline constexpr std::string_view kLongDash =
-    " takes two plain hyphens, not the long dash of a word processor";
+    " must be typed with two plain hyphens, not a typographic dash";
 
 // Calls `see` with the App that the command `run` would read its words with; nothing is done.
 // Every command calls parse_words() before it does anything.

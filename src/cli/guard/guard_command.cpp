@@ -81,14 +81,14 @@ int guard_over_ssh(const GuardOptions& options, const std::string& host, const s
 
 int guard_command(std::span<const std::string> words) {
   CLI::App app(
-      "Runs COMMAND unless somebody with a newer fencing token has already worked on RESOURCE: a "
-      "path, HOST:PATH or [ADDRESS]:PATH. One guarded command works on a resource at a time.",
+      "Runs COMMAND unless RESOURCE has already been used with a newer fencing token. RESOURCE is "
+      "a path, HOST:PATH or [ADDRESS]:PATH. Only one guarded command runs on a resource at a time.",
       "dex-lock guard");
   app.group("Hold a lock");
   app.footer(R"(environment:
-  DEXLOCK_TOKEN  the token, without `--token`
-  DEXLOCK_NAME  the lock, without `--name`
-  DEXLOCK_SSH  the program to reach HOST with, instead of ssh
+  DEXLOCK_TOKEN  default for `--token`
+  DEXLOCK_NAME  default for `--name`
+  DEXLOCK_SSH  program to use instead of ssh to connect to HOST
 examples:
   # inside dex-lock run, which sets the token and the name
   dex-lock guard /srv/www -- rsync -a build/ /srv/www/
@@ -101,10 +101,10 @@ examples:
   app.add_option("--name", options.name, "name of your lock; default: $DEXLOCK_NAME")
       ->type_name("NAME");
   app.add_option("--wait", options.wait,
-                 "wait at most this long for another guarded command to end")
+                 "wait at most this long for another guarded command to finish")
       ->type_name("SECONDS")
       ->capture_default_str();
-  app.add_option("RESOURCE", options.resource, "what the command works on")
+  app.add_option("RESOURCE", options.resource, "file or directory that the command works on")
       ->type_name("FILE")
       ->required();
   const auto dashes = std::ranges::find(words, "--");
@@ -128,8 +128,8 @@ examples:
       std::from_chars(options.token.data(), options.token.data() + options.token.size(), token);
   if (error != std::errc() || end != options.token.data() + options.token.size() || token == 0) {
     complain("guard: --token \"" + options.token +
-             "\" is no fencing token; dex-lock run sets "
-             "DEXLOCK_TOKEN, get-lock --print-token prints it");
+             "\" is not a valid fencing token; use the token that dex-lock run sets in "
+             "DEXLOCK_TOKEN or that get-lock --print-token prints");
     return static_cast<int>(ExitStatus::usage);
   }
   if (const auto name = LockName::parse(options.name); !name) {

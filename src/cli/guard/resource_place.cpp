@@ -6,7 +6,7 @@
 namespace dexlock {
 namespace {
 
-constexpr std::string_view kForms = "give HOST:PATH, or [ADDRESS]:PATH, as scp takes it";
+constexpr std::string_view kForms = "use HOST:PATH or [ADDRESS]:PATH, as with scp";
 
 std::unexpected<Error> refuse(const std::string& resource, std::string_view why) {
   return fail(Errc::bad_argument,
@@ -22,7 +22,7 @@ Result<std::optional<HostPath>> parse_resource_place(const std::string& resource
     return std::nullopt;
   }
   if (resource.compare(colon, 3, "://") == 0) {
-    return refuse(resource, "is a URL (a port belongs in ~/.ssh/config)");
+    return refuse(resource, "is a URL (set the port in ~/.ssh/config)");
   }
   const std::size_t user = resource.substr(0, colon).rfind('@') + 1;  // 0: there is none
   std::size_t end = colon;
@@ -30,20 +30,20 @@ Result<std::optional<HostPath>> parse_resource_place(const std::string& resource
   if (resource[user] == '[') {
     const std::size_t close = resource.find("]:", user);
     if (close == std::string::npos || close > slash) {
-      return refuse(resource, "has no end of its address");
+      return refuse(resource, "has no closing bracket after the address");
     }
     host = resource.substr(0, user) + resource.substr(user + 1, close - user - 1);
     end = close + 1;
   }
   const std::string path = resource.substr(end + 1);
   if (host.size() == user) {
-    return refuse(resource, "names no host");
+    return refuse(resource, "has no host name");
   }
   if (path.empty()) {
-    return refuse(resource, "names no path");
+    return refuse(resource, "has no path");
   }
   if (path.front() == ':' || (end == colon && path.substr(0, path.find('/')).contains(':'))) {
-    return refuse(resource, "may be an address without brackets");
+    return refuse(resource, "looks like an IPv6 address without brackets");
   }
   return HostPath{.host = std::move(host), .path = path};
 }

@@ -60,13 +60,14 @@ Result<TokenRecord> TokenRecord::open(const std::string& path) {
   std::filesystem::path resource =
       std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
   if (error) {
-    return fail(Errc::io, "cannot look at " + path + ": " + error.message());
+    return fail(Errc::io, "cannot access " + path + ": " + error.message());
   }
   if (!resource.has_filename()) {
     resource = resource.parent_path();  // "dir/"
   }
   if (!resource.has_filename()) {
-    return fail(Errc::bad_argument, path + " has no name: a token cannot be kept beside it");
+    return fail(Errc::bad_argument,
+                path + " has no file name, so a token file cannot be stored next to it");
   }
   const std::string directory = resource.parent_path();
   const std::string stem = directory + "/." + resource.filename().string();
@@ -82,10 +83,10 @@ Result<void> TokenRecord::take_turn(std::chrono::milliseconds wait) {
   const auto until = std::chrono::steady_clock::now() + wait;
   while (::flock(turn_.get(), LOCK_EX | LOCK_NB) != 0) {
     if (errno != EWOULDBLOCK && errno != EINTR) {
-      return failure("no turn at", path_);
+      return failure("cannot lock", path_);
     }
     if (std::chrono::steady_clock::now() >= until) {
-      return fail(Errc::held_by_other, "a guarded command still works there");
+      return fail(Errc::held_by_other, "another guarded command is still running on this resource");
     }
     ::poll(nullptr, 0, kTurnPollMs);
   }
@@ -96,7 +97,7 @@ Result<void> TokenRecord::raise(const std::string& lock, std::uint64_t token) {
   std::error_code error;
   const bool exists = std::filesystem::exists(path_, error);
   if (error) {
-    return fail(Errc::io, "cannot look at " + path_ + ": " + error.message());
+    return fail(Errc::io, "cannot access " + path_ + ": " + error.message());
   }
   if (!exists) {
     return write(text_of({lock, token}));
@@ -110,16 +111,20 @@ Result<void> TokenRecord::raise(const std::string& lock, std::uint64_t token) {
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
   const auto highest = parse(text);
   if (!highest) {
-    return fail(Errc::store_damaged,
-                path_ + " is damaged; find out which token was here last before you remove it");
+    return fail(
+        Errc::store_damaged,
+        path_ + " is damaged; find out which token was used last before you remove the file");
   }
   if (highest->lock != lock) {
-    return fail(Errc::bad_argument, "it is guarded by lock " + highest->lock + ", not by " + lock +
-                                        "; to change that, remove " + path_);
+    return fail(Errc::bad_argument, "the resource is guarded by lock " + highest->lock +
+                                        ", not by " + lock + "; to change that, remove " + path_);
   }
   if (token < highest->token) {
-    return fail(Errc::lease_lost, fmt::format("token {} is old: token {} of lock {} has been here",
-                                              token, highest->token, lock));
+    return fail(
+        Errc::lease_lost,
+        fmt::format(
+            "token {} is stale: this resource has already been used with token {} of lock {}",
+            token, highest->token, lock));
   }
   return token == highest->token ? Result<void>{} : write(text_of({lock, token}));
 }

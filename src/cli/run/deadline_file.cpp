@@ -19,14 +19,14 @@ constexpr int kDigits = 20;
 constexpr std::size_t kLine = kDigits + 1;
 constexpr int kReadsMax = 100;
 
-std::unexpected<Error> no_deadline() { return fail(Errc::io, "there is no lock any more"); }
+std::unexpected<Error> no_deadline() { return fail(Errc::io, "the lock is no longer held"); }
 
 }  // namespace
 
 Result<DeadlineFile> DeadlineFile::create() {
   UniqueFd file(::memfd_create("dex-lock-deadline", MFD_CLOEXEC));
   if (file.get() < 0) {
-    return fail(Errc::io, std::string("cannot make a file in memory: ") + std::strerror(errno));
+    return fail(Errc::io, std::string("cannot create an in-memory file: ") + std::strerror(errno));
   }
   DeadlineFile made(std::move(file));
   made.set(std::chrono::nanoseconds(0));
@@ -47,8 +47,9 @@ void DeadlineFile::set(std::chrono::nanoseconds deadline) const {
 Result<std::chrono::nanoseconds> read_deadline(const std::string& path) {
   const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (file.get() < 0 && errno == EACCES) {
-    return fail(Errc::not_permitted,
-                "only the user of dex-lock run may ask: run it as the user of the command");
+    return fail(
+        Errc::not_permitted,
+        "dex-lock run belongs to another user; start dex-lock run as the same user as the command");
   }
   for (int i = 0; file.get() >= 0 && i < kReadsMax; ++i) {
     std::array<char, 2 * kLine + 1> text{};

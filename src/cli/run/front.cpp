@@ -71,7 +71,7 @@ Result<Front> Front::begin(std::optional<int>& status) {
   }
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
-    return fail(Errc::io, std::string("cannot make a pipe: ") + std::strerror(errno));
+    return fail(Errc::io, std::string("cannot create a pipe: ") + std::strerror(errno));
   }
   UniqueFd heard(ends[0]);
   UniqueFd spoken(ends[1]);

@@ -58,7 +58,7 @@ void Guardian::watch() {
   if (process_.overdue() && !stopping_) {
     complain_at_once("lock " + options_.lease.name +
                      " is lost: this process was paused for too long (by a suspend, SIGSTOP or "
-                     "overload); the command was killed meanwhile");
+                     "overload); the command was killed during the pause");
   }
   if (!stopping_ && !too_long_ &&
       !process_.unguarded()) {  // else all that was left had to end as well

@@ -18,20 +18,21 @@ namespace dexlock {
 
 int remaining_command(std::span<const std::string> words) {
   CLI::App app(
-      "Inside `dex-lock run`, prints how many seconds are left before the command is stopped, even "
-      "if no renewal succeeds any more. Status 1: no time is left, or less than --need.",
+      "Prints how many seconds a command started by `dex-lock run` can keep running if all further "
+      "renewals fail. Exits with status 1 if no time is left, or if less time is left than --need "
+      "requires.",
       "dex-lock remaining");
   app.group("Hold a lock");
   app.footer(R"(environment:
   DEXLOCK_DEADLINE_FILE  set by `dex-lock run`
 examples:
-  # in the script that run has started: do a step only if five seconds are left
+  # in a script started by run: start a step only if five seconds are left
   dex-lock remaining --need 5 && five_second_step
-  # the same for a program
+  # the same check with JSON output
   dex-lock remaining --need 5 --json
 )");
   std::string need;
-  app.add_option("--need", need, "status 0 only if at least this time is left")
+  app.add_option("--need", need, "exit with status 0 only if at least this much time is left")
       ->type_name("SECONDS");
   bool json = false;
   app.add_flag("--json", json, "print one line of JSON");
@@ -45,7 +46,8 @@ examples:
   const char* path = ::getenv("DEXLOCK_DEADLINE_FILE");
   if (path == nullptr || *path == '\0') {
     return usage_error(
-        "remaining: DEXLOCK_DEADLINE_FILE is not set: it is for commands of dex-lock run");
+        "remaining: DEXLOCK_DEADLINE_FILE is not set; call this from a command started by dex-lock "
+        "run");
   }
   const auto deadline = read_deadline(path);
   if (!deadline && deadline.error().code == Errc::not_permitted) {

@@ -212,7 +212,8 @@ class Holding {
     guardian.watch();
     disarm(armed);  // nothing is left that must end
     if (process->unguarded() && !guardian.lost()) {
-      complain_at_once("the sentinel of the command was killed, and the command with it");
+      complain_at_once(
+          "the command was killed because the dex-lock process that supervises it was killed");
     }
     process->take_terminal();
     done.wait_status = process->wait_status();
@@ -223,7 +224,8 @@ class Holding {
     if (done.lost) {
       done.failed_by_time = guardian.late() ? ExitStatus::lost_late : ExitStatus::lost;
     } else if (done.replaced) {
-      complain_at_once("stopped for somebody newer: " + *guardian.replaced_by());
+      complain_at_once("the command was stopped because a newer run replaced it: " +
+                       *guardian.replaced_by());
       done.failed_by_time = ExitStatus::superseded;
     } else if (done.too_long) {
       done.failed_by_time = ExitStatus::ran_too_long;
@@ -252,7 +254,7 @@ class Holding {
       return status;
     }
     if (const auto recorded = lease_.fenced(options_.lease.timeout); !recorded) {
-      complain_at_once("it cannot be recorded that the previous holder is fenced: " +
+      complain_at_once("cannot record that the previous holder was fenced: " +
                        recorded.error().text + "; the command was not started");
       return give_up(exit_with(ExitStatus::failed));
     }
@@ -296,7 +298,7 @@ class Holding {
   }
 
   int too_late() {
-    complain_at_once("lock " + options_.lease.name + " is lost before the command was started");
+    complain_at_once("lock " + options_.lease.name + " is lost; the command was not started");
     lost_ = true;
     return static_cast<int>(ExitStatus::lost);
   }
@@ -304,7 +306,8 @@ class Holding {
   int not_run(const Sentinel::Program& program, int error) {
     if (error == ECHILD) {
       complain_at_once(
-          "the sentinel that starts the command was killed; the command was not started");
+          "the dex-lock process that supervises the command was killed; the command was not "
+          "started");
       return static_cast<int>(ExitStatus::failed);
     }
     complain_at_once(
@@ -357,7 +360,7 @@ class Holding {
     }
     if (const auto released = outcome.get(); !released && !lost_) {
       const bool unsure = job_done_ && released.error().code == Errc::no_quorum;
-      complain_at_once(released.error().text + (unsure ? "; the job may be done once more" : ""));
+      complain_at_once(released.error().text + (unsure ? "; the job may run again" : ""));
     }
   }
 
@@ -421,7 +424,7 @@ std::optional<int> ask_before(const RunOptions& options, const CaughtSignals& si
   if (*status == 0) {
     return std::nullopt;
   }
-  complain("lock " + names + " is not requested: --before ended with status " +
+  complain("lock " + names + " was not requested because --before exited with status " +
            std::to_string(*status));
   return W_EXITCODE(options.not_acquired, 0);
 }
@@ -460,7 +463,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   }
   if (options.verbose) {
     if (const auto scope = lock_scope()) {
-      complain_at_once("the locks are those of " + *scope);
+      complain_at_once("locks are shared with " + *scope);
     }
   }
   if (LockName::parse(options.lease.name)) {  // a name that is refused leaves nothing behind

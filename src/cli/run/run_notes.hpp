@@ -8,37 +8,37 @@
 namespace dexlock {
 
 inline constexpr std::string_view kRunNotes = R"(environment of COMMAND:
-  DEXLOCK_NAME  name of the lock; with `--any`, of the one that was free
-  DEXLOCK_TOKEN  its fencing token, higher than that of any earlier holder
+  DEXLOCK_NAME  name of the lock; with `--any`, the lock that was acquired
+  DEXLOCK_TOKEN  fencing token, which is higher than any earlier holder's token
   DEXLOCK_TOKENS  the token of each lock, as `a=5 b=2`
-  DEXLOCK_DEADLINE_FILE  for `dex-lock remaining`
-  DEXLOCK_HELD  locks that a `run` inside COMMAND must not wait for
-  DEXLOCK_OUTER_TOKENS  the tokens of the enclosing `run` commands, for `value` and `ask`
+  DEXLOCK_DEADLINE_FILE  file that `dex-lock remaining` reads
+  DEXLOCK_HELD  locks that are already held, so that a nested `run` does not wait for them
+  DEXLOCK_OUTER_TOKENS  the tokens of the enclosing `run` commands, used by `value` and `ask`
 environment of hooks:
-  DEXLOCK_NAME  and the others above; with `--before` this one only, empty with `--any`
-  DEXLOCK_NAMES  for `--before`: all requested locks, separated by blanks
+  DEXLOCK_NAME  hooks receive this and the other variables above, except that `--before` receives only this one (empty with `--any`)
+  DEXLOCK_NAMES  for `--before`: all requested locks, separated by spaces
   DEXLOCK_PREVIOUS_TOKEN  for `--fence-previous`: token of the holder that did not release the lock
-  DEXLOCK_PREVIOUS_HOST  its host
-  DEXLOCK_PREVIOUS_OWNER  its user, host, process and command
-  DEXLOCK_WANTED_BY  for `--on-wanted`: who asks for the lock
-  DEXLOCK_WANTED_MESSAGE  and why
+  DEXLOCK_PREVIOUS_HOST  for `--fence-previous`: that holder's host
+  DEXLOCK_PREVIOUS_OWNER  for `--fence-previous`: that holder's user, host, process and command
+  DEXLOCK_WANTED_BY  for `--on-wanted`: the client that requests the lock
+  DEXLOCK_WANTED_MESSAGE  for `--on-wanted`: the message sent with the request
 examples:
-  # one of many hosts runs the job, the others end with status 124
+  # run the job on one host; the other hosts exit with status 124
   dex-lock run --try nightly -- backup
   # wait at most ten minutes; if the lock is lost, stop the job with INT
   dex-lock run --wait 10m --signal INT deploy -- ./deploy.sh
-  # a job that needs half a minute to stop; print the timetable first
+  # give the job 30 seconds to stop, and print the timeline first
   dex-lock run --stop-timeout 30 --explain import -- ./import.sh
-  # four at a time
+  # allow four jobs at a time
   dex-lock run --of 4 download -- ./download.sh
-  # once a night, on the first host to ask; if it fails there, on the next
+  # run once a night; if the job fails on one host, the next host runs it
   dex-lock run --once $(date +%F) nightly -- make-report
-  # the newest deploy wins: the one before is stopped first
+  # stop the previous deployment, then start this one
   dex-lock run --replace site -- ./deploy.sh
   # power off the host of a dead holder before the next one starts
   dex-lock run --fence-previous 'power-off "$DEXLOCK_PREVIOUS_HOST"' \
     storage -- ./serve-it
-  # whichever of three is free first
+  # use whichever of three GPUs is free first
   dex-lock run --any gpu0 gpu1 gpu2 -- train
 )";
 

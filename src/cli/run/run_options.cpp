@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdint>
+#include <initializer_list>
 #include <limits>
 #include <map>
 
@@ -41,6 +42,25 @@ void tell_steps(const std::multimap<nanoseconds, std::string>& steps) {
   }
 }
 
+// Sorts the options into the sections of the help. Sections appear in the order in which their
+// first options were added.
+void group_options(CLI::App& app) {
+  const auto group = [&](const char* title, std::initializer_list<const char*> names) {
+    for (const char* name : names) {
+      app.get_option(name)->group(title);
+    }
+  };
+  group("common options", {"--help", "--timeout", "--wait", "--try", "--conflict-exit-code",
+                           "--max-run", "--verbose"});
+  group("stopping COMMAND",
+        {"--stop-timeout", "--signal", "--signals-to", "--watchdog", "--no-cgroup", "--explain"});
+  group("multiple locks and shared locks", {"--also", "--any", "--shared", "--permits", "--of"});
+  group("jobs and queueing", {"--once", "--done-exit-code", "--replace", "--order", "--replaceable",
+                              "--waiting-max", "--fifo", "--min-hold"});
+  group("hooks", {"--before", "--on-acquire", "--fence-previous", "--on-degraded", "--on-lost",
+                  "--on-wanted", "--hook-timeout"});
+}
+
 }  // namespace
 
 std::optional<int> read_run_options(std::span<const std::string> words, RunOptions& options) {
@@ -53,79 +73,78 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   }
   CLI::App app(
       "Runs COMMAND while holding the lock NAME. If the lock is lost, COMMAND is stopped before "
-      "another host may take it.",
+      "another client can acquire the lock.",
       "dex-lock run");
   app.group("Hold a lock")->footer(std::string(kRunNotes));
   std::string timeout = "30";
   std::string stop_timeout = "0";
   std::string wait;
   std::string signal = "TERM";
-  app.add_option("--timeout", timeout,
-                 "lose the lock after this time without contact to a majority")
+  app.add_option(
+         "--timeout", timeout,
+         "the lock is lost if a majority of the lock servers cannot be reached for this long")
       ->type_name("SECONDS")
       ->capture_default_str();
   app.add_option("--stop-timeout", stop_timeout,
-                 "extra seconds before others may take a lost lock: time to stop COMMAND")
+                 "extra time for COMMAND to stop before another client can acquire a lost lock")
       ->type_name("SECONDS")
       ->capture_default_str();
   auto* wait_option =
-      app.add_option("--wait", wait, "wait at most this long for the lock; default: for ever")
+      app.add_option("--wait", wait, "wait at most this long for the lock; default: no limit")
           ->type_name("SECONDS");
   auto* try_flag =
-      app.add_flag("--try", options.lease.try_once, "do not wait if somebody holds the lock");
+      app.add_flag("--try", options.lease.try_once, "exit instead of waiting if the lock is held");
   try_flag->excludes(wait_option);
   auto* also_option =
-      app.add_option("--also", options.also, "one more lock to hold, all or none; may be repeated")
+      app.add_option("--also", options.also,
+                     "also hold this lock; acquires all locks or none; can be repeated")
           ->type_name("NAME")
           ->allow_extra_args(false);
   auto* any_option =
       app.add_option(
              "--any", options.any,
-             "hold whichever of NAME and these locks is free first; needs -- before COMMAND")
+             "acquire the first free lock among NAME and these locks; requires -- before COMMAND")
           ->type_name("NAME")
           ->excludes(also_option);
-  auto* once_option =
-      app.add_option(
-             "--once", options.job.once,
-             "do the job KEY once on all hosts together; who comes later ends with status 0")
-          ->type_name("KEY");
-  app.add_option("--done-exit-code", options.done_already,
-                 "exit status if --once finds the job done")
+  auto* once_option = app.add_option("--once", options.job.once,
+                                     "run the job KEY only once across all hosts; later runs skip "
+                                     "COMMAND and exit with status 0")
+                          ->type_name("KEY");
+  app.add_option("--done-exit-code", options.done_already, "exit status if the job is already done")
       ->check(CLI::Range(0, 255))
       ->capture_default_str()
       ->needs(once_option);
-  auto* replace_flag =
-      app.add_flag(
-             "--replace", options.job.replace,
-             "stop whoever holds the lock with --replace or --replaceable, and take its place")
-          ->excludes(once_option)
-          ->excludes(try_flag);
+  auto* replace_flag = app.add_flag("--replace", options.job.replace,
+                                    "stop the current holder and take over the lock; the holder "
+                                    "must use --replace or --replaceable")
+                           ->excludes(once_option)
+                           ->excludes(try_flag);
   std::string order;
-  app.add_option(
-         "--order", order,
-         "with --replace: the highest N wins, such as a build number; default: the run that "
-         "started last")
+  app.add_option("--order", order,
+                 "rank this run by N, such as a build number; the highest N wins (by default, the "
+                 "run that started last wins)")
       ->type_name("N")
       ->needs(replace_flag);
   auto* replaceable_flag =
       app.add_flag("--replaceable", options.job.replaceable,
-                   "stop COMMAND, with status 120, when a run with --replace comes");
+                   "let a run with --replace stop COMMAND; this run then exits with status 120");
   std::optional<std::size_t> waiting_max;
   auto* waiting_option = app.add_option("--waiting-max", waiting_max,
-                                        "wait only while fewer than N wait; else status 119")
+                                        "exit with status 119 if N clients are already waiting")
                              ->type_name("N")
                              ->check(CLI::Range(0, 1'000'000))
                              ->excludes(replace_flag);
   app.add_flag("--fifo", options.lease.fifo,
-               "strict first-come-first-served order; costs one more round trip");
-  app.add_option("--signal", signal, "signal that stops COMMAND, before KILL")
+               "serve waiters strictly in order of arrival; costs one extra round trip");
+  app.add_option("--signal", signal,
+                 "signal to stop COMMAND with; KILL follows if COMMAND keeps running")
       ->type_name("SIGNAL")
       ->capture_default_str();
   std::string signals_to = "all";
   app.add_option(
          "--signals-to", signals_to,
-         "who gets the signals that are sent to `run`, and the first signal of --replace and "
-         "--max-run: all that COMMAND started, or COMMAND alone")
+         "send signals to COMMAND and its descendants (all) or only to COMMAND (command); applies "
+         "to signals that `run` forwards and to the first signal from --replace or --max-run")
       ->type_name("all|command")
       ->check(CLI::IsMember({"all", "command"}))
       ->capture_default_str();
@@ -136,11 +155,11 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
       ->check(CLI::Range(0, 255))
       ->capture_default_str();
   std::string max_run;
-  app.add_option("--max-run", max_run, "stop COMMAND after this time, with status 123")
+  app.add_option("--max-run", max_run, "stop COMMAND after this long and exit with status 123")
       ->type_name("SECONDS");
   std::string min_hold;
   app.add_option("--min-hold", min_hold,
-                 "keep the lock for at least this long, even after COMMAND has ended")
+                 "keep the lock for at least this long, even if COMMAND exits sooner")
       ->type_name("SECONDS")
       ->excludes(once_option)
       ->excludes(replace_flag)
@@ -149,41 +168,43 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   app.add_option("--before", hooks.before,
                  "shell command to run first; if it fails, the lock is not requested")
       ->type_name("COMMAND");
-  app.add_option("--on-acquire", hooks.on_acquire,
-                 "shell command to run under the lock; if it fails, COMMAND is not started")
+  app.add_option(
+         "--on-acquire", hooks.on_acquire,
+         "shell command to run once the lock is acquired; if it fails, COMMAND is not started")
       ->type_name("COMMAND");
   app.add_option("--fence-previous", hooks.fence_previous,
-                 "shell command that stops a previous holder which did not release the lock; if it "
+                 "shell command to stop a previous holder that did not release the lock; if it "
                  "fails, COMMAND is not started")
       ->type_name("COMMAND");
   app.add_option("--on-degraded", hooks.on_degraded,
                  "shell command to run when renewals begin to fail")
       ->type_name("COMMAND");
   app.add_option("--on-lost", hooks.on_lost,
-                 "shell command to run after a lost lock, when COMMAND is stopped")
+                 "shell command to run after the lock is lost and COMMAND has stopped")
       ->type_name("COMMAND");
-  auto* wanted_option =
-      app.add_option(
-             "--on-wanted", hooks.on_wanted,
-             "shell command to run beside COMMAND when somebody asks for the lock with dex-lock "
-             "ask")
-          ->type_name("COMMAND");
+  auto* wanted_option = app.add_option("--on-wanted", hooks.on_wanted,
+                                       "shell command to run, while COMMAND continues, when "
+                                       "another client requests the lock with `dex-lock ask`")
+                            ->type_name("COMMAND");
   for (CLI::Option* one :
        {once_option, replace_flag, replaceable_flag, waiting_option, wanted_option}) {
     one->excludes(also_option)->excludes(any_option);
   }
   std::string hook_limit = "60";
-  app.add_option("--hook-timeout", hook_limit, "kill each of these shell commands after this time")
+  app.add_option("--hook-timeout", hook_limit, "kill a hook that runs for longer than this")
       ->type_name("SECONDS")
       ->capture_default_str();
   app.add_option("--watchdog", options.watchdog,
-                 "device, such as /dev/watchdog, that resets this machine if COMMAND cannot be "
+                 "use this watchdog device, such as /dev/watchdog, to reset the machine if COMMAND "
+                 "cannot be "
                  "stopped in time")
       ->type_name("FILE");
-  app.add_flag("!--no-cgroup", options.cgroup, "do not run COMMAND in a control group of its own");
-  app.add_flag("--explain", options.explain, "print the timetable of a lost lock, then run");
-  app.add_flag("-v,--verbose", options.verbose, "print what happens");
-  app.add_option("NAME", options.lease.name, "lock to hold")->required();
+  app.add_flag("!--no-cgroup", options.cgroup, "do not run COMMAND in its own cgroup");
+  app.add_flag("--explain", options.explain,
+               "print the timeline for stopping COMMAND if the lock is lost, then run COMMAND");
+  app.add_flag("-v,--verbose", options.verbose, "print progress messages");
+  group_options(app);
+  app.add_option("NAME", options.lease.name, "name of the lock to hold")->required();
   // Behind `--` all is the command's. Without it, all behind NAME is.
   const auto dashes = std::ranges::find(words, "--");
   std::vector<std::string> pieces;  // a word like [a,b] is several
@@ -203,7 +224,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
           ? std::span(dashes + 1, words.end())
           : words.last(static_cast<std::size_t>(std::ranges::count(app.parse_order(), command)));
   if (dashes == words.end() && !options.any.empty()) {
-    return usage_error("run: with --any, -- must stand before COMMAND; see dex-lock run --help");
+    return usage_error("run: --any requires -- before COMMAND; see dex-lock run --help");
   }
   if (options.command.empty()) {
     return usage_error("run: COMMAND is required; see dex-lock run --help");
@@ -226,7 +247,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   milliseconds wait_limit{};
   const auto number = signal_number(signal);
   if (!number) {
-    complain("--signal: no signal \"" + signal + "\"");
+    complain("--signal: unknown signal \"" + signal + "\"");
   }
   const bool fine =
       number && read_duration(timeout, kLeaseLimits, "--timeout", options.lease.timeout) &&
@@ -263,8 +284,9 @@ std::vector<std::string> names_asked_for(const RunOptions& options) {
 
 void explain(const RunOptions& options) {
   const StopLadder ladder = ladder_of(options);
-  const std::string signal = signal_name(options.signal) + " to COMMAND and all that it started";
-  const std::string kill = "KILL to what is left of them";
+  const std::string signal =
+      signal_name(options.signal) + " is sent to COMMAND and its descendants";
+  const std::string kill = "KILL is sent to any remaining processes";
   std::multimap<nanoseconds, std::string> steps{{ladder.signal_at, signal},
                                                 {ladder.kill_at, kill},
                                                 {options.lease.timeout, "the lock is lost"}};
@@ -272,14 +294,15 @@ void explain(const RunOptions& options) {
     steps.emplace(ladder.degraded_at, "--on-degraded runs");
   }
   if (!options.watchdog.empty()) {
-    steps.emplace(ladder.gone_by, "the watchdog resets this machine if anything is left");
+    steps.emplace(ladder.gone_by, "the watchdog resets this machine if any process remains");
   }
-  steps.emplace(ladder.gone_by, "others may have the lock");
-  complain("if renewals fail, after the last one that succeeded (one is sent every " +
-           duration_text(options.lease.timeout / 5) + "):");
+  steps.emplace(ladder.gone_by, "another client can acquire the lock");
+  complain(
+      "timeline if renewals fail, counted from the last successful renewal (one is sent every " +
+      duration_text(options.lease.timeout / 5) + "):");
   tell_steps(steps);
   if (options.max_run) {
-    complain("if COMMAND runs too long, after its start:");
+    complain("timeline if COMMAND exceeds --max-run, counted from its start:");
     tell_steps({{*options.max_run, signal},
                 {*options.max_run + (ladder.kill_at - ladder.signal_at), kill}});
   }

@@ -255,7 +255,8 @@ Result<Sentinel> Sentinel::begin(std::span<const std::string> words) {
   }
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) {
-    return fail(Errc::io, std::string("cannot guard a command: ") + std::strerror(errno));
+    return fail(Errc::io, std::string("cannot create a socket pair to supervise the command: ") +
+                              std::strerror(errno));
   }
   UniqueFd ours(ends[0]);
   const UniqueFd its(ends[1]);

@@ -35,11 +35,11 @@ constexpr std::chrono::seconds kSilentOutage{10};  // a restart of a lock server
 std::string text_of(const Waiting& waiting) {
   std::string text = waiting.why;
   if (waiting.before > 0) {
-    text += ", " + std::to_string(waiting.before) + " before this one";
+    text += ", " + std::to_string(waiting.before) + " ahead in the queue";
   }
   if (waiting.answering < waiting.servers) {
     text += ", " + std::to_string(waiting.answering) + " of " + std::to_string(waiting.servers) +
-            " lock servers answer";
+            " lock servers reachable";
   }
   return text;
 }
@@ -159,7 +159,8 @@ class LockWait {
 
 Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   const bool on_terminal = WaitingLine::possible() && !options.verbose;
-  WaitingLine line("waiting for " + (options.any.empty() ? options.lease.name : "one of a pool"));
+  WaitingLine line("waiting for " +
+                   (options.any.empty() ? options.lease.name : "any of the listed locks"));
   if (on_terminal) {
     options.lease.on_wait = [&line](const Waiting& waiting) {
       line.tell(text_of(waiting), waiting.takeover);
@@ -178,7 +179,7 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
     options.lease.on_wait = [told = std::move(options.lease.on_wait),
                              warned = false](const Waiting& waiting) mutable {
       if (!waiting.queues && !std::exchange(warned, true)) {
-        complain_at_once("--waiting-max has no effect: plain ssh servers keep no line");
+        complain_at_once("--waiting-max has no effect because SSH servers do not keep a queue");
       }
       told(waiting);
     };
@@ -223,8 +224,8 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   if (!for_itself.empty() && !acquired.lease) {
     acquired.lease =
         fail(Errc::held_by_other, "lock " + for_itself +
-                                      " is held by the dex-lock run around this one, which would "
-                                      "wait for itself; leave out one of the two");
+                                      " is held by the enclosing dex-lock run, so waiting for it "
+                                      "would deadlock; remove one of the two run commands");
   }
   return acquired;
 }

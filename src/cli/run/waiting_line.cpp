@@ -48,8 +48,8 @@ void WaitingLine::show() {
     if (takeover_) {
       const auto left =
           std::chrono::ceil<std::chrono::seconds>(*takeover_ - std::chrono::steady_clock::now());
-      why += ", to be taken over in " + duration_text(std::max(left, std::chrono::seconds(0))) +
-             " if it is dead";
+      why += ", can be taken over in " + duration_text(std::max(left, std::chrono::seconds(0))) +
+             " if the holder is dead";
     }
   }
   if (why.empty() || !stderr_takes_more()) {  // a terminal may be held, with Ctrl-S

@@ -14,8 +14,8 @@ namespace dexlock {
 namespace {
 
 int left_out(const std::string& command, std::span<const std::string> words) {
-  const std::string why = "this small build has no \"" + command +
-                          "\"; a whole one has: cmake -S . -B build/release && "
+  const std::string why = "this small build does not include \"" + command +
+                          "\"; for a full build, run: cmake -S . -B build/release && "
                           "cmake --build build/release";
   CLI::App app(why, "dex-lock " + command);
   app.group("Not in this build");
