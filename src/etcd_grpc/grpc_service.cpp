@@ -52,7 +52,7 @@ Kind kind_of(const GrpcStatus& status) {
     case GrpcCode::out_of_range:
       return Kind::refused;
     case GrpcCode::unavailable:
-      return says(status.text, "is not believed") ? Kind::untrusted : Kind::unknown;
+      return says(status.text, "is not trusted") ? Kind::untrusted : Kind::unknown;
     default:
       return Kind::unknown;
   }

@@ -24,7 +24,7 @@ std::string_view authority_of(TlsSide side) {
 
 std::string why_not_believed(TlsSide side, long verdict) {
   const auto with = [](std::string_view reason, std::string_view remedy) {
-    return fmt::format("its certificate is not believed: {}; {}", reason, remedy);
+    return fmt::format("its certificate is not trusted: {}; {}", reason, remedy);
   };
   const char* reason = X509_verify_cert_error_string(verdict);
   switch (verdict) {

@@ -9,7 +9,7 @@
 
 namespace dexlock {
 
-// One line for people, the end of "the locks are those of ...".
+// One line for people, the end of "lock scope: ...".
 [[nodiscard]] std::string lock_scope_text(const Config& config);
 
 }  // namespace dexlock
