@@ -244,21 +244,21 @@ for line in open(sys.argv[1]):
 END
   head -n 16 "$PLACE/refused" | diff - <(
     cat <<'END'
-None line 1: no JSON: wrong at byte 1
-None line 2: no JSON object: a request is {"id":...,"do":...}
+None line 1: invalid JSON: syntax error at byte 1
+None line 2: not a JSON object; a request has the form {"id":...,"do":...}
 None line 3: id is missing
 None line 4: id must be a whole number from 0 to 9007199254740992
 5 line 5: do is missing
-6 line 6: no request is called "dance"
+6 line 6: unknown request "dance"
 7 line 7: name is missing
-8 line 8: name must be a text
+8 line 8: name must be a string
 9 line 9: timeout_ms must be a whole number from 0 to 9007199254740992
 10 line 10: try must be true or false
-None line 11: too long: at most 65536 bytes
-None line 12: no JSON: wrong at byte 33
-13 line 13: shared and permits exclude each other
-14 line 14: also and any exclude each other
-None line 16: no JSON: wrong at byte 60001
+None line 11: the request is too long; the limit is 65536 bytes
+None line 12: invalid JSON: syntax error at byte 33
+13 line 13: shared cannot be combined with permits or of
+14 line 14: also cannot be combined with any
+None line 16: invalid JSON: syntax error at byte 60001
 17 no lock is held with the id 1
 END
   )

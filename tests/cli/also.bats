@@ -101,7 +101,7 @@ later_than() {
   eventually grep -q 'waiting: lock b: held by' all.err
   freeze_store "$PLACE/store"
   [ "$(status_of all)" -eq 124 ]
-  grep -q 'a lock was lost while the others were awaited' all.err
+  grep -q 'one of the locks was lost while waiting for the others' all.err
   [ ! -e ran ]
 }
 

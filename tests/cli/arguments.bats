@@ -107,7 +107,7 @@ nothing_was_written() {
 
 @test "a command or an option that is nearly right is named" {
   refused dex-lock runn x -- touch "$PLACE/ran"
-  [ "$stderr" = 'dex-lock: no command "runn"; did you mean `run`?; see dex-lock --help' ]
+  [ "$stderr" = 'dex-lock: unknown command "runn"; did you mean `run`?; see dex-lock --help' ]
   refused dex-lock gte-lock x
   [[ $stderr == *'did you mean `get-lock`?'* ]]
   refused dex-lock xyz
@@ -122,21 +122,21 @@ nothing_was_written() {
   refused dex-lock run --wait nightly -- touch "$PLACE/ran"
   [[ $stderr == 'dex-lock: --wait "nightly": not a duration'* ]]
   refused dex-lock run –try job -- touch "$PLACE/ran"
-  [[ $stderr == 'dex-lock: --try takes two plain hyphens'* ]]
+  [[ $stderr == 'dex-lock: --try must be typed with two plain hyphens'* ]]
   refused dex-lock run job —wait=5 -- touch "$PLACE/ran"
-  [[ $stderr == 'dex-lock: --wait=5 takes two plain hyphens'* ]]
+  [[ $stderr == 'dex-lock: --wait=5 must be typed with two plain hyphens'* ]]
   refused dex-lock run job – touch "$PLACE/ran"
-  [[ $stderr == 'dex-lock: run: -- takes two plain hyphens'* ]]
+  [[ $stderr == 'dex-lock: run: -- must be typed with two plain hyphens'* ]]
   dex-lock freeze --note '– until noon' job
 }
 
 @test "a command line in one word is told from a missing program" {
   run -127 --separate-stderr dex-lock run job -- 'echo hi'
-  [[ $stderr == *"cannot run echo hi: "*"this is one word: leave out the quotes, or put sh -c before it" ]]
+  [[ $stderr == *"cannot run echo hi: "*"treated as the program name, so remove the quotes or run it with sh -c" ]]
   run -127 --separate-stderr dex-lock guard --token 1 --name job file -- 'echo hi'
-  [[ $stderr == *"this is one word"* ]]
+  [[ $stderr == *"the whole string was treated as the program name"* ]]
   run -127 --separate-stderr dex-lock run job -- no-such-program
-  [[ $stderr != *"one word"* ]]
+  [[ $stderr != *"program name"* ]]
 }
 
 @test "help COMMAND is COMMAND --help" {
@@ -149,7 +149,7 @@ nothing_was_written() {
 @test "a state directory that is a file is not to be removed" {
   echo precious >"$PLACE/file"
   DEXLOCK_STATE=$PLACE/file run -78 --separate-stderr get-lock job
-  [[ $stderr == *"DEXLOCK_STATE \"$PLACE/file\" is no directory, and must be one; correct or unset it" ]]
+  [[ $stderr == *"DEXLOCK_STATE \"$PLACE/file\" is not a directory; correct or unset it" ]]
 }
 
 @test "-V says the version, as --version does" {
@@ -184,7 +184,7 @@ nothing_was_written() {
     [ "${#stderr_lines[@]}" -eq 1 ]
   done
   run -64 --separate-stderr dex-lock run --watchdog "" job -- touch ran
-  [ "$stderr" = "dex-lock: --watchdog is empty; give it a value, or leave it out" ]
+  [ "$stderr" = "dex-lock: --watchdog is empty; give it a value or omit it" ]
   run -64 dex-lock serve --store store --listen "unix:$PLACE/s" --permissions ""
   DEXLOCK_TOKEN=3 run -64 dex-lock guard --name job --token "" file -- touch ran
   [ ! -e ran ]

@@ -24,7 +24,7 @@ teardown() {
   # The holder shows life: the next look says when.
   run --separate-stderr -64 on_host other dex-lock break job
   run --separate-stderr -64 on_host other dex-lock break job
-  [[ $stderr == *"no sign of life seen from here for"* ]]
+  [[ $stderr == *"no heartbeat seen by this host for"* ]]
 }
 
 @test "what cannot be meant is refused and nothing is broken" {
@@ -45,13 +45,13 @@ teardown() {
   one_store
   get-lock --owner me job
   run --separate-stderr -1 dex-lock break job --token 2
-  [[ $stderr == *"nobody holds it with token 2"*"token 1"* ]]
+  [[ $stderr == *"the lock is not held with token 2"*"token 1"* ]]
   get-lock --owner me job
   release-lock --owner me job
   run --separate-stderr -1 dex-lock break job --token 1
   [[ $stderr == *"it is free"* ]]
   run --separate-stderr -1 dex-lock break job
-  [[ $stderr == *"nobody holds job"* ]]
+  [[ $stderr == *"job is not held"* ]]
   run --separate-stderr -1 dex-lock break never-used --token 1
 }
 
@@ -61,8 +61,8 @@ teardown() {
   eventually grep -q running holder.out
   run --separate-stderr -0 dex-lock break job --token 1
   [ -z "$output" ]
-  [[ $stderr == *"broken: token 1 holds job no more; now nobody holds it"* ]]
-  [[ $stderr == *"may still run"* ]]
+  [[ $stderr == *"broken: token 1 no longer holds job; the lock is now free"* ]]
+  [[ $stderr == *"may keep running"* ]]
   [ "$(get-lock --owner me --print-token job 30)" -eq 2 ]
   [ "$(status_of holder)" -eq 121 ]
   run -0 show-lock job
@@ -118,7 +118,7 @@ teardown() {
   kill -KILL "${PID[b]}"
   eventually test -s b.status
   run --separate-stderr -1 within 60 dex-lock break job --token 2
-  [[ $stderr == *"2 of 3 lock servers are needed"* ]]
+  [[ $stderr == *"too few lock servers "*"(2 of 3 needed)"* ]]
   kill -CONT "${PID[a]}"
   [ "$(get-lock --owner other --print-token job 600)" -eq 2 ]
   run -0 within 60 dex-lock break job --token 2
@@ -136,7 +136,7 @@ teardown() {
     '[[2, "permits", 1, 2]]' ]
   run -1 --separate-stderr dex-lock break job --token 7 --json
   [ "$(json 'd["done"], [h["token"] for h in d["holders"]]' <<<"$output")" = "(False, [2])" ]
-  [ "not broken: $(json 'd["reason"]' <<<"$output")" = "${stderr#dex-lock: }" ]
+  [ "the lock was not broken: $(json 'd["reason"]' <<<"$output")" = "${stderr#dex-lock: }" ]
   run -74 sh -c 'dex-lock break job --token 7 --json >/dev/full'
 }
 
@@ -162,5 +162,5 @@ teardown() {
   eventually test -s b.status
   run -1 --separate-stderr within 60 dex-lock break job --token 1 --json
   [ "$(json 'd["done"], d["holders"]' <<<"$output")" = "(False, None)" ]
-  [[ $(json 'd["reason"]' <<<"$output") == *"2 of 3 lock servers are needed"* ]]
+  [[ $(json 'd["reason"]' <<<"$output") == *"too few lock servers "*"(2 of 3 needed)"* ]]
 }

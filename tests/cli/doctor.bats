@@ -34,12 +34,12 @@ faked() {
   run -0 doctor
   run -1 grep -v '^ok ' <<<"$output"
   run -0 doctor --timeout 10 --stop-timeout 5
-  says ok configuration "the locks are those of user .* alone"
-  says ok state "can be written"
+  says ok configuration "lock scope: only user .* on this machine"
+  says ok state "is writable"
   says ok sync "a commit takes"
   says ok locks "1 locks, 1 read"
   says ok majority "1 of 1"
-  says ok tolerance "timeout 10 s and stop timeout 5 s: a clock may run 0.1 % wrong.* cut off for 8 s"
+  says ok tolerance "timeout 10 s and stop timeout 5 s: clocks may drift by 0.1%.* outage of up to 8 s"
 }
 
 @test "json has the same, one object for each finding" {
@@ -71,8 +71,8 @@ faked() {
   says ok majority "2 of 3"
   kill -STOP "${PID[b]}"
   run -1 doctor --patience 0.5
-  says fail server "b.sock: no lock server greets within 0.5 s"
-  says fail majority "no majority.*until 2 of 3 answer"
+  says fail server "b.sock: no handshake from a lock server within 0.5 s"
+  says fail majority "no majority.*at least 2 of 3 must be reachable"
   kill -CONT "${PID[b]}"
 }
 
@@ -80,10 +80,10 @@ faked() {
   configured "unix:relative"
   run -1 doctor
   says fail configuration "lock_servers"
-  says ok state "can be written"
+  says ok state "is writable"
   configured "dir:$PLACE/a" "dir:$PLACE/b"
   run -0 doctor
-  says warn configuration "an even number"
+  says warn configuration "tolerates no more failures.*use an odd number"
 }
 
 @test "servers of another group, or of a longer list, fail" {
@@ -95,8 +95,8 @@ faked() {
   configured "dir:$PLACE/a" "dir:$PLACE/b" "dir:$PLACE/c"
   rm -r "$PLACE/c"
   run -1 doctor
-  says warn group "its store is blank"
-  says fail group "belongs to no group"
+  says warn group "its store is empty"
+  says fail group "does not belong to any group"
 }
 
 @test "a state directory that cannot be used fails" {
@@ -126,25 +126,25 @@ faked() {
   faked
   run -0 within 60 dex-lock doctor --clock-time 0.1
   says warn disk "not measured"
-  says warn clock "not measured: it cannot tell"
+  says warn clock "not measured, because the server did not report its time"
 }
 
 @test "a disk that is nearly full, or has no inodes left" {
   faked "free=50000000 size=9900000000"
   run -0 doctor
-  says warn disk "50 MB free.*make room"
+  says warn disk "50 MB free.*free up disk space"
   kill -KILL "${PID[fake]}"
   eventually test -s "$PLACE/fake.status"
   rm "$PLACE/fake.sock"
   faked "free=900000000 size=9900000000 inodes-free=0 inodes=1000"
   run -1 doctor
-  says fail disk "0 inodes free.*make room"
+  says fail disk "0 inodes free.*free up disk space"
 }
 
 @test "ssh that is not there" {
   configured "nowhere.invalid"
   DEXLOCK_SSH=/nowhere/ssh run -1 doctor
-  says fail ssh "/nowhere/ssh is not found.*DEXLOCK_SSH"
+  says fail ssh "/nowhere/ssh was not found.*DEXLOCK_SSH"
   SSH_AUTH_SOCK=/nowhere/agent run -1 doctor --patience 0.5
   says warn ssh "SSH_AUTH_SOCK"
 }

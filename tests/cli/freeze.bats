@@ -16,7 +16,7 @@ teardown() {
   one_store
   run --separate-stderr -0 dex-lock freeze job --note 'disk swap'
   [ -z "$output" ]
-  [ "$stderr" = "dex-lock: job is frozen; nobody holds it; it is closed for everybody until dex-lock unfreeze job" ]
+  [ "$stderr" = "dex-lock: job is frozen; it has no holder; no client can acquire it until you run dex-lock unfreeze job" ]
   run -1 get-lock --owner me --verbose job
   [[ $output == *"on hold: disk swap"* ]]
   run -124 dex-lock run --try job -- touch ran
@@ -110,7 +110,7 @@ teardown() {
   dex-lock unfreeze job
   release-lock --owner me job
   [ "$(status_of waiter)" -eq 1 ]
-  grep -q 'lifted' waiter.err
+  grep -q 'unfroze the lock' waiter.err
   eventually get-lock --owner me job
 }
 
@@ -151,7 +151,7 @@ teardown() {
   kill -KILL "${PID[b]}"
   eventually test -s b.status
   run --separate-stderr -1 within 60 dex-lock freeze job
-  [[ $stderr == *"2 of 3 lock servers are needed"* ]]
+  [[ $stderr == *"too few lock servers "*"(2 of 3 needed)"* ]]
   kill -CONT "${PID[a]}"
   get-lock --owner me job
 }
@@ -191,7 +191,7 @@ teardown() {
 
 @test "only a person is told by hold that the lock is closed for everybody" {
   one_store
-  "$BATS_TEST_DIRNAME/on-terminal" 'it is closed for everybody' nothing dex-lock hold job
+  "$BATS_TEST_DIRNAME/on-terminal" 'no client can acquire it' nothing dex-lock hold job
 }
 
 @test "help, manual and completion show the new names only" {
@@ -204,7 +204,7 @@ teardown() {
   run -0 dex-lock complete 'dex-lock '
   [[ $output == *$'\nfreeze\t'*$'\nunfreeze\t'* && $output != *$'\nhold'* ]]
   run -0 dex-lock hold --help
-  [[ $output == *"old name of dex-lock freeze"* ]]
+  [[ $output == *"older name for dex-lock freeze"* ]]
 }
 
 @test "unfreeze says so where nothing was frozen, as under a mistyped name, and writes nothing" {

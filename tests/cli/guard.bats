@@ -22,7 +22,8 @@ guard() {
   run -0 guard --token 5 data/file -- true
   run -0 guard --token 7 data/file -- true
   run -121 --separate-stderr guard --token 6 data/file -- touch ran
-  [ "$stderr" = "dex-lock: guard: data/file: token 6 is old: token 7 of lock job has been here" ]
+  [ "$stderr" = \
+    "dex-lock: guard: data/file: token 6 is stale: this resource has already been used with token 7 of lock job" ]
   [ ! -e ran ]
   run -0 guard --token 6 data/other -- true
 }
@@ -44,7 +45,7 @@ EOF
   beside older dex-lock guard --name job --token 1 data/file -- works
   eventually test -s begun
   run -124 --separate-stderr guard --token 2 --wait 0.2 data/file -- touch ran
-  [[ $stderr == *"a guarded command still works there"* ]]
+  [[ $stderr == *"another guarded command is still running"* ]]
   [ ! -e ran ]
   beside newer dex-lock guard --name job --token 2 --wait 60 data/file -- touch ran
   kill -KILL "${PID[older]}"
@@ -88,7 +89,7 @@ EOF
   for resource in ssh://there/srv fe80::1:/srv '[::1' there:; do
     run -64 --separate-stderr dex-lock guard --name job --token 3 "$resource" -- true
     [ "${#stderr_lines[@]}" -eq 1 ]
-    [[ $stderr == *"$resource"*"give HOST:PATH, or [ADDRESS]:PATH"* ]]
+    [[ $stderr == *"$resource"*"use HOST:PATH or [ADDRESS]:PATH"* ]]
   done
 }
 
@@ -108,7 +109,7 @@ EOF
 @test "a damaged record, another lock, a full disk: nothing runs" {
   run -0 guard --token 3 data/file -- true
   run -64 --separate-stderr dex-lock guard --name other --token 9 data/file -- touch ran
-  [[ $stderr == *"it is guarded by lock job, not by other"* ]]
+  [[ $stderr == *"the resource is guarded by lock job, not by other"* ]]
   truncate -s 10 data/.file.dex-lock-token
   run -125 --separate-stderr guard --token 9 data/file -- touch ran
   [[ $stderr == *"is damaged"* ]]

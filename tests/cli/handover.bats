@@ -29,7 +29,7 @@ waits() {
   in_line two
   run --separate-stderr -0 dex-lock handover --owner me --verbose job --to "pid ${PID[two]} "
   [ -z "$output" ]
-  [[ $stderr == *"handed over; now held by"*"pid ${PID[two]}"*"token 2"* ]]
+  [[ $stderr == *"the lock was handed over; held by"*"pid ${PID[two]}"*"token 2"* ]]
   [ "$(status_of two)" -eq 0 ]
   [ "$(status_of one)" -eq 0 ]
   [ "$(tr '\n' ' ' <order)" = "two one " ]
@@ -43,10 +43,10 @@ waits() {
   three_sockets
   get-lock --owner me job 600
   run --separate-stderr -1 dex-lock handover --owner me job
-  [[ $stderr == *"nobody waits for it"* ]]
+  [[ $stderr == *"no client is waiting for the lock"* ]]
   in_line one
   run --separate-stderr -1 dex-lock handover --owner me job --to somebody
-  [[ $stderr == *"nobody that waits is called \"somebody\""*"pid ${PID[one]}"* ]]
+  [[ $stderr == *"no waiter matches \"somebody\""*"pid ${PID[one]}"* ]]
   [ "$(get-lock --owner me --print-token job 600)" -eq 1 ]
 }
 
@@ -56,7 +56,7 @@ waits() {
   in_line one
   in_line two
   run --separate-stderr -1 dex-lock handover --owner me job --to pid
-  [[ $stderr == *"several that wait"* ]]
+  [[ $stderr == *"more than one waiter matches"* ]]
   [ "$(get-lock --owner me --print-token job 600)" -eq 1 ]
 }
 
@@ -67,7 +67,7 @@ waits() {
   for to in '' ' '; do
     run --separate-stderr -64 dex-lock handover --owner me job --to "$to"
     [ "${#stderr_lines[@]}" -eq 1 ]
-    [[ $stderr == *"--to is empty"*"leave it out"* ]]
+    [[ $stderr == *"--to is empty"*"omit --to"* ]]
   done
   [ "$(get-lock --owner me --print-token job 600)" -eq 1 ]
 }
@@ -133,7 +133,7 @@ EOS
   three_sockets
   get-lock --owner me job 600
   run -1 --separate-stderr dex-lock handover --owner me --json job
-  [ "$(json 'd["done"], d["reason"]' <<<"$output")" = "(False, 'nobody waits for it')" ]
+  [ "$(json 'd["done"], d["reason"]' <<<"$output")" = "(False, 'no client is waiting for the lock')" ]
   beside one dex-lock run --verbose job -- sleep 600
   eventually grep -q 'waiting: held by' one.err
   eventually waits "${PID[one]}"

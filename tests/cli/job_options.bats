@@ -62,7 +62,7 @@ start_majority() {
   [ "$(status_of old)" -eq 120 ]
   # The answer proves that the holder has read the record since then.
   run -1 dex-lock ask site --wait 600
-  [[ $output == *"its answer: here"* ]]
+  [[ $output == *"the holder answered: here"* ]]
   runs holder
   dex-lock unfreeze site
   [ "$(status_of holder) $(status_of new)" = "120 0" ]
@@ -96,7 +96,7 @@ start_majority() {
   run -9 dex-lock run --verbose --once step-1 --done-exit-code 9 migrate -- true
   [[ $output == *"step-1 is done"* ]]
   run -0 dex-lock once migrate step-1
-  [[ $(dex-lock once migrate) == *"(and 2 older"* ]]
+  [[ $(dex-lock once migrate) == *"(and 2 older jobs"* ]]
   [[ $(dex-lock once migrate --json) == *'"older":2}' ]]
   dex-lock once migrate step-1 --reset
   run -1 dex-lock once migrate step-1
@@ -214,16 +214,16 @@ END
 @test "a nested run neither replaces nor waits for the runs around it" {
   one_store
   run -124 within "$PATIENCE" dex-lock run --replace a -- dex-lock run --replace a -- true
-  [[ $output == *"around this one"* ]]
+  [[ $output == *"held by the enclosing dex-lock run"* ]]
   run -124 within "$PATIENCE" dex-lock run a --also b -- dex-lock run --any a b -- true
-  [[ $output == *"around this one"* ]]
+  [[ $output == *"held by the enclosing dex-lock run"* ]]
 }
 
 @test "ask reports a freeze" {
   one_store
   dex-lock freeze rig --note 'looking into a crash'
   run -0 dex-lock ask rig
-  [[ $output == *"but it is frozen: looking into a crash; dex-lock unfreeze rig"* ]]
+  [[ $output == *"but it is frozen: looking into a crash; run dex-lock unfreeze rig"* ]]
 }
 
 @test "options of flock are explained" {

@@ -86,7 +86,7 @@ waiting_or_ended() {
 @test "whoever holds the lock stores a value with it" {
   run -1 dex-lock value import
   run -1 dex-lock value import --set 1
-  [[ $output == *"is not held here"* ]]
+  [[ $output == *"is not held by the calling program"* ]]
   dex-lock run import -- sh -c 'dex-lock value import --set "row 10"; dex-lock value import >seen'
   [ "$(cat seen)" = "row 10" ]
   export DEXLOCK_OWNER=me
@@ -101,13 +101,13 @@ waiting_or_ended() {
 
 @test "a holder hears that somebody wants the lock, and answers" {
   run -0 dex-lock ask demo
-  [[ $output == *"nobody holds demo"* ]]
+  [[ $output == *"demo is not held"* ]]
   # shellcheck disable=SC2016
   beside m dex-lock run --on-wanted 'echo "$DEXLOCK_WANTED_MESSAGE" >heard; dex-lock ask demo --answer "at noon"' \
     demo -- sh -c 'until [ -e enough ]; do sleep 0.05; done'
   eventually sh -c 'dex-lock show demo | grep -q "held by"'
   run -1 dex-lock ask demo --message "demo at 3 pm" --wait 60
-  [[ $output == *"held by "*"its answer: at noon"* ]]
+  [[ $output == *"held by "*"the holder answered: at noon"* ]]
   [ "$(cat heard)" = "demo at 3 pm" ]
   beside asker dex-lock ask demo --message "now?" --wait 600
   eventually grep -q now heard
@@ -120,7 +120,7 @@ waiting_or_ended() {
   get-lock --owner me demo
   [ "$(get-lock --owner me --print-wanted demo)" = "" ]
   run -1 dex-lock ask demo --message please --wait 0.1
-  [[ $output == *"no answer"* ]]
+  [[ $output == *"the holder did not answer"* ]]
   [[ $(get-lock --owner me --print-wanted demo) == *"@"*": please" ]]
   release-lock --owner me demo
   get-lock --owner other demo
@@ -145,7 +145,7 @@ waiting_or_ended() {
 @test "--try and --once on a frozen lock end at once" {
   dex-lock freeze x
   run -124 within 60 dex-lock run --try --once today x -- true
-  [[ $output == *"lock x is on hold; dex-lock unfreeze x opens it"* ]]
+  [[ $output == *"lock x is on hold; to allow it to be acquired again, run dex-lock unfreeze x"* ]]
 }
 
 @test "the newest deploy wins, and begins only when the one before it has ended" {
@@ -155,7 +155,7 @@ waiting_or_ended() {
   on_host n beside n dex-lock run --replace site -- deploy n
   eventually begun 2
   [ "$(status_of m)" -eq 120 ]
-  grep -q 'stopped for somebody newer: .*deploy' m.err
+  grep -q 'stopped because a newer run replaced it: .*deploy' m.err
   touch done.n
   [ "$(status_of n)" -eq 0 ]
   judge journal
@@ -189,7 +189,7 @@ waiting_or_ended() {
   for name in m n o p q; do
     case $(status_of "$name") in
       0) built=$((built + 1)) ;;
-      119) ended=$((ended + 1)) && grep -q 'as many as may wait' "$name.err" ;;
+      119) ended=$((ended + 1)) && grep -q 'the queue is full' "$name.err" ;;
     esac
   done
   [ "$built $ended" = "2 3" ]
@@ -213,9 +213,9 @@ EOF
 @test "what does not go together is refused" {
   run -64 dex-lock run --once x --also b a -- true
   run -64 dex-lock run --once x --shared a -- true
-  [[ $output == *"held alone"* ]]
+  [[ $output == *"require an exclusive lock"* ]]
   run -64 dex-lock run --once "$(printf %0101d 0)" a -- true
-  [[ $output == *"at most 100 bytes"* ]]
+  [[ $output == *"the limit is 100 bytes"* ]]
   run -64 dex-lock run --once x --min-hold 5 a -- true
   run -64 dex-lock run --once x --replace a -- true
   run -64 dex-lock run --replace --try a -- true

@@ -42,7 +42,7 @@ teardown() {
   mv tree moved
   unanswered tls
   run -1 ./job
-  [[ $output == *"TLS: libdexlock_tls.so is not installed where "*"LD_LIBRARY_PATH" ]]
+  [[ $output == *"TLS: libdexlock_tls.so was not found in the library search path"*"LD_LIBRARY_PATH" ]]
   LD_LIBRARY_PATH=$(dirname "$(find "$PLACE/moved" -name libdexlock_tls.so)") run -1 ./job
   [[ $output == *"cannot be reached"* ]]
 }

@@ -37,7 +37,7 @@ history() {
   run -0 --separate-stderr dex-lock history job
   [ "${#lines[@]}" -eq 4 ]
   [[ ${lines[2]} == *" 2 "*" expired, taken over "*"@"* ]]
-  [[ $stderr == *"this list may lack holders"* ]]
+  [[ $stderr == *"this list may omit old holders"* ]]
 }
 
 @test "a holder that was broken is told, and who got the lock from another one" {
@@ -122,9 +122,9 @@ written() {
   eventually grep -q listening "$PLACE/old.out"
   configured "unix:$PLACE/old.sock"
   run -0 --separate-stderr dex-lock history job
-  [[ $stderr == *"old.sock: keeps no history"* ]]
+  [[ $stderr == *"old.sock: this server does not keep a history"* ]]
   run -0 dex-lock status
-  [[ $output == *"free space not known"* ]]
+  [[ $output == *"free space unknown"* ]]
 }
 
 @test "bad arguments are refused before anything is asked" {

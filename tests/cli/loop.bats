@@ -23,7 +23,7 @@ clock_shows() {
   run -1 --separate-stderr get-lock x 0.5 0 0.1
   thaw_store
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"lost: TIMEOUT (500 ms) was over "*" before this call; "* ]]
+  [[ $stderr == *"lost: TIMEOUT (500 ms) expired "*" before this call; "* ]]
   run -0 --separate-stderr get-lock --print-token x
   [ "$output" -eq 2 ]
   [ -z "$stderr" ]
@@ -49,8 +49,9 @@ END
   run -1 --separate-stderr get-lock x 8 0 4
   ended=$(now_ms)
   [ "$ended" -lt $((began + 8000)) ]
-  [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"lost: "*"2 of 3 lock servers are needed"* ]]
+  [ "${#stderr_lines[@]}" -eq 4 ] # One message, with an indented line for each server.
+  [[ ${stderr_lines[0]} == *"lost: "*"too few lock servers "*"(2 of 3 needed)" ]]
+  [ "$(grep -c '^  unix:.*\.sock: ' <<<"$stderr")" -eq 3 ]
   kill -CONT "${PID[a]}" "${PID[b]}" "${PID[c]}"
   eventually get-lock x 8 0 4
 }
@@ -58,7 +59,7 @@ END
 @test "a STEP that is as long as TIMEOUT is named, and the status stays" {
   run -0 --separate-stderr get-lock x 5 0 5
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"STEP is 5 s and TIMEOUT 5 s"* ]]
+  [[ $stderr == *"STEP is 5 s and TIMEOUT is 5 s"* ]]
 }
 
 # example N: the Nth script of docs/scripts.md.

@@ -16,7 +16,7 @@ teardown() {
 
 is_explained() {
   [[ $stderr == *"2 of 3 lock servers have lost their stores (dir:$PLACE/b, dir:$PLACE/c)"* ]]
-  [[ $stderr == *"remove the store's directory on every lock server, then run init-lock --new-group"* ]]
+  [[ $stderr == *"remove the store directory on every lock server, then run init-lock --new-group"* ]]
 }
 
 @test "two of three stores are lost: each command says which, and what to do" {
@@ -33,7 +33,7 @@ is_explained() {
   run -1 --separate-stderr within 60 dex-lock break job
   is_explained
   run -1 dex-lock status
-  [[ $output == *"problem: "*"have lost their stores"*"no majority of votes"* ]]
+  [[ $output == *"problem: "*"have lost their stores"*"too few servers can vote"* ]]
   beside waiter dex-lock run job -- true
   eventually grep -q 'waiting: .*have lost their stores' "$PLACE/waiter.err"
 }
@@ -54,7 +54,7 @@ is_explained() {
   rm -rf a b c
   init-lock --new-group job
   run -0 --separate-stderr init-lock --new-group job
-  [[ $stderr == *"no new group: "*"remove the store's directory on every lock server"* ]]
+  [[ $stderr == *"no new group was formed"*"remove the store directory on every lock server"* ]]
 }
 
 @test "a new group that came to nothing leaves the host with the old one: blank stores are refused" {
@@ -63,5 +63,5 @@ is_explained() {
   run ! init-lock --new-group job
   rm a b c # as when disks are not mounted
   run -125 --separate-stderr dex-lock run --try job -- true
-  [[ $stderr == *"nothing is formed anew"* ]]
+  [[ $stderr == *"all of their stores are now empty"*"init-lock --new-group"* ]]
 }

@@ -86,6 +86,28 @@ example_calls() {
   [ "$output" = "" ]
 }
 
+@test "the help of run groups its options, with the common ones first" {
+  run -0 dex-lock run --help
+  [ "$(grep -E '^[a-z][A-Za-z ]*:$' <<<"$output" | head -n 5)" = "common options:
+stopping COMMAND:
+multiple locks and shared locks:
+jobs and queueing:
+hooks:" ]
+  # No option comes before the first group.
+  [ "$(grep -m 1 -E '^common options:$|^ {2,6}-' <<<"$output")" = "common options:" ]
+  [[ $output == *$'\ncommon options:\n'*" --timeout "*" --wait "*" --try "*$'\nstopping COMMAND:\n'* ]]
+}
+
+@test "the manual page lists the options that cannot be combined, and the help does not" {
+  local help page
+  # Both are joined into one line, because a phrase may be wrapped.
+  help=$(dex-lock run --help | tr -s ' \n' ' ')
+  [[ $help == *" --try "* && $help != *"not with"* && $help != *"cannot be combined"* ]]
+  page=$(tr -d '\134' <"$(page_of run)" | tr '\n' ' ' | sed 's/\.TP /\n/g')
+  grep -q '^fB--tryfR .*; cannot be combined with .*--wait' <<<"$page"
+  grep -q '^fB--replacefR .*; cannot be combined with .*--once' <<<"$page"
+}
+
 @test "docs, help and manual page have one table of exit statuses" {
   # One line each: STATUS COMMANDS: MEANING.
   sed -nE 's/^\| ([0-9]+) \| ([^|]*) \| ([^|]*) \|$/\1 \2: \3/p' \
@@ -139,7 +161,7 @@ example_calls() {
 
 @test "what cannot be written is said" {
   run -74 dex-lock manual --man "$PLACE/none"
-  [ "$output" = "dex-lock: cannot write $PLACE/none/dex-lock.1" ]
+  [ "$output" = "dex-lock: cannot write $PLACE/none/dex-lock.1; check that the directory exists and is writable" ]
   run -74 sh -c 'dex-lock manual --completion bash >/dev/full'
   run -64 dex-lock manual
   run -64 dex-lock manual --completion tcsh

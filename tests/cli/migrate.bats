@@ -28,13 +28,13 @@ token_of_run() {
   [ "$(token_of_run)" = 2 ]
   run -0 --separate-stderr dex-lock migrate --to new job
   [ -z "$output" ]
-  [[ $stderr == *"never used"*"--all"* ]]
+  [[ $stderr == *"still accept new lock names"*"--all"* ]]
   run -124 --separate-stderr dex-lock run --try job -- touch ran
   [ "${#stderr_lines[@]}" -eq 1 ]
   [[ $stderr == *"moved: to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3"* ]]
   run -1 --separate-stderr get-lock job
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"moved: to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3; give this client the configuration"* ]]
+  [[ $stderr == *"moved: to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3; configure this client to use"* ]]
   [ ! -e ran ]
   [ "$(with_new token_of_run)" = 3 ]
   run -0 dex-lock migrate --to new job
@@ -58,12 +58,12 @@ token_of_run() {
   get-lock --owner me job 60
   run -1 --separate-stderr dex-lock migrate --to new job
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"job is not moved: on the old lock servers: on hold, but still held by "* ]]
+  [[ $stderr == *"job was not moved: on the old lock servers: on hold, but still held by "* ]]
   get-lock --owner me job 60
   run -124 --separate-stderr with_new dex-lock run --try job -- true
   [[ $stderr == *"on hold: moving here, from group "* ]]
   run -1 --separate-stderr with_new dex-lock unfreeze job
-  [[ $stderr == *"moving here"*"finish that with dex-lock migrate"* ]]
+  [[ $stderr == *"moving here"*"run dex-lock migrate to finish the move"* ]]
   run -1 with_new dex-lock freeze --note mine job
   beside waiter env DEXLOCK_CONF="$PLACE/new" dex-lock run job -- sh -c 'echo "$DEXLOCK_TOKEN"'
   beside mover dex-lock migrate --to new --wait 60 job
@@ -131,11 +131,11 @@ END
   [[ $stderr == *"on the old lock servers it is on hold: disks" ]]
   [ "$(with_new token_of_run)" = 1 ]
   run -64 --separate-stderr dex-lock migrate --to old job
-  [[ $stderr == *"lead to the same lock servers"* ]]
+  [[ $stderr == *"refer to the same lock servers"* ]]
   run -64 --separate-stderr dex-lock migrate job
   [ -n "$stderr" ]
   run -78 --separate-stderr dex-lock migrate --to nowhere job
-  [[ $stderr == *"--to nowhere: no directory"* ]]
+  [[ $stderr == *"--to nowhere: not a directory"* ]]
   run -64 --separate-stderr dex-lock migrate --to new 'no name'
   [ "${#stderr_lines[@]}" -eq 1 ]
   echo "unix:$PLACE/nobody" >new/lock_servers
@@ -158,9 +158,9 @@ END
   [ "$(token_of_run)" = 1 ]
   get-lock --owner me held 60
   beside mover dex-lock migrate --all --to new --wait 60
-  eventually grep -q 'give the clients the new configuration' mover.err
+  eventually grep -q 'switch your clients to the new configuration' mover.err
   run -125 --separate-stderr dex-lock run --try unused -- touch ran
-  [[ $stderr == *"never used"*"to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3"* ]]
+  [[ $stderr == *"refuses new lock names"*"to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3"* ]]
   run -77 get-lock unused
   run -125 within 60 dex-lock run unused -- touch ran
   run -0 with_new dex-lock run --try unused -- true
@@ -179,7 +179,7 @@ END
   get-lock --owner me job 600
   dex-lock freeze job --note 'disk swap'
   run -1 dex-lock migrate --all --to new
-  [[ $output == *"job is not moved"*"disk swap"* ]]
+  [[ $output == *"job was not moved"*"disk swap"* ]]
   run -124 with_new dex-lock run --try job -- touch ran
   [ ! -e ran ]
   release-lock --owner me job
@@ -204,7 +204,7 @@ END
   run -0 dex-lock migrate --all --to new
   serve 3 --listen "unix:$PLACE/s3"
   run -125 --separate-stderr dex-lock run --try unused -- touch ran
-  [[ $stderr == *"never used"*"to group "* ]]
+  [[ $stderr == *"refuses new lock names"*"to group "* ]]
   run -124 dex-lock run --try job -- touch ran
   [ "$(with_new token_of_run)" = 2 ]
   [ ! -e ran ]
