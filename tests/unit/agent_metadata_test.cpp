@@ -64,9 +64,10 @@ TEST(AgentMetadata, UnknownAndMissingParameters) {
   EXPECT_TRUE(check_parameters(agent, *metadata));
   agent.values["pi"] = "2";
   EXPECT_EQ(check_parameters(agent, *metadata).error().text,
-            R"(test/x: it has no parameter "pi"; there are "ip")");
+            R"(test/x: it has no parameter "pi"; its parameters are "ip")");
   agent.values.clear();
-  EXPECT_EQ(check_parameters(agent, *metadata).error().text, R"(test/x: it needs "ip")");
+  EXPECT_EQ(check_parameters(agent, *metadata).error().text,
+            R"(test/x: required parameters are missing: "ip")");
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ TEST(AgentRequest, SharesAsItSays) {
   EXPECT_EQ(read<AcquireRequest>(R"({"id":1,"do":"acquire","name":"x","of":4})").lease.sharing,
             (Sharing{.mode = Sharing::Mode::permits, .permits = 1, .of = 4}));
   EXPECT_EQ(why_not(R"({"id":1,"do":"acquire","name":"x","permits":4})"),
-            "permits needs of: how many there are");
+            "permits requires \"of\", the total number of permits");
 }
 
 TEST(AgentRequest, KeepsTheIdOfOneThatIsWrong) {

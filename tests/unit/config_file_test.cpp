@@ -51,9 +51,9 @@ TEST(ConfigFile, IsNamedWholeHoweverLongItsPathIs) {
 TEST(ConfigFile, MustBeARegularFile) {
   const ScratchDirectory dir;
   std::filesystem::create_directory(dir.path() / "folder");
-  EXPECT_TRUE(refusal(dir.path() / "folder").contains("no regular file"));
+  EXPECT_TRUE(refusal(dir.path() / "folder").contains("not a regular file"));
   ASSERT_EQ(::mkfifo((dir.path() / "pipe").c_str(), 0600), 0);
-  EXPECT_TRUE(refusal(dir.path() / "pipe").contains("no regular file"));
+  EXPECT_TRUE(refusal(dir.path() / "pipe").contains("not a regular file"));
 }
 
 TEST(ConfigFile, BehindABrokenLinkIsNoMissingFile) {
@@ -125,10 +125,10 @@ TEST(ConfigWords, MayStandInQuotes) {
 
 TEST(ConfigWords, ThatNobodyCanMeanAreRefusedByName) {
   for (const auto& [bytes, why] :
-       {std::pair("x\na 'b", "line 2: a quote is opened and not closed"),
-        std::pair("-i\xc2\xa0/key", "line 1: has a no-break space"),
-        std::pair("-i \xe2\x80\x9c/key\xe2\x80\x9d", "line 1: has a curly quote"),
-        std::pair("a\x1b", "line 1: control bytes")}) {
+       {std::pair("x\na 'b", "line 2: a closing quote is missing"),
+        std::pair("-i\xc2\xa0/key", "line 1: contains a no-break space"),
+        std::pair("-i \xe2\x80\x9c/key\xe2\x80\x9d", "line 1: contains a curly quote"),
+        std::pair("a\x1b", "line 1: control characters")}) {
     const auto lines = config_lines("file", bytes);
     ASSERT_TRUE(lines);
     const auto words = config_words("file", lines->back());
@@ -145,8 +145,8 @@ TEST(ConfigValue, IsTheLineWithoutQuotesAndComment) {
   EXPECT_EQ(value_of("/srv/a#b"), "/srv/a#b");
   EXPECT_EQ(value_of("\"/srv/a # b\" # the place"), "/srv/a # b");
   EXPECT_EQ(value_of("it's \"here\""), "it's \"here\"");
-  EXPECT_TRUE(value_of("'/srv/a").contains("not closed"));
-  EXPECT_TRUE(value_of("'/srv'/a").contains("goes on behind the quotes"));
+  EXPECT_TRUE(value_of("'/srv/a").contains("a closing quote is missing"));
+  EXPECT_TRUE(value_of("'/srv'/a").contains("has text after the closing quote"));
   EXPECT_TRUE(value_of("\xe2\x80\x9c/srv/a\xe2\x80\x9d").contains("curly quote"));
 }
 

@@ -135,7 +135,7 @@ TEST_F(ConfigTest, ABlankListIsAnErrorAndNotTheNextPlace) {
   for (const std::string_view text : {"", " \n\t\n", "# none\n", "#a b c"}) {
     put("user/lock_servers", text);
     const std::string why = refusal();
-    EXPECT_TRUE(why.contains("user/lock_servers") && why.contains("is blank")) << why;
+    EXPECT_TRUE(why.contains("user/lock_servers") && why.contains("is empty")) << why;
   }
 }
 
@@ -155,9 +155,9 @@ TEST_F(ConfigTest, AnExplicitPlaceIsTheOnlyOne) {
   from.explicit_dir = "";
   EXPECT_TRUE(refusal(from).contains("set but empty"));
   from.explicit_dir = scratch_.path() / "absent";
-  EXPECT_TRUE(refusal(from).contains("DEXLOCK_CONF names"));
+  EXPECT_TRUE(refusal(from).contains("DEXLOCK_CONF is set to"));
   from.explicit_dir = scratch_.path() / "user" / "lock_servers";
-  EXPECT_TRUE(refusal(from).contains("no directory"));
+  EXPECT_TRUE(refusal(from).contains("not a directory"));
   std::filesystem::create_directory(scratch_.path() / "hollow");
   from.explicit_dir = scratch_.path() / "hollow";
   EXPECT_TRUE(refusal(from).contains("hollow/lock_servers\": is missing"));
@@ -167,11 +167,11 @@ TEST_F(ConfigTest, NamesFileAndEntryThatAreWrong) {
   put("user/lock_servers", "a b etcd://c:1");
   const std::string why = refusal();
   EXPECT_TRUE(why.contains("user/lock_servers")) << why;
-  EXPECT_TRUE(why.contains("\"etcd://c:1\" is a cluster by itself")) << why;
+  EXPECT_TRUE(why.contains("\"etcd://c:1\" is an etcd cluster and cannot be combined")) << why;
   put("user/lock_servers", "a b -x");
   EXPECT_TRUE(refusal().contains("\"-x\""));
   put("user/lock_servers", std::string_view("a b c\0d", 7));
-  EXPECT_TRUE(refusal().contains("control bytes"));
+  EXPECT_TRUE(refusal().contains("control characters"));
 }
 
 TEST_F(ConfigTest, ServersUnderTlsNeedWhatIsShownToThem) {
@@ -190,9 +190,9 @@ TEST_F(ConfigTest, ServersUnderTlsNeedWhatIsShownToThem) {
 
 TEST_F(ConfigTest, OneServerHasOneVote) {
   put("user/lock_servers", "a b a");
-  EXPECT_TRUE(refusal().contains("\"a\" stands there twice"));
+  EXPECT_TRUE(refusal().contains("\"a\" is listed twice"));
   put("user/lock_servers", "a b ssh://a");
-  EXPECT_TRUE(refusal().contains("\"a\" stands there twice (also as \"ssh://a\")"));
+  EXPECT_TRUE(refusal().contains("\"a\" is listed twice (also as \"ssh://a\")"));
 }
 
 TEST_F(ConfigTest, HasAtMost15Servers) {
@@ -216,18 +216,19 @@ TEST_F(ConfigTest, WarnsOfCountsThatGiveNothing) {
   ASSERT_EQ(warnings("a").size(), 1U);
   EXPECT_TRUE(warnings("a")[0].contains("only one lock server"));
   ASSERT_EQ(warnings("a b c d").size(), 1U);
-  EXPECT_TRUE(warnings("a b c d")[0].contains("4 lock servers: an even number"));
+  EXPECT_TRUE(warnings("a b c d")[0].contains(
+      "4 lock servers: this group tolerates no more failures than a group of 3"));
   EXPECT_EQ(warnings("a b").size(), 1U);
 }
 
 TEST_F(ConfigTest, RefusesBadRemotePaths) {
   put("user/lock_servers", "a b c");
   put("user/remote_path", "\n# x\n");
-  EXPECT_TRUE(refusal().contains("remote_path\": is blank"));
+  EXPECT_TRUE(refusal().contains("remote_path\": is empty"));
   put("user/remote_path", "a\nb\n");
   EXPECT_TRUE(refusal().contains("more than one line"));
   put("user/remote_path", "a\x1b[2J");
-  EXPECT_TRUE(refusal().contains("control bytes"));
+  EXPECT_TRUE(refusal().contains("control characters"));
 }
 
 TEST_F(ConfigTest, ReadsFilesAsEditorsSaveThem) {
@@ -246,14 +247,14 @@ TEST_F(ConfigTest, ReadsFilesAsEditorsSaveThem) {
 TEST_F(ConfigTest, SaysHowServersAreSeparated) {
   for (const auto* list : {"s1,s2,s3", "s1, s2, s3", "s1;s2;s3"}) {
     put("user/lock_servers", list);
-    EXPECT_TRUE(refusal().contains("between servers stand blanks")) << refusal();
+    EXPECT_TRUE(refusal().contains("separate the servers with spaces only")) << refusal();
   }
 }
 
 TEST_F(ConfigTest, RefusesAnSshOptionAndItsValueInOneWord) {
   put("user/lock_servers", "a b c");
   put("user/sshopt", "\"-i /srv/key\"");
-  EXPECT_TRUE(refusal().contains("no quotes around both")) << refusal();
+  EXPECT_TRUE(refusal().contains("quotes an option and its value as one argument")) << refusal();
   put("user/sshopt", "\"-o Compression=no\"");  // ssh understands it
   EXPECT_EQ(loaded().ssh_options, (Words{"-o Compression=no"}));
 }
@@ -263,7 +264,7 @@ TEST_F(ConfigTest, RefusesBadSshOptions) {
   put("user/sshopt", "-i x\n-o 'open");
   EXPECT_TRUE(refusal().contains("sshopt\": line 2: "));
   put("user/sshopt", std::string_view("-i \0x", 5));
-  EXPECT_TRUE(refusal().contains("sshopt\": line 1: control bytes"));
+  EXPECT_TRUE(refusal().contains("sshopt\": line 1: control characters"));
 }
 
 TEST_F(ConfigTest, RefusesUnknownKeysAndNamesTheKnownOnes) {
@@ -274,14 +275,14 @@ TEST_F(ConfigTest, RefusesUnknownKeysAndNamesTheKnownOnes) {
   EXPECT_TRUE(why.contains("line 2: unknown key \"timeout\"")) << why;
   EXPECT_TRUE(why.contains("allow_unsynced_store yes|no")) << why;
   put("user/options", "allow_unsynced_store maybe");
-  EXPECT_TRUE(refusal().contains("line 1: its value must be yes or no"));
+  EXPECT_TRUE(refusal().contains("line 1: the value must be yes or no"));
   for (const auto* text :
        {"allow_unsynced_store", "allow_unsynced_store yes no", "allow_unsynced_store #yes"}) {
     put("user/options", text);
-    EXPECT_TRUE(refusal().contains("line 1: a key and its value must stand there")) << text;
+    EXPECT_TRUE(refusal().contains("line 1: expected a key and a value")) << text;
   }
   put("user/options", "allow_unsynced_store no\nallow_unsynced_store yes\n");
-  EXPECT_TRUE(refusal().contains("line 2: the key stands there twice"));
+  EXPECT_TRUE(refusal().contains("line 2: the key is set twice"));
 }
 
 TEST_F(ConfigTest, WhatLooksLikeAListOfServersIsNeverPassedOver) {
@@ -290,7 +291,7 @@ TEST_F(ConfigTest, WhatLooksLikeAListOfServersIsNeverPassedOver) {
        {"lock_servers.txt", "LOCK_SERVERS", "lock-servers", "Lock Servers.conf"}) {
     put(std::string("user/") + name, "a b c");
     const std::string why = refusal();
-    EXPECT_TRUE(why.contains(name) && why.contains("call it lock_servers")) << why;
+    EXPECT_TRUE(why.contains(name) && why.contains("rename it to lock_servers")) << why;
     std::filesystem::remove_all(scratch_.path() / "user");
   }
   for (const auto* name :
@@ -303,7 +304,7 @@ TEST_F(ConfigTest, WhatLooksLikeAListOfServersIsNeverPassedOver) {
 TEST_F(ConfigTest, WhatLooksLikeAnotherPartOfItIsNotPassedOverEither) {
   put("user/lock_servers", "a b c");
   put("user/remote_path.txt", "/srv/locks");
-  EXPECT_TRUE(refusal().contains("call it remote_path"));
+  EXPECT_TRUE(refusal().contains("rename it to remote_path"));
   put("user/remote_path", "/srv/locks");
   EXPECT_EQ(loaded().remote_path.path, "/srv/locks");
 }
@@ -325,7 +326,7 @@ TEST_F(ConfigTest, AListInADirectoryBesideTheRightOneIsNamed) {
 TEST_F(ConfigTest, UnusableFilesAreNeverPassedOver) {
   put("system/lock_servers", "s1 s2 s3");
   std::filesystem::create_directories(scratch_.path() / "user" / "lock_servers");
-  EXPECT_TRUE(refusal().contains("no regular file"));
+  EXPECT_TRUE(refusal().contains("not a regular file"));
 }
 
 TEST_F(ConfigTest, NoBytesWhateverCrashIt) {

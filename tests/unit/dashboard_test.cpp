@@ -86,7 +86,7 @@ TEST(Dashboard, HostileTextsStayText) {
 
 TEST(Dashboard, SaysWhenNothingWasSeen) {
   const std::string html = dashboard_html({.nonce = "n"});
-  EXPECT_THAT(html, HasSubstr("Nothing was seen yet."));
+  EXPECT_THAT(html, HasSubstr("No data yet."));
   EXPECT_THAT(html, Not(HasSubstr("<form")));
   EXPECT_THAT(dashboard_json({}), HasSubstr("\"age_ms\":null"));
 }

@@ -100,9 +100,9 @@ TEST(ParseDuration, NamesTheLimitThatIsBroken) {
   const DurationLimits limits{.min = milliseconds(1000), .max = milliseconds(86'400'000)};
   EXPECT_TRUE(parse_duration("1", limits, "T"));
   EXPECT_TRUE(parse_duration("1d", limits, "T"));
-  EXPECT_TRUE(refusal("0", limits).contains("too short; at least 1 s"));
-  EXPECT_TRUE(refusal("999ms", limits).contains("too short; at least 1 s"));
-  EXPECT_TRUE(refusal("86400.001", limits).contains("too long; at most 1 d"));
+  EXPECT_TRUE(refusal("0", limits).contains("too short; the minimum is 1 s"));
+  EXPECT_TRUE(refusal("999ms", limits).contains("too short; the minimum is 1 s"));
+  EXPECT_TRUE(refusal("86400.001", limits).contains("too long; the maximum is 1 d"));
 }
 
 TEST(DurationText, IsWhatPeopleWouldSay) {

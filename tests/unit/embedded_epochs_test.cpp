@@ -149,10 +149,10 @@ TEST_F(EmbeddedEpochsTest, SealsWhatItHadAndBeginsWithWhatIsLoaded) {
     EXPECT_EQ(record.tickets.size(), record.name == lock_name(7) ? 1U : 0U);
     next.push_back(carried_over({record}, 1, Epoch{2}));
   }
-  expect_refused(step(GroupStep::Kind::begin, second_), Errc::bad_config, "not loaded");
+  expect_refused(step(GroupStep::Kind::begin, second_), Errc::bad_config, "have not been copied");
   expect_refused(step(GroupStep::Kind::activate, second_), Errc::bad_config, "loaded");
   ASSERT_TRUE(load({next.begin(), next.begin() + 1000}, false));
-  expect_refused(step(GroupStep::Kind::begin, second_), Errc::bad_config, "not loaded");
+  expect_refused(step(GroupStep::Kind::begin, second_), Errc::bad_config, "have not been copied");
   ASSERT_TRUE(load(next, true));
   const auto begun = step(GroupStep::Kind::begin, second_);
   ASSERT_TRUE(begun) << error_text(begun);
@@ -190,8 +190,9 @@ TEST_F(EmbeddedEpochsTest, AreTheSameWhileAServerKeepsTheStore) {
 
 TEST_F(EmbeddedEpochsTest, AreEnteredInOrderAndOnce) {
   const Group stranger{"g1", Epoch{2}, {"y", "z"}, {}, {}};
-  expect_refused(step(GroupStep::Kind::enter, stranger), Errc::bad_config, "no member");
-  expect_refused(step(GroupStep::Kind::propose, second_), Errc::bad_config, "entered and loaded");
+  expect_refused(step(GroupStep::Kind::enter, stranger), Errc::bad_config, "not a member");
+  expect_refused(step(GroupStep::Kind::propose, second_), Errc::bad_config,
+                 "joined it and loaded its locks");
   form();
   Group other = second_;
   other.id = "g2";
@@ -212,7 +213,8 @@ TEST_F(EmbeddedEpochsTest, AreEnteredInOrderAndOnce) {
   ASSERT_TRUE(step(GroupStep::Kind::enter, later));
   expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "epoch 5");
   EXPECT_EQ(acceptor_->identity().value().sealed, Epoch{2});
-  expect_refused(acceptor_->read_sealed({"g1", Epoch{1}, ""}), Errc::store_gone, "no records");
+  expect_refused(acceptor_->read_sealed({"g1", Epoch{1}, ""}), Errc::store_gone,
+                 "no records from the requested epoch");
   EXPECT_TRUE(all_sealed(2).empty());
 }
 
@@ -226,7 +228,7 @@ TEST_F(EmbeddedEpochsTest, KeepWhatWasVotedForWhenAnEpochIsLeftThatHasNotBegun) 
     ASSERT_TRUE(step(GroupStep::Kind::enter, later));
     EXPECT_EQ(acceptor_->identity().value().sealed, Epoch{1});
     EXPECT_EQ(all_sealed().size(), 1U);
-    expect_refused(step(GroupStep::Kind::begin, later), Errc::bad_config, "not loaded");
+    expect_refused(step(GroupStep::Kind::begin, later), Errc::bad_config, "have not been copied");
   }
 }
 
@@ -243,14 +245,14 @@ TEST_F(EmbeddedEpochsTest, AreLeftForGoodByWhoIsNoMemberAnyMore) {
   const Group without{"g1", Epoch{2}, {"y", "z"}, {"dir:y", "dir:z"}, {"dir:a"}};
   ASSERT_TRUE(step(GroupStep::Kind::enter, without));
   EXPECT_TRUE(all_sealed().empty());
-  expect_refused(load({}, true), Errc::store_gone, "not entered");
-  expect_refused(step(GroupStep::Kind::begin, without), Errc::bad_config, "not loaded");
+  expect_refused(load({}, true), Errc::store_gone, "not joined");
+  expect_refused(step(GroupStep::Kind::begin, without), Errc::bad_config, "have not been copied");
 }
 
 TEST_F(EmbeddedEpochsTest, DoNotEndWhileAllLocksMoveElsewhere) {
   form();
   ASSERT_TRUE(acceptor_->close_to_new_names(where(1), "to b:7000"));
-  expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "move to b:7000");
+  expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "migrating to b:7000");
   ASSERT_TRUE(acceptor_->close_to_new_names(where(1), ""));
   EXPECT_TRUE(step(GroupStep::Kind::enter, second_));
 }

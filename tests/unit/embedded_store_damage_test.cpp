@@ -239,7 +239,7 @@ TEST_F(EmbeddedStoreTest, LosesNothingOnAFullDisk) {
       done = write(*store, std::to_string(i), {.durable = value(i), .soft = {}});
       kept += done ? 1U : 0U;
     }
-    expect_refused(done, Errc::store_full, "make room");
+    expect_refused(done, Errc::store_full, "free up");
     EXPECT_GT(kept, 5U);
     expect_refused(write(*store, "x", {.durable = text, .soft = {}}), Errc::store_full, "room");
     expect_refused(write(*store, "x", {.durable = {}, .soft = text}), Errc::store_full, "room");
@@ -261,7 +261,7 @@ TEST_F(EmbeddedStoreTest, CreatesNothingHalfOnAFullDiskNorOnAMountPoint) {
     GTEST_SKIP() << "needs the right to mount a small tmpfs";
   }
   expect_refused(try_open(disk), Errc::bad_config, "mount point");
-  expect_refused(try_open(disk / "store"), Errc::store_full, "make room");
+  expect_refused(try_open(disk / "store"), Errc::store_full, "free up");
   EXPECT_TRUE(fs::is_empty(disk));
 }
 
@@ -272,7 +272,7 @@ TEST_F(EmbeddedStoreTest, RefusesWhatIsNoStoreOfItsFormat) {
   expect_refused(try_open(scratch_.path() / "binary"), Errc::bad_config, "\"???\"");
   static_cast<void>(scratch_.write("things/photo.jpg", "x"));
   expect_refused(try_open(scratch_.path() / "things"), Errc::bad_config, "not empty");
-  expect_refused(try_open(scratch_.write("file", "x")), Errc::bad_config, "no directory");
+  expect_refused(try_open(scratch_.write("file", "x")), Errc::bad_config, "not a directory");
   expect_refused(try_open(scratch_.path() / "file" / "store"), Errc::io, "file");
   expect_refused(try_open(""), Errc::bad_config, "path");
 }
@@ -293,7 +293,7 @@ TEST_F(EmbeddedStoreTest, RefusesAStoreWithMissingOrForeignParts) {
   }
   fs::rename(path() / "records", kept);
   fs::rename(scratch_.path() / "other" / "records", path() / "records");
-  expect_refused(try_open(path()), Errc::store_damaged, "another store");
+  expect_refused(try_open(path()), Errc::store_damaged, "does not belong to the store");
 }
 
 TEST_F(EmbeddedStoreTest, RefusesDamagedRecords) {
@@ -357,7 +357,7 @@ TEST_F(EmbeddedStoreTest, IsNeverUsedAgainAfterASyncHasFailed) {
   expect_refused(store->set_meta_once("m", "x"), Errc::io, "check the disk");
   EXPECT_EQ(lmdb_syncs, before);
   store.reset();
-  expect_refused(try_open(path()), Errc::io, "start the process again");
+  expect_refused(try_open(path()), Errc::io, "restart the process");
   Child fresh([&](int) {
     const auto own = try_open(path());
     return own && (*own)->read("k").value().durable == "before" &&

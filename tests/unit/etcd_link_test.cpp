@@ -100,7 +100,8 @@ TEST_F(EtcdLinkTest, RefusesAnEtcdThatIsTooOld) {
   open();
   ASSERT_TRUE(down_);
   EXPECT_EQ(down_->code, Errc::bad_config);
-  EXPECT_TRUE(down_->text.contains("is etcd 3.3.25; etcd 3.4 or later is needed")) << down_->text;
+  EXPECT_TRUE(down_->text.contains("runs etcd 3.3.25; etcd 3.4 or later is required"))
+      << down_->text;
   for (const char* version : {"3.4.0", "3.10.1", "4.0.0", "", "new"}) {
     etcd_.version = version;
     make();
@@ -132,8 +133,9 @@ TEST_F(EtcdLinkTest, RefusesAClusterThatKnowsLessThanItHasTold) {
   ASSERT_TRUE(std::holds_alternative<Fault>(reply));
   EXPECT_EQ(std::get<Fault>(reply).kind, FaultKind::not_member);
   run_until([&] { return down_.has_value(); });
-  EXPECT_TRUE(down_->text.contains("restored from a snapshot (it is at revision 3, and was at " +
-                                   std::to_string(told) + ")"))
+  EXPECT_TRUE(
+      down_->text.contains("restored from a snapshot (it is at revision 3, but was previously at " +
+                           std::to_string(told) + ")"))
       << down_->text;
   down_.reset();
   link_->open();  // the same link
@@ -150,7 +152,7 @@ TEST_F(EtcdLinkTest, MakesNoLocksWhereTheEndpointsAreOfTwoClusters) {
   open();
   ASSERT_TRUE(down_);
   EXPECT_EQ(down_->code, Errc::bad_config);
-  EXPECT_TRUE(down_->text.contains("c:1 is of etcd cluster ")) << down_->text;
+  EXPECT_TRUE(down_->text.contains("c:1 belongs to etcd cluster ")) << down_->text;
   EXPECT_TRUE(etcd_.keys.empty());
 }
 
@@ -171,7 +173,7 @@ TEST_F(EtcdLinkTest, MakesItsLocksWhereEndpointsTellOfThemselvesToRootOnly) {
   etcd_.clusters = {{2, 9}};
   open();
   ASSERT_TRUE(down_);
-  EXPECT_TRUE(down_->text.contains("c:1 is of etcd cluster ")) << down_->text;
+  EXPECT_TRUE(down_->text.contains("c:1 belongs to etcd cluster ")) << down_->text;
   etcd_.clusters.clear();
   etcd_.troubles = {{1, Kind::unknown}, {2, Kind::unknown}};
   make();

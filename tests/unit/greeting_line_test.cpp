@@ -79,7 +79,7 @@ TEST(GreetingLine, OfALaterEpochSaysWhereTheMembersAreAndWere) {
   EXPECT_EQ(greeting_line(*parsed), line);
   EXPECT_TRUE(trouble_of("dex-lock 1 lmdb inc=b boot=- sync=fsync proposed=g1:2:b,c active=- "
                          "at=tcp%3Ab before=- dir=/srv/locks")
-                  .contains("at= does not fit"));
+                  .contains("at= does not match"));
 }
 
 TEST(GreetingLine, ReadsBackWhatItWrote) {
@@ -159,12 +159,13 @@ TEST(GreetingLine, WithABadFieldNamesTheField) {
   EXPECT_TRUE(with("proposed=-", "proposed=g:1:a:b").contains("proposed"));
   EXPECT_TRUE(with("active=-", "active=g.0f3a").contains("active"));
   EXPECT_TRUE(with("active=-", "active=g.0f3a.e0").contains("active"));
-  EXPECT_TRUE(with("active=-", "active=g.other.e1").contains("\"other\", which is another store"));
+  EXPECT_TRUE(
+      with("active=-", "active=g.other.e1").contains("\"other\", which is a different store"));
   EXPECT_TRUE(with("active=-", "active=- active=-").contains("repeated"));
   EXPECT_TRUE(with("inc=0f3a", "inc=0f3a inc=0f3a").contains("repeated"));
-  EXPECT_TRUE(with("inc=0f3a", "inc").contains("no KEY=VALUE"));
-  EXPECT_TRUE(with("inc=0f3a ", "inc=0f3a  ").contains("no KEY=VALUE"));
-  EXPECT_TRUE(with("inc=0f3a", "=0f3a").contains("no KEY=VALUE"));
+  EXPECT_TRUE(with("inc=0f3a", "inc").contains("not of the form KEY=VALUE"));
+  EXPECT_TRUE(with("inc=0f3a ", "inc=0f3a  ").contains("not of the form KEY=VALUE"));
+  EXPECT_TRUE(with("inc=0f3a", "=0f3a").contains("not of the form KEY=VALUE"));
   EXPECT_TRUE(with(" dir=/srv/locks", "").contains("dir= is missing"));
   EXPECT_TRUE(with("dir=/srv/locks", "dir=").contains("directory"));
   EXPECT_TRUE(with("dir=/srv/locks", "dir=/" + std::string(4096, 'd')).contains("directory"));
@@ -177,7 +178,7 @@ TEST(GreetingLine, OfSomethingElseIsRefused) {
     trouble_of(line);
   }
   for (const char byte : {'\0', '\n', '\r', '\t', '\x1b', '\x7f'}) {
-    EXPECT_TRUE(trouble_of(kBlank + byte).contains("control bytes"));
+    EXPECT_TRUE(trouble_of(kBlank + byte).contains("control characters"));
   }
   trouble_of(kBlank + std::string(kLineBytesMax, 'd'));
 }

@@ -33,7 +33,8 @@ TEST(Greeting, OfANewerServerSaysToUpgradeHere) {
   ASSERT_FALSE(found->has_value());
   EXPECT_EQ(found->error().code, Errc::bad_config);
   EXPECT_EQ(found->error().text,
-            "lock server alpha is newer: it speaks version 2, this dex-lock version 1; upgrade "
+            "lock server alpha is newer: it uses protocol version 2, but this dex-lock uses "
+            "version 1; upgrade "
             "dex-lock on this machine");
 }
 
@@ -43,7 +44,8 @@ TEST(Greeting, OfAnOlderServerSaysToUpgradeThere) {
   ASSERT_TRUE(found.has_value());
   ASSERT_FALSE(found->has_value());
   EXPECT_EQ(found->error().text,
-            "this dex-lock is newer: it speaks version 1, lock server alpha version 0; upgrade "
+            "this dex-lock is newer: it uses protocol version 1, but lock server alpha uses "
+            "version 0; upgrade "
             "dex-lock on that server");
 }
 
@@ -66,9 +68,11 @@ TEST(Greeting, IsGivenUpAfterOneNoiseLineMore) {
   const auto found = finder.feed("x");
   ASSERT_TRUE(found.has_value());
   ASSERT_FALSE(found->has_value());
-  EXPECT_EQ(found->error().text,
-            "lock server alpha prints too much and no greeting: 201 lines, the first is "
-            "'[31mfor?? ver'; silence its login files for logins without a terminal");
+  EXPECT_EQ(
+      found->error().text,
+      "lock server alpha printed too much output before the handshake (201 lines, starting with "
+      "'[31mfor?? ver'); make sure that its login scripts print nothing in non-interactive "
+      "sessions");
 }
 
 TEST(Greeting, KeepsTheLastWordsThatCameInstead) {
@@ -88,7 +92,7 @@ TEST(Greeting, IsGivenUpAfterTooManyBytes) {
   const auto found = finder.feed("");
   ASSERT_TRUE(found.has_value());
   ASSERT_FALSE(found->has_value());
-  EXPECT_NE(found->error().text.find("prints too much and no greeting: 3 lines"),
+  EXPECT_NE(found->error().text.find("printed too much output before the handshake (3 lines"),
             std::string::npos);
   EXPECT_LT(found->error().text.size(), 300U);
 }

@@ -37,7 +37,8 @@ TEST_F(GroupMembersTest, AnOutdatedListIsToldOnce) {
   EXPECT_EQ(known.of("g1"), (Addresses{"c", "a"}));
   const auto news = known.news();
   ASSERT_TRUE(news);
-  EXPECT_NE(news->find("/etc/dex-lock/lock_servers should say: a c"), std::string::npos) << *news;
+  EXPECT_NE(news->find("update /etc/dex-lock/lock_servers to list: a c"), std::string::npos)
+      << *news;
   EXPECT_FALSE(known.news());
   EXPECT_EQ(known.advice(), news);
 }

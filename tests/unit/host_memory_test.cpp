@@ -109,7 +109,7 @@ TEST(MemoryOfServers, TellsOnceThatThereAreOtherLocksOnTheSameServers) {
   Config changed = three_hosts("locks");
   std::ranges::reverse(changed.servers);
   const HostMemory second = memory_of_servers(state.path(), changed);
-  EXPECT_THAT(second.news().value_or(""), HasSubstr("in locks, ~me/locks, and used those in /srv"));
+  EXPECT_THAT(second.news().value_or(""), HasSubstr("uses locks, ~me/locks instead of /srv"));
   ASSERT_TRUE(second.remember_group(Group{.id = "g2"}));
   EXPECT_EQ(second.news(), std::nullopt);
   EXPECT_EQ(first.news(), std::nullopt);
@@ -125,7 +125,7 @@ TEST(MemoryOfServers, KnowsOfOlderVersionsThatTheyUsedTheUsualDirectory) {
       HostMemory(state.path(), ".dex-lock\na\nb\nme@c\n").remember_group(Group{.id = "g1"}));
   EXPECT_EQ(memory_of_servers(state.path(), three_hosts(".dex-lock")).news(), std::nullopt);
   const HostMemory other = memory_of_servers(state.path(), three_hosts("/srv/locks"));
-  EXPECT_THAT(other.news().value_or(""), HasSubstr("used those in .dex-lock"));
+  EXPECT_THAT(other.news().value_or(""), HasSubstr("instead of .dex-lock"));
   ASSERT_TRUE(
       HostMemory(state.path(), "/srv/locks\na\nb\nme@c\n").remember_group(Group{.id = "g2"}));
   EXPECT_EQ(other.news(), std::nullopt);

@@ -302,14 +302,14 @@ TEST(LineProcess, EndsAChildThatClosedItsInput) {
   ASSERT_TRUE(child.until_lines(1));
   child.process->write("x\n");
   ASSERT_TRUE(child.until_end());
-  EXPECT_EQ(child.ends[0].why, "it closed its input but went on running");
+  EXPECT_EQ(child.ends[0].why, "the process closed its input but kept running");
   EXPECT_EQ(child.ends[0].signal, SIGKILL);
 }
 
 TEST(LineProcess, EndsAChildThatClosedItsOutput) {
   Watched child(shell("exec >&-; exec sleep 1000"));
   ASSERT_TRUE(child.until_end());
-  EXPECT_EQ(child.ends[0].why, "it closed its output but went on running");
+  EXPECT_EQ(child.ends[0].why, "the process closed its output but kept running");
 }
 
 TEST(LineProcess, ReportsTheOwnStatusOfAChildThatClosesItsInputBeforeItEnds) {
@@ -332,7 +332,8 @@ TEST(LineProcess, EndsAChildThatDoesNotRead) {
     return !child.ends.empty() || written > 100 * kChildQueueMax;
   }));
   ASSERT_EQ(child.ends.size(), 1U);
-  EXPECT_EQ(child.ends[0].why, "it does not read: more than 1048576 bytes are waiting for it");
+  EXPECT_EQ(child.ends[0].why,
+            "the process is not reading its input: more than 1048576 bytes are queued");
   EXPECT_EQ(child.ends[0].signal, SIGKILL);
 }
 
@@ -348,7 +349,7 @@ TEST(LineProcess, TakesAsMuchAsTheQueueHoldsInOneCallAndNoMore) {
   over.process->write(text + "\n");
   EXPECT_TRUE(over.ends.empty()) << "called back from inside write()";
   ASSERT_TRUE(over.until_end());
-  EXPECT_TRUE(over.ends[0].why.starts_with("it does not read"));
+  EXPECT_TRUE(over.ends[0].why.starts_with("the process is not reading its input"));
 }
 
 TEST(LineProcess, TakesTheLongestLineAllowed) {

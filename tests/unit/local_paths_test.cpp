@@ -91,11 +91,11 @@ TEST_F(LocalPathsTest, AnExplicitPlaceIsTheOnlyOne) {
   places_.explicit_dir = root() / "named" / "deep";
   expect_base(root() / "named" / "deep");
   places_.explicit_dir = scratch_.write("file", "");
-  EXPECT_TRUE(refusal().contains("no directory"));
+  EXPECT_TRUE(refusal().contains("not a directory"));
   places_.explicit_dir = "relative";
-  EXPECT_TRUE(refusal().contains("no absolute path"));
+  EXPECT_TRUE(refusal().contains("not an absolute path"));
   places_.explicit_dir = "";
-  EXPECT_TRUE(refusal().contains("no absolute path"));
+  EXPECT_TRUE(refusal().contains("not an absolute path"));
   network_ = root() / "net";
   places_.explicit_dir = network_ / "x";
   std::filesystem::create_directory(network_);
@@ -133,13 +133,13 @@ TEST_F(LocalPathsTest, StayWhereTheyOnceWereWhenTheHomeAppearsLater) {
 TEST_F(LocalPathsTest, APlaceThatExistsButIsWrongIsAnError) {
   std::filesystem::create_directories(usual());
   ASSERT_EQ(::chmod(usual().c_str(), 0770), 0);
-  EXPECT_TRUE(refusal().contains("other users have rights"));
+  EXPECT_TRUE(refusal().contains("other users have access"));
   std::filesystem::remove(usual());
   (void)scratch_.write("home/.local/state/dex-lock/m1", "");
-  EXPECT_TRUE(refusal().contains("no directory"));
+  EXPECT_TRUE(refusal().contains("not a directory"));
   std::filesystem::remove(usual());
   std::filesystem::create_symlink("nowhere", usual());
-  EXPECT_TRUE(refusal().contains("cannot be used"));
+  EXPECT_TRUE(refusal().contains("cannot use "));
   std::filesystem::remove(usual());
   std::filesystem::create_directory(usual());
   places_.uid += 1;
@@ -151,16 +151,16 @@ TEST_F(LocalPathsTest, InATemporaryPlaceTrapsAreRefused) {
   places_.usual_dir.reset();
   std::filesystem::create_directory(root() / "trap");
   std::filesystem::create_symlink(root() / "trap", own_temporary());
-  EXPECT_TRUE(refusal().contains("is a link"));
+  EXPECT_TRUE(refusal().contains("is a symbolic link"));
   EXPECT_TRUE(std::filesystem::is_empty(root() / "trap"));
   std::filesystem::remove(own_temporary());
 
   std::filesystem::create_directory(own_temporary());
   ASSERT_EQ(::chmod(own_temporary().c_str(), 0755), 0);
-  EXPECT_TRUE(refusal().contains("other users have rights"));
+  EXPECT_TRUE(refusal().contains("other users have access"));
   ASSERT_EQ(::chmod(own_temporary().c_str(), 0700), 0);
   std::filesystem::create_symlink(root() / "trap", temporary());
-  EXPECT_TRUE(refusal().contains("is a link"));
+  EXPECT_TRUE(refusal().contains("is a symbolic link"));
   std::filesystem::remove(temporary());
   expect_base(temporary());
 

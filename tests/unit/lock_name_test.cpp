@@ -48,7 +48,7 @@ TEST(LockName, AllowsOneTo200Bytes) {
 
 TEST(LockName, RefusesNamesThatLeaveADirectory) {
   for (const char* text : {"..", "../x", "a/..", "a/../b", "a//../b"}) {
-    EXPECT_NE(refusal(text).find("a part \"..\""), std::string::npos) << text;
+    EXPECT_NE(refusal(text).find("\"..\" as a path component"), std::string::npos) << text;
   }
   for (const char* text : {"...", "a..b", "..a/b", "a/b..", "a/.../b", ".", "a/./b"}) {
     EXPECT_TRUE(LockName::parse(text)) << text;

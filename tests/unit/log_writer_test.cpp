@@ -70,7 +70,7 @@ TEST(LogWriter, WhoDoesNotReadHoldsNobodyUpAndIsToldWhatIsMissing) {
     for (std::size_t end = 0; (end = rest.find('\n')) != std::string::npos;
          rest.erase(0, end + 1)) {
       unsigned long missing = 0;
-      if (std::sscanf(rest.c_str(), "dex-lock: the log is read too slowly: %lu lines", &missing) ==
+      if (std::sscanf(rest.c_str(), "dex-lock: the log reader is too slow: %lu lines", &missing) ==
           1) {
         dropped += missing;
       } else {

@@ -41,7 +41,7 @@ TEST(LookPlan, ALastResultStandsWhileTheOtherFails) {
   static_cast<void>(plan.begin(both, false, 101s));
   const Sight sight = plan.end(both, {{.status = 7}});
   EXPECT_EQ(sight.health, Health::partly);
-  EXPECT_EQ(sight.detail, "often: status ended with status 7");
+  EXPECT_EQ(sight.detail, "often: status exited with status 7");
 }
 
 TEST(LookPlan, WhatIsNotDueIsAsItWasSeen) {

@@ -25,8 +25,9 @@ TEST(NamePermissions, PermitWhatBeginsWithAPrefix) {
 
 TEST(NamePermissions, RefuseLinesThatSayNothingOrTwoThings) {
   EXPECT_TRUE(NamePermissions::parse("a x\nb\n").error().text.contains("line 2"));
-  EXPECT_TRUE(
-      NamePermissions::parse("a x\na y\n").error().text.contains("\"a\": stands there twice"));
+  EXPECT_TRUE(NamePermissions::parse("a x\na y\n")
+                  .error()
+                  .text.contains("\"a\": this name is listed twice"));
   EXPECT_TRUE(NamePermissions::parse("")->may_use("a", "x") == false);
 }
 
@@ -42,10 +43,11 @@ TEST(NamePermissions, AreReadHoweverTheFileIsSaved) {
 TEST(NamePermissions, RefuseWhatFitsNoLockAndNoCertificate) {
   for (const auto& [text, why] :
        {std::pair("a b\nweb1 web/, deploy", "line 2: \"web/,\": "),
-        std::pair("web1 web/,deploy", "between prefixes stand blanks"),
-        std::pair("web1 dep*", "\"dep*\": write it without the *"),
-        std::pair("web1: deploy", "\"web1:\": write the common name alone"),
-        std::pair("web1 = deploy", "\"=\""), std::pair("CN=web1 deploy", "alone: web1")}) {
+        std::pair("web1 web/,deploy", "separate prefixes with spaces only"),
+        std::pair("web1 dep*", "\"dep*\": remove the *"),
+        std::pair("web1: deploy", "\"web1:\": write only the common name"),
+        std::pair("web1 = deploy", "\"=\""),
+        std::pair("CN=web1 deploy", "only the common name: web1")}) {
     const auto permissions = NamePermissions::parse(text);
     ASSERT_FALSE(permissions) << text;
     EXPECT_TRUE(permissions.error().text.contains(why)) << permissions.error().text;

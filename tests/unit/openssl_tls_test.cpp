@@ -143,13 +143,15 @@ TEST_F(OpensslTlsTest, AServerOfAnotherNameIsNotBelievedAndIsTold) {
   shake_hands();
   ASSERT_FALSE(client_done_);
   EXPECT_EQ(client_done_.error().code, Errc::not_permitted);
-  EXPECT_NE(client_done_.error().text.find("it is for another name"), std::string::npos);
+  EXPECT_NE(client_done_.error().text.find("it was issued for a different name"),
+            std::string::npos);
   EXPECT_FALSE(server_done_) << "told by an alert";
 
   begin("127.0.0.1");
   shake_hands();
   ASSERT_FALSE(client_done_);
-  EXPECT_NE(client_done_.error().text.find("it is for another name"), std::string::npos);
+  EXPECT_NE(client_done_.error().text.find("it was issued for a different name"),
+            std::string::npos);
 }
 
 TEST_F(OpensslTlsTest, AnAuthorityThatAnotherOneHasSignedIsEnough) {
@@ -187,7 +189,7 @@ TEST_F(OpensslTlsTest, TextThatWasReadBeforeServesAsFilesDo) {
   const auto mixed =
       make_openssl_http2(text_in("web1.pem"), text_in("server.key"), text_in("ca.pem"));
   ASSERT_FALSE(mixed);
-  EXPECT_EQ(mixed.error().text, "tls_key: does not belong to tls_certificate");
+  EXPECT_EQ(mixed.error().text, "tls_key: does not match the certificate tls_certificate");
 }
 
 TEST_F(OpensslTlsTest, GarbageInsteadOfAHandshakeIsRefused) {

@@ -208,8 +208,8 @@ TEST_F(OwnerTest, IsNoProgramThatStartsJobsForMany) {
     const std::string call = "exec '" + starter + "' -c '\"$PROBE\"; ( \"$PROBE\"; : )'";
     const Lines lines = run(call);
     ASSERT_EQ(lines.size(), 2U);
-    expect_none(lines[0], "starts jobs for many");
-    expect_none(lines[1], "starts jobs for many");
+    expect_none(lines[0], "starts many unrelated jobs");
+    expect_none(lines[1], "starts many unrelated jobs");
     // A job of it that is a script owns what it takes.
     const auto job = script("job", "echo $$; \"$PROBE\"; :");
     expect_all_belong_to_first(run("exec '" + starter + "' -c \"'" + job.native() + "'; :\""), 1);
@@ -228,14 +228,14 @@ TEST_F(OwnerTest, IsNotWhoAdoptedAnOrphan) {
   while (::waitpid(-1, nullptr, 0) > 0 || errno == EINTR) {
   }
   ASSERT_EQ(lines.size(), 1U);
-  expect_none(lines[0], "has ended meanwhile");
-  EXPECT_TRUE(lines[0].contains("adopted it")) << lines[0];
+  expect_none(lines[0], "the calling process has exited");
+  EXPECT_TRUE(lines[0].contains("(the parent is now ")) << lines[0];
 }
 
 TEST_F(OwnerTest, IsNobodyForAnOrphan) {
   const Lines lines = run(kOrphan);
   ASSERT_EQ(lines.size(), 1U);
-  expect_none(lines[0], "has ended meanwhile");
+  expect_none(lines[0], "the calling process has exited");
 }
 
 TEST_F(OwnerTest, IsNobodyUnderPidOne) {
@@ -243,8 +243,9 @@ TEST_F(OwnerTest, IsNobodyUnderPidOne) {
   if (run(unshare + "true").size() != 0) {
     GTEST_SKIP() << "no right to make a pid namespace";
   }
-  expect_none(run(unshare + "\"$PROBE\"").at(0), "outside this pid namespace");
-  expect_none(run(unshare + "sh -c '\"$PROBE\"; :'").at(0), "pid 1, which starts many jobs");
+  expect_none(run(unshare + "\"$PROBE\"").at(0), "outside this PID namespace");
+  expect_none(run(unshare + "sh -c '\"$PROBE\"; :'").at(0),
+              "PID 1, which starts many unrelated jobs");
   // A /proc of another namespace would show somebody else under the same pid.
   expect_none(run("unshare --pid --fork sh -c '\"$PROBE\"; :'").at(0),
               "does not show this process");

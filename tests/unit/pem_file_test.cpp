@@ -27,27 +27,33 @@ TEST(PemFile, TakesWhatIsPem) {
 TEST(PemFile, SaysHowToMakePemOfSomethingElse) {
   using namespace std::string_view_literals;
   EXPECT_EQ(refusal(PemKind::certificate, "\x30\x82\x01\x0a\x30\x82"sv),
-            "x: is DER, PEM is needed; openssl x509 -inform DER -in x -out x.pem, and name that "
+            "x: is in DER format, but PEM is required; run `openssl x509 -inform DER -in x -out "
+            "x.pem` and use the new "
             "file");
   EXPECT_EQ(refusal(PemKind::key, "\x30\x82\x01\x0a\x02\x01\x00"sv),
-            "x: is DER, PEM is needed; openssl pkey -inform DER -in x -out x.pem, and name that "
+            "x: is in DER format, but PEM is required; run `openssl pkey -inform DER -in x -out "
+            "x.pem` and use the new "
             "file");
   EXPECT_EQ(refusal(PemKind::certificate, "\x30\x82\x01\x0a\x02\x01\x03"sv),
-            "x: is PKCS #12, PEM is needed; openssl pkcs12 -nodes -in x -out x.pem, and name that "
+            "x: is in PKCS #12 format, but PEM is required; run `openssl pkcs12 -nodes -in x -out "
+            "x.pem` and use the new "
             "file");
   for (const auto* begin : {"-----BEGIN ENCRYPTED PRIVATE KEY-----\n",
                             "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n"}) {
     EXPECT_EQ(refusal(PemKind::key, begin),
-              "x: has a passphrase, and nobody is there to be asked for it; openssl pkey -in x "
-              "-out x.plain, and name that file");
+              "x: is protected by a passphrase, which dex-lock cannot prompt for; run `openssl "
+              "pkey -in x "
+              "-out x.plain` and use the new file");
   }
 }
 
 TEST(PemFile, SaysWhatIsMissing) {
-  EXPECT_EQ(refusal(PemKind::certificate, kKey),
-            "x: has no certificate in PEM: a line -----BEGIN CERTIFICATE-----");
-  EXPECT_EQ(refusal(PemKind::key, kCertificate),
-            "x: has no private key in PEM: a line -----BEGIN PRIVATE KEY-----");
+  EXPECT_EQ(
+      refusal(PemKind::certificate, kKey),
+      "x: contains no certificate in PEM format; expected a line with -----BEGIN CERTIFICATE-----");
+  EXPECT_EQ(
+      refusal(PemKind::key, kCertificate),
+      "x: contains no private key in PEM format; expected a line with -----BEGIN PRIVATE KEY-----");
 }
 
 TEST(PemFile, NamesTheFirstOfThreeFilesThatCannotBeUsed) {
@@ -60,7 +66,7 @@ TEST(PemFile, NamesTheFirstOfThreeFilesThatCannotBeUsed) {
   const auto checked = check_pem(files);  // that the key is missing is said by who uses it
   ASSERT_FALSE(checked);
   EXPECT_EQ(checked.error().code, Errc::bad_config);
-  EXPECT_TRUE(checked.error().text.starts_with(files.authority.native() + ": is DER"));
+  EXPECT_TRUE(checked.error().text.starts_with(files.authority.native() + ": is in DER format"));
 }
 
 }  // namespace

@@ -49,11 +49,10 @@ TEST(RemotePathFile, KnowsWhereOlderVersionsLookWithTheSameFile) {
 
 TEST(RemotePathFile, RefusesWhatIsNoDirectoryOfAServer) {
   for (const auto& [bytes, why] :
-       {std::pair("remote_path=/srv/locks", "write the directory alone"),
-        std::pair("remote_path = /srv/locks", "write the directory alone"),
-        std::pair("C:\\locks", "a path of Windows"),
-        std::pair("\\\\host\\locks", "a path of Windows"), std::pair("''", "it is empty"),
-        std::pair("~ann/locks", "~ stands only for"),
+       {std::pair("remote_path=/srv/locks", "write only the directory"),
+        std::pair("remote_path = /srv/locks", "write only the directory"),
+        std::pair("C:\\locks", "a Windows path"), std::pair("\\\\host\\locks", "a Windows path"),
+        std::pair("''", "it is empty"), std::pair("~ann/locks", "~ can only refer to"),
         std::pair("/srv/locks/ # ours", "remove the / at the end")}) {
     const auto path = parse_remote_path_file("remote_path", bytes);
     ASSERT_FALSE(path) << bytes;

@@ -341,8 +341,8 @@ TEST(RequestLine, WithoutANumberIsRefusedWithNumberZero) {
 
 TEST(RequestLine, OfAnUnknownVerbNamesTheVerb) {
   EXPECT_EQ(refusal_of("7 look g1.s1.e1 db"),
-            "request refused: verb \"look\" cannot be read; if client and server are of different "
-            "versions, upgrade the older one");
+            "request refused: verb \"look\" is invalid; if the client and server "
+            "versions differ, upgrade the older one");
   EXPECT_TRUE(refusal_of("7 PING").contains("verb \"PING\""));
   EXPECT_TRUE(refusal_of("7").contains("verb is missing"));
   EXPECT_TRUE(refusal_of("7 ").contains("verb \"\""));
@@ -350,10 +350,10 @@ TEST(RequestLine, OfAnUnknownVerbNamesTheVerb) {
 }
 
 TEST(RequestLine, WithAWrongNumberOfFieldsIsRefused) {
-  EXPECT_TRUE(refusal_of("7 ping pong").contains("goes on with \"pong\""));
-  EXPECT_TRUE(refusal_of("7 ping ").contains("goes on with \"\""));
+  EXPECT_TRUE(refusal_of("7 ping pong").contains("unexpected text \"pong\""));
+  EXPECT_TRUE(refusal_of("7 ping ").contains("unexpected text \"\""));
   EXPECT_TRUE(refusal_of("7 keys").contains("place is missing"));
-  EXPECT_TRUE(refusal_of("7 read g1.s1.e1 db").contains("kind of reading is missing"));
+  EXPECT_TRUE(refusal_of("7 read g1.s1.e1 db").contains("read mode is missing"));
   EXPECT_TRUE(refusal_of("7 read g1.s1.e1  shown").contains("lock name \"\""));
   refusal_of("7 read g1.s1.e1 db shown shown");
   refusal_of("7 prepare g1.s1.e1 db 1.4.1.1.0 plain c9:x:1:1");
@@ -382,7 +382,7 @@ TEST(RequestLine, WithABadFieldNamesTheField) {
   EXPECT_TRUE(key("accept", "1.4.1.1.0 - open 1;n=3;n=3;o=p1").contains("record"));
   EXPECT_TRUE(key("accept", "1.4.1.1.0 - open 1;n=3;o=p1;d=a;d=a").contains("record"));
   EXPECT_TRUE(key("accept", "1.4.1.1.0 - open 1;n=3;o=p1;z=$(x)").contains("record"));
-  EXPECT_TRUE(key("post", "drop 2:c9:x:1:1:0:0:0:0:0:0:0.0:w").contains("kind of posting"));
+  EXPECT_TRUE(key("post", "drop 2:c9:x:1:1:0:0:0:0:0:0:0.0:w").contains("post mode"));
   EXPECT_TRUE(key("post", "set 2:c9:x:1:1:0:0:0:0:0:0").contains("ticket"));
 }
 
@@ -472,7 +472,7 @@ TEST(RequestLine, LongerThanAllowedOrNotPrintableIsRefusedWithItsNumber) {
   EXPECT_TRUE(refusal_of("7 prepare g1.s1.e1 db 1.4.1.1.0 evict 5 8 " + std::string(9000, ','))
                   .contains("boot"));
   for (const char byte : {'\0', '\n', '\r', '\t', '\x1b', '\x7f', '\x80', '\xff'}) {
-    EXPECT_TRUE(refusal_of(std::string("7 ping ") + byte).contains("not printable ASCII"));
+    EXPECT_TRUE(refusal_of(std::string("7 ping ") + byte).contains("non-printable or non-ASCII"));
   }
 }
 

@@ -45,11 +45,11 @@ TEST(ResourcePlaceTest, WhatIsNeitherIsRefused) {
   expect_refused("scp://ann@web:22/srv", "is a URL");
   expect_refused("fe80::1:/srv", "without brackets");
   expect_refused("fe80:1::2:/srv", "without brackets");
-  expect_refused("[::1]", "has no end of its address");
-  expect_refused("[::1/srv", "has no end of its address");
-  expect_refused("[]:/srv", "names no host");
-  expect_refused("ann@:/srv", "names no host");
-  expect_refused("web:", "names no path");
+  expect_refused("[::1]", "has no closing bracket after the address");
+  expect_refused("[::1/srv", "has no closing bracket after the address");
+  expect_refused("[]:/srv", "has no host name");
+  expect_refused("ann@:/srv", "has no host name");
+  expect_refused("web:", "has no path");
 }
 
 }  // namespace

@@ -99,14 +99,14 @@ TEST(ServerEntry, RefusesSocketsThatCannotBe) {
   for (const auto* text : {"unix:x", "unix:", "unix:/", "unix:~/x"}) {
     EXPECT_TRUE(refusal(text).contains("must be absolute")) << text;
   }
-  EXPECT_TRUE(refusal("unix:/" + std::string(107, 'x')).contains("at most 107 bytes"));
+  EXPECT_TRUE(refusal("unix:/" + std::string(107, 'x')).contains("longer than 107 bytes"));
   for (const auto* text : {"tcp://a", "tls://a:", "tcp://a:0", "tcp://a:65536", "tls://[::1]"}) {
     EXPECT_TRUE(refusal(text).contains("a port from 1 to 65535 must follow")) << text;
   }
-  EXPECT_TRUE(refusal("tcp://:1").contains("host is empty"));
+  EXPECT_TRUE(refusal("tcp://:1").contains("host name is empty"));
   EXPECT_TRUE(refusal("tcp://-x:1").contains("must not begin with -"));
   EXPECT_TRUE(refusal("tls://a:1/x").contains("a port from 1"));
-  EXPECT_TRUE(refusal("tls://me@a:1").contains("a host is letters"));
+  EXPECT_TRUE(refusal("tls://me@a:1").contains("a host name may contain only letters"));
 }
 
 TEST(ServerEntry, AnEtcdClusterIsOneEntryWithItsEndpoints) {
@@ -123,7 +123,7 @@ TEST(ServerEntry, AnEtcdClusterIsOneEntryWithItsEndpoints) {
 
 TEST(ServerEntry, NamesKindsThatDoNotExist) {
   for (const auto* text : {"http://a", "://a", "file:///x", "ss://a"}) {
-    EXPECT_TRUE(refusal(text).contains("unknown kind of server")) << text;
+    EXPECT_TRUE(refusal(text).contains("unknown server type")) << text;
   }
 }
 
@@ -137,32 +137,32 @@ TEST(ServerEntry, SaysWhereSlashesAreMissing) {
 TEST(ServerEntry, RefusesBadPorts) {
   for (const auto* text : {"a:", "a:0", "a:65536", "a:99999999999999999999", "a:-1", "a:+1", "a:2x",
                            "a:0x16", "ssh://a:/x", "[::1]:", "a:22.5"}) {
-    EXPECT_TRUE(refusal(text).contains("no number from 1 to 65535")) << text;
+    EXPECT_TRUE(refusal(text).contains("not a number from 1 to 65535")) << text;
   }
   EXPECT_TRUE(refusal("alpha:.dex-lock").contains("ssh://HOST/PATH"));
 }
 
 TEST(ServerEntry, RefusesBadHostsAndUsers) {
   for (const auto* text : {"", "ops@", ":22", "ssh://", "ssh:///x", "ops@:22", "[]:22"}) {
-    EXPECT_TRUE(refusal(text).contains("host is empty")) << text;
+    EXPECT_TRUE(refusal(text).contains("host name is empty")) << text;
   }
   for (const auto* text : {"-oProxyCommand=x", "ops@-x", "ssh://-x/y", "--", "[-::1]"}) {
     EXPECT_TRUE(refusal(text).contains("must not begin with -")) << text;
   }
   for (const auto* text : {"@a", "-l@a", "a;b@c", "a b@c", "root$(id)@c", "x\\@c"}) {
-    EXPECT_TRUE(refusal(text).contains("user before @")) << text;
+    EXPECT_TRUE(refusal(text).contains("user name before @")) << text;
   }
   for (const auto* text :
        {"a;b", "$(id)", "a|b", "a b", "a'b", "a*", "h\xc3\xb6st", "a%h", "a,b"}) {
-    EXPECT_TRUE(refusal(text).contains("a host is letters")) << text;
+    EXPECT_TRUE(refusal(text).contains("a host name may contain only letters")) << text;
   }
-  EXPECT_TRUE(refusal("::1").contains("host is empty"));
-  EXPECT_TRUE(refusal("fe80::1").contains("must stand in brackets"));
-  EXPECT_TRUE(refusal("[::1").contains("cannot be read"));
-  EXPECT_TRUE(refusal("[::1]x").contains("cannot be read"));
-  EXPECT_TRUE(refusal("[alpha]:22").contains("no IPv6 address"));
-  EXPECT_TRUE(refusal("[::1%;x]:22").contains("no IPv6 address"));
-  EXPECT_TRUE(refusal(std::string(256, 'a')).contains("more than 255"));
+  EXPECT_TRUE(refusal("::1").contains("host name is empty"));
+  EXPECT_TRUE(refusal("fe80::1").contains("must be enclosed in brackets"));
+  EXPECT_TRUE(refusal("[::1").contains("invalid address"));
+  EXPECT_TRUE(refusal("[::1]x").contains("invalid address"));
+  EXPECT_TRUE(refusal("[alpha]:22").contains("not an IPv6 address"));
+  EXPECT_TRUE(refusal("[::1%;x]:22").contains("not an IPv6 address"));
+  EXPECT_TRUE(refusal(std::string(256, 'a')).contains("longer than 255"));
 }
 
 TEST(ServerEntry, TakesNoListForAPath) {
@@ -170,16 +170,16 @@ TEST(ServerEntry, TakesNoListForAPath) {
                            "unix:/a,unix:/b", "ssh://a/x,ssh://b/x"}) {
     const auto entry = parse_server_entry(text);
     ASSERT_FALSE(entry) << text;
-    EXPECT_NE(entry.error().text.find("write blanks between lock servers"), std::string::npos);
+    EXPECT_NE(entry.error().text.find("separate lock servers with spaces"), std::string::npos);
   }
   EXPECT_TRUE(parse_server_entry("dir:/a,b"));
 }
 
 TEST(ServerEntry, RefusesControlBytesAndEnormousEntries) {
   for (const auto* text : {"a\x01", "dir:/a\x1b", "ssh://a/b\x7f", "a\nb"}) {
-    EXPECT_TRUE(refusal(text).contains("control bytes")) << text;
+    EXPECT_TRUE(refusal(text).contains("control characters")) << text;
   }
-  EXPECT_TRUE(refusal(std::string_view("a\0b", 3)).contains("control bytes"));
+  EXPECT_TRUE(refusal(std::string_view("a\0b", 3)).contains("control characters"));
   EXPECT_TRUE(refusal(std::string(1 << 20, 'a')).contains("longer than"));
   EXPECT_LT(refusal(std::string(1 << 20, '\x1b')).size(), 400U);
 }

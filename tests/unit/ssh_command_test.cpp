@@ -146,7 +146,7 @@ TEST(ExplainSshEnd, KnowsTheFailuresOfSsh) {
       {"Host key verification failed.\r\n", Errc::bad_config, "run `ssh lock@alpha` once"},
       {"No ED25519 host key is known for alpha and you have requested strict checking.\r\n"
        "Host key verification failed.\r\n",
-       Errc::bad_config, "its host key is not known here"},
+       Errc::bad_config, "its host key is not known on this machine"},
       {"@@@@@@@@@@\r\n@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\r\n@@@@@@@@\r\n"
        "Host key for alpha has changed and you have requested strict checking.\r\n"
        "Host key verification failed.\r\n",
@@ -154,18 +154,19 @@ TEST(ExplainSshEnd, KnowsTheFailuresOfSsh) {
       {"lock@alpha: Permission denied (publickey,password).\r\n", Errc::bad_config,
        "refused the login (lock@alpha: Permission denied (publickey,password).)"},
       {"ssh: Could not resolve hostname alpha: Name or service not known\r\n", Errc::bad_config,
-       "its name is not known"},
+       "its host name cannot be resolved ("},
       {"ssh: Could not resolve hostname alpha: Temporary failure in name resolution\r\n",
-       Errc::no_quorum, "cannot be looked up now"},
+       Errc::no_quorum, "cannot be resolved at the moment"},
       {"ssh: connect to host alpha port 22: Connection refused\r\n", Errc::no_quorum,
        "start sshd on alpha"},
       {"ssh: connect to host alpha port 22: Connection timed out\r\n", Errc::no_quorum,
-       "does not answer"},
-      {"Connection timed out during banner exchange\r\n", Errc::no_quorum, "does not answer"},
-      {"Timeout, server alpha not responding.\r\n", Errc::no_quorum, "does not answer"},
-      {"ssh: connect to host alpha port 22: No route to host\r\n", Errc::no_quorum, "no way to it"},
+       "does not respond"},
+      {"Connection timed out during banner exchange\r\n", Errc::no_quorum, "does not respond"},
+      {"Timeout, server alpha not responding.\r\n", Errc::no_quorum, "does not respond"},
+      {"ssh: connect to host alpha port 22: No route to host\r\n", Errc::no_quorum,
+       "no network route to it"},
       {"ssh: connect to host alpha port 22: Network is unreachable\r\n", Errc::no_quorum,
-       "no way to it"},
+       "no network route to it"},
       {"kex_exchange_identification: Connection closed by remote host\r\n", Errc::no_quorum,
        "closed the connection"},
       {"Connection to alpha closed by remote host.\r\n", Errc::no_quorum, "closed the connection"},
@@ -177,9 +178,9 @@ TEST(ExplainSshEnd, KnowsTheFailuresOfSsh) {
        "RemoteCommand=none"},
       {"Received disconnect from 10.0.0.1 port 22:2: Too many authentication failures\r\n",
        Errc::bad_config, "IdentitiesOnly"},
-      {"", Errc::no_quorum, "ssh failed; see what `ssh lock@alpha` says"},
+      {"", Errc::no_quorum, "ssh failed; check the output of `ssh lock@alpha`"},
       {"debug1: x\r\nsomething new\r\n\r\n@@@\r\ndebug1: y\r\n", Errc::no_quorum,
-       "ssh failed (something new); see"},
+       "ssh failed (something new); check"},
   };
   for (const Case& one : cases) {
     const Error error = ssh_says(one.stderr_text);
@@ -208,7 +209,7 @@ TEST(ExplainSshEnd, DoesNotTakeTheRemoteCommandsWordsForThoseOfSsh) {
   end.error_text = "mkdir: Permission denied (publickey\n";
   const Error error = explain_ssh_end(kAlpha, end);
   EXPECT_EQ(error.code, Errc::no_quorum);
-  EXPECT_NE(error.text.find("the command there ended with status 1 (mkdir:"), std::string::npos);
+  EXPECT_NE(error.text.find("the remote command exited with status 1 (mkdir:"), std::string::npos);
 }
 
 TEST(ExplainSshEnd, KnowsAMissingShell) {
@@ -227,20 +228,22 @@ TEST(ExplainSshEnd, KnowsSignalsOwnReasonsAndQuietEnds) {
   ProcessEnd given_up;
   given_up.signal = SIGKILL;
   given_up.why = "line too long";
-  EXPECT_NE(explain_ssh_end(kAlpha, given_up).text.find("given up: line too long"),
+  EXPECT_NE(explain_ssh_end(kAlpha, given_up).text.find("dropped: line too long"),
             std::string::npos);
   ProcessEnd quiet;
   quiet.exit_status = 0;
-  EXPECT_NE(explain_ssh_end(kAlpha, quiet).text.find("the other side ended"), std::string::npos);
+  EXPECT_NE(explain_ssh_end(kAlpha, quiet).text.find("the server closed the connection"),
+            std::string::npos);
   const ProcessEnd unknown;
-  EXPECT_NE(explain_ssh_end(kAlpha, unknown).text.find("nobody knows how"), std::string::npos);
+  EXPECT_NE(explain_ssh_end(kAlpha, unknown).text.find("exited with an unknown status"),
+            std::string::npos);
 }
 
 TEST(ExplainSshEnd, GivesTheReasonThatTheLoginPrinted) {
   ProcessEnd end;
   end.exit_status = 1;
   EXPECT_NE(explain_ssh_end(kAlpha, end, "This account is not available.")
-                .text.find("ended with status 1 (This account is not available.); see"),
+                .text.find("exited with status 1 (This account is not available.); check"),
             std::string::npos);
   end.error_text = "until ten\n";
   EXPECT_NE(explain_ssh_end(kAlpha, end, "closed").text.find("(closed; until ten)"),
@@ -249,10 +252,11 @@ TEST(ExplainSshEnd, GivesTheReasonThatTheLoginPrinted) {
 
 TEST(ExplainSilence, SaysWhatCameInsteadAndWhereToLook) {
   const std::string where =
-      "; see where `ssh lock@alpha true` hangs: a login file there may start another program";
+      "; check where `ssh lock@alpha true` hangs, because a login script on the server may be "
+      "starting another program";
   EXPECT_EQ(explain_silence(kAlpha, "", ""), where);
   EXPECT_EQ(explain_silence(kAlpha, "hi\x1b[1m", "no tty\r\n"),
-            ", it says 'hi[1m; no tty'" + where);
+            " (its last output was 'hi[1m; no tty')" + where);
 }
 
 TEST(ExplainSshEnd, PassesNothingOnThatATerminalObeys) {

@@ -292,14 +292,15 @@ TEST_F(SshErrors, NoneAndNoDelayWhereAMasterStaysBehind) {
 TEST_F(SshErrors, TellAnUnknownHostKey) {
   const Sshd& sshd = Sshd::instance();
   expect(target(sshd.port()), sshd.sshopt("unknown", "login_key"), Errc::bad_config,
-         "its host key is not known here");
+         "its host key is not known on this machine");
 }
 
 TEST_F(SshErrors, TellAnUnknownHostKeyWithStrictChecking) {
   const Sshd& sshd = Sshd::instance();
   Words sshopt = sshd.sshopt("unknown", "login_key");
   sshopt.insert(sshopt.end(), {"-o", "StrictHostKeyChecking=yes"});
-  expect(target(sshd.port()), sshopt, Errc::bad_config, "its host key is not known here");
+  expect(target(sshd.port()), sshopt, Errc::bad_config,
+         "its host key is not known on this machine");
 }
 
 TEST_F(SshErrors, TellAChangedHostKey) {
@@ -339,7 +340,7 @@ TEST_F(SshErrors, TellASilentServer) {
   const Sshd& sshd = Sshd::instance();
   const Listener silent;
   expect(target(silent.port()), sshd.sshopt("known", "login_key"), Errc::no_quorum,
-         "it does not answer", seconds(1));
+         "it does not respond", seconds(1));
 }
 
 TEST_F(SshErrors, TellABadOption) {
@@ -360,8 +361,9 @@ TEST_F(SshErrors, TellAnUnknownName) {
   const Outcome outcome = connect(nobody, {"-F", "/dev/null"}, "true");
   const Error error = explain_ssh_end(nobody, outcome.end);
   // Which of the two depends on whether this machine has a name server.
-  EXPECT_NE(error.text.find(error.code == Errc::bad_config ? "its name is not known"
-                                                           : "its name cannot be looked up now"),
+  EXPECT_NE(error.text.find(error.code == Errc::bad_config
+                                ? "its host name cannot be resolved ("
+                                : "its host name cannot be resolved at the moment"),
             std::string::npos)
       << error.text;
 }
@@ -373,7 +375,8 @@ TEST_F(SshErrors, TellAMissingProgram) {
       connect(to, sshd.sshopt("known", "login_key"), "exec /nowhere/sh -c 'true'");
   const Error error = explain_ssh_end(to, outcome.end);
   EXPECT_EQ(error.code, Errc::bad_config) << error.text;
-  EXPECT_NE(error.text.find("a program is missing there"), std::string::npos) << error.text;
+  EXPECT_NE(error.text.find("a required program is missing on the server"), std::string::npos)
+      << error.text;
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ TEST(TopScreen, ShowsServersHoldersAndTheFirstOfThoseWhoWait) {
   EXPECT_THAT(lines, Contains(AllOf(HasSubstr("s3"), HasSubstr("down: ?[2Jno route"))));
   EXPECT_THAT(lines, Contains("1 locks held, 1 free"));
   EXPECT_THAT(lines, Contains(AllOf(HasSubstr("held/one"), HasSubstr(" 8  ann@web1 ?"))));
-  EXPECT_THAT(lines, Contains(HasSubstr("waits: waiter4")));
+  EXPECT_THAT(lines, Contains(HasSubstr("waiting: waiter4")));
   EXPECT_THAT(lines, Not(Contains(HasSubstr("waiter5"))));
   EXPECT_THAT(lines, Contains(HasSubstr("and 3 more")));
   EXPECT_THAT(lines, Each(Not(HasSubstr("\x1b"))));

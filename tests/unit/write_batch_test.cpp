@@ -251,7 +251,7 @@ TEST_F(EmbeddedStoreTest, KeptTurnsAreNotUsedAgainAfterTheirLogFailed) {
   ASSERT_TRUE(store && increment(*store, "n", Part::durable));
   lmdb_syncs_to_fail = 1;
   expect_refused(increment(*store, "n", Part::durable), Errc::io, "log");
-  expect_refused(increment(*store, "n", Part::durable), Errc::io, "start the process again");
+  expect_refused(increment(*store, "n", Part::durable), Errc::io, "restart the process");
   store.reset();
   Child next([&](int) {
     const auto again = try_open(path());
