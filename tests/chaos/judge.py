@@ -18,7 +18,8 @@ STARVED_AFTER = 30 * SECOND  # plus T + T2, with a majority all the time
 PASSED_MAX = 5  # times that others who came later get the lock before a waiter with a majority
 
 NOT_ACQUIRED, LOST, LOST_LATE, SUPERSEDED = 124, 121, 122, 120
-UNSURE = ("done once more", "not confirmed")  # what `run` says if the servers may not know that a job is done
+# What `run` says if the servers may not know that a job is done.
+UNSURE = ("done once more", "the job may run again", "not confirmed")
 KILLED, TERMINATED = -9, -15
 CHANGE_STATUSES = (0, 1, 74, 78)  # done, too few answer, a server failed, somebody else was faster
 

@@ -69,7 +69,7 @@ monitor_of() {
   run -1 call alpha dex-lock web 40 5 3 0
   [ "$output" = "" ]
   verbose=1 run -1 call alpha dex-lock web 40 5 3 0
-  [[ $output == *"2 of 3 lock servers are needed"* ]]
+  [[ $output == *"too few lock servers "*" (2 of 3 needed)"* ]]
 }
 
 # bats test_tags=long
@@ -170,14 +170,14 @@ monitor_of() {
 @test "what is wrong with the configuration is told by dex-init, and by dex-lock if asked" {
   rm -r "$HOSTS/alpha/dex-lock/conf"
   run -78 call alpha dex-init web 20 5
-  [[ $output == *"/alpha/dex-lock/conf is no directory"* ]]
+  [[ $output == *"/alpha/dex-lock/conf is not a directory"* ]]
   run -78 call alpha dex-lock web 40 5 3
   [ "$output" = "" ]
   verbose=1 run -78 call alpha dex-lock web 40 5 3
-  [[ $output == *"is no directory"* ]]
+  [[ $output == *"is not a directory"* ]]
   echo "s1 s2" >"$HOSTS/beta/dex-lock/conf/lock_servers"
   run -0 call beta dex-init web 20 5
-  [[ $output == *"even number"* ]]
+  [[ $output == *"2 lock servers: this group tolerates no more failures than a group of 1"* ]]
 }
 
 @test "a configuration as the original is shipped with is understood" {

@@ -29,7 +29,7 @@ teardown() {
   sshd_stop 1
   sshd_stop 3
   run -1 within 60 dex-lock break x --token 1
-  [[ $output == *"2 of 3 lock servers are needed"* ]]
+  [[ $output == *"too few lock servers "*" (2 of 3 needed)"* ]]
   run -1 within 60 dex-lock freeze x
   sshd_start 1
   wait_for 180 get-lock x 600
@@ -53,7 +53,7 @@ teardown() {
 @test "there is no line to hand it over to: it is kept" {
   get-lock x 600
   run -1 within 60 dex-lock handover x
-  [[ $output == *"nobody can wait in line"* ]]
+  [[ $output == *"a handover needs a queue"* ]]
   [ "$(get-lock --print-token x 600)" = 1 ]
 }
 
@@ -62,9 +62,9 @@ teardown() {
   echo "dir:$BATS_TEST_TMPDIR/store" >"$BATS_TEST_TMPDIR/new/lock_servers"
   get-lock x 600
   run -1 within 60 dex-lock migrate --all --to "$BATS_TEST_TMPDIR/new"
-  [[ $output == *"give the clients the new configuration"*"x is not moved: on the old lock servers: on hold, but still held by"* ]]
+  [[ $output == *"switch your clients to the new configuration"*"x was not moved: on the old lock servers: on hold, but still held by"* ]]
   run -77 within 60 get-lock unused
-  [[ $output == *"never used here"*"to group "*": dir:"* ]]
+  [[ $output == *"refuses new lock names"*"to group "*": dir:"* ]]
   run -125 within 60 dex-lock run unused -- touch "$BATS_TEST_TMPDIR/ran"
   [ ! -e "$BATS_TEST_TMPDIR/ran" ]
   get-lock x 600

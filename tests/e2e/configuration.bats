@@ -10,20 +10,20 @@ teardown() {
   locks_teardown
 }
 
-# refused TEXT CMD...: status 78, one line on stderr with TEXT in it, nothing on stdout.
+# refused TEXT CMD...: status 78, one message on stderr with TEXT in it, nothing on stdout.
 refused() {
   local text=$1
   shift
   run -78 --separate-stderr within 60 "$@"
   [ -z "$output" ]
-  [ "${#stderr_lines[@]}" = 1 ]
+  [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ] # a message continues on indented lines
   [[ $stderr == *"$text"* ]]
 }
 
 @test "one store under two names" {
   home=$(server_home 1)
   echo "ssh://s1$home/locks s1 s2" >"$DEXLOCK_CONF/lock_servers"
-  refused "are one and the same store" get-lock x
+  refused "are the same store" get-lock x
 }
 
 @test "a list of another length, and a server of another group" {
@@ -77,10 +77,10 @@ refused() {
 @test "options that ssh cannot be given, and one that it does not know" {
   echo "-F $SSHD_DIR/ssh_config stray" >"$DEXLOCK_CONF/sshopt"
   for command in init-lock get-lock release-lock show-lock; do
-    refused "sshopt\": sshopt has 'stray'" "$command" x
+    refused "sshopt\": sshopt contains 'stray'" "$command" x
   done
   echo "-F $SSHD_DIR/ssh_config -o NoSuchThing=yes" >"$DEXLOCK_CONF/sshopt"
-  refused "ssh refuses its options" get-lock x
+  refused "ssh rejected its options" get-lock x
 }
 
 @test "a directory that cannot be used" {
@@ -112,8 +112,8 @@ refused() {
   release-lock x
   sshd_stop 2
   run -1 --separate-stderr within 60 get-lock x
-  [ "${#stderr_lines[@]}" = 1 ]
-  [[ $stderr == *"s2: "*"s1: its store is blank"* ]]
+  [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ]
+  [[ $stderr == *"s2: "*"s1: its store is empty"* ]]
 }
 
 @test "all stores gone: nothing is formed anew unless asked for" {
@@ -121,7 +121,7 @@ refused() {
   for server in 1 2 3; do
     rm -rf "$(server_home "$server")/locks"
   done
-  refused "nothing is formed anew" get-lock x
+  refused "all of their stores are now empty" get-lock x
   init-lock --new-group x
   get-lock x
 }

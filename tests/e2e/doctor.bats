@@ -19,11 +19,11 @@ says() {
 
 @test "all is well, and measured" {
   run -0 within 60 dex-lock doctor --clock-time 1
-  says ok ssh "ssh is there"
+  says ok ssh "ssh is installed"
   for server in s1 s2 s3; do
-    says ok server "$server: greets"
+    says ok server "$server: connect .* ms, ping"
     says ok disk "$server: .* free"
-    says ok sync "$server: it says: by"
+    says ok sync "$server: the server reports the sync method"
     says ok locks "$server: 1 locks, 1 read"
     says ok clock "$server: .*ppm"
   done

@@ -43,7 +43,7 @@ within() {
     "[[$((token + 1)), \"holding\", true], [$token, \"released\", false]]" ]
   [ "$(json 'all(hold["from_ms"] for hold in d["holds"])' <<<"$output")" = true ]
   run -0 dex-lock status
-  [[ $output == *"up, votes"*"etcd store in /dex-lock/v1/, sync raft"*"1 of 1 lock servers reachable: a majority"* ]]
+  [[ $output == *"up, voting"*"etcd store in /dex-lock/v1/, sync raft"*"1 of 1 lock servers reachable: a majority"* ]]
 }
 
 @test "doctor tells of each endpoint" {
@@ -52,7 +52,7 @@ within() {
   [ "$(grep -c '^ok .*endpoint 127.0.0.1:[0-9]*: etcd 3' <<<"$output")" -eq 3 ]
   kill -KILL "${pids[2]}"
   run dex-lock doctor
-  [[ $output == *"warn  server "*"endpoint 127.0.0.1:${ports[1]}: no answer ("*"look at that member"* ]]
+  [[ $output == *"warn  server "*"endpoint 127.0.0.1:${ports[1]}: no answer ("*"check that etcd member"* ]]
 }
 
 @test "the history of one lock stays short" {
@@ -200,12 +200,12 @@ END
 @test "commands that only look write nothing below a prefix that is new" {
   echo "etcd_prefix /new/" >"$DEXLOCK_CONF/options"
   run -0 dex-lock status
-  [[ $output == *"no group yet, the first call forms it"* ]]
+  [[ $output == *"no group yet; it is formed when you first use a lock"* ]]
   run -0 dex-lock show x
   [[ $output == *": free"* ]]
   [ -z "$(ctl get --prefix --keys-only /new/)" ]
   run -0 --separate-stderr get-lock x
-  [[ $stderr != *"other locks than before"* ]] # this host has used none
+  [[ $stderr != *"a different set of locks"* ]] # this host has used none
 }
 
 @test "idle records are removed, and their tokens go on" {
@@ -244,7 +244,7 @@ END
   held=$!
   wait_for 180 sh -c 'dex-lock show x | grep -q "held by"'
   run -1 dex-lock ask x --wait 120
-  [[ $output == *"its answer: soon"* ]]
+  [[ $output == *"the holder answered: soon"* ]]
   run -0 within 120 dex-lock run --replace x -- true
   run -120 wait "$held"
 }

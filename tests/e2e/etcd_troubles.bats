@@ -23,7 +23,7 @@ within() {
   wait "$holder" || status=$?
   [ "$status" -eq 121 ]
   run -1 --separate-stderr within 60 get-lock x
-  [[ $stderr == *"no endpoint answers"* ]]
+  [[ $stderr == *"no endpoint responds"* ]]
   run -1 within 60 dex-lock status
   run -124 --separate-stderr within 60 dex-lock run --try x -- true
 }
@@ -34,7 +34,7 @@ within() {
   read -r version incarnation _ rest <<<"$group"
   ctl put /dex-lock/v1/group "$version $incarnation 0123456789abcdef $rest"
   run -78 --separate-stderr within 60 get-lock y
-  [[ $stderr == *"its locks were made in cluster 0123456789abcdef"* ]]
+  [[ $stderr == *"its locks were created in cluster 0123456789abcdef"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
   # Whoever has a lock there has it until its lease ends, and is told.
   run -0 --separate-stderr within 60 get-lock x 5
@@ -56,13 +56,13 @@ with_users() {
 @test "no permission for the prefix is one clear line" {
   with_users
   run -77 --separate-stderr within 60 get-lock x
-  [[ $stderr == *"does not permit"* ]]
+  [[ $stderr == *"permission denied"* ]]
   echo "locks:pass" >"$DEXLOCK_CONF/user"
   echo "etcd_user_file user" >"$DEXLOCK_CONF/options"
   within 60 get-lock x
   echo "etcd_prefix /other/" >>"$DEXLOCK_CONF/options"
   run -77 --separate-stderr within 60 get-lock y
-  [[ $stderr == *"does not permit"*"/other/"* ]]
+  [[ $stderr == *"permission denied"*"/other/"* ]]
 }
 
 # As root, who may see all.
@@ -101,7 +101,7 @@ renewed_since() {
 @test "a prefix whose keys could be those of a shorter one is refused" {
   echo "etcd_prefix /dex-lock/v1/lock/" >"$DEXLOCK_CONF/options"
   run -78 --separate-stderr get-lock x
-  [[ $stderr == *"none of its parts may be lock, beat, wait, mark or past"* ]]
+  [[ $stderr == *"must not have a component named lock, beat, wait, mark or past"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
 }
 
@@ -142,7 +142,7 @@ restore_snapshot() {
   wait "$holder" || status=$?
   [ "$status" -eq 121 ]
   run -78 --separate-stderr within 60 get-lock new
-  [[ $stderr == *"was restored from a snapshot (it is at revision "*", and was at "* ]]
+  [[ $stderr == *"was restored from a snapshot (it is at revision "*", but was previously at "* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
   # What docs/etcd.md says to do then.
   ctl del --prefix /dex-lock/v1/
@@ -156,7 +156,7 @@ restore_snapshot() {
   eventually 60 [ -e "$BATS_TEST_TMPDIR/held" ]
   ctl del /dex-lock/v1/lock/x
   run -1 --separate-stderr on_host other within 60 get-lock x
-  [[ $stderr == *"the record of lock x was removed while it was held; when its holder has ended, remove the keys /dex-lock/v1/beat/x#*"* ]]
+  [[ $stderr == *"the record of lock x was removed while it was held; after its holder has exited, remove the keys /dex-lock/v1/beat/x#*"* ]]
   status=0
   wait "$holder" || status=$?
   [ "$status" -eq 121 ]
@@ -169,7 +169,7 @@ restore_snapshot() {
   release-lock x
   ctl put /dex-lock/v1/lock/x garbage
   run -1 --separate-stderr within 60 get-lock x
-  [[ $stderr == *"the keys of lock x below /dex-lock/v1/ are not what this program writes"* ]]
+  [[ $stderr == *"the keys of lock x under /dex-lock/v1/ are not in dex-lock's format"* ]]
   [ "$(ctl get --print-value-only /dex-lock/v1/lock/x)" = garbage ]
   get-lock y
 }
@@ -187,7 +187,7 @@ restore_snapshot() {
   cp "$DEXLOCK_BIN/dex-lock" "$BATS_TEST_TMPDIR/bin"
   ln -s dex-lock "$BATS_TEST_TMPDIR/bin/get-lock"
   run -78 --separate-stderr "$BATS_TEST_TMPDIR/bin/get-lock" x
-  [[ $stderr == *"libdexlock_etcd.so is not installed"*"; install the package dex-lock-etcd"* ]]
+  [[ $stderr == *"libdexlock_etcd.so was not found"*"; install the package dex-lock-etcd"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
   run -125 "$BATS_TEST_TMPDIR/bin/dex-lock" run x -- true
 }
@@ -197,7 +197,7 @@ restore_snapshot() {
   etcd_start_all_anew http --quota-backend-bytes 4096
   eventually 60 healthy_or_full
   run -1 --separate-stderr within 60 get-lock y
-  [[ $stderr == *"out of space"*"compact, defragment and disarm"* ]]
+  [[ $stderr == *"out of space"*"compact and defragment etcd, then disarm"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
   run -1 within 60 dex-lock status
   [[ $output == *"out of space"* ]]
@@ -242,11 +242,11 @@ with_tls() {
   run --separate-stderr within 60 get-lock y
   echo "$stderr"
   [ "$status" -eq 77 ]
-  [[ $stderr == *"look at the certificates"* ]]
+  [[ $stderr == *"check the client and server certificates"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
   printf '%s\n' "tls_authority authority.pem" "tls_certificate stranger.pem" "tls_key stranger.key" >options
   run -1 --separate-stderr within 60 get-lock y
-  [[ $stderr == *"or none takes this client's certificate"* ]]
+  [[ $stderr == *"or none accepts this client's certificate"* ]]
   [ "${#stderr_lines[@]}" -eq 1 ]
 }
 
@@ -263,7 +263,7 @@ with_tls() {
   openssl pkey -in client.key -aes128 -passout pass:secret -out client.locked
   printf '%s\n' "tls_authority signed.pem" "tls_certificate client.pem" "tls_key client.locked" >options
   run -78 --separate-stderr within 60 get-lock z
-  [[ $stderr == *"has a passphrase"*"openssl pkey -in $PWD/client.locked -out $PWD/client.locked.plain"* ]]
+  [[ $stderr == *"is protected by a passphrase"*"openssl pkey -in $PWD/client.locked -out $PWD/client.locked.plain"* ]]
 }
 
 @test "who holds a lock goes on with a certificate that was renewed meanwhile" {

@@ -192,9 +192,9 @@ balanced() {
   emptied b
   emptied c
   run -0 operator dex-lock retire "$(address a)" "$(address a)"
-  [[ $output == *"retired; it sends clients to the current group" ]]
+  [[ $output == *"retired; it redirects clients to the current group" ]]
   run -1 on_host fresh get-lock --owner other job 3600 0 60
-  [[ $output == *"should say: $(address d)"* ]]
+  [[ $output == *"to list: $(address d)"* ]]
 }
 
 @test "retire works on a plain SSH server that has no store" {
@@ -207,7 +207,7 @@ balanced() {
   operator dex-lock retire s1
   listed conf s1
   run -1 on_host fresh get-lock --owner other job 3600 0 60
-  [[ $output == *"should say: $(address b)"* ]]
+  [[ $output == *"to list: $(address b)"* ]]
 }
 
 @test "retire seals a server that missed the change" {
@@ -221,7 +221,7 @@ balanced() {
   emptied a
   emptied b
   run -1 on_host fresh get-lock --owner other job 3600 0 60
-  [[ $output == *"should say: $(address d)"* ]]
+  [[ $output == *"to list: $(address d)"* ]]
 }
 
 @test "retire blocks a server without a membership change, and refuses servers that are in use" {

@@ -34,7 +34,7 @@ ends_with() {
   wait_for 180 says m begun
   beside n dex-lock run --verbose --once v42 --waiting-max 1 x -- echo twice
   wait_for 180 says n 'waiting: held'
-  says n 'plain ssh servers keep no line'
+  says n 'SSH servers do not keep a queue'
   touch "$BATS_TEST_TMPDIR/enough"
   ends_with m 0
   ends_with n 0
@@ -50,7 +50,7 @@ ends_with() {
   wait_for 180 says m begun
   [ "$(dex-lock value x)" = "version 1" ]
   run -1 dex-lock ask x --message please --wait 120
-  [[ $output == *"its answer: soon"* ]]
+  [[ $output == *"the holder answered: soon"* ]]
   run -0 within 120 dex-lock run --replace x -- echo newer
   [[ $output == *newer* ]]
   ends_with m 120

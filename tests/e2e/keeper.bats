@@ -136,7 +136,7 @@ END
     for command in "get-lock x 30" "show-lock x" "dex-lock show x"; do
       # shellcheck disable=SC2086
       DEXLOCK_KEEPER_IDLE=$idle run -0 --separate-stderr $command
-      [[ $stderr == *": DEXLOCK_KEEPER_IDLE: give whole seconds from 0 to 86400; no keeper is used" ]]
+      [[ $stderr == *": DEXLOCK_KEEPER_IDLE must be a whole number of seconds from 0 to 86400; continuing without the connection keeper" ]]
       [ "${#stderr_lines[@]}" -eq 1 ]
     done
   done
@@ -159,7 +159,7 @@ END
   keeper=$(keepers)
   kill -STOP "$keeper"
   run -0 within 60 get-lock --verbose x 30
-  [ "$(grep -c 'the keeper does not answer; not used' <<<"$output")" -eq 1 ]
+  [ "$(grep -c 'the connection keeper is not responding; continuing without it' <<<"$output")" -eq 1 ]
   kill -CONT "$keeper"
   within 60 get-lock x 30
 }
@@ -236,7 +236,7 @@ none_kept() {
   wait
   wait_for 180 one_keeper
   run -1 --separate-stderr dex-lock keeper
-  [[ $stderr == *"another keeper serves this user"* ]]
+  [[ $stderr == *"another connection keeper is already running for this user"* ]]
   for name in a b c d; do
     [ "$(get-lock --print-token --owner "$name" "$name" 30)" = 1 ]
   done
@@ -277,7 +277,7 @@ END
   other=$!
   wait_for 180 grep -qx ready "$BATS_TEST_TMPDIR/other"
   run -0 get-lock --verbose x 30
-  [[ $output == *"the keeper that runs is of another version; not used"* ]]
+  [[ $output == *"the running connection keeper has a different version; it was asked to exit and is not used"* ]]
   wait "$other"
   grep -qx 'called by nobody' "$BATS_TEST_TMPDIR/other"
 }

@@ -14,9 +14,9 @@ teardown() {
 @test "a login file that starts another program: its words are shown, and where to look" {
   printf 'echo "Welcome to \033[1mfish"\nexec cat >/dev/null\n' | server_profile 1
   run -1 --separate-stderr within 60 get-lock x
-  [[ $stderr == *"s1: no answer yet, it says 'Welcome to [1mfish'; see where \`ssh s1 true\` hangs"* ]]
+  [[ $stderr == *"s1: no answer yet (its last output was 'Welcome to [1mfish'); check where \`ssh s1 true\` hangs"* ]]
   run -1 within 60 dex-lock status --patience 2
-  [[ $output == *"no lock server greets within 2 s, it says 'Welcome to [1mfish'; see where"* ]]
+  [[ $output == *"no handshake from a lock server within 2 s (its last output was 'Welcome to [1mfish'); check where"* ]]
 }
 
 @test "a login that refuses: its reason is shown, on whatever stream it comes" {
@@ -24,7 +24,7 @@ teardown() {
   for stream in 1 2; do
     echo "echo 'no logins before ten' >&$stream; exit 1" | server_profile 1
     run -1 --separate-stderr within 60 get-lock x
-    [[ $stderr == *"s1: the command there ended with status 1 (no logins before ten)"* ]]
+    [[ $stderr == *"s1: the remote command exited with status 1 (no logins before ten)"* ]]
   done
 }
 

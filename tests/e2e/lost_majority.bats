@@ -22,7 +22,7 @@ goes_on() {
   run -1 operator dex-lock reconfigure --yes
   group=$(sed -n 's/.*--from-minority \([0-9a-z]*\).*/\1/p' <<<"$output")
   run -78 operator dex-lock reconfigure --yes --from-minority another
-  [[ $output == *"name just that id"* ]]
+  [[ $output == *"pass this ID to --from-minority"* ]]
   run -0 operator dex-lock reconfigure --dry-run --from-minority "$group"
   [[ $output == *job* ]]
   run -0 operator dex-lock reconfigure --yes --from-minority "$group" --longest-timeout 5

@@ -17,7 +17,7 @@ teardown() {
   sshd_stop 2
   within 60 get-lock x 20 0 1
   run -1 --separate-stderr within 60 get-lock x 20 0 15
-  [[ $stderr == *"2 of 3 lock servers are needed"* ]]
+  [[ $stderr == *"too few lock servers "*" (2 of 3 needed)"* ]]
   [[ $stderr == *"s1"* ]]
 }
 
@@ -26,7 +26,7 @@ teardown() {
   sshd_stop 3
   run -1 --separate-stderr within 60 get-lock x
   [[ $stderr == *"s2"*"s3"* ]]
-  [ "${#stderr_lines[@]}" = 1 ]
+  [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ] # one message, with the servers on indented lines
 }
 
 @test "a release that no majority confirms is not called done, and the lock is not held any more" {

@@ -52,7 +52,7 @@ carries_on() {
   rm -rf "$(server_home 2)/locks"
   carries_on
   run --separate-stderr init-lock x
-  [[ $stderr == *"s2: its store is blank"* ]]
+  [[ $stderr == *"s2: its store is empty"* ]]
   sshd_stop 3
   run within 60 get-lock x 30
   [ "$status" -ne 0 ]

@@ -99,7 +99,7 @@ replaced() {
   was=$(history)
   lost "$3"
   run -0 dex-lock status
-  [[ $output == *"put another into lock_servers, then run dex-lock reconfigure"* ]]
+  [[ $output == *"replace it in lock_servers, then run dex-lock reconfigure"* ]]
   reconfigured "$1" "$2" "$4"
   diff <(echo "$before") <(locks)
   diff <(echo "$was") <(history)
@@ -137,7 +137,7 @@ replaced() {
   rm -r store-c
   up c
   run -0 dex-lock status
-  [[ $output == *"c.sock: its store is blank"*"run dex-lock reconfigure"* ]]
+  [[ $output == *"c.sock: its store is empty"*"run dex-lock reconfigure"* ]]
   reconfigured a b c
   lost b
   [ "$(get-lock --owner me --print-token job 600)" = 1 ]
@@ -189,7 +189,7 @@ replaced() {
 # A call may have its answer before it has heard of all members.
 told() {
   run -0 --separate-stderr get-lock --owner me job 600
-  [[ $stderr == *"$PLACE/conf/lock_servers should say: $(<new/lock_servers)" ]]
+  [[ $stderr == *"update $PLACE/conf/lock_servers to list: $(<new/lock_servers)" ]]
 }
 
 @test "hosts with the old list are told once which file to change to what" {
@@ -204,7 +204,7 @@ told() {
   run -1 --separate-stderr get-lock --owner other job 600
   [ -z "$stderr" ]
   run -0 dex-lock status
-  [[ $output == *"$PLACE/conf/lock_servers should say: $(<new/lock_servers)"* ]]
+  [[ $output == *"update $PLACE/conf/lock_servers to list: $(<new/lock_servers)"* ]]
 }
 
 # The journal is that of a storage which all holders write to.
@@ -303,7 +303,7 @@ keeps() {
   mv copy-b store-b
   up b
   run -0 operator dex-lock status
-  [[ $output == *"b.sock: up, no vote"*"run dex-lock reconfigure"*"2 with a vote: a majority" ]]
+  [[ $output == *"b.sock: up, not voting"*"run dex-lock reconfigure"*"2 voting: a majority" ]]
   lost d # a alone is no majority, whatever b and c remember
   run -1 get-lock --owner me job 600
   up d
@@ -313,12 +313,12 @@ keeps() {
   on_host next get-lock --owner next job 600
 }
 
-# refused STATUS TEXT [OPTION...]: nothing is changed, and one line says why
+# refused STATUS TEXT [OPTION...]: nothing is changed, and one message says why
 refused() {
   local status=$1 text=$2
   shift 2
   run "-$status" --separate-stderr operator dex-lock reconfigure "$@" </dev/null
-  [[ $stderr == *"$text"* && ${#stderr_lines[@]} -eq 1 ]]
+  [[ $stderr == *"$text"* && $(grep -vc '^  ' <<<"$stderr") -eq 1 ]]
   [ "$(dex-lock status --json | json 'd["epoch"], [s["boot"] for s in d["servers"]]')" = "$BEFORE" ]
 }
 
@@ -328,7 +328,7 @@ refused() {
   get-lock --owner me job 600
   BEFORE=$(dex-lock status --json | json 'd["epoch"], [s["boot"] for s in d["servers"]]')
   listed new a b silent
-  refused 1 "every server of the new list must answer" --yes
+  refused 1 "every server in the new list must be reachable" --yes
   listed new other
   on_host other operator get-lock job 600
   listed new a b other
@@ -336,19 +336,19 @@ refused() {
   echo etcd://127.0.0.1:1 >new/lock_servers
   refused 78 "etcdctl member" --yes
   listed new a b d
-  refused 64 "nothing is done without --yes"
+  refused 64 "stdin is not a terminal; pass --yes to confirm"
   run -0 --separate-stderr operator dex-lock reconfigure --dry-run
   [[ $output == *"joins "*"d.sock"*"leaves "*"c.sock"* ]]
   run -0 --separate-stderr operator dex-lock reconfigure --dry-run --json
   [ "${#lines[@]}" = 1 ]
   [ "$(json 'd["done"], d["changes"], d["locks"], d["held"]' <<<"$output")" = "(False, True, 1, 1)" ]
   run -78 --separate-stderr env -u DEXLOCK_CONF dex-lock reconfigure --yes
-  [[ $stderr == *"there is no list of lock servers"* ]]
+  [[ $stderr == *"no lock servers are configured"* ]]
   lost b
   lost c
   listed new a d
   run -1 --separate-stderr operator dex-lock reconfigure --yes
-  [[ $stderr == *"2 of 3 present lock servers are needed, and 1 answer"* ]]
+  [[ $stderr == *"only 1 of the 3 current lock servers can vote (2 needed)"* ]]
   up b c
   run -0 --separate-stderr operator dex-lock reconfigure --yes --json
   [ "${#lines[@]}" = 1 ]

@@ -63,7 +63,7 @@ in_use_by_default() {
   done
   up d e f
   run -0 operator dex-lock reconfigure --yes --from "$(addresses a b c)"
-  [[ $output != *"earlier change"* ]]
+  [[ $output != *"earlier change"* && $output != *"earlier membership change"* ]]
   [ "$(epoch new)" = 2 ]
   run -1 operator get-lock --owner other job 600
 }
@@ -129,7 +129,7 @@ in_use_by_default() {
   seeded 200 2000
   listed new d2
   run ! operator dex-lock reconfigure --yes --from "$(address seed)"
-  [[ $output == *"need 2 MB of disk space"*"Nothing was changed"* ]]
+  [[ $output == *"nothing was changed"*"need 2 MB of disk space"* ]]
   [ "$(epoch conf)" = 1 ]
 }
 
@@ -167,7 +167,7 @@ in_use_by_default() {
   rm "$(server_home 1)"/locks/*.e1/long*/c.*
   listed new s2
   run -1 operator dex-lock reconfigure --yes --from s1
-  [[ $output == *"its name cannot be read"*"Nothing was changed"* ]]
+  [[ $output == *"its name cannot be read"*"nothing was changed"* ]]
   dex-lock run other -- true
 }
 

@@ -58,7 +58,7 @@ paused_before_sealing() {
   listed new a d e
   operator dex-lock reconfigure --yes
   run -0 operator dex-lock status
-  [[ $output == *"3 of 3 lock servers reachable: a majority"* && $output != *"no vote"* ]]
+  [[ $output == *"3 of 3 lock servers reachable: a majority"* && $output != *"no vote"* && $output != *"not voting"* ]]
   run -1 operator get-lock --owner other job 600
 }
 

@@ -119,7 +119,7 @@ END
   # This host has used them: nothing is formed anew where they are blank.
   mkdir -p "$DEXLOCK_STATE/state/groups"
   echo 0309c53f968cc6bcee2eaf01 >"$DEXLOCK_STATE/state/groups/8c7a012c00853c3dea54f8e14f8e7bc1"
-  wait_for "$PATIENCE" is_refused nightly 'were group 0309c53f968cc6bcee2eaf01 for this host.* blank'
+  wait_for "$PATIENCE" is_refused nightly 'this host last used .* as group 0309c53f968cc6bcee2eaf01.* empty'
   rm -rf "$(server_home 1)/locks"
   released files-1 "$(server_home 1)/locks"
   lists <<'END'

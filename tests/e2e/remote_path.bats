@@ -22,10 +22,10 @@ with_path() {
   DEXLOCK_CONF=$BATS_TEST_TMPDIR/conf.$host on_host "$host" within 60 "$@"
 }
 
-# refused TEXT...: the latest run ended with 78 and one line that has each TEXT.
+# refused TEXT...: the latest run ended with 78 and one message that has each TEXT.
 refused() {
   [ "$status" = 78 ]
-  [ "${#stderr_lines[@]}" = 1 ]
+  [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ] # a message continues on indented lines
   local text
   for text; do
     [[ $stderr == *"$text"* ]]
@@ -49,9 +49,9 @@ refused() {
 
 @test "remote_path that no lock server can have" {
   run --separate-stderr with_path 'remote_path=/srv/locks' other get-lock x
-  refused "remote_path=/srv/locks" "write the directory alone"
+  refused "remote_path=/srv/locks" "write only the directory"
   run --separate-stderr with_path 'C:\locks' other get-lock x
-  refused "a path of Windows"
+  refused "a Windows path"
   printf '/\0s\0r\0v\0' >"$DEXLOCK_CONF/remote_path"
   run --separate-stderr within 60 get-lock x
   refused "remote_path" "is saved as UTF-16; save it as UTF-8"
@@ -60,9 +60,9 @@ refused() {
 @test "a store that older versions made elsewhere: both places are named, nobody else gets its locks, and they can be moved" {
   with_path './"locks"' old get-lock x 60
   run --separate-stderr with_path '"locks"' new get-lock x
-  refused "would be in './locks'" "a store in './\"locks\"'" "older versions"
+  refused "refers to './locks'" "read it as './\"locks\"', where a store exists" "older versions"
   run --separate-stderr with_path 'locks' right get-lock x
-  refused "would be in './locks'" "a store in './\"locks\"'" "older versions"
+  refused "refers to './locks'" "read it as './\"locks\"', where a store exists" "older versions"
 
   remedy=${stderr#*\`}
   for server in 1 2 3; do
@@ -97,10 +97,10 @@ told_once() {
   local directory=$1
   shift
   run -0 --separate-stderr with_path "$directory" one "$@"
-  [ "$(grep -c 'other locks than before' <<<"$stderr")" = 1 ]
-  [[ $stderr == *"uses those in $directory, and used those in "* ]]
+  [ "$(grep -c 'a different set of locks' <<<"$stderr")" = 1 ]
+  [[ $stderr == *"now uses $directory instead of "* ]]
   run -0 --separate-stderr with_path "$directory" one "$@"
-  [[ $stderr != *"other locks than before"* ]]
+  [[ $stderr != *"a different set of locks"* ]]
 }
 
 @test "remote_path is changed on one host: it says that others can hold the same lock, once" {
@@ -109,5 +109,5 @@ told_once() {
   told_once again get-lock x
   told_once third init-lock x
   run -0 --separate-stderr with_path ./locks/ one get-lock another
-  [[ $stderr != *"other locks than before"* ]]
+  [[ $stderr != *"a different set of locks"* ]]
 }

@@ -36,7 +36,7 @@ long_name() {
   mkdir "$BATS_TEST_TMPDIR/new"
   export DEXLOCK_STATE=$BATS_TEST_TMPDIR/new
   run -0 dex-lock status
-  [[ $output == *"no group yet, the first call forms it"* ]]
+  [[ $output == *"no group yet; it is formed when you first use a lock"* ]]
   run -0 dex-lock show x
   [[ $output == *"s2: free"* ]]
   run -0 dex-lock list
@@ -93,12 +93,12 @@ long_name() {
   sshd_dark 1
   run -0 within 60 dex-lock status --patience 2
   [[ ${lines[-1]} == "2 of 3 lock servers reachable: a majority" ]]
-  [[ $output == *"s1: not reachable"* ]]
+  [[ $output == *"s1: unreachable"* ]]
   sshd_light 1
   echo 'exec sleep 1d' | server_profile 3
   sshd_stop 2
   run -1 within 60 dex-lock status --patience 2
-  [[ $output == *"s2: not reachable"*"s3: not reachable"* ]]
+  [[ $output == *"s2: unreachable"*"s3: unreachable"* ]]
   run -1 --separate-stderr within 60 dex-lock list --patience 2
   [[ $output == *"x "*"held"* ]]
 }
@@ -122,5 +122,5 @@ long_name() {
   run -0 --separate-stderr dex-lock history --json x
   [ "$(json '[(h["token"], h["how"], h["from_ms"]) for h in d["holds"]]' <<<"$output")" = \
     '[[2, "holding", null], [1, "released", null]]' ]
-  [[ $stderr == *"s1: keeps no history"* ]]
+  [[ $stderr == *"s1: this server does not keep a history"* ]]
 }

@@ -21,10 +21,10 @@ teardown() {
 @test "one read-only server is a warning, and a full one next to it is an outage" {
   wait_for 180 mount -o remount,ro "${MOUNTED[0]}"
   run -0 dex-lock status
-  [[ $output == *"s1: up, no vote"*"cannot write its store"* ]]
+  [[ $output == *"s1: up, not voting"*"cannot write its store"* ]]
   cat /dev/zero >"${MOUNTED[1]}/filler" 2>/dev/null || true
   run -1 dex-lock status
-  [[ ${lines[-1]} == *"1 with a vote: no majority"* ]]
+  [[ ${lines[-1]} == *"1 voting: too few servers can vote"* ]]
   run -1 dex-lock doctor --clock-time 0
   grep -q '^fail *server *s1: cannot write its store' <<<"$output"
   run -0 dex-lock failover metrics

@@ -150,12 +150,12 @@ A
   eventually is standby b web
   echo 'exit 77' >"$PLACE/ocf/resource.d/test/monitor"
   eventually is running b web
-  grep -q 'critical: test/odd: status ended with status 77' "$PLACE/web-a.err"
+  grep -q 'critical: test/odd: status exited with status 77' "$PLACE/web-a.err"
   rm "$PLACE/ocf/resource.d/test/monitor"
   dex-lock failover move web --to a
   echo 'sleep 1000' >"$PLACE/ocf/resource.d/test/monitor"
   eventually is running b web
-  grep -q 'nobody can tell whether it runs: test/odd: status took too long and was killed' "$PLACE/web-a.err"
+  grep -q 'cannot determine whether the service is running: test/odd: status timed out and was killed' "$PLACE/web-a.err"
 }
 
 @test "a part whose stop hangs does not keep the address, when the lock is lost" {
@@ -189,7 +189,7 @@ A
 @test "an agent that is not there, and a parameter that it refuses" {
   describe web 'agent = ocf:test:nowhere'
   run -78 dex-lock failover check-conf web
-  [[ "$output" == *"resource.d/test/nowhere: there is no such program"* ]]
+  [[ "$output" == *"resource.d/test/nowhere: no such program"* ]]
   describe web "$ADDRESS_AGENT iface=eth0"
   sed -i "s|^ocf_root.*|ocf_root = /usr/lib/ocf|" "$PLACE/conf/failover/web.conf"
   run -78 dex-lock failover check-conf web
@@ -197,5 +197,5 @@ A
   describe web "agent = ocf:heartbeat:IPaddr2 ip=$NETWORK.300 cidr_netmask=24 nic=eth0"
   sed -i "s|^ocf_root.*|ocf_root = /usr/lib/ocf|" "$PLACE/conf/failover/web.conf"
   run -78 dex-lock failover check-conf web
-  [[ "$output" == *'heartbeat/IPaddr2: its validate-all ended with status '* ]]
+  [[ "$output" == *'heartbeat/IPaddr2: its validate-all action exited with status '* ]]
 }

@@ -18,14 +18,14 @@ refused() {
 
 @test "a script saved on Windows, and one whose interpreter is not there" {
   printf '#!/bin/sh\r\nexit 1\r\n' | script
-  refused "conf/failover/web is saved with Windows line ends, and cannot run: sed -i 's/\r\$//' "
+  refused "conf/failover/web cannot run because it has Windows line endings; convert it with sed -i 's/\r\$//' "
   run -78 dex-lock failover run web
   eval "${output##*run: }"
   run -0 dex-lock failover check-conf web
   printf '#!/nowhere/sh\n' | script
-  refused 'its first line asks for /nowhere/sh, which is not there'
+  refused 'its #! line names /nowhere/sh, which does not exist'
   printf '#!/usr/bin/env no-such-shell\n' | script
-  refused 'its first line asks for no-such-shell, which is not in PATH'
+  refused 'its #! line names no-such-shell, which is not in PATH'
 }
 
 @test "status is asked once, and its answer explained" {
@@ -34,12 +34,12 @@ refused() {
   [ "$(grep -c . asked)" -eq 1 ]
   printf '#!/bin/sh\nexit 3\n' | script
   run -0 dex-lock failover check-conf web
-  [[ "$output" == *'ended with status 3 where it does not run, as in the LSB: understood'* ]]
+  [[ "$output" == *'exited with status 3, which is accepted as the LSB status for a stopped service'* ]]
   printf '#!/bin/sh\nexit 0\n' | script
-  refused 'ended with status 0, so it runs here, and no supervisor has started it'
+  refused 'exited with status 0, which means that the service is running here, but no supervisor started it'
   printf '#!/bin/sh\nif [[ -e up ]]; then exit 0; fi\nup=(a b)\n' | script
-  refused 'from which nobody can tell whether it runs'
-  [[ "$output" == *'A script for bash begins with #!/bin/bash'* ]]
+  refused 'which does not show whether the service is running'
+  [[ "$output" == *'a bash script must start with #!/bin/bash'* ]]
 }
 
 @test "packages that wait for each other" {
@@ -47,7 +47,7 @@ refused() {
   package db 'after = cache'
   package cache 'together = web'
   package other 'after = web'
-  refused "it waits for itself, and never starts: web needs db needs cache needs web"
+  refused "can never start, because its 'together' and 'after' settings form a cycle: web needs db needs cache needs web"
   run -0 dex-lock failover check-conf other
   sed -i '/^after/d' conf/failover/db.conf
   run -0 dex-lock failover check-conf web db cache
@@ -68,7 +68,7 @@ refused() {
   supervise b web
   eventually is standby b web
   run -0 on a dex-lock failover check-conf web
-  [[ "$output" == *'no supervisor of it has been seen on hostx'* ]]
+  [[ "$output" == *'no supervisor for this package has been seen on hostx'* ]]
   [[ "$output" != *'seen on B'* ]]
   sed -i '$a failback = yes' conf/failover/web.conf
   on a dex-lock failover reload web
@@ -84,7 +84,7 @@ refused() {
   for verb in 'stop wbe' 'start wbe' 'maintenance wbe on'; do
     # shellcheck disable=SC2086 # words
     run -1 on a dex-lock failover $verb
-    [[ $output == *"no package wbe: no host has one of this name"* ]]
+    [[ $output == *"unknown package wbe: no host has a package with this name"* ]]
   done
   run -0 on a dex-lock failover status
   [[ $output == *web* && $output != *wbe* ]]
@@ -98,5 +98,5 @@ refused() {
   cp -R conf/failover nowhere/
   echo "unix:$PLACE/nobody.sock" >nowhere/lock_servers
   run -1 on a env DEXLOCK_CONF="$PLACE/nowhere" dex-lock failover check-conf web
-  [[ "$output" == *'package web: fine'* && "$output" != *'no supervisor has started it'* ]]
+  [[ "$output" == *'package web: fine'* && "$output" != *'no supervisor started it'* ]]
 }

@@ -16,7 +16,7 @@ dashboard() {
   PORT=$(free_port)
   URL=http://127.0.0.1:$PORT
   beside dash dex-lock dashboard --listen "$PORT" "$@"
-  eventually grep -q "the dashboard is on http://127.0.0.1:$PORT" dash.err
+  eventually grep -q "the dashboard is listening on http://127.0.0.1:$PORT" dash.err
 }
 
 # get PATH [ARGUMENT...]: the answer. status PATH [ARGUMENT...]: its number.
@@ -54,11 +54,11 @@ change() {
   dashboard
   eventually shows '<td data-head="Host" class="">b</td><td data-head="State" class="good">running</td>'
   shows '<td data-head="Host" class="">a</td><td data-head="State" class="plain">standby'
-  shows '<td data-head="Supervisors" class="good">1 of 1 alive</td><td data-head="Has" class="">web</td>'
+  shows '<td data-head="Supervisors" class="good">1 of 1 alive</td><td data-head="Active for" class="">web</td>'
   shows '<td data-head="Package" class="">web</td><td data-head="Host" class="">a</td><td data-head="From"'
   shows 'class="">released</td>'
   shows '<td data-head="Lock" class="">failover/web</td><td data-head="State" class="good">held</td>'
-  shows '<td data-head="State" class="good">up, votes</td>'
+  shows '<td data-head="State" class="good">up, voting</td>'
   shows '1 of 1 lock servers reachable: a majority'
   not shows 'failover/web/control'
   not shows '<form'
@@ -146,9 +146,9 @@ END
 
 @test "addresses that others can reach need --public, and then nothing can be changed" {
   run -64 dex-lock dashboard --listen 0.0.0.0:7480
-  [[ "$output" == *"other hosts could read the page; use 127.0.0.1, or --public"* ]]
+  [[ "$output" == *"lets other hosts read the page; use 127.0.0.1, or pass --public"* ]]
   run -64 dex-lock dashboard --listen 0.0.0.0:7480 --public --allow-changes
-  [[ "$output" == *"anybody could stop packages"* ]]
+  [[ "$output" == *"anyone could stop packages"* ]]
   run -64 dex-lock dashboard --listen nonsense
   dashboard
   run -78 dex-lock dashboard --listen "$PORT"
@@ -165,7 +165,7 @@ END
   eventually is running a web
   dashboard
   [ "$(change 00000000000000000000000000000000 package=web action=stop)" -eq 403 ]
-  grep -q 'not allowed here: --allow-changes' body
+  grep -q 'read-only; start it with --allow-changes' body
   kill -TERM "${PID[dash]}"
   [ "$(status_of dash)" -eq 0 ]
   dashboard --allow-changes
@@ -186,18 +186,18 @@ END
   [ "$(change "$secret" package=web action=stop)" -eq 303 ]
   eventually is standby a web
   not alive a web
-  eventually shows '<td data-head="Wanted" class="busy">stopped</td>'
+  eventually shows '<td data-head="Desired state" class="busy">stopped</td>'
   [ "$(change "$secret" package=web action=start)" -eq 303 ]
   eventually is running a web
   supervise b web
   eventually is standby b web
   [ "$(change "$secret" package=web action=move to=nowhere)" -eq 409 ]
-  grep -q 'no supervisor of web is on nowhere' body
+  grep -q 'no supervisor for web is running on nowhere' body
   [ "$(change "$secret" package=web action=move to=b)" -eq 303 ]
   eventually is running b web
   [ "$(change "$secret" package=web action=maintenance-on)" -eq 303 ]
   eventually shows 'running, maintenance'
-  eventually grep -q 'stop web, asked for on the dashboard' dash.err
+  eventually grep -q 'stop web, requested from the dashboard' dash.err
   never_two web
 }
 
@@ -234,7 +234,7 @@ print("cut off", flush=True)' "$PORT"
     grep -q '>job</td>' body
     (($(now_ms) - start < 10000))
   done
-  eventually shows 'class="bad">not reachable</td>'
+  eventually shows 'class="bad">unreachable</td>'
   shows '2 of 3 lock servers reachable: a majority'
   kill -KILL "${PID[c]}"
   eventually shows '1 of 3 lock servers reachable: no majority'
@@ -293,7 +293,7 @@ browser_or_skip() {
 ["web a", "web b"].every((n) => [...document.querySelectorAll("#timeline svg text")].some((t) => t.textContent === n)) && document.querySelectorAll("#timeline svg rect").length >= 2
 document.querySelector("#packages").innerText.includes("<b id=planted>") && document.querySelector("#planted") === null
 [...document.querySelectorAll("#changes select[name=package] option")].map((o) => o.value).join() === "db,web"
-document.querySelector("#age").innerText.startsWith("As seen")
+document.querySelector("#age").innerText.startsWith("Updated")
 END
   mapfile -t expressions <expressions
   beside browser "$BATS_TEST_DIRNAME/browser" "$URL/" "${expressions[@]}"
@@ -326,7 +326,7 @@ END
   eventually shows 'class="good">running</td>'
   beside browser "$BATS_TEST_DIRNAME/browser" --no-scripts "$URL/" \
     'document.querySelector("#packages td.good").innerText === "running"' \
-    'document.querySelector("#age").innerText.startsWith("As seen") && document.querySelector("svg") === null' \
+    'document.querySelector("#age").innerText.startsWith("Updated") && document.querySelector("svg") === null' \
     'document.querySelector("noscript meta") !== null'
   [ "$(status_of browser)" -eq 0 ]
 }

@@ -71,7 +71,7 @@ teardown() { cluster_teardown; }
   dex-lock failover move web --to C.example.org
   is_active c web
   run -1 dex-lock failover move web --to nowhere
-  [[ "$output" == *"no supervisor of web is on nowhere; there is one on a, b, c"* ]]
+  [[ "$output" == *"no supervisor for web is running on nowhere; supervisors are running on a, b, c"* ]]
   never_two web
 }
 
@@ -81,11 +81,11 @@ teardown() { cluster_teardown; }
   run -64 dex-lock failover maintenance on
   [[ "$output" == *"dex-lock failover maintenance PACKAGE on"* ]]
   run -64 dex-lock failover web maintenance on
-  [[ "$output" == *"the action comes first: dex-lock failover maintenance PACKAGE on|off"* ]]
+  [[ "$output" == *"the action must come first; use dex-lock failover maintenance PACKAGE on|off"* ]]
   run -64 dex-lock failover stop
-  [[ "$output" == *"type dex-lock failover stop PACKAGE"* ]]
+  [[ "$output" == *"wrong number of arguments; use dex-lock failover stop PACKAGE"* ]]
   run -64 dex-lock failover mantenance web on
-  [[ "$output" == *'no action mantenance; did you mean `maintenance`?'* ]]
+  [[ "$output" == *'unknown action mantenance; did you mean `maintenance`?'* ]]
 }
 
 @test "hosts and packages that are gone for good are forgotten on request" {
@@ -107,9 +107,9 @@ teardown() { cluster_teardown; }
   rm conf/failover/web conf/failover/web.conf
   dex-lock failover forget web
   run -0 dex-lock failover status web
-  [[ "$output" == *"no supervisor of web has reported yet"* ]]
+  [[ "$output" == *"no supervisor for web has reported yet"* ]]
   run -1 dex-lock failover start web
-  [[ "$output" == *"no package web"* ]]
+  [[ "$output" == *"unknown package web"* ]]
 }
 
 @test "a package that was stopped stays so when its hosts are forgotten elsewhere" {
@@ -137,11 +137,11 @@ teardown() { cluster_teardown; }
   eventually is running a web
   rm conf/failover/web.conf
   run -1 dex-lock failover forget web
-  [[ "$output" == *"nothing to forget: each host of web has a supervisor: a: running"* ]]
+  [[ "$output" == *"nothing to forget: every host of web has a supervisor: a: running"* ]]
   kill -KILL "$(supervisor_of a web)"
   eventually is dead a web
   run -1 dex-lock failover forget web
-  [[ "$output" == *"web may be up without a supervisor: a: running"* ]]
+  [[ "$output" == *"web may still be running without a supervisor: a: running"* ]]
 }
 
 @test "in maintenance it is left alone, whatever becomes of it" {
@@ -183,9 +183,9 @@ teardown() { cluster_teardown; }
   package web
   echo 'echo "the disk is full" >&2; exit 9' >start-of-web-on-a
   supervise a web
-  shown() { dex-lock failover status web | grep -q 'ended with status 9 and said "the disk is full"'; }
+  shown() { dex-lock failover status web | grep -q 'exited with status 9 and printed "the disk is full"'; }
   eventually shown
-  grep -q 'failing, was starting: start: ended with status 9' web-a.err
+  grep -q 'failing, was starting: start: exited with status 9' web-a.err
 }
 
 @test "a second supervisor of a package on a host is refused" {
@@ -193,7 +193,7 @@ teardown() { cluster_teardown; }
   supervise a web
   eventually is running a web
   run -1 on a dex-lock failover run web
-  [[ "$output" == *"process $(supervisor_of a web) supervises this package here already"* ]]
+  [[ "$output" == *"process $(supervisor_of a web) is already supervising this package on this host"* ]]
 }
 
 @test "events are told to a command, one after the other" {

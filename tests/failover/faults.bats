@@ -30,7 +30,7 @@ two_hosts() {
   kill -KILL "$(supervisor_of a web)"
   [ "$(status_of web-a)" -eq 137 ]
   supervise a web
-  eventually grep -q 'found it in the keeping of its guard' web-a.err
+  eventually grep -q 'reconnected to the guard' web-a.err
   eventually grep -q 'running, was unknown' web-a.err
   is_active a web
   [ "$(grep -c . journal-web)" -eq 1 ]
@@ -40,7 +40,7 @@ two_hosts() {
   two_hosts
   pid=$(supervisor_of a web)
   on a dex-lock failover restart web
-  eventually grep -q 'found it in the keeping of its guard' web-a.err
+  eventually grep -q 'reconnected to the guard' web-a.err
   [ "$(supervisor_of a web)" = "$pid" ]
   is_active a web
   [ "$(grep -c . journal-web)" -eq 1 ]
@@ -113,7 +113,7 @@ two_hosts() {
   supervise a web
   eventually is running a web
   kill -KILL "$(supervisor_of a web)"
-  eventually grep -q 'is gone; stopping the package' web-a.err
+  eventually grep -q 'has exited; stopping the package' web-a.err
   printf 'script = %s\n' "$PLACE/conf/failover/web" "$PLACE/conf/failover/extra" >>conf/failover/web.conf
   supervise a web
   eventually grep -q 'halting, was' web-a.err
@@ -146,9 +146,9 @@ two_hosts() {
   pid=$(supervisor_of a web)
   beside pester sh -c 'while kill -USR2 "$1"; do :; done' pester "$pid"
   for _ in 1 2 3; do
-    before=$(grep -c 'found it in the keeping of its guard' web-a.err) || true
+    before=$(grep -c 'reconnected to the guard' web-a.err) || true
     kill -QUIT "$pid"
-    again() { [ "$(grep -c 'found it in the keeping of its guard' web-a.err)" -gt "$before" ]; }
+    again() { [ "$(grep -c 'reconnected to the guard' web-a.err)" -gt "$before" ]; }
     eventually again
   done
   runs web-a
@@ -172,7 +172,7 @@ two_hosts() {
   two_hosts
   echo 'pace = fast' >>conf/failover/web.conf
   on a dex-lock failover restart web
-  eventually grep -q 'not started again: ' web-a.err
+  eventually grep -q 'the supervisor was not restarted: ' web-a.err
   runs web-a
   is_active a web
   [ "$(grep -c . journal-web)" -eq 1 ]
@@ -204,7 +204,7 @@ two_hosts() {
   eventually is_active b web
   not alive a web
   never_two web
-  grep -q 'did not act when the lease ended' web-a.err
+  grep -q 'did not act when the lease expired' web-a.err
 }
 
 @test "new settings give a lease that is held no more time" {
@@ -212,7 +212,7 @@ two_hosts() {
   package web 'timeout = 120'
   sed -i '/^timeout = 4$/d' conf/failover/web.conf
   on a dex-lock failover reload web
-  eventually grep -q 'settings were read again' web-a.err
+  eventually grep -q 'reloaded the settings' web-a.err
   kill -STOP "$(guard_of a web)"
   eventually is_active b web
   not alive a web
@@ -224,7 +224,7 @@ two_hosts() {
   cp conf/failover/web conf/failover/other
   echo "script = $PLACE/conf/failover/other" >>conf/failover/web.conf
   on a dex-lock failover reload web
-  eventually grep -q 'cannot change where it is active' web-a.err
+  eventually grep -q 'cannot be changed while it is active' web-a.err
   eventually is running a web
   dex-lock failover move web --to b
   not alive a web
@@ -281,16 +281,16 @@ majority_comes() {
   majority_goes
   kill -KILL "$(supervisor_of a web)"
   supervise a web
-  eventually grep -q 'web: 1 of 3 lock servers reachable: no majority.* goes on until its lock is lost' web-a.err
+  eventually grep -q 'web: 1 of 3 lock servers reachable: no majority.* keeps running until its lock is lost' web-a.err
   alive a web
   run -1 --separate-stderr dex-lock failover status
   [[ "$output" == *"web "*" a "*"running"* ]]
   # shellcheck disable=SC2154
-  [[ "$stderr" == *"no majority"*"What is shown may be old"* ]]
+  [[ "$stderr" == *"no majority"*"this status may be out of date"* ]]
   run -1 --separate-stderr dex-lock failover status --json
   [ -z "$output" ]
   majority_comes
-  eventually grep -q 'the lock servers tell again what operators want' web-a.err
+  eventually grep -q 'requested state can be read from the lock servers again' web-a.err
   eventually is running a web
   [ "$(grep -c . journal-web)" -eq 1 ]
 }
@@ -300,7 +300,7 @@ majority_comes() {
   majority_goes
   kill -KILL "$(cat up-web-a)" "$(supervisor_of a web)"
   supervise a web
-  eventually grep -q 'this host does not start it' web-a.err
+  eventually grep -q 'this host will not start the package' web-a.err
   majority_comes
   started_again() { [ "$(grep -c 'start a' journal-web)" -eq 2 ]; }
   eventually started_again
@@ -311,10 +311,10 @@ majority_comes() {
   three_servers_and_web
   majority_goes
   run -1 dex-lock failover stop web
-  [[ "$output" == *"too few lock servers answer"*"systemctl stop dex-failover@web"* ]]
+  [[ "$output" == *"too few lock servers are reachable"*"systemctl stop dex-failover@web"* ]]
   alive a web
   on a dex-lock failover restart web
-  eventually grep -q 'found it in the keeping of its guard' web-a.err
+  eventually grep -q 'reconnected to the guard' web-a.err
   kill -TERM "$(supervisor_of a web)"
   [ "$(status_of web-a)" -eq 0 ]
   not alive a web
@@ -325,7 +325,7 @@ majority_comes() {
   kill -KILL "$(cat up-web-a)"
   eventually is_active b web
   never_two web
-  shown() { dex-lock failover status web | grep -q 'it is down, and nobody has stopped it'; }
+  shown() { dex-lock failover status web | grep -q 'the service stopped unexpectedly'; }
   eventually shown
 }
 
@@ -477,7 +477,7 @@ majority_comes() {
   eventually not alive a web
   eventually is_active b web
   never_two web
-  grep -q 'the guard of the package does not answer; stopping the package' web-a.err
+  grep -q "the package's guard is not responding; stopping the package" web-a.err
   eventually is standby a web
   dex-lock failover move web --to a
   never_two web
@@ -491,7 +491,7 @@ majority_comes() {
   eventually not alive a web
   eventually is_active b web
   never_two web
-  grep -q 'the guard of the package is gone; stopping the package' web-a.err
+  grep -q "the package's guard has exited; stopping the package" web-a.err
   eventually is standby a web
   kill -TERM "$(supervisor_of a web)"
   eventually not guard_of a web

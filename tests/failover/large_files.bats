@@ -10,11 +10,11 @@ comments() {
   yes '# a comment' | head -n "$1"
 }
 
-@test "a package file of more than 64 KiB is refused" {
+@test "a package file of larger than 64 KiB is refused" {
   package web
   comments 6000 >>conf/failover/web.conf
   run -78 dex-lock failover check-conf web
-  [[ $output == *web.conf*'more than 64 KiB'* ]]
+  [[ $output == *web.conf*'larger than 64 KiB'* ]]
 }
 
 @test "check-conf notices scripts that differ only after the first megabyte" {

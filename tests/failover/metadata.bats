@@ -36,9 +36,9 @@ ACTIONS='<action name="start" timeout="20s"/><action name="stop" timeout="20s"/>
 @test "a parameter that the agent has not, and one that it needs" {
   agent server "$PARAMETERS" "$ACTIONS" <<<'exit 0'
   describe 'agent = ocf:test:server ip=10.0.0.9 prot=80'
-  refused 'test/server: it has no parameter "prot"; there are "ip, port"'
+  refused 'test/server: it has no parameter "prot"; its parameters are "ip, port"'
   describe 'agent = ocf:test:server port=80'
-  refused 'test/server: it needs "ip"'
+  refused 'test/server: required parameters are missing: "ip"'
   describe 'agent = ocf:test:server ip=10.0.0.9 port=80'
   run -0 dex-lock failover check-conf web
 }
@@ -47,15 +47,15 @@ ACTIONS='<action name="start" timeout="20s"/><action name="stop" timeout="20s"/>
   agent server '' "$ACTIONS" <<<'exit 3'
   rm "$PLACE/ocf/resource.d/test/server.xml"
   describe 'agent = ocf:test:server'
-  refused 'test/server: its meta-data ended with status 3'
+  refused 'test/server: its meta-data action exited with status 3'
   echo '<resource-agent><parameters>' >"$PLACE/ocf/resource.d/test/server.xml"
-  refused 'test/server: its metadata is no XML: line '
+  refused 'test/server: its metadata is not valid XML: line '
   : >"$PLACE/ocf/resource.d/test/server.xml"
-  refused 'test/server: its metadata describes no resource-agent'
+  refused 'test/server: its metadata has no resource-agent element'
   echo '<page><title>x</title></page>' >"$PLACE/ocf/resource.d/test/server.xml"
-  refused 'test/server: its metadata describes no resource-agent'
+  refused 'test/server: its metadata has no resource-agent element'
   echo '<resource-agent name="x"/>' >"$PLACE/ocf/resource.d/test/server.xml"
-  refused 'test/server: its metadata names no actions'
+  refused 'test/server: its metadata lists no actions'
 }
 
 @test "validate-all is asked by check-conf, where the agent has it" {
@@ -65,7 +65,7 @@ ACTIONS='<action name="start" timeout="20s"/><action name="stop" timeout="20s"/>
   agent server "$PARAMETERS" "$ACTIONS"'<action name="validate-all" timeout="5s"/>' \
     <<<'[ "$OCF_RESKEY_ip" = 10.0.0.9 ] || { echo "bad address" >&2; exit 6; }'
   run -78 dex-lock failover check-conf web
-  [[ "$output" == *'test/server: its validate-all ended with status 6 and said "bad address"'* ]]
+  [[ "$output" == *'test/server: its validate-all action exited with status 6 and printed "bad address"'* ]]
   describe 'agent = ocf:test:server ip=10.0.0.9'
   run -0 dex-lock failover check-conf web
 }
@@ -73,7 +73,7 @@ ACTIONS='<action name="start" timeout="20s"/><action name="stop" timeout="20s"/>
 @test "stops that the lease has no time for are refused, with the arithmetic" {
   agent server '' "$ACTIONS" <<<'exit 0'
   describe 'agent = ocf:test:server' 'agent = ocf:test:server' 'timeout = 10' 'pace = 5'
-  refused 'its agents may take 20 s + 20 s = 40 s to stop, but a timeout of 10 s and a stop_timeout of 30 s leave 29 s for it: set stop_timeout'
+  refused 'its agents may take 20 s + 20 s = 40 s to stop, but a timeout of 10 s and a stop_timeout of 30 s allow only 29 s; increase stop_timeout'
   describe 'agent = ocf:test:server' 'agent = ocf:test:server' 'timeout = 10' 'pace = 5' 'stop_timeout = 5'
   run -0 dex-lock failover check-conf web
   describe 'agent = ocf:test:server' 'timeout = 10'
@@ -124,7 +124,7 @@ looked() {
   # What the other one said last still counts.
   eventually is running a web
   rm "$PLACE/up-often"
-  eventually grep -q 'failing, was running: a part of it is down: .*test/often' web-a.err
+  eventually grep -q 'failing, was running: part of the service is down: .*test/often' web-a.err
 }
 
 @test "a pace in the file is for all of them" {
@@ -142,7 +142,7 @@ looked() {
   supervise a web
   eventually is running a web
   touch "$PLACE/hang-server"
-  eventually grep -q 'nobody can tell whether it runs: test/server: status took too long' web-a.err
+  eventually grep -q 'cannot determine whether the service is running: test/server: status timed out' web-a.err
 }
 
 @test "agents that do not answer keep nobody from keeping the package" {
@@ -164,9 +164,9 @@ END_OF_AGENT
   # One after the other they would take longer than a guard waits for its supervisor.
   : >hang
   on a dex-lock failover reload web
-  eventually grep -q 'the settings stay as they were: .*does not answer to meta-data' web-a.err
+  eventually grep -q 'keeping the previous settings: .*meta-data action did not respond' web-a.err
   [ "$(grep -c asked asked)" -eq 3 ]
-  not grep -q 'is gone' web-a.err
+  not grep -q 'has exited' web-a.err
   [ "$(grep -c . starts)" -eq 3 ]
   eventually is running a web
   # And they keep it from nothing else.

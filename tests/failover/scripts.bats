@@ -91,7 +91,7 @@ lsb_script() {
     echo 'echo "Syntax error: \"(\" unexpected" >&2; exit 2' >"$verb-of-web-on-a"
   done
   supervise a web
-  eventually grep -q 'start: ended with status 2 and said "Syntax error' web-a.err
+  eventually grep -q 'start: exited with status 2 and printed "Syntax error' web-a.err
   supervise b web
   eventually is running b web
   kill -TERM "$(supervisor_of a web)"
@@ -108,7 +108,7 @@ lsb_script() {
   supervise b web
   eventually is standby b web
   dex-lock failover move --wait 0 web || true
-  eventually grep -q 'start: ended with status 127' web-b.err
+  eventually grep -q 'start: exited with status 127' web-b.err
   eventually is running a web
   never_two web
 }

@@ -94,7 +94,7 @@ END
   describe 'unit = web.service'
   echo 'echo "Failed to start web.service: Unit web.service not found." >&2; exit 5' >start-of-web.service-on-a
   supervise a web
-  eventually grep -q 'start: ended with status 5 and said "Failed to start web.service: Unit' web-a.err
+  eventually grep -q 'start: exited with status 5 and printed "Failed to start web.service: Unit' web-a.err
 }
 
 @test "the unit of a lost lock is stopped, though its process is none of the guard's" {
@@ -110,7 +110,7 @@ END
   ln -s "$(command -v cat)" "$PLACE/few/cat"
   describe 'unit = web.service'
   run -78 env PATH="$PLACE/few" "$DEXLOCK_BIN/dex-lock" failover check-conf web
-  [[ "$output" == *'there is no systemctl'* ]]
+  [[ "$output" == *'systemctl is not in PATH'* ]]
 }
 
 @test "with the systemd of this machine" {

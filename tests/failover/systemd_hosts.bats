@@ -112,13 +112,13 @@ END
   mkdir -p "$PLACE/conf/failover"
   echo 'unit = web.service' >"$PLACE/conf/failover/web.conf"
   run -78 on a dex-lock failover check-conf web
-  [[ "$output" == *'there is no unit web.service on this host'* ]]
+  [[ "$output" == *'unit web.service does not exist on this host'* ]]
   printf '[Service]\nExecStart=/bin/sleep 1\nTimeoutStopSec=900\n[Install]\nWantedBy=basic.target\n' | unit a web.service
   run -0 on a dex-lock failover check-conf web
-  [[ "$output" == *'web.service may take 15 min to stop (TimeoutStopSec); here it is killed after 30 s'* ]]
+  [[ "$output" == *'web.service may take 15 min to stop (TimeoutStopSec), but dex-lock kills it after 30 s'* ]]
   on a systemctl enable web.service
   run -78 on a dex-lock failover check-conf web
-  [[ "$output" == *'web.service is started at boot, whoever has the lock: systemctl disable web.service'* ]]
+  [[ "$output" == *'web.service starts at boot even if another host holds the lock; run systemctl disable web.service'* ]]
 }
 
 @test "a unit that cannot start says why, and is tried elsewhere" {
@@ -126,7 +126,7 @@ END
   on b sed -i 's|^ExecStartPre=.*|ExecStartPre=/bin/false|' /etc/systemd/system/web.service
   on b systemctl daemon-reload
   signal KILL a
-  eventually grep -q 'failing, was starting: start: ended with status 1 and said' "$PLACE/web-b.err"
+  eventually grep -q 'failing, was starting: start: exited with status 1 and printed' "$PLACE/web-b.err"
   supervise a web
   eventually is running a web
   never_two web

@@ -47,7 +47,7 @@ define_database() {
 @test "check-conf names the units behind a wrapper" {
   define_database a
   package_of db.service
-  has_problem "db.service only starts other units, and stays active when they fail: name them in the package file with 'unit = db@15\\x2dmain.service'"
+  has_problem "db.service only starts other units, and stays active when they fail; add 'unit = db@15\\x2dmain.service' to the package file"
   package_of 'db@15\x2dmain.service'
   is_fine
   package_of 'db@15\x2dmain.service' db.service

@@ -9,9 +9,9 @@ setup() {
 
 @test "the show comes out right, and what its program lacks says how to build it" {
   run -0 "$TOP/quickstart"
-  [[ $output == *"All as it should be."* ]]
+  [[ $output == *"All checks passed."* ]]
   for command in serve dashboard failover; do
     run -64 "$TOP/build/quickstart/bin/dex-lock" "$command"
-    [[ $output == *"no \"$command\"; a whole one has: cmake "* ]]
+    [[ $output == *"does not include \"$command\"; for a full build, run: cmake "* ]]
   done
 }
