@@ -22,7 +22,7 @@ leaves_nothing() {
 
 looks_leave_nothing() {
   leaves_nothing 0 dex-lock status
-  [[ $output == *"no store in "*"no group yet, the first call forms it"* ]]
+  [[ $output == *"no store in "*"no group yet; it is formed when you first use a lock"* ]]
   leaves_nothing 0 dex-lock list
   leaves_nothing 0 dex-lock show job
   [[ $output == *": free, last token 0"* ]]
@@ -30,7 +30,7 @@ looks_leave_nothing() {
   leaves_nothing 0 dex-lock history job
   leaves_nothing 0 show-lock job
   leaves_nothing 0 dex-lock doctor --clock-time 0
-  [[ $output == *"no store there"* ]]
+  [[ $output == *"the store does not exist"* ]]
 }
 
 @test "commands that only look make no store, and say that there is none" {

@@ -98,7 +98,7 @@ END
     run -64 --separate-stderr within 60 dex-lock serve --store "$PLACE/s" --listen "unix:$PLACE/b.sock" \
       --metrics "$wrong"
     [ "${#stderr_lines[@]}" -eq 1 ]
-    [[ $stderr == *"--metrics $wrong: write PORT"* ]]
+    [[ $stderr == *"--metrics $wrong: expected PORT"* ]]
   done
 }
 
@@ -114,7 +114,7 @@ END
   run -1 dex-lock health "unix:$PLACE/pages"
   [[ $output == *"the store was removed"* ]]
   run -1 dex-lock health "unix:$PLACE/none"
-  [[ $output == *"no lock server answers at unix:$PLACE/none"* ]]
+  [[ $output == *"no lock server responded at unix:$PLACE/none"* ]]
   shows healthy 0
 }
 
@@ -139,7 +139,7 @@ END
   get-lock --owner me job 60
   freeze_store "$PLACE/store-a"
   beside stuck get-lock --owner you other 60
-  eventually has_health 503 'has not answered for'
+  eventually has_health 503 'has not responded for'
   shows healthy 0
   thaw_store
   eventually has_health 200 ok
@@ -166,7 +166,7 @@ has_an_empty_log() {
     -p "${PID[a]}"
   eventually is_traced a
   get-lock --owner me other 600
-  eventually has_health 503 'has not answered for'
+  eventually has_health 503 'has not responded for'
   shows healthy 0
   shows requests_waiting 1
   [ "$(metric connections_limit)" = 10000 ]
@@ -285,6 +285,6 @@ for first in range(1, 8001, 800):
         assert b" accepted " in line, line
 END
   run -1 get-lock --owner you job 60
-  beside reader sed -n '/lines were dropped here/q' log
+  beside reader sed -n '/lines were dropped/q' log
   [ "$(status_of reader)" -eq 0 ]
 }

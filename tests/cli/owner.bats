@@ -228,7 +228,7 @@ END
   command -v dash || skip "no shell here that starts its last command as a child"
   run -0 --separate-stderr dash -c 'get-lock x 600'
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"nobody can renew or release the lock"*"--owner NAME"*"DEXLOCK_OWNER"* ]]
+  [[ $stderr == *"the lock cannot be renewed or released"*"--owner NAME"*"DEXLOCK_OWNER"* ]]
   run -1 --separate-stderr dash -c 'get-lock x 600'
   [ -z "$stderr" ]
   run -0 --separate-stderr dash -c 'release-lock x'

@@ -30,9 +30,9 @@ called() {
 @test "what lies in the working directory is not loaded, whoever calls" {
   echo 'no library' >cwd/dex-lock/libdexlock_tls.so
   run -78 --separate-stderr called bin dex-lock get-lock --owner me job 30
-  [[ $stderr == *"libdexlock_tls.so is not installed"* ]]
+  [[ $stderr == *"libdexlock_tls.so was not found in the library search path"* ]]
   run -125 --separate-stderr called bin dex-lock run --try job true
-  [[ $stderr == *"libdexlock_tls.so is not installed"* ]]
+  [[ $stderr == *"libdexlock_tls.so was not found in the library search path"* ]]
 }
 
 @test "a tree that was moved finds its own, and one of another version is refused" {
@@ -42,7 +42,7 @@ called() {
   [[ $stderr == *"cannot be reached"* ]]
   sed -i 's/dexlock_plugin_version/dexlock_plugin_verbose/g' "tree/$LIB/libdexlock_tls.so"
   run -78 --separate-stderr called bin dex-lock get-lock --owner me job 30
-  [[ $stderr == *"belongs to another version of dex-lock; install both anew"* ]]
+  [[ $stderr == *"belongs to another version of dex-lock; install the same version of dex-lock and the plugin"* ]]
   echo 'no library' >"tree/$LIB/libdexlock_tls.so"
   run -78 --separate-stderr called bin dex-lock get-lock --owner me job 30
   [[ $stderr == "dex-lock: "*"TLS: "*"libdexlock_tls.so"* ]]

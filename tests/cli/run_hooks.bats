@@ -14,7 +14,7 @@ teardown() {
 
 @test "--before says whether the lock is asked for at all" {
   run -124 --separate-stderr dex-lock run --before 'exit 3' job -- touch ran
-  [ "$stderr" = "dex-lock: lock job is not requested: --before ended with status 3" ]
+  [ "$stderr" = "dex-lock: lock job was not requested because --before exited with status 3" ]
   [ ! -e ran ]
   run -7 dex-lock run -E 7 --before false job -- touch ran
   # shellcheck disable=SC2016
@@ -33,7 +33,7 @@ teardown() {
   run -0 dex-lock run --before "$asks" --any b c a -- true
   [ "$output" = ":b c a" ]
   run -124 --separate-stderr dex-lock run --before false --any b a -- touch ran
-  [ "$stderr" = "dex-lock: lock b a is not requested: --before ended with status 1" ]
+  [ "$stderr" = "dex-lock: lock b a was not requested because --before exited with status 1" ]
   [ ! -e ran ]
 }
 

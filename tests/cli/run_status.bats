@@ -164,7 +164,7 @@ END
 @test "a log is told once that no majority answers" {
   configured "unix:$PLACE/nobody.sock"
   beside job dex-lock run x -- true
-  eventually grep -q '^dex-lock: waiting: .*0 of 1 lock servers answer' job.err
+  eventually grep -q '^dex-lock: waiting: .*0 of 1 lock servers reachable' job.err
   [ "$(grep -c waiting job.err)" -eq 1 ]
 }
 
@@ -179,10 +179,10 @@ END
 
 @test "a run that would wait for the run around it says so at once: 124" {
   run -124 --separate-stderr within 60 dex-lock run x -- dex-lock run x -- touch ran
-  [ "$stderr" = "dex-lock: lock x is held by the dex-lock run around this one, which would wait for itself; leave out one of the two" ]
+  [ "$stderr" = "dex-lock: lock x is held by the enclosing dex-lock run, so waiting for it would deadlock; remove one of the two run commands" ]
   run -124 within 60 dex-lock run x -- dex-lock run y -- dex-lock run x -- touch ran
   run -124 --separate-stderr within 60 dex-lock run x -- dex-lock run y --also x -- touch ran
-  [[ $stderr == *"lock x is held by the dex-lock run around this one"* ]]
+  [[ $stderr == *"lock x is held by the enclosing dex-lock run"* ]]
   run -124 within 60 dex-lock run --shared x -- dex-lock run x -- touch ran
   run -124 --separate-stderr within 60 dex-lock run x -- dex-lock run --try x -- touch ran
   [[ $stderr == *"held by"*", token "* ]]

@@ -16,14 +16,14 @@ teardown() {
 @test "--explain says what will happen when, before anything starts" {
   run -0 --separate-stderr dex-lock run --explain --timeout 10 --stop-timeout 5 --signal INT job -- true
   diff - <(echo "$stderr") <<'END'
-dex-lock: if renewals fail, after the last one that succeeded (one is sent every 2 s):
-dex-lock:   9 s: INT to COMMAND and all that it started
+dex-lock: timeline if renewals fail, counted from the last successful renewal (one is sent every 2 s):
+dex-lock:   9 s: INT is sent to COMMAND and its descendants
 dex-lock:   10 s: the lock is lost
-dex-lock:   14.25 s: KILL to what is left of them
-dex-lock:   15 s: others may have the lock
+dex-lock:   14.25 s: KILL is sent to any remaining processes
+dex-lock:   15 s: another client can acquire the lock
 END
   run -0 --separate-stderr dex-lock run --explain job -- true
-  [[ $stderr == *" 27 s: TERM"*" 28.8 s: KILL"*" 30 s: the lock is lost"*" 30 s: others"* ]]
+  [[ $stderr == *" 27 s: TERM"*" 28.8 s: KILL"*" 30 s: the lock is lost"*" 30 s: another client"* ]]
 }
 
 @test "a command can ask how long it has at least" {
@@ -64,12 +64,12 @@ EOF
   "${as_other[@]}" dex-lock --version >/dev/null || skip "others may not run the program here"
   run -77 --separate-stderr dex-lock run job -- "${as_other[@]}" dex-lock remaining
   [ "$output" = "" ]
-  [[ $stderr == *"only the user of dex-lock run may ask"* ]]
+  [[ $stderr == *"dex-lock run belongs to another user"* ]]
 }
 
 @test "remaining says what it is for where it is of no use, and refuses nonsense" {
   run -64 --separate-stderr dex-lock remaining
-  [[ $stderr == *"it is for commands of dex-lock run"* ]]
+  [[ $stderr == *"call this from a command started by dex-lock run"* ]]
   run -64 dex-lock remaining --need soon
   run -64 dex-lock remaining job
   head -c 100 /dev/urandom >noise

@@ -42,12 +42,12 @@ fed() {
 @test "what cannot keep the promise is refused with the arithmetic, before it waits" {
   get-lock --owner other job
   run -64 --separate-stderr "${WITH[@]}" dex-lock run --timeout 1 --watchdog device job -- touch ran
-  [[ $stderr == *"it counts whole seconds; others may have the lock after 1 s, a renewal may come as late as 400 ms, so it must be 0 s or less"* ]]
+  [[ $stderr == *"the watchdog timeout cannot be less than 1 s; another client can acquire the lock after 1 s and a renewal can take up to 400 ms, so the watchdog timeout must be 0 s or less"* ]]
   WATCHDOG_LEAST=60 run -64 --separate-stderr "${WITH[@]}" dex-lock run --watchdog device job -- touch ran
-  [[ $stderr == *"its time is 1 min at least; others may have the lock after 30 s"*"18 s or less"* ]]
+  [[ $stderr == *"the shortest timeout that this watchdog supports is 1 min; another client can acquire the lock after 30 s"*"18 s or less"* ]]
   [[ $(meals) == *V ]]
   run -125 --separate-stderr dex-lock run --watchdog device job -- touch ran
-  [[ $stderr == *"device is no watchdog whose time can be set"* ]]
+  [[ $stderr == *"device is not a watchdog with an adjustable timeout"* ]]
   run -125 --separate-stderr dex-lock run --watchdog none job -- touch ran
   [[ $stderr == *"cannot open watchdog none: No such file"* ]]
   [ ! -e ran ]
@@ -64,7 +64,7 @@ kernel_says() {
   unshare --mount true 2>/dev/null || skip "no namespaces can be made here"
   : >watchdog7
   run -64 --separate-stderr kernel_says nowayout 1 "${WITH[@]}" dex-lock run --watchdog watchdog7 job -- touch ran
-  [[ $stderr == *"watchdog7: once armed nothing can disarm it (nowayout)"*"load its driver (softdog) with nowayout=0" ]]
+  [[ $stderr == *"watchdog7: this watchdog cannot be disarmed (nowayout)"*"load its driver (softdog) with nowayout=0" ]]
   [ ! -s watchdog7 ]
   ln -s watchdog7 device-by-name
   run -64 kernel_says nowayout 1 "${WITH[@]}" dex-lock run --watchdog device-by-name job -- touch ran
@@ -75,7 +75,7 @@ kernel_says() {
 
 @test "a device that the end of any program disarms is refused: it would not survive kill -9 of run" {
   WATCHDOG_PLAIN=1 run -64 --separate-stderr "${WITH[@]}" dex-lock run --watchdog device job -- touch ran
-  [[ $stderr == *"device: its driver has no magic close, so the end of dex-lock by kill -9 would disarm it"* ]]
+  [[ $stderr == *"device: the driver does not support magic close, so killing dex-lock with kill -9 would disarm the watchdog"* ]]
   [[ $(meals) != *f* ]]
   unshare --mount true 2>/dev/null || skip "no namespaces can be made here"
   : >watchdog7
@@ -91,7 +91,7 @@ kernel_says() {
   chmod +x conf/failover/web
   echo "watchdog = $PLACE/watchdog7" >conf/failover/web.conf
   run -78 --separate-stderr kernel_says nowayout 1 dex-lock failover check-conf web
-  [[ $stderr == *"package web: watchdog $PLACE/watchdog7: once armed nothing can disarm it (nowayout)"* ]]
+  [[ $stderr == *"package web: watchdog $PLACE/watchdog7: this watchdog cannot be disarmed (nowayout)"* ]]
   run -78 kernel_says nowayout 1 dex-lock failover run web
 }
 
@@ -101,7 +101,7 @@ kernel_says() {
   chmod +x conf/failover/web
   echo "watchdog = $PLACE/device" >conf/failover/web.conf
   WATCHDOG_PLAIN=1 beside supervisor "${WITH[@]}" dex-lock failover run web
-  eventually grep -q 'web: cannot take its lock: .*device: its driver has no magic close' supervisor.err
+  eventually grep -q "web: cannot acquire the package's lock: .*device: the driver does not support magic close" supervisor.err
   kill -TERM "${PID[supervisor]}"
   [ "$(status_of supervisor)" -eq 0 ]
   [ ! -e start ]

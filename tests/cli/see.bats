@@ -32,7 +32,7 @@ held() {
   [ "${#lines[@]}" -eq 1 ]
   [ -z "$stderr" ]
   run -0 dex-lock status
-  [[ ${lines[-1]} == "1 of 1 lock servers reachable: no group yet, the first call forms it" ]]
+  [[ ${lines[-1]} == "1 of 1 lock servers reachable: no group yet; it is formed when you first use a lock" ]]
 }
 
 @test "looking forms no group" {
@@ -159,9 +159,9 @@ held_on() {
 
 lapsed_in_words() {
   run -0 fields dex-lock list
-  [[ $output == "job lapsed 1 "*"(no sign of life for "*" s, may be taken over)" ]]
+  [[ $output == "job lapsed 1 "*"(no heartbeat for "*" s, may be taken over)" ]]
   run -0 show-lock job
-  [[ $output == *"  token 1: no sign of life for "*" s, may be taken over" ]]
+  [[ $output == *"  token 1: no heartbeat for "*" s, may be taken over" ]]
 }
 
 # A heartbeat, so that its age is known at the first look.
@@ -191,7 +191,7 @@ has_beat() {
   get-lock --owner me job 30
   run -0 dex-lock status
   [[ ${lines[-1]} == "3 of 3 lock servers reachable: a majority" ]]
-  [ "$(grep -c ': up, votes$' <<<"$output")" -eq 3 ]
+  [ "$(grep -c ': up, voting$' <<<"$output")" -eq 3 ]
   dex-lock status --json >"$PLACE/json"
   [ "$(json 'd["voting"], d["needed"], d["epoch"]' <"$PLACE/json")" = "(3, 2, 1)" ]
   [ "$(json 'all(s["answer_us"] > 0 and s["free_bytes"] <= s["bytes"] for s in d["servers"])' \
@@ -225,7 +225,7 @@ has_beat() {
   eventually test -s "$PLACE/a.status"
   eventually test -s "$PLACE/b.status"
   run -1 dex-lock status
-  [[ ${lines[-1]} == "1 of 3 lock servers reachable: no majority, "*"until 2 of 3 answer"* ]]
+  [[ ${lines[-1]} == "1 of 3 lock servers reachable: no majority, "*"at least 2 of 3 must be reachable"* ]]
   run -1 --separate-stderr dex-lock list
   [[ $output == *"job "*"held"* ]]
   [[ ${stderr_lines[-1]} == *"no majority"* ]]
@@ -240,7 +240,7 @@ has_beat() {
   get-lock --owner me job 30
   kill -STOP "${PID[b]}"
   run -0 within 60 dex-lock status --patience 0.5
-  [[ $output == *"b.sock: not reachable"*"within 0.5 s"* ]]
+  [[ $output == *"b.sock: unreachable"*"within 0.5 s"* ]]
   [[ ${lines[-1]} == "2 of 3 lock servers reachable: a majority" ]]
   run -0 --separate-stderr within 60 dex-lock list --patience 0.5
   [[ $output == *"job "*"held"* ]]
@@ -252,7 +252,7 @@ has_beat() {
   serve c --listen "unix:$PLACE/c.sock"
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock" "unix:$PLACE/c.sock"
   run -1 dex-lock status
-  [[ $output == *"one and the same store"* ]]
+  [[ $output == *"are the same store"* ]]
   run -78 --separate-stderr dex-lock list
   [ -z "$output" ]
 }

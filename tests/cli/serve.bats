@@ -61,8 +61,8 @@ teardown() {
     kill "-$signal" "${PID[a]}"
     [ "$(status_of a)" -eq 0 ]
     diff - <(tail -n 2 a.err) <<END
-dex-lock: stopping: told to by SIG$signal; what has been asked is still answered
-dex-lock: ended: the store is closed
+dex-lock: stopping: received SIG$signal; finishing pending requests
+dex-lock: stopped: the store is closed
 END
   done
   beside a dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock" -q
@@ -110,7 +110,7 @@ END
 @test "a second server on one address is refused and harms nothing; on one store both serve" {
   serve a --listen "unix:$PLACE/a.sock"
   run -78 --separate-stderr within 60 dex-lock serve --store "$PLACE/other" --listen "unix:$PLACE/a.sock"
-  [[ $stderr == *"another server has it"* ]]
+  [[ $stderr == *"another server is using this socket"* ]]
   serve b --listen "unix:$PLACE/b.sock" # reached through another directory: nothing is shared yet
   beside c dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/c.sock"
   eventually listens_or_ended c
@@ -171,9 +171,9 @@ END
   release-lock --owner me web/job
 
   run -77 --separate-stderr get-lock --owner me db/job 30
-  [[ $stderr == *"certificate of web1 does not permit the lock db/job"* ]]
+  [[ $stderr == *"certificate of web1 does not grant access to lock db/job"* ]]
   run -125 --separate-stderr within 60 dex-lock run db/job -- touch "$PLACE/ran"
-  [[ $stderr == *"does not permit the lock db/job"* ]]
+  [[ $stderr == *"does not grant access to lock db/job"* ]]
   # Nor among the heartbeats of many locks.
   run -0 within 60 python3 -c '
 import socket, ssl, sys
@@ -184,7 +184,7 @@ where = lines.readline().split(" active=")[1].split()[0]
 for second in "web/other", "db/job":
     print("1 beats", where, "web/job 1 1 op", second, "1 1 op", file=lines, flush=True)
     print(lines.readline(), end="")' "$PLACE" "$port"
-  [[ $output == $'1 noted 00\n1 fault denied '*"does not permit the lock db/job" ]]
+  [[ $output == $'1 noted 00\n1 fault denied '*"does not grant access to lock db/job" ]]
   shown intruder
   run -77 --separate-stderr get-lock --owner me web/job 30
   [[ $stderr == *"TLS was refused"* ]]
@@ -196,11 +196,11 @@ for second in "web/other", "db/job":
   shown web1
   sed -i "s|^tls_authority .*|tls_authority $PLACE/stranger-ca.pem|" "$PLACE/conf/options"
   run -77 --separate-stderr get-lock --owner me web/job 30
-  [[ $stderr == *"its certificate is not believed"* ]]
+  [[ $stderr == *"its certificate is not trusted"* ]]
   shown web1
   configured "tls://localhost:$port"
   run -77 --separate-stderr get-lock --owner me web/job 30
-  [[ $stderr == *"its certificate is not believed"* ]]
+  [[ $stderr == *"its certificate is not trusted"* ]]
   run -125 --separate-stderr dex-lock run --try web/job -- touch "$PLACE/ran"
   [ ! -e "$PLACE/ran" ]
 }
@@ -255,16 +255,16 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
 
 @test "where io_uring is refused the connections go by epoll, unless that is not wanted" {
   beside a "$BATS_TEST_DIRNAME/without-uring" dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock"
-  eventually grep -q "^dex-lock: connections go by epoll: there is no io_uring: Operation not permitted" "$PLACE/a.err"
+  eventually grep -q "^dex-lock: using epoll for connections, because io_uring is not available: Operation not permitted" "$PLACE/a.err"
   configured "unix:$PLACE/a.sock"
   get-lock job 30
   release-lock job
   run -78 --separate-stderr "$BATS_TEST_DIRNAME/without-uring" dex-lock serve --io uring --store "$PLACE/store-b" \
     --listen "unix:$PLACE/b.sock"
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"there is no io_uring for this server: Operation not permitted"* ]]
+  [[ $stderr == *"io_uring is not available: Operation not permitted"* ]]
   beside c dex-lock serve --io epoll --store "$PLACE/store-c" --listen "unix:$PLACE/c.sock"
-  eventually grep -qx "dex-lock: connections go by epoll" "$PLACE/c.err"
+  eventually grep -qx "dex-lock: using epoll for connections" "$PLACE/c.err"
 }
 
 @test "of servers that start at once on the socket of a killed one, one has it" {
@@ -282,7 +282,7 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
       running=$((running + 1))
     else
       [ "$(status_of "$name")" -eq 78 ]
-      grep -q 'another server has it' "$name.err"
+      grep -q 'another server is using this socket' "$name.err"
     fi
   done
   [ "$running" -eq 1 ]

@@ -83,7 +83,7 @@ serve_with_files() {
 
 @test "the limit of open files is raised as far as it may be, and one too low for the connections is told" {
   serve_with_files -Sn 40 a
-  [[ $(<"$PLACE/a.err") != *"files may be open"* ]]
+  [[ $(<"$PLACE/a.err") != *"open files is too low"* ]]
   python3 -c '
 import socket, sys
 all = [socket.socket(socket.AF_UNIX) for _ in range(90)]
@@ -92,7 +92,7 @@ for s in all:
 for s in all:
     assert s.recv(9) == b"dex-lock "' "$PLACE/a.sock"
   serve_with_files -n 60 b
-  grep -q 'at most 60 files may be open here' "$PLACE/b.err"
+  grep -q 'the limit of 60 open files is too low' "$PLACE/b.err"
 }
 
 @test "what comes in together is made durable together" {
@@ -130,7 +130,7 @@ import socket, sys
 s = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); s.settimeout(60)
 assert s.recv(1) == b""
 END
-  grep -q 'handshake takes too long' a.err
+  grep -q 'handshake timed out' a.err
 }
 
 @test "who watches a lock hears of each change that concerns it, and of nothing once it has ended that" {

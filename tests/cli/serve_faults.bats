@@ -259,7 +259,7 @@ END
   echo 'dex-lock files 1' >store-files/format
   run -78 --separate-stderr within 60 dex-lock serve --store "$PLACE/store-files" --listen "unix:$PLACE/a.sock"
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"$PLACE/store-files"*'"dex-lock files 1"'*'"dex-lock lmdb 1"'*"name another directory"* ]]
+  [[ $stderr == *"$PLACE/store-files"*'"dex-lock files 1"'*'"dex-lock lmdb 1"'*"use another directory"* ]]
   [ ! -e a.sock ]
 }
 
@@ -306,7 +306,7 @@ time.sleep(3600)' "$PLACE/a.sock"
   kill -STOP "${PID[b]}" "${PID[c]}"
   run --separate-stderr -124 dex-lock run --wait 1 x -- true
   kill -CONT "${PID[b]}" "${PID[c]}"
-  [[ $stderr == *"not acquired in time; unix:$PLACE/b.sock: no answer yet; unix:$PLACE/c.sock: no answer yet" ]]
+  [[ $stderr == *"not acquired in time"$'\n'"  unix:$PLACE/b.sock: no answer yet"$'\n'"  unix:$PLACE/c.sock: no answer yet" ]]
 }
 
 in_line() {
@@ -384,19 +384,19 @@ refused() {
     shown "$2"
   }
   on old web1
-  refused 77 'its certificate is not believed: certificate has expired; renew it there'
-  grep -q 'our certificate has expired; renew --tls-certificate' old.err
+  refused 77 'its certificate is not trusted: certificate has expired; renew the certificate on that machine'
+  grep -q 'the local certificate has expired; renew --tls-certificate' old.err
   on strange web1
-  refused 77 'its certificate is not believed: *; tls_authority in options must be who has signed it'
+  refused 77 'its certificate is not trusted: *; tls_authority in options must contain the authority that signed it'
   on elsewhere web1
-  refused 77 'its certificate is not believed: it is for another name; lock_servers must name the server as*'
+  refused 77 'its certificate is not trusted: it was issued for a different name; lock_servers must use a name*'
   on server late
-  refused 77 'TLS was refused: our certificate has expired; renew tls_certificate in options'
-  grep -q 'its certificate is not believed: certificate has expired; renew it there' server.err
+  refused 77 'TLS was refused: the local certificate has expired; renew tls_certificate in options'
+  grep -q 'its certificate is not trusted: certificate has expired; renew the certificate on that machine' server.err
   on server intruder
-  refused 77 'TLS was refused: our certificate is of an unknown authority; tls_certificate in options must be*'
+  refused 77 'TLS was refused: the local certificate was signed by an unknown authority; tls_certificate in options must be*'
   on server web1
   init-lock # Forming the group prints a warning, because it has only one server.
-  refused 77 '*the certificate of web1 does not permit the lock job*'
+  refused 77 '*the certificate of web1 does not grant access to lock job*'
   get-lock --owner me web/job 30
 }

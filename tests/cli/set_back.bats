@@ -1,4 +1,4 @@
-# Lock servers that were set back to an earlier state, as by a backup: a host that knows better refuses them.
+# Lock servers that were were rolled back, as by a backup: a host that knows better refuses them.
 
 bats_require_minimum_version 1.5.0
 load place.bash
@@ -37,7 +37,7 @@ restore() {
 is_refused() {
   run --separate-stderr "$@"
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"set back to an earlier state"*"init-lock --new-group"* ]]
+  [[ $stderr == *"were rolled back"*"init-lock --new-group"* ]]
 }
 
 @test "two of three lock servers were restored from a backup: no token is granted once more beside its holder" {

@@ -52,12 +52,12 @@ teardown() {
 @test "calls that count the permits otherwise, or not at all, are told what the holder's option is" {
   get-lock --owner a --of 4 job 30
   run -1 --separate-stderr get-lock --verbose --owner b --of 3 job 30
-  [[ $stderr == *"1 of 4 permits are taken; this call has --of 3 and the holder --of 4, so it gets nothing until "* ]]
-  [[ $stderr == *": use the same option in every call"* ]]
+  [[ $stderr == *"1 of 4 permits are taken; this call uses --of 3 but the holder uses --of 4, so the lock cannot be acquired until "* ]]
+  [[ $stderr == *"; use the same option in every call"* ]]
   run -124 --separate-stderr within 60 dex-lock run --try --shared job -- true
-  [[ $stderr == *"this call has --shared and the holder --of 4"*"use the same option"* ]]
+  [[ $stderr == *"this call uses --shared but the holder uses --of 4"*"use the same option"* ]]
   run -1 --separate-stderr get-lock --verbose --owner b job 30
-  [[ $stderr == *"this call has no --of and the holder --of 4"* ]]
+  [[ $stderr == *"this call uses no --of but the holder uses --of 4"* ]]
   run -1 --separate-stderr get-lock --verbose --owner b --permits 4 --of 4 job 30
   [[ $stderr != *"this call"* ]]
 }

@@ -152,7 +152,7 @@ has_ended() {
   resume_stopped
   [ "$(status_of stopped)" -eq 121 ]
   [ ! -e ran ]
-  grep -q 'lost before the command was started' said
+  grep -q 'is lost; the command was not started' said
   eventually get-lock --owner b x 30
 }
 

@@ -32,9 +32,9 @@ waits() {
   eventually waits_not job
   beside waiter dex-lock run job -- true
   eventually waits job
-  run -0 "$on_terminal" "waits: " key:q dex-lock top
+  run -0 "$on_terminal" "waiting: " key:q dex-lock top
   ended_well 0
-  [[ $output == *"1 of 1 lock servers reachable: a majority"*"up, votes"*"job "*"sleep"* ]]
+  [[ $output == *"1 of 1 lock servers reachable: a majority"*"up, voting"*"job "*"sleep"* ]]
   [[ $output == *$'\e[1m'* ]]
   [[ $output != *"└"* ]]
 }
@@ -62,7 +62,7 @@ waits_not() {
   eventually waits_not job
   beside waiter dex-lock run job -- true
   eventually waits job
-  NO_COLOR=1 run -0 "$on_terminal" "waits: " key:q dex-lock top
+  NO_COLOR=1 run -0 "$on_terminal" "waiting: " key:q dex-lock top
   ended_well 0
   run -1 grep -q $'\e\\[[0-9]*m' <<<"$output"
   LANG=C.UTF-8 run -0 "$on_terminal" "└ " key:q dex-lock top
@@ -99,8 +99,8 @@ waits_not() {
   run -64 --separate-stderr dex-lock top
   [ -z "$output" ]
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"no terminal"* ]]
-  TERM=dumb run -0 "$on_terminal" "no terminal" nothing dex-lock top
+  [[ $stderr == *"not a terminal"* ]]
+  TERM=dumb run -0 "$on_terminal" "not a terminal" nothing dex-lock top
   [[ $output == *"status 64, terminal restored"* ]]
   run -64 dex-lock top x
   run -64 dex-lock top --json

@@ -32,14 +32,14 @@ as_other() {
 
 @test "users of one machine: each has locks of its own, and run --verbose and status say so" {
   run -0 --separate-stderr dex-lock run --verbose job -- true
-  [[ $stderr == *"the locks are those of user $(id -un) alone, on this machine"* ]]
+  [[ $stderr == *"locks are shared with only user $(id -un) on this machine"* ]]
   run -0 --separate-stderr dex-lock run job -- true
   [ -z "$stderr" ]
   run -0 dex-lock status
-  [[ $output == *"user $(id -un) alone, on this machine"* ]]
+  [[ $output == *"only user $(id -un) on this machine"* ]]
   one_store
   run -0 --separate-stderr dex-lock run --verbose job -- true
-  [[ $stderr == *"the locks are those of all who use dir:$PLACE/store"* ]]
+  [[ $stderr == *"locks are shared with all clients of dir:$PLACE/store"* ]]
 }
 
 @test "users of one machine share the locks of a directory that was made for their group" {
@@ -67,7 +67,7 @@ as_other() {
   echo 's1 s2 s3' >home/.config/dex-lock/lock_servers.txt
   run -78 --separate-stderr get-lock job
   [ "${#stderr_lines[@]}" = 1 ]
-  [[ $stderr == *".config/dex-lock/lock_servers.txt"*"call it lock_servers"* ]]
+  [[ $stderr == *".config/dex-lock/lock_servers.txt"*"rename it to lock_servers"* ]]
   mv home/.config/dex-lock/lock_servers.txt home/.config/dexlock/lock_servers
   run -125 --separate-stderr dex-lock run job -- true
   [[ $stderr == *".config/dexlock/lock_servers"*"move it to"*".config/dex-lock"* ]]

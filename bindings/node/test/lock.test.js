@@ -118,7 +118,7 @@ test("is renewed, also while the program is busy", async () => {
       assert.ok(lock.remaining() < 6000);
       await sleep(50);
     }
-    assert.throws(() => lock.check(6000), {name: "Lost", message: /^only \d+ ms are left/});
+    assert.throws(() => lock.check(6000), {name: "Lost", message: /^the lease on the lock \S+ has only \d+ ms left/});
     const busyUntil = performance.now() + 7000;
     while (performance.now() < busyUntil); // nothing is heard of renewals
     assert.equal(lock.remaining(), 0);
@@ -147,7 +147,7 @@ test("a killed agent is a loss at once, and the next lock has another", async ()
   const lock = await dexlock.lock("k", {timeout: 3_600_000});
   const waiting = dexlock.lock("k");
   signalAgent("SIGKILL");
-  await Promise.all([lossOf(lock), assert.rejects(waiting, /agent has ended/)]);
+  await Promise.all([lossOf(lock), assert.rejects(waiting, /agent has exited/)]);
   await assert.rejects(lock.release(), dexlock.Lost);
   await dexlock.withLock("y", {}, (next) => next.check());
 });

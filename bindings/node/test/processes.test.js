@@ -28,7 +28,7 @@ test("a program goes on while it holds a lock", async () => {
     lock.signal.addEventListener("abort", () => console.log(lock.signal.reason.message));
   `);
   process.kill(Number(await program.said()), "SIGKILL");
-  assert.match(await program.said(), /^the lock x is lost: dex-lock agent has ended/);
+  assert.match(await program.said(), /^the lock x is lost: dex-lock agent has exited/);
   assert.deepEqual(await once(program, "exit"), [0, null]);
   await eventually(() => isFree("x"));
 });
@@ -85,7 +85,7 @@ test("a dex-lock that speaks another protocol is refused", async () => {
   const program = startNode(`
     await dexlock.lock("x").catch((error) => console.log(error.message));
   `, {PATH: folder});
-  assert.match(await program.said(), /speaks protocol 2, and this package 1/);
+  assert.match(await program.said(), /uses protocol 2, not 1/);
 });
 
 test("the example works with the package as it is installed", async () => {
