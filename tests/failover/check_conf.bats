@@ -20,7 +20,7 @@ refused() {
   printf '#!/bin/sh\r\nexit 1\r\n' | script
   refused "conf/failover/web cannot run because it has Windows line endings; convert it with sed -i 's/\r\$//' "
   run -78 dex-lock failover run web
-  eval "${output##*run: }"
+  eval "${output##*convert it with }"
   run -0 dex-lock failover check-conf web
   printf '#!/nowhere/sh\n' | script
   refused 'its #! line names /nowhere/sh, which does not exist'
