@@ -1,4 +1,5 @@
-# docs/compare.md: each test that it names exists; and what no other file tests of that.
+# Checks that the tests named in docs/compare.md and docs/internals/verification.md exist, and covers
+# the situations from docs/compare.md that no other file tests.
 
 bats_require_minimum_version 1.5.0
 load place.bash
@@ -13,18 +14,27 @@ teardown() {
   place_teardown
 }
 
-@test "each test that docs/compare.md names exists, and each row names one" {
-  local file title
-  # In the last column: `FILE`: TITLE
-  sed -nE 's/^\|.*\| `([a-z0-9_]+)`: (.*) \|$/\1\t\2/p' "$TOP/docs/compare.md" >"$PLACE/named"
+# Checks that every numbered table row of PAGE names a test that exists.
+check_named_tests() {
+  local page=$TOP/$1 file title
+  # The last column has the form `FILE`: TITLE.
+  sed -nE 's/^\|.*\| `([a-z0-9_]+)`: (.*) \|$/\1\t\2/p' "$page" >"$PLACE/named"
   [ "$(wc -l <"$PLACE/named")" -ge 20 ]
-  [ "$(wc -l <"$PLACE/named")" = "$(grep -cE '^\| [0-9]+ \|' "$TOP/docs/compare.md")" ]
+  [ "$(wc -l <"$PLACE/named")" = "$(grep -cE '^\| [0-9]+ \|' "$page")" ]
   while IFS=$'\t' read -r file title; do
     grep -qxF "@test \"$title\" {" "$TOP"/tests/*/"$file".bats || {
       echo "no test \"$title\" in $file.bats"
       return 1
     }
   done <"$PLACE/named"
+}
+
+@test "each row of docs/compare.md names a test that exists" {
+  check_named_tests docs/compare.md
+}
+
+@test "each row of docs/internals/verification.md names a test that exists" {
+  check_named_tests docs/internals/verification.md
 }
 
 @test "a run under a run of the same lock is another one and finds it busy" {
