@@ -18,6 +18,7 @@ teardown() {
 check_named_tests() {
   local page=$TOP/$1 file title
   # The last column has the form `FILE`: TITLE.
+  # shellcheck disable=SC2016
   sed -nE 's/^\|.*\| `([a-z0-9_]+)`: (.*) \|$/\1\t\2/p' "$page" >"$PLACE/named"
   [ "$(wc -l <"$PLACE/named")" -ge 20 ]
   [ "$(wc -l <"$PLACE/named")" = "$(grep -cE '^\| [0-9]+ \|' "$page")" ]
