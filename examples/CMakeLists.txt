@@ -1,6 +1,6 @@
-# The examples as a program of yours would be built, against an installed dex-lock:
+# Builds the examples in the same way as you would build your own program. To use an installed dex-lock:
 #   cmake -S examples -B B -DCMAKE_PREFIX_PATH=P && cmake --build B
-# or with dex-lock as a part of the build, from a git repository:
+# To fetch dex-lock from a git repository and build it as part of this project:
 #   cmake -S examples -B B -DDEXLOCK_GIT=URL && cmake --build B
 cmake_minimum_required(VERSION 3.25)
 project(dex-lock-examples LANGUAGES CXX)
@@ -11,7 +11,7 @@ if(DEXLOCK_GIT)
 else()
   find_package(dexlock 0.1 REQUIRED)
 endif()
-find_package(Boost 1.74 REQUIRED)  # for awaitable alone
+find_package(Boost 1.74 REQUIRED)  # only awaitable.cpp needs Boost
 
 foreach(example cron_job worker semaphore election awaitable)
   add_executable(${example} ${example}.cpp)

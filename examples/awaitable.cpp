@@ -1,4 +1,4 @@
-// Waiting for locks in coroutines of Boost.Asio, none of which blocks the thread.
+// Waits for locks in Boost.Asio coroutines without blocking the thread.
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -29,7 +29,7 @@ net::awaitable<void> example() {
   }
   std::cout << "held with token " << (*lease)->token() << '\n';
 
-  // Whoever waits may be cancelled: here by a timer that is over first.
+  // A wait can be canceled. Here, a timer expires first and cancels it.
   const auto second =
       co_await (dexlock::asio::acquire(options, net::use_awaitable) || pause(milliseconds(100)));
   std::cout << (second.index() == 1 ? "the second one gave up\n" : "two holders!\n");

@@ -1,5 +1,5 @@
-// A job that cron starts on many hosts at once, and that one of them does. If a host dies while it
-// does the job, another one does it the next time.
+// A job that cron starts on many hosts at the same time. The host that gets the lock runs it, and
+// the others exit. If that host dies, another host gets the lock the next time cron starts the job.
 #include <dexlock/lease.hpp>
 #include <iostream>
 

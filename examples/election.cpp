@@ -1,5 +1,5 @@
-// One leader among many: `election lead ADDRESS` leads until its input ends, once it is its turn;
-// `election watch` prints who leads until its input ends.
+// Elects one leader among several processes. `election lead ADDRESS` waits to become the leader,
+// and `election watch` prints the current leader. Both run until their standard input is closed.
 #include <dexlock/election.hpp>
 #include <iostream>
 #include <limits>

@@ -1,5 +1,5 @@
-// At most four at once, on all hosts together: takes one of four permits for the time of a
-// download.
+// Limits downloads to four at a time across all hosts. Each download holds one of the lock's four
+// permits while it runs.
 #include <dexlock/lease.hpp>
 #include <iostream>
 

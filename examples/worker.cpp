@@ -1,4 +1,4 @@
-// Works for as long as it holds the lock, and stops before anybody else may start.
+// A worker that runs while it holds the lock, and stops before another client can acquire it.
 #include <chrono>
 #include <dexlock/lease.hpp>
 #include <iostream>
@@ -11,7 +11,7 @@ int main() {
   const auto lease = dexlock::Lease::acquire({
       .name = "mail-queue",
       .timeout = seconds(30),
-      .stop_timeout = seconds(5),  // what a step may take that has begun
+      .stop_timeout = seconds(5),  // time to finish the current step
       .on_wait =
           [](const dexlock::Waiting& waiting) { std::cerr << "waiting: " << waiting.why << '\n'; },
       .on_lost = [](const std::string& why) { std::cerr << "lost: " << why << '\n'; },

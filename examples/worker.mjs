@@ -1,10 +1,10 @@
-// Works through rows under a lock: one host at a time, and never a moment longer than it has the lock.
+// Processes rows on one host at a time, and checks before each row that the lock is still held.
 //
-// With dexlock from bindings/node: npm install PATH/bindings/node && node worker.mjs
+// To install the dexlock package and run this example: npm install PATH/bindings/node && node worker.mjs
 
 import * as dexlock from "dexlock";
 
-/** Something that takes up to a second. It should refuse a token lower than the last it has seen. */
+/** Stands in for a write that takes up to a second. Real storage should reject outdated tokens. */
 async function store(row, token, signal) {
   signal.throwIfAborted();
   console.log(row, "with token", token);

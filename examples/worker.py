@@ -1,13 +1,13 @@
-"""Works through rows under a lock: one host at a time, and never a moment longer than it has the lock.
+"""Processes rows on one host at a time, and checks before each row that the lock is still held.
 
-With dexlock from bindings/python: python3 worker.py
+Install the dexlock package from bindings/python, then run: python3 worker.py
 """
 
 import dexlock
 
 
 def store(row: str, token: int) -> None:
-    """Something that takes up to a second. It should refuse a token lower than the last it has seen."""
+    """Stands in for a write that takes up to a second. Real storage should reject outdated tokens."""
     print(row, "with token", token)
 
 
