@@ -35,7 +35,7 @@ within() {
   ctl put /dex-lock/v1/group "$version $incarnation 0123456789abcdef $rest"
   run -78 --separate-stderr within 60 get-lock y
   [[ $stderr == *"its locks were created in cluster 0123456789abcdef"* ]]
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ]
   # Whoever has a lock there has it until its lease ends, and is told.
   run -0 --separate-stderr within 60 get-lock x 5
   echo "$stderr"
@@ -143,7 +143,7 @@ restore_snapshot() {
   [ "$status" -eq 121 ]
   run -78 --separate-stderr within 60 get-lock new
   [[ $stderr == *"was restored from a snapshot (it is at revision "*", but was previously at "* ]]
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ]
   # What docs/etcd.md says to do then.
   ctl del --prefix /dex-lock/v1/
   echo "etcd_prefix /dex-lock/after-restore/" >"$DEXLOCK_CONF/options"
@@ -188,7 +188,7 @@ restore_snapshot() {
   ln -s dex-lock "$BATS_TEST_TMPDIR/bin/get-lock"
   run -78 --separate-stderr "$BATS_TEST_TMPDIR/bin/get-lock" x
   [[ $stderr == *"libdexlock_etcd.so was not found"*"; install the package dex-lock-etcd"* ]]
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ]
   run -125 "$BATS_TEST_TMPDIR/bin/dex-lock" run x -- true
 }
 
@@ -198,7 +198,7 @@ restore_snapshot() {
   eventually 60 healthy_or_full
   run -1 --separate-stderr within 60 get-lock y
   [[ $stderr == *"out of space"*"compact and defragment etcd, then disarm"* ]]
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ]
   run -1 within 60 dex-lock status
   [[ $output == *"out of space"* ]]
   etcd_start_all_anew http
@@ -243,11 +243,11 @@ with_tls() {
   echo "$stderr"
   [ "$status" -eq 77 ]
   [[ $stderr == *"check the client and server certificates"* ]]
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ]
   printf '%s\n' "tls_authority authority.pem" "tls_certificate stranger.pem" "tls_key stranger.key" >options
   run -1 --separate-stderr within 60 get-lock y
   [[ $stderr == *"or none accepts this client's certificate"* ]]
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ]
 }
 
 @test "with TLS: an authority that another one has signed is enough, and a key with a passphrase is explained" {

@@ -85,7 +85,7 @@ teardown() { cluster_teardown; }
   run -64 dex-lock failover stop
   [[ "$output" == *"wrong number of arguments; use dex-lock failover stop PACKAGE"* ]]
   run -64 dex-lock failover mantenance web on
-  [[ "$output" == *'unknown action mantenance; did you mean `maintenance`?'* ]]
+  [[ "$output" == *'unknown action mantenance (see dex-lock failover --help); did you mean `maintenance`?'* ]]
 }
 
 @test "hosts and packages that are gone for good are forgotten on request" {
