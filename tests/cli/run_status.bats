@@ -102,7 +102,8 @@ END
   mkdir conf
   echo 'a b c' >conf/lock_servers
   beside waiter env DEXLOCK_CONF="$PLACE/conf" DEXLOCK_SSH=false dex-lock run --verbose x -- touch ran
-  eventually grep -q 'waiting: .*lock server b' waiter.err
+  eventually grep -q '^  lock server b: ' waiter.err
+  grep -q '^dex-lock: waiting: the lock servers have not formed a group yet' waiter.err
   runs waiter
   [ ! -e ran ]
 }
@@ -164,7 +165,8 @@ END
 @test "a log is told once that no majority answers" {
   configured "unix:$PLACE/nobody.sock"
   beside job dex-lock run x -- true
-  eventually grep -q '^dex-lock: waiting: .*0 of 1 lock servers reachable' job.err
+  eventually grep -q '0 of 1 lock servers reachable' job.err
+  [[ $(<job.err) == "dex-lock: waiting: "*"0 of 1 lock servers reachable"* ]]
   [ "$(grep -c waiting job.err)" -eq 1 ]
 }
 

@@ -166,7 +166,8 @@ END
     ((taken += 1, taken < 2000))
   done
   grep -q 'No space left' said
-  [ "$(wc -l <said)" -eq 1 ]
+  [ "$(wc -l <said)" -eq 2 ] # a summary, then an indented line for the server
+  grep -q '^  .*No space left' said
   ((taken > 0))
   # What is full may be the volatile table alone, which a fast ballot does not need.
   until run --separate-stderr dex-lock run --try "fresh/$((fresh += 1))" -- true && ((status != 0)); do
@@ -352,15 +353,16 @@ s = socket.create_connection(("127.0.0.1", 7411)); s.recv(100); print("in", flus
   PATIENCE=240 eventually vanished
 }
 
-# refused STATUS WHAT: get-lock ends so, in one line that names the server, WHAT and what to do.
+# refused STATUS WHAT: get-lock exits with STATUS and prints one message that names the server, WHAT and what to do.
 refused() {
   run "-$1" --separate-stderr get-lock --owner me job 30
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ] # a summary, then an indented line for the server
+  [[ ${stderr_lines[1]} == "  tls://127.0.0.1:$port: "* ]]
   # shellcheck disable=SC2254
   [[ $stderr == *"tls://127.0.0.1:$port: "$2 ]]
 }
 
-@test "a certificate that does not fit ends with 77 and one line: which server, why, and what to do" {
+@test "a certificate that does not fit ends with 77 and one message: which server, why, and what to do" {
   local name
   authority ca
   authority stranger-ca
