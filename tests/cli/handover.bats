@@ -67,7 +67,7 @@ waits() {
   for to in '' ' '; do
     run --separate-stderr -64 dex-lock handover --owner me job --to "$to"
     [ "${#stderr_lines[@]}" -eq 1 ]
-    [[ $stderr == *"--to is empty"*"omit --to"* ]]
+    [[ $stderr == *"--to is empty"*" or omit "@(it|--to)* ]]
   done
   [ "$(get-lock --owner me --print-token job 600)" -eq 1 ]
 }

@@ -125,7 +125,7 @@ END
   judge journal
 }
 
-@test "another hold, wrong words and the same servers are refused in one line" {
+@test "another hold, wrong words and the same servers are refused in one message" {
   dex-lock freeze --note disks job
   run -1 --separate-stderr dex-lock migrate --to new job
   [[ $stderr == *"on the old lock servers it is on hold: disks" ]]
@@ -140,7 +140,8 @@ END
   [ "${#stderr_lines[@]}" -eq 1 ]
   echo "unix:$PLACE/nobody" >new/lock_servers
   run -1 --separate-stderr within 60 dex-lock migrate --to new job
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 2 ] # One message, with an indented line for the server.
+  [[ ${stderr_lines[1]} == "  unix:$PLACE/nobody: cannot be reached"* ]]
 }
 
 @test "a move may be given up, the old side first" {
