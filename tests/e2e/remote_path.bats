@@ -85,7 +85,7 @@ refused() {
   get-lock x
   with_path '"locks # the place"' old get-lock x
   run --separate-stderr with_path 'locks # the place' new get-lock x
-  refused "'./locks'" "'./locks # the place'" "end what uses the locks"
+  refused "'./locks'" "'./locks # the place'" "stop all jobs that use the locks"
   for server in 1 2 3; do
     rm -r "$(server_home "$server")/locks # the place"
   done
