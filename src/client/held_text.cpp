@@ -25,7 +25,7 @@ Mode mode_of(Sharing::Mode mode) {
 std::string option_text(const Sharing& sharing) {
   switch (sharing.mode) {
     case Sharing::Mode::exclusive:
-      return "no --of";
+      return "an exclusive lock";
     case Sharing::Mode::shared:
       return "--shared";
     case Sharing::Mode::permits:

@@ -22,11 +22,12 @@ JobDone job_of(const DoneJob& done) {
 
 std::string done_text(const DoneJob& done) {
   if (done.token.value == 0) {
-    return done.key + " is done; details are kept only for the latest " +
+    return done.key + " was already done; details are kept only for the latest " +
            std::to_string(kDoneJobsMax) + " jobs";
   }
-  return done.key + " is done: by " + done.who + ", token " + std::to_string(done.token.value) +
-         ", at " + moment_text(std::chrono::milliseconds(done.at));
+  return done.key + " was already done by " + done.who + ", token " +
+         std::to_string(done.token.value) + ", at " +
+         moment_text(std::chrono::milliseconds(done.at));
 }
 
 std::string wanted_text(const Record& record, FencingToken token) {

@@ -48,7 +48,7 @@ waiting_or_ended() {
   # shellcheck disable=SC2154  # run sets it
   [ "$output$stderr" = "" ]
   run -9 dex-lock run --verbose --once v42 --done-exit-code 9 migrate -- echo again
-  [[ $output == *"v42 is done: by "*"sh, token "*", at 2"* ]]
+  [[ $output == *"v42 was already done by "*"sh, token "*", at 2"* ]]
   [ "$(dex-lock run --once v43 migrate -- echo next)" = next ]
 }
 

@@ -207,3 +207,9 @@ END
   env --default-signal=INT dex-lock run x -- leaves_one
   eventually test -e ran
 }
+
+@test "on a terminal, the reason for waiting stays on one line during an outage" {
+  configured "unix:$PLACE/a.sock unix:$PLACE/b.sock unix:$PLACE/c.sock"
+  TERM=xterm run -0 "$BATS_TEST_DIRNAME/on-terminal" --size 24x400 "b.sock" signal:TERM dex-lock run job -- true
+  [[ ${lines[0]} == *"waiting"*"a.sock"*"b.sock"* ]]
+}

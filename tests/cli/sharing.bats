@@ -57,7 +57,7 @@ teardown() {
   run -124 --separate-stderr within 60 dex-lock run --try --shared job -- true
   [[ $stderr == *"this call uses --shared but the holder uses --of 4"*"use the same option"* ]]
   run -1 --separate-stderr get-lock --verbose --owner b job 30
-  [[ $stderr == *"this call uses no --of but the holder uses --of 4"* ]]
+  [[ $stderr == *"this call uses an exclusive lock but the holder uses --of 4"* ]]
   run -1 --separate-stderr get-lock --verbose --owner b --permits 4 --of 4 job 30
   [[ $stderr != *"this call"* ]]
 }

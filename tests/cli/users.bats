@@ -32,14 +32,14 @@ as_other() {
 
 @test "users of one machine: each has locks of its own, and run --verbose and status say so" {
   run -0 --separate-stderr dex-lock run --verbose job -- true
-  [[ $stderr == *"locks are shared with only user $(id -un) on this machine"* ]]
+  [[ $stderr == *"lock scope: only user $(id -un) on this machine"* ]]
   run -0 --separate-stderr dex-lock run job -- true
   [ -z "$stderr" ]
   run -0 dex-lock status
   [[ $output == *"only user $(id -un) on this machine"* ]]
   one_store
   run -0 --separate-stderr dex-lock run --verbose job -- true
-  [[ $stderr == *"locks are shared with all clients of dir:$PLACE/store"* ]]
+  [[ $stderr == *"lock scope: all clients of dir:$PLACE/store"* ]]
 }
 
 @test "users of one machine share the locks of a directory that was made for their group" {

@@ -38,7 +38,7 @@ ends_with() {
   touch "$BATS_TEST_TMPDIR/enough"
   ends_with m 0
   ends_with n 0
-  says n 'v42 is done: by'
+  says n 'v42 was already done by'
   run ! says n twice
   run -0 dex-lock once x v42
 }

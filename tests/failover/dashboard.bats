@@ -82,6 +82,15 @@ change() {
   [ "$(get /api/status.json -o /dev/null -w '%{content_type}')" = application/json ]
 }
 
+@test "a dashboard that starts before the group is formed notices the group" {
+  serve fresh --listen "unix:$PLACE/fresh.sock"
+  echo "unix:$PLACE/fresh.sock" >"$PLACE/conf/lock_servers"
+  on_host fresh dashboard
+  eventually shows 'no group yet'
+  on_host other dex-lock run job -- true
+  eventually shows '1 of 1 lock servers reachable: a majority'
+}
+
 @test "what is hostile is shown as text" {
   package web
   echo 'echo "<img src=x onerror=alert(1)>" >&2; exit 9' >start-of-web-on-a

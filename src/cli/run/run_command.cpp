@@ -463,7 +463,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   }
   if (options.verbose) {
     if (const auto scope = lock_scope()) {
-      complain_at_once("locks are shared with " + *scope);
+      complain_at_once("lock scope: " + *scope);
     }
   }
   if (LockName::parse(options.lease.name)) {  // a name that is refused leaves nothing behind

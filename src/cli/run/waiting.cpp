@@ -33,15 +33,17 @@ constexpr std::chrono::seconds kSilentWait{1};     // the next in line mostly ha
 constexpr std::chrono::seconds kSilentOutage{10};  // a restart of a lock server is no news
 
 std::string text_of(const Waiting& waiting) {
-  std::string text = waiting.why;
+  // The counts belong on the first line, before the lines about single servers.
+  const auto details = std::min(waiting.why.find(" | "), waiting.why.size());
+  std::string text = waiting.why.substr(0, details);
   if (waiting.before > 0) {
     text += ", " + std::to_string(waiting.before) + " ahead in the queue";
   }
   if (waiting.answering < waiting.servers) {
-    text += ", " + std::to_string(waiting.answering) + " of " + std::to_string(waiting.servers) +
-            " lock servers reachable";
+    text += " (" + std::to_string(waiting.answering) + " of " + std::to_string(waiting.servers) +
+            " lock servers reachable)";
   }
-  return text;
+  return text + waiting.why.substr(details);
 }
 
 // Says once, in a log, that it waits, when that has lasted.

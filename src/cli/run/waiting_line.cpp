@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "cli/text/complain.hpp"
+#include "cli/text/shown_text.hpp"
 #include "system/duration_text.hpp"
 
 namespace dexlock {
@@ -57,7 +58,7 @@ void WaitingLine::show() {
   }
   const auto waited =
       std::chrono::floor<std::chrono::seconds>(std::chrono::steady_clock::now() - since_);
-  std::string line = complaint(what_ + " (" + duration_text(waited) + "): " + why);
+  std::string line = complaint(what_ + " (" + duration_text(waited) + "): " + shown_message(why));
   line.pop_back();  // its newline
   line = line.substr(0, std::max<std::size_t>(width(), 2) - 1);
   std::fputs((std::string(kTakeBack) + line).c_str(), stderr);

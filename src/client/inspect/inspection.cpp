@@ -82,9 +82,10 @@ void Inspection::start_connecting() {
       server.connected = false;
       server.opened.reset();
     }
-    // It may have greeted in an earlier epoch than the others.
+    // The handshake may predate the current epoch. A dashboard may also predate the group itself.
     const auto& group = assembly_.group();
-    if (server.connected && group && group->epoch.value > 1 && !assembly_.votes(index) &&
+    const bool may_have_joined = memory_ || (group && group->epoch.value > 1);
+    if (server.connected && may_have_joined && !assembly_.votes(index) &&
         now - *server.opened >= kReopen) {
       server.link->close();
       server.connected = false;
