@@ -15,7 +15,7 @@ inline constexpr std::string_view kRunNotes = R"(environment of COMMAND:
   DEXLOCK_HELD  locks that are already held, so that a nested `run` does not wait for them
   DEXLOCK_OUTER_TOKENS  the tokens of the enclosing `run` commands, used by `value` and `ask`
 environment of hooks:
-  DEXLOCK_NAME  hooks receive this and the other variables above, except that `--before` receives only this one (empty with `--any`)
+  DEXLOCK_NAME  as above, like all the others; `--before` gets only this one (empty with `--any`)
   DEXLOCK_NAMES  for `--before`: all requested locks, separated by spaces
   DEXLOCK_PREVIOUS_TOKEN  for `--fence-previous`: token of the holder that did not release the lock
   DEXLOCK_PREVIOUS_HOST  for `--fence-previous`: that holder's host
