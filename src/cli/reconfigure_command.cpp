@@ -150,10 +150,7 @@ void report_damaged_locks(const Reconfigured& done) {
 
 int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
   for (const std::string& trouble : done.troubles) {
-    complain(
-        "one server missed the change, so the new member list is not there yet; run this command "
-        "again when that server is reachable | " +
-        trouble);
+    complain("the change is incomplete; fix this problem and run the command again | " + trouble);
   }
   report_damaged_locks(done);
   return print(json ? plan_json(plan, &done)

@@ -254,7 +254,7 @@ int serve_command(std::span<const std::string> words) {
   notify_manager("READY=1");
   loop.run();
   server->reset();
-  tell_news("stopped: the store is closed");
+  tell_news("ended: the store is closed");
   return status;
 }
 

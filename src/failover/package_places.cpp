@@ -70,8 +70,9 @@ Result<void> check_first_line(const std::string& program) {
   std::string argument;
   words >> interpreter >> argument;
   if (::access(interpreter.c_str(), X_OK) != 0) {
-    return fail(Errc::bad_config, program + ": its #! line names " + interpreter +
-                                      ", which does not exist; install it or correct the line");
+    return fail(Errc::bad_config,
+                program + ": its #! line names " + interpreter +
+                    ", which is missing or not executable; install it or correct the line");
   }
   const bool is_name = !argument.empty() && !argument.starts_with('-') && !argument.contains('=');
   if (path(interpreter).filename() == "env" && is_name && !is_in_path(argument)) {

@@ -26,6 +26,11 @@ void say(const std::string& line) {
   std::string text = "dex-lock: " + line;
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' ' || c == 0x7F; }, ' ');
+  // A log entry stays on one line, even if it lists several servers.
+  constexpr std::string_view kSeparator = " | ";
+  for (auto at = text.find(kSeparator); at != std::string::npos; at = text.find(kSeparator, at)) {
+    text.replace(at, kSeparator.size(), "; ");
+  }
   say_bytes(text + '\n');
 }
 

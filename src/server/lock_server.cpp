@@ -325,7 +325,7 @@ class Server final : public LockServer {
       } else {
         refused("tls");
       }
-      tell("connection closed: " + why->text);
+      tell("connection ended: " + why->text);
     }
     forget(id);
     try_stop();
@@ -400,7 +400,8 @@ class Server final : public LockServer {
     for (const std::string_view key : locks_of(request.line)) {
       if (!options_.permissions->may_use(connection.client, key)) {
         return fmt::format("the certificate of {} does not grant access to lock {}",
-                           connection.client.empty() ? "nobody" : connection.client, key);
+                           connection.client.empty() ? "an unnamed client" : connection.client,
+                           key);
       }
     }
     if (is_about_all_locks(request.line) && !options_.permissions->may_list(connection.client)) {

@@ -173,7 +173,7 @@ Result<fs::path> full_path(const fs::path& given) {
   std::error_code error;
   fs::path path = fs::absolute(given, error).lexically_normal();
   if (given.empty() || error) {
-    return fail(Errc::bad_config, "the store's directory path is empty");
+    return fail(Errc::bad_config, "the store's directory path is empty or cannot be resolved");
   }
   return path.has_filename() ? path : path.parent_path();  // PATH/ is PATH
 }

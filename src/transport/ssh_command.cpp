@@ -40,9 +40,8 @@ Result<void> check_target(const SshTarget& target) {
       whole.starts_with('@')) {
     return fail(
         Errc::bad_config,
-        fmt::format(
-            "lock server '{}' is not a valid host name for ssh; correct it in conf/lock_servers",
-            printable(whole)));
+        fmt::format("lock server '{}' is not a valid host name for ssh; correct it in lock_servers",
+                    printable(whole)));
   }
   if (target.port && (*target.port < 1 || *target.port > kPortMax)) {
     return fail(Errc::bad_config,
@@ -106,7 +105,7 @@ constexpr Row kRows[] = {
     {{"Too many authentication failures"},
      Errc::bad_config,
      "it refused the login: too many keys were offered",
-     "select one key with `-o IdentitiesOnly=yes -i KEYFILE` in conf/sshopt"},
+     "select one key with `-o IdentitiesOnly=yes -i KEYFILE` in the sshopt file"},
     {{"Permission denied ("},
      Errc::bad_config,
      "it refused the login",
@@ -119,20 +118,20 @@ constexpr Row kRows[] = {
     {{"Could not resolve hostname"},
      Errc::bad_config,
      "its host name cannot be resolved",
-     "correct it in conf/lock_servers, or add it to DNS, /etc/hosts or ~/.ssh/config"},
+     "correct it in lock_servers, or add it to DNS, /etc/hosts or ~/.ssh/config"},
     {{"Cannot execute command-line and remote command"},
      Errc::bad_config,
      "the ssh configuration sets RemoteCommand for this host",
-     "add `-o RemoteCommand=none` to conf/sshopt"},
+     "add `-o RemoteCommand=none` to the sshopt file"},
     {{"onfiguration option", "unknown option", "usage: ssh", "Bad owner or permissions on",
       "command-line line "},
      Errc::bad_config,
      "ssh rejected its options",
-     "correct conf/sshopt or ~/.ssh/config"},
+     "correct the sshopt file or ~/.ssh/config"},
     {{"Unable to negotiate"},
      Errc::bad_config,
      "the server and the local ssh client have no algorithm in common",
-     "upgrade the older of the two, or enable an algorithm with -o in conf/sshopt"},
+     "upgrade the older of the two, or enable an algorithm with -o in the sshopt file"},
     {{"Connection refused"},
      Errc::no_quorum,
      "no ssh server accepts connections on port {port}",
@@ -217,8 +216,9 @@ std::optional<Error> explain_own_failure(const SshTarget& target, std::string_vi
                                          std::string_view text) {
   constexpr std::string_view kNoKey = "Identity file ";
   if (text.contains("Permission denied (") && text.contains(kNoKey)) {
-    return Error{Errc::bad_config, fmt::format("{}: it refused the login{}; correct conf/sshopt",
-                                               server, in_brackets(last_line(text, kNoKey)))};
+    return Error{Errc::bad_config,
+                 fmt::format("{}: it refused the login{}; correct the sshopt file", server,
+                             in_brackets(last_line(text, kNoKey)))};
   }
   for (const Row& row : kRows) {
     for (const std::string_view needle : row.texts) {
@@ -254,8 +254,9 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
         continue;
       }
       if (word[letter] != 'o' && word.substr(letter + 1).starts_with(' ')) {
-        return bad_sshopt(
-            word, "which quotes an option and its value as one argument, although ssh needs two");
+        return bad_sshopt(word,
+                          "which quotes an option and its value as one argument, although ssh "
+                          "needs two (write them without quotes)");
       }
       if (letter + 1 == word.size() && ++i == sshopt.size()) {
         return bad_sshopt(word, "an option that is missing its value");

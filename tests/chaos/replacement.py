@@ -276,4 +276,4 @@ class Operator:
         call["status"], call["to"] = process.returncode, now()
         if "done: " in call["said"]:
             self.usual = time.monotonic() - planned
-        return call["status"] == 0 and "not there yet" not in call["said"]
+        return call["status"] == 0 and "the change is incomplete" not in call["said"]

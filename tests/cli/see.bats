@@ -159,9 +159,9 @@ held_on() {
 
 lapsed_in_words() {
   run -0 fields dex-lock list
-  [[ $output == "job lapsed 1 "*"(no heartbeat for "*" s, may be taken over)" ]]
+  [[ $output == "job lapsed 1 "*"(no sign of life for "*" s, may be taken over)" ]]
   run -0 show-lock job
-  [[ $output == *"  token 1: no heartbeat for "*" s, may be taken over" ]]
+  [[ $output == *"  token 1: no sign of life for "*" s, may be taken over" ]]
 }
 
 # A heartbeat, so that its age is known at the first look.

@@ -62,7 +62,7 @@ teardown() {
     [ "$(status_of a)" -eq 0 ]
     diff - <(tail -n 2 a.err) <<END
 dex-lock: stopping: received SIG$signal; finishing pending requests
-dex-lock: stopped: the store is closed
+dex-lock: ended: the store is closed
 END
   done
   beside a dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock" -q

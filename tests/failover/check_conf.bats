@@ -23,7 +23,7 @@ refused() {
   eval "${output##*convert it with }"
   run -0 dex-lock failover check-conf web
   printf '#!/nowhere/sh\n' | script
-  refused 'its #! line names /nowhere/sh, which does not exist'
+  refused 'its #! line names /nowhere/sh, which is missing or not executable'
   printf '#!/usr/bin/env no-such-shell\n' | script
   refused 'its #! line names no-such-shell, which is not in PATH'
 }

@@ -87,7 +87,7 @@ next_token() {
   podman stop --time "$PATIENCE" server-1
   [ "$(podman inspect --format '{{.State.ExitCode}}' server-1)" = 0 ]
   run -0 podman logs server-1
-  [[ $output == *"stopped: the store is closed"* ]]
+  [[ $output == *"ended: the store is closed"* ]]
   [ "$(next_token)" = 2 ]
   podman start server-1
   podman stop --time "$PATIENCE" server-2

@@ -171,7 +171,7 @@ TEST(ExplainSshEnd, KnowsTheFailuresOfSsh) {
        "closed the connection"},
       {"Connection to alpha closed by remote host.\r\n", Errc::no_quorum, "closed the connection"},
       {"command-line: line 0: Bad configuration option: foo\r\n", Errc::bad_config,
-       "correct conf/sshopt"},
+       "correct the sshopt file"},
       {"Unable to negotiate with 10.0.0.1 port 22: no matching host key type found.\r\n",
        Errc::bad_config, "no algorithm in common"},
       {"Cannot execute command-line and remote command.\r\n", Errc::bad_config,

@@ -346,7 +346,7 @@ TEST_F(SshErrors, TellASilentServer) {
 TEST_F(SshErrors, TellABadOption) {
   const Sshd& sshd = Sshd::instance();
   expect(target(sshd.port()), {"-F", "/dev/null", "-o", "NoSuchOption=1"}, Errc::bad_config,
-         "correct conf/sshopt");
+         "correct the sshopt file");
 }
 
 TEST_F(SshErrors, TellARemoteCommandInTheConfiguration) {

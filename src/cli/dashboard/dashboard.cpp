@@ -241,7 +241,7 @@ void Dashboard::make_change(std::function<Result<void>()> change, const std::str
                         answer = std::move(answer)]() mutable {
     const auto done = change();
     options_.on_news(what + ", requested from the dashboard" +
-                     (done ? "" : ": " + done.error().text));
+                     (done ? "" : ": " + shown_message(done.error().text)));
     asio::post(loop_, [this, alive, done, answer = std::move(answer)] {
       if (!*alive) {
         return;

@@ -254,8 +254,9 @@ class Holding {
       return status;
     }
     if (const auto recorded = lease_.fenced(options_.lease.timeout); !recorded) {
-      complain_at_once("cannot record that the previous holder was fenced: " +
-                       recorded.error().text + "; the command was not started");
+      complain_at_once(
+          "cannot record that the previous holder was fenced, so the command was not started: " +
+          recorded.error().text);
       return give_up(exit_with(ExitStatus::failed));
     }
     return std::nullopt;

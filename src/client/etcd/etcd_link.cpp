@@ -347,10 +347,10 @@ class EtcdLink final : public Link {
         same += known ? 1 : 0;
       }
       if (same < majority(endpoints.size())) {
-        down({Errc::no_quorum,
-              options_.shown + ": cannot initialize the locks until a majority of the " +
-                  std::to_string(endpoints.size()) +
-                  " endpoints respond; the number responding is " + std::to_string(same)});
+        down({Errc::no_quorum, options_.shown + ": cannot initialize the locks, because only " +
+                                   std::to_string(same) + " of " +
+                                   std::to_string(endpoints.size()) +
+                                   " endpoints respond; a majority is needed"});
         return;
       }
       write_group(then);

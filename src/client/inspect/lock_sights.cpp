@@ -130,7 +130,8 @@ std::string HolderStatus::lapse() const {
   }
   const auto silent =
       std::max(heartbeat_age.value_or(milliseconds(0)), unchanged.value_or(milliseconds(0)));
-  return fmt::format("no heartbeat for {} s, may be taken over", silent / std::chrono::seconds(1));
+  return fmt::format("no sign of life for {} s, may be taken over",
+                     silent / std::chrono::seconds(1));
 }
 
 LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& shown,

@@ -377,7 +377,7 @@ void LeaseLoop::on_released(const Released& released) {
   if (job_done_ && !job_done) {
     settle_release(fail(Errc::lease_lost,
                         "the lock was taken away before the lock servers recorded the job as done, "
-                        "so the job may be done once more"));
+                        "so the job may run again"));
   } else if (was_broken) {
     settle_release(fail(Errc::lease_lost, "lock " + name_ +
                                               " was taken away before it was released; another "

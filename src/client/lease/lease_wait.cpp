@@ -182,7 +182,9 @@ Error LeaseLoop::not_in_time() {
     silent += " | " + (view.down ? view.down->text : view.shown + ": no answer yet");
   }
   const bool few = answered < majority(cluster_.size());
-  return Error{few ? Errc::no_quorum : Errc::held_by_other, "not acquired in time" + silent};
+  return few ? Error{Errc::no_quorum,
+                     "not acquired in time: too few lock servers have answered" + silent}
+             : Error{Errc::held_by_other, "not acquired in time" + silent};
 }
 
 }  // namespace dexlock

@@ -49,8 +49,9 @@ Error told_trouble(const std::string& shown, const GreetingTrouble& trouble) {
     return Error{Errc::no_quorum, text};
   }
   if (trouble.reason == "nosync") {
-    return Error{Errc::bad_config,
-                 text + " (to accept this risk, add `allow_unsynced_store yes` to conf/options)"};
+    return Error{
+        Errc::bad_config,
+        text + " (to accept this risk, add `allow_unsynced_store yes` to the options file)"};
   }
   return Error{Errc::bad_config, text};
 }

@@ -23,7 +23,7 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
   if (std::ranges::any_of(
           servers, [](const ServerEntry& one) { return one.kind == ServerEntry::Kind::etcd; })) {
     return fail(Errc::bad_config,
-                "cannot move all locks at once, because etcd cannot block new lock names; stop all "
+                "cannot use --all, because etcd cannot block new lock names; stop all "
                 "clients of the cluster, then migrate each lock by name");
   }
   Inspection inspection(context.config, context.memory,

@@ -78,7 +78,8 @@ class HandOverCall {
                   "to check | " +
                       why.text);
     }
-    return fail(why.code, why.text + " | this owner still holds the lock");
+    return fail(why.code,
+                "the lock was not handed over, and this owner still holds it | " + why.text);
   }
 
  private:

@@ -124,7 +124,8 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
   std::error_code ignored;
   if (lists.empty() && own && std::filesystem::exists(own->servers.front().path, ignored)) {
     note = fmt::format(
-        "this moves the private local locks of this user, because this host knows no lock servers; "
+        "this moves the private local locks of this user, because this host has not used any lock "
+        "servers; "
         "to move the locks of other servers instead, pass {}",
         kFromExample);
     return shown_names(*own);
