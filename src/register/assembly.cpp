@@ -538,7 +538,7 @@ std::string Assembly::waiting_for() const {
                                 : " (or the server may have missed a membership change)" + missing);
   }
   if (remembered_ && !missing.empty()) {
-    return "too few lock servers are available (" + std::to_string(majority(servers_.size())) +
+    return "too few lock servers are reachable (" + std::to_string(majority(servers_.size())) +
            " of " + std::to_string(servers_.size()) + " needed)" + missing;
   }
   return missing.empty() ? "the listed servers are still forming their group"

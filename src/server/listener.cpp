@@ -64,7 +64,11 @@ Result<std::function<void()>> begin(asio::io_context& loop, const SocketAddress&
     acceptor->listen(asio::socket_base::max_listen_connections, ec);
   }
   if (ec) {
-    return cannot_listen(address, ec.message());
+    const bool is_in_use = ec == boost::asio::error::address_in_use;
+    return cannot_listen(
+        address,
+        ec.message() +
+            (is_in_use ? "; choose another port, or stop the program that uses this one" : ""));
   }
   accept(acceptor, std::make_shared<Listener::Handlers>(std::move(handlers)));
   return [acceptor] {
