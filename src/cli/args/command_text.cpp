@@ -2,7 +2,9 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <iterator>
 #include <set>
+#include <utility>
 
 #include "cli/args/parse.hpp"
 #include "lock/invariant.hpp"
@@ -98,13 +100,17 @@ OptionText option_text(const CLI::Option& option) {
 
 // Orders the options by section, in order of first appearance. A single section has no heading.
 void sort_into_sections(std::vector<OptionText>& options) {
-  std::size_t sections = 0;
-  for (auto next = options.begin(); next != options.end(); ++sections) {
-    const std::string section = next->section;
-    next = std::stable_partition(
-        next, options.end(), [&](const OptionText& option) { return option.section == section; });
+  std::set<std::string> sections;
+  std::vector<OptionText> sorted;
+  for (const OptionText& first : options) {
+    if (sections.insert(first.section).second) {
+      std::ranges::copy_if(options, std::back_inserter(sorted), [&](const OptionText& option) {
+        return option.section == first.section;
+      });
+    }
   }
-  if (sections == 1) {
+  options = std::move(sorted);
+  if (sections.size() == 1) {
     for (OptionText& option : options) {
       option.section.clear();
     }
