@@ -25,9 +25,10 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
     return std::nullopt;
   }
   return fmt::format(
-      "warning: the locks on {} are separate from those on {}, which this host has used before, so "
-      "the same lock can be held on both. If the new servers were meant to take over those locks, "
-      "stop the jobs that use the new list and run dex-lock reconfigure to see the next steps",
+      "warning: the locks on {} are separate from those on {} | this host has now used both "
+      "groups, and two jobs can hold the same lock, one in each group | if you meant to move the "
+      "locks, stop the jobs that use the new servers, then run dex-lock reconfigure to see the "
+      "next steps",
       fmt::join(shown_names(context.config), " "), used_group_text(used.front()));
 }
 

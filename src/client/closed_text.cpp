@@ -3,8 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "store/shell_acceptor.hpp"
-
 namespace dexlock {
 
 std::string closed_text(const Closed& closed) {
@@ -13,17 +11,14 @@ std::string closed_text(const Closed& closed) {
       return "this lock was written by a newer version of dex-lock; upgrade dex-lock on this host";
     case Declined::no_room:
       return "the lock has " + std::to_string(closed.record.holders.size()) +
-             " holders and no room for another; the limits are " +
-             std::to_string(kFilesHoldersMax) + " holders on SSH servers, " +
-             std::to_string(kHoldersMax) + " on other servers, and " +
-             std::to_string(kRecordBytesMax) + " bytes per lock; wait until a holder releases it";
+             " holders and no room for another; wait until a holder releases it";
     case Declined::used_up:
       return "this lock has run out of fencing tokens; use another lock name";
     case Declined::set_back:
-      return "the lock servers were rolled back, for example by restoring a backup: their highest "
+      return "the lock servers were rolled back, for example by restoring a backup | their latest "
              "token for this lock is " +
              std::to_string(closed.record.count) +
-             ", but this host has seen a higher one; stop all jobs that use these servers, remove "
+             ", but this host has seen a higher one | stop all jobs that use these servers, remove "
              "the store directory on each server, and run dex-lock init-lock --new-group on every "
              "client host";
     case Declined::held:

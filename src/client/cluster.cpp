@@ -195,7 +195,7 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   }
   if (has_replaced_addresses_ && is_reached_elsewhere(index, greeting.identity.incarnation)) {
     on_down(index, Error{Errc::no_quorum,
-                         server.shown + ": this server is already in use under another address"});
+                         server.shown + ": this is the same server as another entry in the list"});
     return;
   }
   server.replacement.reset();
@@ -552,7 +552,9 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
   const auto* answer = std::get_if<Answer>(&reply);
   if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
     tell(index, pending.attempt,
-         Fault{FaultKind::corrupt, server.shown + ": replied for a different epoch of the group"});
+         Fault{
+             FaultKind::corrupt,
+             server.shown + ": its reply is for a different list of servers; run dex-lock doctor"});
     return;
   }
   if (const auto* fault = std::get_if<Fault>(&reply)) {

@@ -10,8 +10,8 @@ namespace dexlock {
 namespace {
 
 constexpr std::string_view kFallbackRemedy =
-    "Set DEXLOCK_SERVERS or DEXLOCK_CONF (cron and sudo drop both), or list the servers in "
-    "/etc/dex-lock/lock_servers. To use local locks, set DEXLOCK_LOCAL=1";
+    "list the servers in /etc/dex-lock/lock_servers, or set DEXLOCK_SERVERS or DEXLOCK_CONF (cron "
+    "and sudo do not pass these variables on) | to use local locks instead, set DEXLOCK_LOCAL=1";
 
 }  // namespace
 
@@ -44,8 +44,8 @@ Result<void> LocalFallback::check(const std::string& name) const {
   for (const Use& use : uses_) {
     if (has_used_lock(use.paths, use.group, name)) {
       return fail(Errc::bad_config,
-                  fmt::format("no lock servers are configured, but {} has used the lock {} on {}. "
-                              "A local lock would not exclude its holders there. {}",
+                  fmt::format("no lock servers are configured, but {} has used the lock {} on {} | "
+                              "a local lock would not keep out jobs that use those servers | {}",
                               user_of(use), name, servers_of(use), kFallbackRemedy));
     }
   }
@@ -58,7 +58,7 @@ std::optional<std::string> LocalFallback::warning() const {
   }
   return fmt::format(
       "warning: no lock servers are configured, so this lock is local, although {} has used {} "
-      "before. {}",
+      "before | {}",
       user_of(uses_.front()), servers_of(uses_.front()), kFallbackRemedy);
 }
 

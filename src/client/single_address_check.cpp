@@ -49,11 +49,12 @@ SingleAddressCheck::SingleAddressCheck(boost::asio::io_context& loop, const Conf
 void SingleAddressCheck::on_answer(std::size_t index, bool same) {
   answered_[index] = true;
   if (!same) {
-    finish(fail(Errc::bad_config,
-                address_ +
-                    " reaches more than one lock server, as a load balancer or a Kubernetes "
-                    "Service does. Each of them would grant the same lock, so no group was formed. "
-                    "Give each server its own address, and list all of the addresses"));
+    finish(fail(
+        Errc::bad_config,
+        address_ +
+            " reaches more than one lock server, so it is probably a load balancer or a Kubernetes "
+            "Service. Each server could grant the same lock to a different client, so no group was "
+            "formed. Give each server its own address, and list all of the addresses"));
   } else if (std::ranges::find(answered_, false) == answered_.end()) {
     finish({});
   }

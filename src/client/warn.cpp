@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "dexlock/warnings.hpp"
@@ -25,6 +26,10 @@ void print_warning(const std::string& text) {
   std::string line = "dex-lock: ";
   for (const char c : text.substr(0, kBytesMax)) {
     line += c >= ' ' && c <= '~' ? c : '?';
+  }
+  constexpr std::string_view kSeparator = " | ";
+  for (auto at = line.find(kSeparator); at != std::string::npos; at = line.find(kSeparator, at)) {
+    line.replace(at, kSeparator.size(), "\n  ");
   }
   line += '\n';
   // A pipe without a reader also reports POLLERR, and writing to it would raise SIGPIPE.

@@ -82,7 +82,7 @@ Result<void> add_server(const path& file, std::string_view word,
       servers, [&](const ServerEntry& other) { return is_same_place(other, *entry); });
   if (same != servers.end()) {
     return refuse_config(file, fmt::format("lock server {} is listed twice{}; remove one of the "
-                                           "entries, because each server has only one vote",
+                                           "entries",
                                            quoted_text(same->shown),
                                            same->shown == entry->shown
                                                ? ""
@@ -394,7 +394,7 @@ Result<Config> local_config(const ConfigPlaces& places) {
   if (places.servers || places.explicit_dir) {
     return fail(
         Errc::bad_config,
-        fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too. Unset one of them",
+        fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too; unset one of them",
                     places.servers ? kServersVariable : "DEXLOCK_CONF"));
   }
   return embedded_config();

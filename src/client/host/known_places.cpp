@@ -39,11 +39,11 @@ std::optional<std::string> KnownPlaces::news() const {
   if (!before || *before == place_) {
     return std::nullopt;
   }
-  return "this host has switched to a different set of locks on the same lock servers: it now "
+  return "this host has switched to a different set of locks on the same lock servers | it now "
          "uses " +
          place_ + " instead of " + *before +
-         ". Hosts that use different sets can hold the same lock at the same time. Unless you want "
-         "two sets of locks, give every host the same configuration";
+         " | a host with the previous configuration can hold the same lock at the same time | "
+         "unless you want that, give every host the same configuration";
 }
 
 std::optional<std::string> KnownPlaces::former() const {

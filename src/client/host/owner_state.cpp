@@ -71,7 +71,9 @@ Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
       return fail(Errc::io, "cannot lock " + turn_file_.string() + ": " + std::strerror(errno));
     }
     if (elapsed_for_holder(began, now()) >= limit) {
-      return fail(Errc::store_busy, "another call by the same owner is still in progress");
+      return fail(
+          Errc::store_busy,
+          "another call by the same owner is still in progress; try again when it has finished");
     }
     ::nanosleep(&kPause, nullptr);
   }

@@ -32,14 +32,15 @@ constexpr milliseconds kLongest{kSmallNumberMax};
 Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   const bool makes_way = job.replace || job.replaceable;
   if ((!job.once.empty() || makes_way) && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(Errc::bad_argument, "once, replace and replaceable require an exclusive lock");
+    return fail(Errc::bad_argument,
+                "the options once, replace and replaceable require an exclusive lock");
   }
   if (job.replace && (!job.once.empty() || job.waiting_max || options.try_once)) {
     return fail(Errc::bad_argument,
-                "replace cannot be combined with once, waiting_max or try_once");
+                "the option replace cannot be combined with once, waiting_max or try_once");
   }
   if (job.order && !job.replace) {
-    return fail(Errc::bad_argument, "order can only be used with replace");
+    return fail(Errc::bad_argument, "the option order can only be used with replace");
   }
   if (escaped_size(job.once) > kJobKeyBytesMax) {
     return fail(Errc::bad_argument,

@@ -170,9 +170,10 @@ void LeaseLoop::on_event(const Event& event) {
   } else if (std::holds_alternative<Stored>(event)) {
     on_stored({});
   } else if (std::holds_alternative<NotStored>(event)) {
-    on_stored(fail(Errc::bad_argument,
-                   "the value was not stored: the lock's record is full or was written by a newer "
-                   "version of dex-lock"));
+    on_stored(
+        fail(Errc::bad_argument,
+             "the value was not stored: either the lock has no room for it, or a newer version of "
+             "dex-lock has written to this lock; try a shorter value, or upgrade dex-lock"));
   } else if (const auto* busy = std::get_if<Busy>(&event)) {
     on_busy(*busy);
   } else if (const auto* closed = std::get_if<Closed>(&event)) {

@@ -308,9 +308,9 @@ class FilesSession final : public Conversation {
   [[nodiscard]] Fault unnamed_lock(const std::string& key) const {
     return {FaultKind::corrupt,
             options_.server + ": the lock stored as " + key +
-                " is damaged, so its name cannot be read. dex-lock reconfigure restores it if a "
-                "majority of other servers responds. Otherwise, stop any job that holds it and "
-                "remove its directory and its m. file"};
+                " is damaged, so its name cannot be read. Run dex-lock reconfigure to restore it "
+                "from the other servers. If too few of them respond, stop any job that holds the "
+                "lock, then remove its directory and the matching m.* file from this store"};
   }
 
   void look_up(const Where& where, const std::string& key, std::shared_ptr<Listing> listing) {

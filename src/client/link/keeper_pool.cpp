@@ -57,7 +57,7 @@ void KeeperPool::call() {
   state_ = socket_.get() < 0 ? State::absent : State::asked;
   if (state_ == State::asked &&
       !send_message(socket_.get(), std::string(kKeeperHello) + use_.version)) {
-    give_up("the connection keeper is at capacity");
+    give_up("the connection keeper is at capacity; continuing without it");
   }
 }
 

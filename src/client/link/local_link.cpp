@@ -165,7 +165,9 @@ class LocalLink final : public Link {
     for (const std::string& part : found->parts) {
       auto records = parse_sealed(part);
       if (!records) {
-        return Fault{FaultKind::corrupt, "the locks saved for the reconfiguration are damaged"};
+        return Fault{FaultKind::corrupt,
+                     "the copy of the locks made for the change of servers is damaged; run "
+                     "dex-lock reconfigure again"};
       }
       std::ranges::move(*records, std::back_inserter(sealed.records));
     }

@@ -29,8 +29,9 @@ std::optional<Told> SealedFilesReader::on_result(std::string_view result) {
     return Fault{FaultKind::busy, server_ + ": another client is copying the locks"};
   }
   if (result == "! gone") {
-    return Fault{FaultKind::not_member,
-                 server_ + ": its store has no records for the requested epoch"};
+    return Fault{
+        FaultKind::not_member,
+        server_ + ": its store does not have the locks that are to be copied; run dex-lock doctor"};
   }
   return Fault{FaultKind::corrupt, server_ + ": its locks cannot be read; check its disk"};
 }

@@ -68,10 +68,11 @@ Error told_other_store(const std::string& shown, bool both, const std::string& o
                 right, odd, right, odd)
           : fmt::format("run `mv {} {} && touch {}` on every lock server; held locks are preserved",
                         odd, right, odd);
-  return Error{Errc::bad_config,
-               fmt::format("{}: remote_path refers to {}, but older versions of dex-lock read it "
-                           "as {}, where a store exists that older clients may still use; {}",
-                           shown, right, odd, remedy)};
+  return Error{
+      Errc::bad_config,
+      fmt::format("{}: remote_path refers to {}, but older versions of dex-lock read it "
+                  "as {}. Older clients may still be using the store there. To fix this, {}",
+                  shown, right, odd, remedy)};
 }
 
 }  // namespace dexlock
