@@ -454,8 +454,8 @@ std::vector<GroupStep> Assembly::form_of_stores() {
     if (server.identity->proposed && *server.identity->proposed != group) {
       report(true, names_[index] + " was reserved for another group (" +
                        server.identity->proposed->id +
-                       ") by a client with a different list of servers; use the same list on every "
-                       "client, and empty the store directory on " +
+                       ") by a client that lists different servers. Use the same lock_servers file "
+                       "on every client. Then empty the store directory on " +
                        names_[index] + " if it has never granted a lock");
       return {};
     }

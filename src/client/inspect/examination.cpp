@@ -376,10 +376,9 @@ class ServersExamination {
         continue;
       }
       if (is_etcd(server)) {
-        tell_about(
-            server,
-            {.check = "clock",
-             .text = "etcd's clocks only determine when queue entries and idle records expire"});
+        tell_about(server, {.check = "clock",
+                            .text = "not measured, because leases do not depend on etcd's clocks; "
+                                    "etcd uses them only to expire queue entries and unused data"});
         continue;
       }
       const auto bounds = rates_[server].bounds();

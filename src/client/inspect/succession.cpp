@@ -186,7 +186,7 @@ class Succession {
       } else if (standing && standing->id == next_.id && standing->epoch == next_.epoch) {
         rival_ = standing;
         part.state = Participation::failed;
-        part.error = one.shown + ": is taking part in a different membership change";
+        part.error = one.shown + ": this server is taking part in a different membership change";
       }
       if (part.is_new || part.is_old) {
         participants_[server] = std::move(part);
@@ -243,8 +243,8 @@ class Succession {
     }
     if (usable_old() > old_size) {
       return fail(Errc::store_damaged,
-                  "more servers store this group's locks than the group has members, so one server "
-                  "may be a copy of another");
+                  "more servers than expected claim to belong to this group; check whether a "
+                  "server was cloned or its store directory was copied");
     }
     if (overtaken_) {
       return std::unexpected(*overtaken_);

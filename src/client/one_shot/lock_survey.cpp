@@ -88,13 +88,14 @@ Result<void> survey_locks(Inspection& present, std::span<const std::size_t> vote
   const std::size_t needed = majority(options.from_minority ? voters.size() : group.members.size());
   const std::size_t readable = voters.size() - locks.unreadable.size();
   if (readable < needed && plan.changes) {
-    std::string text = fmt::format(
-        "the locks must be readable on {} of the current lock servers, but only {} can be read",
-        needed, readable);
+    std::string text =
+        fmt::format("the locks can be read from only {1} of the current lock servers ({0} needed)",
+                    needed, readable);
     for (const auto& [server, why] : locks.unreadable) {
       text += " | " + why;
     }
-    return fail(Errc::no_quorum, text + " | nothing was changed");
+    return fail(Errc::no_quorum,
+                text + " | nothing was changed; fix these servers, then run the command again");
   }
   plan_repairs(present, locks, readable, needed, plan);
   plan.locks = locks.names.size();

@@ -59,6 +59,13 @@ bool has_lapsed(const OwnedLock& lock, Instant at) {
          *lock.owner.began <= saved.start.boot;
 }
 
+std::string mode_text(const Sharing& sharing) {
+  if (sharing.mode == Sharing::Mode::permits) {
+    return sharing_text(sharing);
+  }
+  return sharing.mode == Sharing::Mode::shared ? "in shared mode" : "in exclusive mode";
+}
+
 std::string lapsed_text(const Saved& saved, Instant at) {
   return "lost: TIMEOUT (" + duration_text(in_ms(saved.lease)) + ") expired " +
          duration_text(in_ms(-Belief(saved.start, saved.lease).remaining(at))) +
@@ -169,9 +176,9 @@ class GetCall {
     if (held == options_.sharing) {
       return false;
     }
-    call_.fail_with(Error{Errc::bad_argument, "this owner holds the lock " + sharing_text(held) +
-                                                  ", not " + sharing_text(options_.sharing) +
-                                                  "; release it first"});
+    call_.fail_with(Error{Errc::bad_argument,
+                          "this owner already holds the lock " + mode_text(held) +
+                              "; release it before you acquire it " + mode_text(options_.sharing)});
     return true;
   }
 
@@ -367,8 +374,8 @@ Result<void> release(OwnedLock& prepared, milliseconds limit,
                                call.finish();
                              } else if (std::holds_alternative<Closed>(event)) {
                                call.fail_with(Error{Errc::bad_config,
-                                                    "a newer version of dex-lock wrote the record "
-                                                    "of this lock; upgrade dex-lock on this host"});
+                                                    "this lock was last written by a newer version "
+                                                    "of dex-lock; upgrade dex-lock on this host"});
                              }
                            },
                        .on_change = [] {}});

@@ -84,11 +84,15 @@ Error two_groups(const std::string& old_servers, const std::string& new_servers,
   return Error{
       Errc::bad_config,
       fmt::format(
-          "there are two separate groups of lock servers, so one lock can have two holders: the "
-          "old one ({0}) and the new one ({1}) | a client probably used the new list before the "
-          "locks were moved | to fix this, put the old list back on every client, empty the stores "
-          "of the new servers, and run dex-lock reconfigure --from '{0}' with the new list | to "
-          "keep the locks of both groups, use dex-lock migrate --all instead{2}",
+          "the old and new servers form two separate groups, so two clients could hold the same "
+          "lock at once | old servers: {0} | new servers: {1} | a client probably used the new "
+          "servers before the locks were moved | to keep the locks of both groups, use dex-lock "
+          "migrate --all{2} | to keep only the locks of the old servers: | 1. restore the old "
+          "lock_servers file on every client, and wait for jobs that use the new servers to finish"
+          " | 2. empty the store directory on each new server | 3. on this host, list the new "
+          "servers in lock_servers and run dex-lock reconfigure --from '{0}' | 4. list the new "
+          "servers on the other clients, and run init-lock --new-group on those that used them "
+          "too early",
           old_servers, new_servers, otherwise)};
 }
 
@@ -142,17 +146,19 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
     note = "this moves the locks of the servers that this host uses: " + list_text(*lists.begin());
     return *lists.begin();
   }
-  AddressList known;
+  std::string places;
   for (const AddressList& list : lists) {
-    known.push_back(list.empty() ? "servers whose list this user has not saved"
-                                 : "'" + list_text(list) + "'");
+    places += list.empty() ? " | they may be on servers whose addresses are not saved for this user"
+                           : " | they may be on the servers '" + list_text(list) + "'";
   }
   if (local_used_last && own) {
-    known.push_back("'" + own->servers.front().shown + "' (the local store)");
+    places += " | they may be in the local store '" + own->servers.front().shown + "'";
   }
-  return fail(Errc::bad_config, fmt::format("it is unclear which locks to move, because this host "
-                                            "knows {}. Name the current servers with {}",
-                                            fmt::join(known, " and "), kFromExample));
+  return fail(
+      Errc::bad_config,
+      fmt::format(
+          "it is unclear which locks to move; name the servers that store them now with {}{}",
+          kFromExample, places));
 }
 
 // Tries one list after another until it has an address for each member of the newest epoch.

@@ -308,7 +308,8 @@ class MemberChange final : public Reconfiguration {
     const std::vector<std::size_t> left = latest_voters(servers, group_);
     if (left.empty()) {
       return fail(Errc::no_quorum,
-                  "none of the servers that store this group's locks can be reached");
+                  "none of the servers that store this group's locks can be reached; start them, "
+                  "then run the command again");
     }
     survivors_ = shown(servers, left);
     plan_members(servers);
@@ -327,10 +328,10 @@ class MemberChange final : public Reconfiguration {
     if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
         pending && pending->members != wanted().members) {
       plan_.pause *= 2;
-      plan_.notes.push_back(
-          fmt::format("an earlier change to {} was decided but not carried out; it will be "
-                      "completed if its servers are available, and abandoned otherwise",
-                      fmt::join(pending->addresses, " ")));
+      plan_.notes.push_back(fmt::format(
+          "an earlier reconfigure did not finish moving the locks to {}; that move will be "
+          "completed first if those servers are available, and canceled otherwise",
+          fmt::join(pending->addresses, " ")));
     }
     return {};
   }
@@ -406,9 +407,10 @@ class MemberChange final : public Reconfiguration {
     }
     if (options_.from_minority && *options_.from_minority != group_.id) {
       return fail(Errc::bad_config,
-                  "the group is " + group_.id +
-                      "; pass this ID to --from-minority to continue with the remaining servers "
-                      "and discard any changes that only the lost servers stored");
+                  "the group ID that you gave does not match these lock servers, whose ID is " +
+                      group_.id +
+                      " | pass this ID to --from-minority to continue with the remaining servers; "
+                      "any changes that only the lost servers stored will be discarded");
     }
     return voters >= needed || options_.from_minority
                ? Result<void>()

@@ -123,8 +123,9 @@ Result<RetiredServer> retire_server(const std::string& server) {
                           "). If its locks are no longer needed, empty its store and retry");
   }
   if (recorded->epoch > group->epoch) {
-    return fail(Errc::bad_argument,
-                server + " is part of an unfinished change. Run dex-lock reconfigure first");
+    return fail(
+        Errc::bad_argument,
+        server + " is part of an unfinished change of servers. Run dex-lock reconfigure first");
   }
   if (recorded->epoch < group->epoch) {
     const auto entered = apply_step(target, GroupStep::Kind::enter, *group);

@@ -90,8 +90,10 @@ Result<void> check_stores_can_join(const Inspection& target, const Group& group)
     const auto [first, is_new] = address_by_id.emplace(identity.incarnation, one.shown);
     if (!is_new && !identity.incarnation.empty()) {
       return fail(Errc::bad_config,
-                  fmt::format("{} and {} are the same store, or one is a copy of the other. List "
-                              "each server once, and empty the directory of a copy",
+                  fmt::format("{} and {} are the same store, or have the same store ID because a "
+                              "directory was copied | if both addresses lead to one server, remove "
+                              "one of them from lock_servers | if you copied a store directory to "
+                              "a new server, empty that directory on the new server",
                               first->second, one.shown));
     }
   }
