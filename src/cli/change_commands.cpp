@@ -226,8 +226,8 @@ bool is_open_everywhere(const std::string& name) {
 }
 
 constexpr const char* kForce =
-    "unfreeze a lock that is being migrated to these servers, even though it may still be held on "
-    "the old ones";
+    "unfreeze a lock that is being migrated to these servers, even though a client may still hold "
+    "it on the servers that it came from";
 
 }  // namespace
 
@@ -361,11 +361,12 @@ struct Moving {
     auto* names_option = app.add_option("NAME", names, "the locks to move");
     auto* all_flag =
         app.add_flag("--all", all,
-                     "move all locks, and make the old lock servers refuse new lock names")
+                     "move all locks, and stop clients from creating locks on the old lock servers")
             ->excludes(names_option);
-    app.add_flag("--give-up", give_up,
-                 "undo --all, so that the old lock servers accept new lock names again; use this "
-                 "only if no client has the new configuration yet")
+    app.add_flag(
+           "--give-up", give_up,
+           "undo --all, so that clients can create locks on the old lock servers again; use this "
+           "only if no client has the new configuration yet")
         ->excludes(names_option)
         ->excludes(all_flag);
     from_option = app.add_option("--from", from,
@@ -410,14 +411,15 @@ struct Moving {
       }
       names = std::move(*begun);
       complain(
-          fmt::format("{} locks to move; the old lock servers now refuse new lock names, so switch "
-                      "your clients to the new configuration",
+          fmt::format("{} locks to move; clients can no longer create locks on the old lock "
+                      "servers, so switch them to the new configuration",
                       names.size()));
     }
     const int status = migrate_each(names, options, telling);
     if (!all && status == static_cast<int>(ExitStatus::ok)) {
       complain(
-          "the old lock servers still accept new lock names; use --all to make them refuse those");
+          "clients can still create other locks on the old lock servers; to prevent that, run "
+          "migrate with --all");
     }
     return status;
   }

@@ -59,7 +59,7 @@ constexpr std::array kCommands{
     Command{"handover", handover_command, false, "hand a lock to a waiter"},
     Command{"migrate", migrate_command, false, "move locks to other lock servers"},
     Command{"reconfigure", reconfigure_command, false, "replace, add or retire lock servers"},
-    Command{"retire", retire_command, false, "stop a former server from forming a group"},
+    Command{"retire", retire_command, false, "mark a removed lock server as retired"},
     Command{"show", show_command, false, "same as show-lock, with optional JSON output"},
     Command{"list", list_command, false, "list locks with their holders and waiters"},
     Command{"history", history_command, false, "show the latest holders of a lock"},

@@ -33,7 +33,8 @@ std::string reply_from(std::string_view path, const Place&... place) {
 
 int health_command(std::span<const std::string> words) {
   CLI::App app(
-      "Checks whether a lock server can vote and accept clients. Prints \"ok\" and exits with 0, "
+      "Checks whether a lock server can accept clients and grant locks. Prints \"ok\" and exits "
+      "with 0, "
       "or prints the problem and exits with 1.",
       "dex-lock health");
   app.group("Run a lock server");

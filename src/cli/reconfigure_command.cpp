@@ -142,7 +142,7 @@ void report_damaged_locks(const Reconfigured& done) {
   }
   for (const std::string& file : done.lost) {
     complain(
-        fmt::format("the lock stored as {} was damaged on too many servers and could not be "
+        fmt::format("the lock in the file {} was damaged on too many servers and could not be "
                     "copied; stop any job that holds it",
                     file));
   }
@@ -175,8 +175,8 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
   }
   const ReconfigurationPlan& plan = (*change)->plan();
   for (const Reconfigured& earlier : plan.completed) {
-    complain(fmt::format("completed an interrupted change: epoch {}, {} locks", earlier.epoch,
-                         earlier.locks));
+    complain(fmt::format("completed an interrupted change of servers (epoch {}, {} locks)",
+                         earlier.epoch, earlier.locks));
     report_damaged_locks(earlier);
   }
   if (!json) {

@@ -84,8 +84,8 @@ void ClusterWatch::go() {
     } else if (!told && boot_time() - seen_at >= kSilentOutage) {
       told = true;
       say(package_ + ": " + why +
-          "; until this is resolved, this host will not start the package; if it is running here, "
-          "it keeps running until its lock is lost");
+          "; this host will not start the package for now, but a running package continues unless "
+          "its lock is lost");
     }
   } while (wait(why.empty() ? period_ : std::min(period_, kLookAgain)));
   news_.reset();

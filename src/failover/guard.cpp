@@ -100,7 +100,7 @@ class Guard {
     } else if (what == "end") {
       over_ = !lease_.has() && !lease_.seeking() && !will_;
     } else if (what != "alive") {
-      say("the guard received an unknown message from the supervisor: " + what);
+      say("internal error: the guard received an unknown message from the supervisor: " + what);
       supervisor_.hang_up();
     }
   }

@@ -148,8 +148,8 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
   if (greeted == Greeted::silent) {
     return fail(Errc::held_by_other,
                 directory.native() +
-                    ": the guard is not responding; wait until it stops the package after "
-                    "'timeout', or kill the process 'dex-lock failover guard'");
+                    ": the guard is not responding; wait for the package's timeout to pass, or "
+                    "kill its 'dex-lock failover guard' process");
   }
   if (greeted != Greeted::well) {
     return fail(Errc::io,

@@ -57,9 +57,11 @@ Result<void> GuardWatch::open(const PackageSettings& settings) {
   }
   link_ = std::move(*opened);
   if (link_->greeting().version != kTalkVersion) {
-    return fail(Errc::io, "the guard of " + settings.name +
-                              " is from another version of dex-lock; leave the supervisor stopped "
-                              "for 'timeout', after which the guard stops the package and exits");
+    return fail(
+        Errc::io,
+        "the guard of " + settings.name +
+            " is from another version of dex-lock; wait for the package's timeout to pass, so that "
+            "the guard stops the package and exits, then start the supervisor again");
   }
   lease_ = link_->greeting().lease;
   if (auto trace = read_trace(directory_)) {
@@ -76,10 +78,8 @@ Result<void> GuardWatch::end_left(const PackageSettings& settings, const std::st
   }
   auto heads = processes_of(*trace);
   if (!kill_guard(*trace)) {
-    return fail(
-        Errc::io,
-        settings.name + ": the guard, process " + number_of(*trace) + ", " + why +
-            " and is still present after SIGKILL; terminate that process, or reboot the host");
+    return fail(Errc::io, settings.name + ": the package's guard (process " + number_of(*trace) +
+                              ") cannot be killed, even with SIGKILL; reboot this host");
   }
   std::ranges::copy(inherited(), std::back_inserter(heads));
   say(settings.name + ": the package's guard " + why + "; stopping the package");

@@ -24,7 +24,7 @@ constexpr int kReadsMax = 16;
 
 // Called in the child.
 bool is_in_time(const char* program, std::chrono::nanoseconds not_after) {
-  constexpr std::string_view kTooLate = ": too late, the lock may be lost\n";
+  constexpr std::string_view kTooLate = ": not started, because the lock may have expired\n";
   if (boot_time() < not_after) {
     return true;
   }

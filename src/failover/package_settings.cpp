@@ -227,11 +227,9 @@ std::string seconds_text(Nanoseconds span) {
 // killed there is this long for all stops together.
 Result<void> check_stops(const PackageSettings& settings, const std::vector<OwnTimes>& own) {
   Nanoseconds sum{};
-  std::string terms;
   for (const OwnTimes& times : own) {
     if (times.stop) {
       sum += *times.stop;
-      terms += (terms.empty() ? "" : " + ") + seconds_text(*times.stop);
     }
   }
   const StopLadder ladder = stop_ladder({.lease = settings.timeout, .stop = settings.stop_timeout});
@@ -240,10 +238,9 @@ Result<void> check_stops(const PackageSettings& settings, const std::vector<OwnT
     return {};
   }
   return fail(Errc::bad_config,
-              fmt::format("its agents may take {} = {} to stop, but a timeout of {} and a "
-                          "stop_timeout of {} allow only {}; increase stop_timeout",
-                          terms, seconds_text(sum), seconds_text(settings.timeout),
-                          seconds_text(settings.stop_timeout), seconds_text(room)));
+              fmt::format("stop_timeout is too short: the resource agents may need {} to stop, but "
+                          "they would be killed after {}; increase stop_timeout",
+                          seconds_text(sum), seconds_text(room)));
 }
 
 Result<void> check_times(const PackageSettings& settings) {
@@ -255,10 +252,10 @@ Result<void> check_times(const PackageSettings& settings) {
   }
   constexpr int kStopsPerTimeout = 100;
   if (settings.stop_timeout > kStopsPerTimeout * settings.timeout) {
-    return fail(Errc::bad_config,
-                fmt::format("stop_timeout: {} is more than {} times the timeout of {}",
-                            seconds_text(settings.stop_timeout), kStopsPerTimeout,
-                            seconds_text(settings.timeout)));
+    return fail(Errc::bad_config, fmt::format("stop_timeout: {} is more than {} times the timeout "
+                                              "of {}; lower stop_timeout or raise timeout",
+                                              seconds_text(settings.stop_timeout), kStopsPerTimeout,
+                                              seconds_text(settings.timeout)));
   }
   return {};
 }

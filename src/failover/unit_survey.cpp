@@ -12,7 +12,8 @@ constexpr JobOutput kUnitQueryOutput{.bytes_max = 16 << 20, .complaints = false}
 UnitReview failed_review(const StepEnd& end) {
   UnitReview review;
   review.complete = false;
-  const std::string text = "the dependencies of its units are unknown, because systemctl show ";
+  const std::string text =
+      "cannot check the dependencies of the package's units, because systemctl show ";
   if (end.timed_out) {
     review.hazards.push_back(text + "took too long: check systemd, or raise status_timeout");
   } else {

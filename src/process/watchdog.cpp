@@ -75,12 +75,11 @@ Result<void> Watchdog::check(const std::string& device) {
 
 Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& ladder) {
   const std::chrono::seconds most = watchdog_time(ladder);
-  const std::string sum = "another client can acquire the lock after " + text_of(ladder.gone_by) +
-                          " and a renewal can take up to " + text_of(ladder.degraded_at) +
-                          ", so the watchdog timeout must be " + text_of(most) + " or less";
   if (most.count() == 0) {
-    return fail(Errc::bad_argument, device + ": the watchdog timeout cannot be less than 1 s; " +
-                                        sum + "; use a longer --timeout or --stop-timeout");
+    return fail(Errc::bad_argument,
+                device +
+                    ": the lease is too short for a watchdog, which needs at least 1 s to reset "
+                    "the machine; use a longer --timeout or --stop-timeout");
   }
   if (const auto checked = check(device); !checked) {
     return std::unexpected(checked.error());
@@ -104,10 +103,12 @@ Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& lad
   Watchdog watchdog(std::move(opened), std::chrono::seconds(time));
   if (watchdog.time_ > most) {
     watchdog.disarm();
-    return fail(Errc::bad_argument, device +
-                                        ": the shortest timeout that this watchdog supports is " +
-                                        text_of(watchdog.time_) + "; " + sum +
-                                        "; use a longer --timeout or --stop-timeout");
+    return fail(
+        Errc::bad_argument,
+        device +
+            ": this watchdog is too slow to reset the machine before the lease expires (it needs " +
+            text_of(watchdog.time_) + ", but the limit is " + text_of(most) +
+            "); use a longer --timeout or --stop-timeout");
   }
   return watchdog;
 }

@@ -194,8 +194,8 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
   if (would_stay(*view, to)) {
     return fail(
         Errc::held_by_other,
-        fmt::format("not moved: {} {} take {} now: {}", to.empty() ? "no other host" : to,
-                    to.empty() ? "can" : "cannot", package,
+        fmt::format("not moved: {} {} take over {} right now: {}",
+                    to.empty() ? "no other host" : to, to.empty() ? "can" : "cannot", package,
                     view->control.maintenance ? "it is in maintenance mode" : hosts_text(*view)));
   }
   const auto changed = change(package, [&](ControlRecord& control) {

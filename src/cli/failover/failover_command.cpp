@@ -70,7 +70,7 @@ int wait_until(const FailoverOptions& options, const std::string& what,
     const auto waited = std::chrono::steady_clock::now() - began;
     if (view && waited >= kSupervisorPatience && waited < options.wait_limit &&
         std::ranges::none_of(view->hosts, &HostView::alive) && !std::exchange(told, true)) {
-      complain("waiting for a supervisor: no host runs dex-lock failover run " +
+      complain("waiting for a supervisor; to start one, run: dex-lock failover run " +
                options.names.front());
     }
     if (waited >= options.wait_limit) {
@@ -207,7 +207,7 @@ int set_maintenance(FailoverOptions options) {
   const auto word = std::ranges::find_if(
       options.names, [](const std::string& name) { return name == "on" || name == "off"; });
   if (word == options.names.end()) {
-    return usage_error(fmt::format("on or off is missing; use {0} {1} on, or {0} {1} off",
+    return usage_error(fmt::format("specify \"on\" or \"off\"; use {0} {1} on, or {0} {1} off",
                                    "dex-lock failover maintenance", options.names.front()));
   }
   if (options.names.size() == 1) {
@@ -250,8 +250,8 @@ int show_status(const FailoverOptions& options) {
     static_cast<void>(print(failover_table(sight->packages)));
   }
   complain(sight->doubt +
-           "; this status may be out of date; running packages keep running until their lock is "
-           "lost, and no package will be started");
+           " | this status may be out of date | no package will be started, but a running package "
+           "continues unless its lock is lost");
   return kNotDone;
 }
 

@@ -117,7 +117,8 @@ Result<void> TokenRecord::raise(const std::string& lock, std::uint64_t token) {
   }
   if (highest->lock != lock) {
     return fail(Errc::bad_argument, "the resource is guarded by lock " + highest->lock +
-                                        ", not by " + lock + "; to change that, remove " + path_);
+                                        ", not by " + lock + "; to use a different lock, remove " +
+                                        path_);
   }
   if (token < highest->token) {
     return fail(

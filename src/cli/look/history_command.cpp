@@ -14,8 +14,8 @@ namespace dexlock {
 namespace {
 
 constexpr const char* kMayLack =
-    "this list may omit old holders and holders from before a server crashed or was lost; times "
-    "come from the servers' clocks";
+    "this list may omit old holders, especially if a server has crashed or was lost; times come "
+    "from the servers' clocks";
 
 std::string how_text(const std::string& how) {
   return how == "expired" ? "expired, taken over" : how == "ended" ? "ended, not known how" : how;

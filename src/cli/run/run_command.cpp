@@ -159,8 +159,8 @@ class Holding {
   void finish_job(std::optional<int> signal) {
     if (signal && *signal != SIGHUP) {
       complain_at_once("job " + options_.job.once +
-                       " does not count as done, because run received " + signal_name(*signal) +
-                       "; the next run will repeat it");
+                       " does not count as done, because dex-lock received " +
+                       signal_name(*signal) + "; the next run will repeat it");
       return;
     }
     note_job_done(lease_);
@@ -213,7 +213,8 @@ class Holding {
     disarm(armed);  // nothing is left that must end
     if (process->unguarded() && !guardian.lost()) {
       complain_at_once(
-          "the command was killed because the dex-lock process that supervises it was killed");
+          "a dex-lock helper process died, so the command could no longer be supervised and was "
+          "killed");
     }
     process->take_terminal();
     done.wait_status = process->wait_status();
@@ -255,7 +256,8 @@ class Holding {
     }
     if (const auto recorded = lease_.fenced(options_.lease.timeout); !recorded) {
       complain_at_once(
-          "cannot record that the previous holder was fenced, so the command was not started: " +
+          "the command was not started because the success of --fence-previous could not be saved "
+          "on the lock servers: " +
           recorded.error().text);
       return give_up(exit_with(ExitStatus::failed));
     }
@@ -307,8 +309,7 @@ class Holding {
   int not_run(const Sentinel::Program& program, int error) {
     if (error == ECHILD) {
       complain_at_once(
-          "the dex-lock process that supervises the command was killed; the command was not "
-          "started");
+          "the command was not started because a dex-lock helper process died; try again");
       return static_cast<int>(ExitStatus::failed);
     }
     complain_at_once(
