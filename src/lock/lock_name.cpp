@@ -35,8 +35,8 @@ Result<LockName> LockName::parse(std::string_view text) {
     return refuse(text, "it is empty; use " + std::string(kAlphabet));
   }
   if (text.size() > kLockNameBytesMax) {
-    return refuse(text, "it has " + std::to_string(text.size()) + " bytes; use at most " +
-                            std::to_string(kLockNameBytesMax));
+    return refuse(text, "the name is too long; use at most " + std::to_string(kLockNameBytesMax) +
+                            " characters");
   }
   const auto bad = std::ranges::find_if_not(text, [](char c) { return kNameAlphabet.has(c); });
   if (bad != text.end()) {
@@ -45,7 +45,7 @@ Result<LockName> LockName::parse(std::string_view text) {
   }
   if (text.front() == '/' || text.front() == '-') {
     return refuse(text, "it begins with " + quoted_text(text.substr(0, 1)) +
-                            "; begin with a letter, a digit or one of . _ : @ +");
+                            "; the first character must be a letter, a digit or one of . _ : @ +");
   }
   if (has_parent_component(text)) {
     return refuse(text, "it contains \"..\" as a path component; choose another name");

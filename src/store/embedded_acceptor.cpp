@@ -108,8 +108,8 @@ bool is_damaged_key(const std::string& key) {
 Fault corrupt(const std::string& name) {
   return Fault{FaultKind::corrupt,
                "the record of lock " + name +
-                   " is damaged in this store, so this server cannot vote on that lock; check its "
-                   "disk, and replace the server with dex-lock reconfigure"};
+                   " is damaged on this server, which can no longer grant that lock; check the "
+                   "disk, then replace this server with dex-lock reconfigure"};
 }
 
 // Returns when the current epoch was loaded. Version 0.2.0 wrote "1" instead of the time.
@@ -145,8 +145,10 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
     if (!here) {
       replies[at] = fault_of(here.error());
     } else if (*here != where) {
-      replies[at] = Fault{FaultKind::not_member, "this store is a member of " + where_text(*here) +
-                                                     ", not of " + where_text(where)};
+      replies[at] = Fault{FaultKind::not_member,
+                          "the client and this server disagree about the group's servers; run "
+                          "dex-lock status to check them (this store is a member of " +
+                              where_text(*here) + ", not of " + where_text(where) + ")"};
     } else if ((std::holds_alternative<Read>(request) && !store_->in_batch()) ||
                (alone_ && std::holds_alternative<Prepare>(request))) {
       replies[at] = look(name, where.epoch, request);
@@ -438,7 +440,7 @@ std::variant<Fault, Quiet> EmbeddedAcceptor::quiet(const Where& where, const std
   const auto latest = latest_sign(state, parse_moments(store_->aside(name).value_or("")), granted);
   if (!latest) {
     return Fault{FaultKind::refused,
-                 "this server does not know how long the lock's holders have been unresponsive"};
+                 "this server does not know when the holders of the lock last sent a heartbeat"};
   }
   return Quiet{std::max(wall_time() - *latest, std::chrono::milliseconds(0))};
 }
@@ -506,7 +508,10 @@ Result<void> EmbeddedAcceptor::check_place(const Where& where) {
     return std::unexpected(here.error());
   }
   if (*here != where) {
-    return fail(Errc::store_gone, "this store is a member of " + where_text(*here));
+    return fail(Errc::store_gone,
+                "the client and this server disagree about the group's servers; run dex-lock "
+                "status to check them (this store is a member of " +
+                    where_text(*here) + ")");
   }
   return {};
 }
@@ -518,7 +523,9 @@ Result<Where> EmbeddedAcceptor::place() {
       return std::unexpected(known.error());
     }
     if (!known->active) {
-      return fail(Errc::store_gone, "this store does not belong to a group yet");
+      return fail(Errc::store_gone,
+                  "this server does not belong to a group yet; run dex-lock status to see the "
+                  "current servers");
     }
     place_ = Where{known->proposed->id, known->incarnation, known->proposed->epoch};
     alone_ = sole_ && known->proposed->members.size() == 1;

@@ -416,7 +416,7 @@ Result<void> EmbeddedStore::finish(Writing& writing, bool durable, bool soft) {
   }
   if (!writing.table->still_there()) {
     return fail(Errc::store_busy,
-                fmt::format("{} was removed or damaged during the change; try again",
+                fmt::format("{} was removed or damaged while a lock was being updated; try again",
                             writing.table->env().data_file().native()));
   }
   return {};

@@ -26,7 +26,9 @@ constexpr std::size_t kSealedPartsMax = 32;
 Result<Group> read_group(std::string_view text) {
   auto group = parse_group(text);
   return group ? Result<Group>(std::move(*group))
-               : fail(Errc::store_damaged, "the store's record of its group is damaged");
+               : fail(Errc::store_damaged,
+                      "the list of lock servers saved in this store is damaged; check the disk, "
+                      "then replace this server with dex-lock reconfigure");
 }
 
 // Tickets only order the queue, so damaged ones are dropped.
@@ -111,7 +113,8 @@ Result<Group> EmbeddedAcceptor::change_group(const GroupStep& step) {
   }
   if (step.group.epoch > Epoch{1}) {  // it would vote without knowing what was decided before
     return fail(Errc::bad_config,
-                "a new epoch cannot begin until the store has joined it and loaded its locks");
+                "this server cannot be used until the locks have been copied to it; run dex-lock "
+                "reconfigure again");
   }
   if (step.kind == GroupStep::Kind::propose) {
     const auto stands = store_->set_meta_once(kProposed, group_text(step.group));
@@ -122,7 +125,9 @@ Result<Group> EmbeddedAcceptor::change_group(const GroupStep& step) {
     return std::unexpected(known.error());
   }
   if (known->proposed != step.group) {
-    return fail(Errc::bad_config, "this store is reserved for another group");
+    return fail(Errc::bad_config,
+                "this store is reserved for another group of lock servers; check that all clients "
+                "have the same lock_servers list");
   }
   const auto stands = store_->set_meta_once(kActive, step.group.id);
   if (!stands) {
@@ -141,18 +146,24 @@ Result<Group> EmbeddedAcceptor::enter(const Group& group) {
       return std::unexpected(stands.error());
     }
     if (standing && stands->id != group.id) {
-      return fail(Errc::bad_config, "this store belongs to group " + stands->id);
+      return fail(
+          Errc::bad_config,
+          "this store belongs to group " + stands->id +
+              ", which is a different set of lock servers; use a server with an empty store");
     }
     if (standing && same_change(*stands, group)) {
       return std::nullopt;
     }
     if (standing && !may_enter(*stands, group)) {
       return fail(Errc::bad_config,
-                  "this store has already joined epoch " + std::to_string(stands->epoch.value) +
-                      " of its group, whose members are " + members_text(stands->members));
+                  "this server has already accepted a different change of servers (number " +
+                      std::to_string(stands->epoch.value) +
+                      "); run dex-lock status to see the current servers");
     }
     if (!standing && !member) {
-      return fail(Errc::bad_config, "this store is not a member of the group");
+      return fail(Errc::bad_config,
+                  "this server is not a member of the group; run dex-lock status to see the "
+                  "current servers");
     }
     return group_text(group);
   };
@@ -173,7 +184,9 @@ Result<Group> EmbeddedAcceptor::begin(const Group& group) {
   }
   if (!known->proposed || known->proposed->id != group.id ||
       known->proposed->epoch != group.epoch) {
-    return fail(Errc::bad_config, "this store has not joined the requested epoch");
+    return fail(
+        Errc::bad_config,
+        "this server is not taking part in this change of servers; run dex-lock reconfigure again");
   }
   const auto loaded =
       known->active ? Result<std::optional<std::string>>("") : store_->meta(kLoaded);
@@ -181,7 +194,9 @@ Result<Group> EmbeddedAcceptor::begin(const Group& group) {
     return std::unexpected(loaded.error());
   }
   if (!*loaded) {
-    return fail(Errc::bad_config, "the locks for the new epoch have not been copied to this store");
+    return fail(
+        Errc::bad_config,
+        "the locks have not been copied to this server yet; run dex-lock reconfigure again");
   }
   const auto stands = store_->set_meta_once(kActive, group.id);
   return stands ? Result<Group>(*known->proposed) : std::unexpected(stands.error());
@@ -191,7 +206,9 @@ Result<SealedStore*> EmbeddedAcceptor::sealed_store() {
   if (!sealed_) {
     auto opened = SealedStore::open(store_->path());
     if (!opened || !*opened) {
-      return opened ? fail(Errc::store_gone, "this store has no records from an earlier epoch")
+      return opened ? fail(Errc::store_gone,
+                           "cannot read the locks that this server had before the change of "
+                           "servers, because their files are missing; run dex-lock doctor")
                     : std::unexpected(opened.error());
     }
     sealed_ = std::move(*opened);
@@ -209,7 +226,9 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
     return fail(Errc::store_busy, "another client is copying the locks");
   }
   if (!known->sealed || known->proposed->id != asked.group || *known->sealed != asked.epoch) {
-    return fail(Errc::store_gone, "this store has no records from the requested epoch");
+    return fail(Errc::store_gone,
+                "this server has no locks to copy for this change of servers; run dex-lock status "
+                "to check the servers, then run dex-lock reconfigure again");
   }
   Sealed found;
   const auto each = [&](std::string_view name, std::string_view kept,
@@ -245,7 +264,9 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
   if (!group || where != Where{group->id, known->incarnation, group->epoch} ||
       group->epoch == Epoch{1} ||
       std::ranges::find(group->members, known->incarnation) == group->members.end()) {
-    return fail(Errc::store_gone, "this store has not joined " + where_text(where));
+    return fail(Errc::store_gone,
+                "cannot copy the locks to this server, because it is not taking part in this "
+                "change of servers; run dex-lock reconfigure again");
   }
   std::vector<EmbeddedStore::Put> puts;
   bool all = false;
@@ -255,7 +276,8 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
       if (damaged || durable.promised.epoch != where.epoch.value ||
           (durable.value && !durable.copied)) {
         return fail(Errc::bad_argument,
-                    "cannot start the new epoch with an invalid record for lock " + name);
+                    "internal error: the client sent invalid data while copying lock " + name +
+                        " to this server; run dex-lock reconfigure again");
       }
       puts.push_back(
           {name, kept_text(durable, 0),

@@ -160,11 +160,11 @@ Result<void> EmbeddedStore::look_at_records() {
     return std::unexpected(incarnation.error());
   }
   if (*incarnation != directory_.incarnation()) {
-    return fail(
-        Errc::store_damaged,
-        fmt::format("{} does not belong to the store identified by {}; remove the whole directory "
-                    "and replace this lock server",
-                    records_->data_file().native(), (directory_.path() / "incarnation").native()));
+    return fail(Errc::store_damaged, fmt::format("{} comes from a different store (its ID does not "
+                                                 "match {}); remove the whole directory "
+                                                 "and replace this lock server",
+                                                 records_->data_file().native(),
+                                                 (directory_.path() / "incarnation").native()));
   }
   const auto log = find_log(*txn);
   return log ? Result<void>() : std::unexpected(log.error());

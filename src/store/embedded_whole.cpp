@@ -91,8 +91,9 @@ Result<bool> EmbeddedStore::sync_some(Writing& writing, const Generation& genera
     }
     const Change change = fn(*cell, writing.table->id());
     if (change.unsynced) {
-      done = fail(Errc::store_damaged, fmt::format("{}: cannot sync the stored data for {}",
-                                                   directory_.path().native(), key));
+      done = fail(Errc::store_damaged,
+                  fmt::format("{}: cannot save lock {} to disk; run dex-lock doctor",
+                              directory_.path().native(), key));
     } else if (change.durable) {
       ++kept;
       done = writing.records.put(key, *change.durable);

@@ -64,11 +64,11 @@ std::optional<std::string> damage(const fs::path& lock) {
   std::size_t pointers = 0;
   const auto pointer = pointer_of(lock, pointers);
   if (pointers != 1) {
-    return pointers == 0 ? "has no pointer file" : "has more than one pointer file";
+    return pointers == 0 ? "is missing its state file" : "has more than one state file";
   }
   const auto parts = split_fields(*pointer, '.', 3);
   if (!parts || parts->size() != 3) {
-    return "has a pointer file with a damaged name";
+    return "has a state file with a damaged name";
   }
   const auto content = read_small(lock / ("c." + std::string((*parts)[1])), kContentBytesMax);
   const auto words = content ? split_fields(*content, ' ', 3) : std::optional<Fields>{};
@@ -115,7 +115,7 @@ Result<std::string> check_files_store(const fs::path& path) {
       if (!fs::is_directory(directory, ignored)) {
         return fail(Errc::store_damaged,
                     directory.string() +
-                        " was removed, so this server cannot vote on that lock; do not restore it "
+                        " was removed, so this server cannot grant that lock; do not restore it "
                         "from a backup; replace this server with dex-lock reconfigure");
       }
       if (mark) {
@@ -124,7 +124,7 @@ Result<std::string> check_files_store(const fs::path& path) {
       ++locks;
       if (const auto wrong = damage(directory)) {
         return fail(Errc::store_damaged, directory.string() + " " + *wrong +
-                                             ", so this server cannot vote on that lock; replace "
+                                             ", so this server cannot grant that lock; replace "
                                              "this server with dex-lock reconfigure");
       }
     }

@@ -25,7 +25,9 @@ Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table) 
   const auto number =
       parts && parts->size() == 2 ? parse_number((*parts)[0], kSmallNumberMax) : std::nullopt;
   if (!number || ((*parts)[1] != kNoTable && !is_store_id((*parts)[1]))) {
-    return fail(Errc::store_damaged, "the store's record of its unsynced votes is damaged");
+    return fail(Errc::store_damaged,
+                "the store's crash recovery data is damaged; check the disk, then replace this "
+                "server with dex-lock reconfigure");
   }
   const std::string_view noted = (*parts)[1];
   const bool lost = noted != kNoTable && noted != table;

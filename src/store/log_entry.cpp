@@ -85,7 +85,9 @@ Result<void> for_each_put(std::string_view puts, const EachPut& each) {
         key ? parse_number(puts.substr(lengths_end + 1, head_end - lengths_end - 1), puts.size())
             : std::nullopt;
     if (!text || puts.size() - head_end < *key + *text + 3) {
-      return fail(Errc::store_damaged, "the store's log contains an invalid entry");
+      return fail(Errc::store_damaged,
+                  "the store's log contains an invalid entry; check the disk, then replace this "
+                  "server with dex-lock reconfigure");
     }
     if (auto done = each(static_cast<Table>(puts.front()), puts.substr(head_end + 1, *key),
                          puts.substr(head_end + 2 + *key, *text));

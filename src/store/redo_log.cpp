@@ -62,9 +62,10 @@ Result<std::unique_ptr<RedoLog>> RedoLog::open(const std::filesystem::path& path
     if (identity.error() != ENOENT) {
       return std::unexpected(os_error(path, "cannot open it", identity.error()));
     }
-    return fail(Errc::store_damaged, fmt::format("{} is missing, so votes may be lost; remove the "
-                                                 "whole directory and replace this lock server",
-                                                 path.native()));
+    return fail(Errc::store_damaged,
+                fmt::format("{} is missing, so recent changes to locks may be lost; remove the "
+                            "whole directory and replace this lock server",
+                            path.native()));
   }
   ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_RANDOM);  // page by page, as it was written
   return std::unique_ptr<RedoLog>(new RedoLog(path, std::move(fd), *identity));
@@ -169,19 +170,21 @@ Result<RedoLog::Replayed> RedoLog::replay(std::uint64_t checkpoint, std::string_
   // A checkpoint begins with a synced commit.
   if (std::max(first.checkpoint, state_.checkpoint) > checkpoint) {
     return refuse(
-        "is newer than the store's records, so either an old copy was restored or the disk has "
+        "is newer than the rest of the store, so either a backup was restored or the disk has "
         "lost data");
   }
   if (noted ? noted->running && !text->ends_with(kLogEnd) : text->size() < kLogBytes) {
     return refuse(
-        "is damaged: it was emptied or overwritten and its server did not stop cleanly, so votes "
+        "is damaged: it was emptied or overwritten and its server did not stop cleanly, so recent "
+        "changes to locks "
         "may be lost");
   }
   const std::size_t found = first.batch == state_.batch ? entries.size() : 0;
   if ((state_.checkpoint == checkpoint && found < state_.synced) ||
       later_entries_prove_damage(*text, entries, checkpoint, table)) {
-    return refuse(fmt::format("is damaged: entry {} cannot be read, so votes may be lost",
-                              entries.size() + 1));
+    return refuse(
+        fmt::format("is damaged: entry {} cannot be read, so recent changes to locks may be lost",
+                    entries.size() + 1));
   }
   if (state_.table == table && found < state_.written) {
     return Replayed::soft_table_incomplete;

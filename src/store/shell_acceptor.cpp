@@ -253,7 +253,8 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
     return answer(Verdict::state);
   }
   if (++lost_ > kLostMax) {
-    return fault(FaultKind::busy, "too many clients are updating this lock concurrently");
+    return fault(FaultKind::busy,
+                 "too many clients are updating this lock concurrently; try again");
   }
   return evaluate(true, asked == Asked::durable_get);
 }
@@ -264,7 +265,8 @@ ShellAcceptor::Output ShellAcceptor::on_swapped(std::string_view pointer) {
   known_->pointer = pointer;
   if (!parse_pointer(pointer)) {
     known_.reset();
-    return fault(FaultKind::corrupt, "its store returned an invalid acknowledgment");
+    return fault(FaultKind::corrupt,
+                 "its store returned an invalid acknowledgment; run dex-lock doctor");
   }
   return answer(verdict_);
 }
@@ -336,7 +338,7 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
   }
   if (word == "corrupt") {
     return fault(FaultKind::corrupt, "the files of this lock are damaged (" + place_.key + detail +
-                                         "), so this server cannot vote on it; do not edit them; " +
+                                         "), so this server cannot grant it; do not edit them; " +
                                          "check the disk, then run dex-lock reconfigure");
   }
   if (word == "write" || word == "sync") {
@@ -348,9 +350,9 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
     return fault(closed.kind, std::move(closed.text));
   }
   if (word == "sealed") {
-    return fault(FaultKind::not_member, "it has left epoch " +
-                                            std::to_string(place_.where.epoch.value) +
-                                            " of its group, because the membership has changed");
+    return fault(
+        FaultKind::not_member,
+        "the group's servers have changed since this client connected; run the command again");
   }
   if (word == "gone") {
     return fault(FaultKind::not_member, "its store was removed or replaced");

@@ -122,7 +122,8 @@ Result<std::shared_ptr<SoftTable>> SoftTable::make(LmdbEnv& records, const Place
   const std::string id = random_hex(kTableIdBytes);
   const fs::path directory = directory_of(place.store, id);
   if (::mkdir(directory.c_str(), 0700) != 0) {
-    return std::unexpected(os_error(directory, "cannot create the volatile table", errno));
+    return std::unexpected(
+        os_error(directory, "cannot create the directory for heartbeats", errno));
   }
   const auto steps = [&]() -> Result<std::shared_ptr<SoftTable>> {
     auto env = open_env(directory, place.check);

@@ -112,7 +112,7 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
       return {};
     case Outcome::bad_checksum:
       return fail(Errc::store_damaged,
-                  fmt::format("{} has damaged records, so this server cannot vote on those locks; "
+                  fmt::format("{} has damaged records, so this server cannot grant some locks; "
                               "run dex-lock doctor to see which, and replace this lock server",
                               env.data_file().native()));
     case Outcome::too_slow:

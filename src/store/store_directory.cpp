@@ -353,9 +353,8 @@ Result<void> StoreDirectory::still_there() const {
                                ? read_small(incarnation_fd_.get(), kIdLineBytes)
                                : read_small(incarnation_file_, kIdLineBytes);
   if (!incarnation || line_of(*incarnation) != incarnation_) {
-    return refuse(
-        Errc::store_gone, path_,
-        "now contains a different store from the one that was opened; restart the program");
+    return refuse(Errc::store_gone, path_,
+                  "was replaced with a different store while it was in use; restart the program");
   }
   return {};
 }

@@ -51,9 +51,10 @@ Result<std::optional<std::uint64_t>> checkpoint_of(LmdbEnv::Txn& records) {
     return std::nullopt;
   }
   const auto checkpoint = parse_number(**text, UINT64_MAX);
-  return checkpoint
-             ? Result<std::optional<std::uint64_t>>(*checkpoint)
-             : fail(Errc::store_damaged, "the store's record of its log position is damaged");
+  return checkpoint ? Result<std::optional<std::uint64_t>>(*checkpoint)
+                    : fail(Errc::store_damaged,
+                           "the store's crash recovery data is damaged; check the disk, then "
+                           "replace this server with dex-lock reconfigure");
 }
 
 std::pair<std::string, std::string> checkpoint_fact(std::uint64_t checkpoint) {

@@ -94,7 +94,9 @@ std::string describe(std::string_view signature) {
   const auto holder = process(pid);
   if (!holder || holder->start != start) {
     return fmt::format(
-        "pid {} held it but has exited; run fuser -v on the file to find the current holder", pid);
+        "pid {} held it but has exited; run fuser -v on the file to find the process that holds it "
+        "now",
+        pid);
   }
   if (holder->state == 'T' || holder->state == 't') {
     return fmt::format(
