@@ -510,9 +510,10 @@ std::string Assembly::lost_majority() const {
          "), so no lock can be acquired. If you just changed lock_servers, run dex-lock "
          "reconfigure. Otherwise, check for a missing mount or a changed remote_path or SSH user. "
          "If the stores are permanently lost, " +
-         (lost < servers_.size() ? "run dex-lock reconfigure --from-minority to continue with the "
-                                   "other servers. To start over instead, "
-                                 : "") +
+         (lost < servers_.size()
+              ? "run dex-lock reconfigure --from-minority GROUP_ID to continue with the "
+                "other servers. To start over instead, "
+              : "") +
          "stop every program that uses the locks, remove the store directory on every lock server, "
          "then run init-lock --new-group on every client host";
 }
