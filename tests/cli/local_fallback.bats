@@ -20,7 +20,7 @@ with_servers() {
   with_servers dex-lock run report -- true
   run -125 dex-lock run --try report -- touch ran
   [[ $output == *"has used the lock report on lock servers ($SERVERS)"*"DEXLOCK_LOCAL=1" ]]
-  [ "${#lines[@]}" = 1 ]
+  [ "${#lines[@]}" = 4 ]
   run -125 dex-lock run --also report other -- touch ran
   [ ! -e ran ]
   run -78 get-lock --owner me report

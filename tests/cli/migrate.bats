@@ -28,7 +28,7 @@ token_of_run() {
   [ "$(token_of_run)" = 2 ]
   run -0 --separate-stderr dex-lock migrate --to new job
   [ -z "$output" ]
-  [[ $stderr == *"still accept new lock names"*"--all"* ]]
+  [[ $stderr == *"can still create other locks on the old lock servers"*"--all"* ]]
   run -124 --separate-stderr dex-lock run --try job -- touch ran
   [ "${#stderr_lines[@]}" -eq 1 ]
   [[ $stderr == *"moved: to group "*": dir:$PLACE/b1 dir:$PLACE/b2 dir:$PLACE/b3"* ]]

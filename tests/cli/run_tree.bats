@@ -135,7 +135,7 @@ EOF
   release-lock --owner first job
   [ "$(status_of waiter)" -eq 125 ]
   [ "$(tail -n 1 waiter.err)" = \
-    "dex-lock: the dex-lock process that supervises the command was killed; the command was not started" ]
+    "dex-lock: the command was not started because a dex-lock helper process died; try again" ]
   [ ! -e ran ]
   get-lock --owner me job
 }

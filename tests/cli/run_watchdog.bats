@@ -39,12 +39,12 @@ fed() {
   [[ $(meals) == *f ]]
 }
 
-@test "what cannot keep the promise is refused with the arithmetic, before it waits" {
+@test "what cannot keep the promise is refused with the reason, before it waits" {
   get-lock --owner other job
   run -64 --separate-stderr "${WITH[@]}" dex-lock run --timeout 1 --watchdog device job -- touch ran
-  [[ $stderr == *"the watchdog timeout cannot be less than 1 s; another client can acquire the lock after 1 s and a renewal can take up to 400 ms, so the watchdog timeout must be 0 s or less"* ]]
+  [[ $stderr == *"the lease is too short for a watchdog, which needs at least 1 s to reset the machine; use a longer --timeout or --stop-timeout"* ]]
   WATCHDOG_LEAST=60 run -64 --separate-stderr "${WITH[@]}" dex-lock run --watchdog device job -- touch ran
-  [[ $stderr == *"the shortest timeout that this watchdog supports is 1 min; another client can acquire the lock after 30 s"*"18 s or less"* ]]
+  [[ $stderr == *"this watchdog is too slow to reset the machine before the lease expires (it needs 1 min, but the limit is 18 s)"* ]]
   [[ $(meals) == *V ]]
   run -125 --separate-stderr dex-lock run --watchdog device job -- touch ran
   [[ $stderr == *"device is not a watchdog with an adjustable timeout"* ]]

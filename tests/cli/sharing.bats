@@ -65,13 +65,13 @@ teardown() {
 @test "who holds it in another way than it asks for is told so, and keeps it" {
   get-lock --owner a --shared job 30
   run -64 --separate-stderr get-lock --owner a job 30
-  [[ $stderr == *"holds the lock shared, not alone; release it first"* ]]
+  [[ $stderr == *"holds the lock in shared mode; release it before you acquire it in exclusive mode"* ]]
   run -64 get-lock --owner a --of 3 job 30
   get-lock --owner a --shared job 30
   release-lock --owner a job
   get-lock --owner a job 30
   run -64 --separate-stderr get-lock --owner a --shared job 30
-  [[ $stderr == *"holds the lock alone, not shared"* ]]
+  [[ $stderr == *"holds the lock in exclusive mode; release it before you acquire it in shared mode"* ]]
 }
 
 @test "commands under a shared lock run at the same time, as many as there are permits" {

@@ -147,7 +147,7 @@ TEST_F(FilesSessionEpochs, AnotherSuccessorIsRefusedAndTheOneThatStandsIsNamed) 
   const auto refused = server.change(GroupStep::Kind::enter, other);
   ASSERT_FALSE(refused);
   EXPECT_THAT(refused.error().text,
-              HasSubstr("it is in epoch 2 of the group gid, with the members " + next_.members[0]));
+              HasSubstr("it is in epoch 2 of group gid, with the members " + next_.members[0]));
   const Told none = server.ask(ReadSealed{.group = "gid", .epoch = Epoch{5}, .after = {}});
   EXPECT_EQ(std::get<Fault>(none).kind, FaultKind::not_member);
 }
@@ -160,7 +160,7 @@ TEST_F(FilesSessionEpochs, WhoFindsItsEpochEndedLeavesNobodyTheConnection) {
   const auto* fault = std::get_if<Fault>(&reply);
   ASSERT_NE(fault, nullptr);
   EXPECT_EQ(fault->kind, FaultKind::not_member);
-  EXPECT_THAT(fault->text, HasSubstr("it has left epoch 1 of its group"));
+  EXPECT_THAT(fault->text, HasSubstr("the group's servers have changed"));
   EXPECT_FALSE(earlier.is_fit_for_others()) << "it greeted in that epoch";
   const Server later(scratch_.path() / "a");
   EXPECT_EQ(later.greeting().proposed, next_);

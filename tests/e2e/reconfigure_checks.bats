@@ -63,7 +63,7 @@ in_use_by_default() {
   done
   up d e f
   run -0 operator dex-lock reconfigure --yes --from "$(addresses a b c)"
-  [[ $output != *"earlier change"* && $output != *"earlier membership change"* ]]
+  [[ $output != *"earlier change"* && $output != *"earlier reconfigure"* && $output != *"earlier membership change"* ]]
   [ "$(epoch new)" = 2 ]
   run -1 operator get-lock --owner other job 600
 }

@@ -34,7 +34,7 @@ paused_before_sealing() {
   for name in d e f; do mv "$name.sock" "$name.hidden"; done
   listed new a b g
   run -0 operator dex-lock reconfigure --yes
-  [[ $output == *"an earlier change to"*abandoned* ]]
+  [[ $output == *"an earlier reconfigure did not finish moving the locks to"*canceled* ]]
   [ "$(epoch new)" = 3 ]
   for name in d e f; do mv "$name.hidden" "$name.sock"; done
   touch slow{a,b,c}.sock.resume
@@ -106,7 +106,7 @@ paused_before_sealing() {
   touch slow{b,d}.sock.resume
   beside probes sh -c 'while sleep 0.2; do for server; do dex-lock health "$server"; done; done' - "$(address b)" "$(address d)"
   run -0 operator dex-lock reconfigure --yes
-  [[ $output == *"completed an interrupted change: epoch 2, 1 locks"* ]]
+  [[ $output == *"completed an interrupted change of servers (epoch 2, 1 locks)"* ]]
   run -1 get-lock --owner other job 600
 }
 

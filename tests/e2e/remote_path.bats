@@ -60,9 +60,9 @@ refused() {
 @test "a store that older versions made elsewhere: both places are named, nobody else gets its locks, and they can be moved" {
   with_path './"locks"' old get-lock x 60
   run --separate-stderr with_path '"locks"' new get-lock x
-  refused "refers to './locks'" "read it as './\"locks\"', where a store exists" "older versions"
+  refused "refers to './locks'" "read it as './\"locks\"'. Older clients may still be using the store there" "older versions"
   run --separate-stderr with_path 'locks' right get-lock x
-  refused "refers to './locks'" "read it as './\"locks\"', where a store exists" "older versions"
+  refused "refers to './locks'" "read it as './\"locks\"'. Older clients may still be using the store there" "older versions"
 
   remedy=${stderr#*\`}
   for server in 1 2 3; do

@@ -232,7 +232,7 @@ END
   eventually is running b web
   eventually is running a spare
   run -1 dex-lock failover move web --to a
-  [[ "$output" == *"a cannot take web now: "*"a: standby, waits: together with db, which is not active here"* ]]
+  [[ "$output" == *"a cannot take over web right now: "*"a: standby, waits: together with db, which is not active here"* ]]
   dex-lock failover status web | grep -q 'standby, waits: together with db, which is not active here'
   is_active b web
   for name in db web spare; do never_two "$name"; done

@@ -73,7 +73,7 @@ ACTIONS='<action name="start" timeout="20s"/><action name="stop" timeout="20s"/>
 @test "stops that the lease has no time for are refused, with the arithmetic" {
   agent server '' "$ACTIONS" <<<'exit 0'
   describe 'agent = ocf:test:server' 'agent = ocf:test:server' 'timeout = 10' 'pace = 5'
-  refused 'its agents may take 20 s + 20 s = 40 s to stop, but a timeout of 10 s and a stop_timeout of 30 s allow only 29 s; increase stop_timeout'
+  refused 'stop_timeout is too short: the resource agents may need 40 s to stop, but they would be killed after 29 s; increase stop_timeout'
   describe 'agent = ocf:test:server' 'agent = ocf:test:server' 'timeout = 10' 'pace = 5' 'stop_timeout = 5'
   run -0 dex-lock failover check-conf web
   describe 'agent = ocf:test:server' 'timeout = 10'

@@ -150,7 +150,7 @@ TEST_F(EmbeddedEpochsTest, SealsWhatItHadAndBeginsWithWhatIsLoaded) {
     next.push_back(carried_over({record}, 1, Epoch{2}));
   }
   expect_refused(step(GroupStep::Kind::begin, second_), Errc::bad_config, "have not been copied");
-  expect_refused(step(GroupStep::Kind::activate, second_), Errc::bad_config, "loaded");
+  expect_refused(step(GroupStep::Kind::activate, second_), Errc::bad_config, "cannot be used");
   ASSERT_TRUE(load({next.begin(), next.begin() + 1000}, false));
   expect_refused(step(GroupStep::Kind::begin, second_), Errc::bad_config, "have not been copied");
   ASSERT_TRUE(load(next, true));
@@ -192,7 +192,7 @@ TEST_F(EmbeddedEpochsTest, AreEnteredInOrderAndOnce) {
   const Group stranger{"g1", Epoch{2}, {"y", "z"}, {}, {}};
   expect_refused(step(GroupStep::Kind::enter, stranger), Errc::bad_config, "not a member");
   expect_refused(step(GroupStep::Kind::propose, second_), Errc::bad_config,
-                 "joined it and loaded its locks");
+                 "until the locks have been copied to it");
   form();
   Group other = second_;
   other.id = "g2";
@@ -204,17 +204,17 @@ TEST_F(EmbeddedEpochsTest, AreEnteredInOrderAndOnce) {
   other = second_;
   other.members = {incarnation_};
   other.addresses = {"dir:a"};
-  expect_refused(step(GroupStep::Kind::enter, other), Errc::bad_config, "epoch 2");
+  expect_refused(step(GroupStep::Kind::enter, other), Errc::bad_config, "(number 2)");
   EXPECT_EQ(step(GroupStep::Kind::propose, first_).value().epoch, Epoch{2});
 
   ASSERT_TRUE(load({}, true) && step(GroupStep::Kind::begin, second_));
   Group later = second_;
   later.epoch = Epoch{5};
   ASSERT_TRUE(step(GroupStep::Kind::enter, later));
-  expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "epoch 5");
+  expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "(number 5)");
   EXPECT_EQ(acceptor_->identity().value().sealed, Epoch{2});
   expect_refused(acceptor_->read_sealed({"g1", Epoch{1}, ""}), Errc::store_gone,
-                 "no records from the requested epoch");
+                 "no locks to copy for this change of servers");
   EXPECT_TRUE(all_sealed(2).empty());
 }
 
@@ -245,7 +245,7 @@ TEST_F(EmbeddedEpochsTest, AreLeftForGoodByWhoIsNoMemberAnyMore) {
   const Group without{"g1", Epoch{2}, {"y", "z"}, {"dir:y", "dir:z"}, {"dir:a"}};
   ASSERT_TRUE(step(GroupStep::Kind::enter, without));
   EXPECT_TRUE(all_sealed().empty());
-  expect_refused(load({}, true), Errc::store_gone, "not joined");
+  expect_refused(load({}, true), Errc::store_gone, "not taking part");
   expect_refused(step(GroupStep::Kind::begin, without), Errc::bad_config, "have not been copied");
 }
 

@@ -293,7 +293,7 @@ TEST_F(EmbeddedStoreTest, RefusesAStoreWithMissingOrForeignParts) {
   }
   fs::rename(path() / "records", kept);
   fs::rename(scratch_.path() / "other" / "records", path() / "records");
-  expect_refused(try_open(path()), Errc::store_damaged, "does not belong to the store");
+  expect_refused(try_open(path()), Errc::store_damaged, "comes from a different store");
 }
 
 TEST_F(EmbeddedStoreTest, RefusesDamagedRecords) {

@@ -38,7 +38,7 @@ TEST_F(JobTest, IsNotBegunWhenItIsTooLate) {
   Job late(shell(": >\"$DIR/late\""), tree, {}, children, {}, boot_time());
   const StepEnd end = end_of(late);
   EXPECT_EQ(end.status, 126);
-  EXPECT_EQ(end.output, "/bin/sh: too late, the lock may be lost\n");
+  EXPECT_EQ(end.output, "/bin/sh: not started, because the lock may have expired\n");
   EXPECT_FALSE(std::filesystem::exists(scratch.path() / "late"));
   Job early(shell(": >\"$DIR/early\""), tree, {}, children, {}, boot_time() + 1h);
   EXPECT_EQ(end_of(early).status, 0);

@@ -41,7 +41,7 @@ TEST(LockName, RefusesEveryOtherByteWhereverItStands) {
 TEST(LockName, AllowsOneTo200Bytes) {
   EXPECT_TRUE(LockName::parse("x"));
   EXPECT_TRUE(LockName::parse(std::string(200, 'x')));
-  EXPECT_NE(refusal(std::string(201, 'x')).find("201 bytes; use at most 200"), std::string::npos);
+  EXPECT_NE(refusal(std::string(201, 'x')).find("too long; use at most 200"), std::string::npos);
   EXPECT_NE(refusal(std::string(300, 'x')).find("300 bytes"), std::string::npos);
   EXPECT_NE(refusal("").find("it is empty"), std::string::npos);
 }
