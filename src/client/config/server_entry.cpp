@@ -235,7 +235,7 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
     return refuse(text, fmt::format("unknown server type; {}", kForms));
   }
   if (const std::string meant = with_slashes(text); !meant.empty()) {
-    return refuse(text, "two slashes are missing; write " + meant);
+    return refuse(text, "the address is missing \"//\"; use " + meant);
   }
   return parse_ssh(text, text, {});
 }

@@ -155,7 +155,8 @@ class EtcdLink final : public Link {
         if (stands) {
           handler(*group_.group);
         } else {
-          handler(fail(Errc::no_quorum, options_.shown + ": its group could not be formed"));
+          handler(fail(Errc::no_quorum,
+                       options_.shown + ": cannot initialize the lock store in etcd; try again"));
         }
       });
     });

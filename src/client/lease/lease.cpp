@@ -32,15 +32,16 @@ constexpr milliseconds kLongest{kSmallNumberMax};
 Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   const bool makes_way = job.replace || job.replaceable;
   if ((!job.once.empty() || makes_way) && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(Errc::bad_argument,
-                "the options once, replace and replaceable require an exclusive lock");
+    return fail(
+        Errc::bad_argument,
+        "an exclusive lock is required for the 'once', 'replace' and 'replaceable' options");
   }
   if (job.replace && (!job.once.empty() || job.waiting_max || options.try_once)) {
     return fail(Errc::bad_argument,
-                "the option replace cannot be combined with once, waiting_max or try_once");
+                "the 'replace' option cannot be combined with 'once', 'waiting_max' or 'try_once'");
   }
   if (job.order && !job.replace) {
-    return fail(Errc::bad_argument, "the option order can only be used with replace");
+    return fail(Errc::bad_argument, "the 'order' option can only be used with 'replace'");
   }
   if (escaped_size(job.once) > kJobKeyBytesMax) {
     return fail(Errc::bad_argument,

@@ -108,7 +108,7 @@ void LeaseLoop::acquire(Done done) {
 void LeaseLoop::stop_waiting() {
   stopped_ = true;
   if (acquiring_) {
-    settle(fail(Errc::outcome_unknown, "stopped while waiting for the lock"));
+    settle(fail(Errc::outcome_unknown, "the client was stopped while waiting for the lock"));
   }
 }
 
@@ -170,10 +170,10 @@ void LeaseLoop::on_event(const Event& event) {
   } else if (std::holds_alternative<Stored>(event)) {
     on_stored({});
   } else if (std::holds_alternative<NotStored>(event)) {
-    on_stored(
-        fail(Errc::bad_argument,
-             "the value was not stored: either the lock has no room for it, or a newer version of "
-             "dex-lock has written to this lock; try a shorter value, or upgrade dex-lock"));
+    on_stored(fail(
+        Errc::bad_argument,
+        "the value was not stored: either it is too large for this lock, or a newer version of "
+        "dex-lock has written to this lock; try a shorter value, or upgrade dex-lock"));
   } else if (const auto* busy = std::get_if<Busy>(&event)) {
     on_busy(*busy);
   } else if (const auto* closed = std::get_if<Closed>(&event)) {

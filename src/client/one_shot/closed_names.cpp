@@ -23,7 +23,8 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
   if (std::ranges::any_of(
           servers, [](const ServerEntry& one) { return one.kind == ServerEntry::Kind::etcd; })) {
     return fail(Errc::bad_config,
-                "cannot use --all, because etcd cannot block new lock names; stop all "
+                "cannot use --all, because etcd cannot stop clients from creating locks during the "
+                "migration; stop all "
                 "clients of the cluster, then migrate each lock by name");
   }
   Inspection inspection(context.config, context.memory,
@@ -60,9 +61,10 @@ Result<std::vector<std::string>> close_to_new_names(const ClientContext& context
       troubles += down ? " | " + down->text : "";
     }
     return fail(too_old ? Errc::bad_config : Errc::no_quorum,
-                "only " + std::to_string(done) + " of " + std::to_string(inspection.size()) +
-                    " old lock servers could be set to refuse new lock names (" +
-                    std::to_string(quorum) + " needed)" + troubles);
+                "cannot stop clients from creating locks on the old servers: only " +
+                    std::to_string(done) + " of " + std::to_string(inspection.size()) +
+                    " servers confirmed the change (" + std::to_string(quorum) + " needed)" +
+                    troubles);
   }
   std::vector<std::string> names;
   for (const auto& [name, by] : known) {

@@ -93,8 +93,8 @@ class Side {
     }
     const Group& group = *(*call)->call().cluster().group();
     if (group_ && (group_->id != group.id || group_->epoch != group.epoch)) {
-      return fail(Errc::bad_config, "the group of the lock servers " + servers() +
-                                        " changed during the migration; run the command again");
+      return fail(Errc::bad_config, "the lock servers were reconfigured during the migration (" +
+                                        servers() + "); run the command again");
     }
     group_ = group;
     call_ = std::move(*call);
@@ -109,9 +109,8 @@ class Side {
     }
     auto outcome = call_->amend(Alter{.change = std::move(step), .opens = opens});
     if (outcome && call_->call().cluster().group()->epoch != group_->epoch) {
-      return fail(Errc::bad_config,
-                  "the lock servers " + servers() +
-                      " were reconfigured during the migration; run the command again");
+      return fail(Errc::bad_config, "the lock servers were reconfigured during the migration (" +
+                                        servers() + "); run the command again");
     }
     return outcome;
   }
@@ -196,8 +195,7 @@ Result<Migration> migration_between(Side& from, Side& to) {
   if (from.group().epoch > to.group().epoch) {
     if (auto raised = to.raise_epoch(from.group().epoch); !raised) {
       return fail(raised.error().code,
-                  "cannot raise the fencing tokens of the new lock servers above those of the old "
-                  "servers: " +
+                  "cannot ensure that fencing tokens keep increasing on the new lock servers: " +
                       raised.error().text);
     }
   }

@@ -236,7 +236,7 @@ Error OneShotCall::why_no_quorum() const {
   const Errc code = !useless ? Errc::no_quorum : denied ? Errc::not_permitted : Errc::bad_config;
   if (!cluster_->group() && !context_.memory.group()) {
     return Error{code, down.empty() ? cluster_->assembly().waiting_for()
-                                    : "not all lock servers can be used" + down};
+                                    : "some lock servers are unavailable" + down};
   }
   const std::string needed = " (" + std::to_string(majority(cluster_->size())) + " of " +
                              std::to_string(cluster_->size()) + " needed)";

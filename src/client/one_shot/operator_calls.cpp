@@ -59,8 +59,8 @@ Result<ChangeOutcome> hold_lock(const HoldOptions& options, Remarks& remarks) {
   }
   if (is_note_of_migration(options.note)) {
     return fail(Errc::bad_argument,
-                "the note must not start with \"moving here\" or \"moving away\", because migrate "
-                "uses those");
+                "the note must not start with \"moving here\" or \"moving away\", because these "
+                "phrases are reserved for dex-lock migrate");
   }
   auto call = OperatorCall::open(options.name);
   if (!call) {

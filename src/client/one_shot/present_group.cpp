@@ -135,12 +135,11 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
     return shown_names(*own);
   }
   if (lists.empty()) {
-    return fail(
-        Errc::bad_config,
-        fmt::format(
-            "none of these lock servers has ever had a lock. To move locks to them, name the "
-            "current servers with {}. If there are no locks to move, just start using the new list",
-            kFromExample));
+    return fail(Errc::bad_config,
+                fmt::format("the servers in the new list have never stored any locks | to move "
+                            "existing locks to them, use {} to specify the current servers | if "
+                            "there are no locks to move, just start using the new list",
+                            kFromExample));
   }
   if (lists.size() == 1 && !local_used_last && !lists.begin()->empty()) {
     note = "this moves the locks of the servers that this host uses: " + list_text(*lists.begin());
@@ -156,9 +155,8 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
   }
   return fail(
       Errc::bad_config,
-      fmt::format(
-          "it is unclear which locks to move; name the servers that store them now with {}{}",
-          kFromExample, places));
+      fmt::format("cannot determine which locks to move; use {} to specify their current servers{}",
+                  kFromExample, places));
 }
 
 // Tries one list after another until it has an address for each member of the newest epoch.
@@ -224,8 +222,8 @@ class GroupSearch {
     }
     if (!servers_) {
       return fail(Errc::bad_config,
-                  fmt::format("this host has no record of the group's current servers; pass the "
-                              "previous contents of lock_servers with {}",
+                  fmt::format("this host has no record of the group's current servers; use {} to "
+                              "specify the servers that were previously listed in lock_servers",
                               kFromExample));
     }
     return PresentGroup{.servers = std::move(servers_),

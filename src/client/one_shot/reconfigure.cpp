@@ -257,7 +257,7 @@ class MemberChange final : public Reconfiguration {
   [[nodiscard]] Error cannot_complete(const Error& why) const {
     return Error{why.code,
                  "an earlier membership change cannot be completed: " + why.text +
-                     " | if the servers that it needs are permanently lost, pass --from-minority " +
+                     " | if the required servers are permanently lost, pass --from-minority " +
                      (stuck_ ? stuck_->first.id : group_.id)};
   }
 
@@ -410,14 +410,15 @@ class MemberChange final : public Reconfiguration {
                   "the group ID that you gave does not match these lock servers, whose ID is " +
                       group_.id +
                       " | pass this ID to --from-minority to continue with the remaining servers; "
-                      "any changes that only the lost servers stored will be discarded");
+                      "any changes stored only on the lost servers will be discarded");
     }
     return voters >= needed || options_.from_minority
                ? Result<void>()
                : fail(Errc::no_quorum,
-                      fmt::format("only {} of the {} current lock servers can vote ({} needed); if "
-                                  "the others are permanently lost, pass --from-minority {}",
-                                  voters, group_.members.size(), needed, group_.id));
+                      fmt::format(
+                          "only {} of the {} current lock servers are usable ({} needed); if "
+                          "the others are permanently lost, pass --from-minority {}",
+                          voters, group_.members.size(), needed, group_.id));
   }
 
   Result<void> create_stores() {

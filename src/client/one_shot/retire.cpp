@@ -38,8 +38,8 @@ Result<Group> group_without(const ClientContext& context, const ServerEntry& ent
   }
   if (voters < majority(current.size())) {
     return fail(Errc::no_quorum, "cannot retire " + entry.shown +
-                                     ", because the configured lock servers have no working "
-                                     "majority. Run dex-lock status for details");
+                                     ", because too few of the configured lock servers are "
+                                     "available. Run dex-lock status for details");
   }
   if (std::ranges::any_of(current.config().servers,
                           [&](const ServerEntry& one) { return is_same_place(one, entry); })) {
@@ -123,9 +123,9 @@ Result<RetiredServer> retire_server(const std::string& server) {
                           "). If its locks are no longer needed, empty its store and retry");
   }
   if (recorded->epoch > group->epoch) {
-    return fail(
-        Errc::bad_argument,
-        server + " is part of an unfinished change of servers. Run dex-lock reconfigure first");
+    return fail(Errc::bad_argument, server +
+                                        " is involved in an unfinished reconfiguration. Run "
+                                        "dex-lock reconfigure to finish it first");
   }
   if (recorded->epoch < group->epoch) {
     const auto entered = apply_step(target, GroupStep::Kind::enter, *group);
@@ -133,7 +133,9 @@ Result<RetiredServer> retire_server(const std::string& server) {
       return std::unexpected(entered.error());
     }
     if (entered->id != group->id || entered->epoch != group->epoch) {
-      return fail(Errc::bad_argument, "the group has just been changed. Run the command again");
+      return fail(
+          Errc::bad_argument,
+          "the lock servers were reconfigured while this command was running; run it again");
     }
   }
   return RetiredServer{.redirects = group->epoch > Epoch{1}};

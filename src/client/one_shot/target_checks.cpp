@@ -55,11 +55,12 @@ Result<void> check_holders_fit(const Inspection& target, const KnownLocks& locks
   }
   for (const auto& [name, holders] : locks.held) {
     if (holders.size() > kFilesHoldersMax) {
-      return fail(Errc::bad_config,
-                  fmt::format("the lock {} has {} holders, but SSH servers without dex-lock can "
-                              "store at most {} for one lock. Nothing was changed. Wait until it "
-                              "has fewer holders, or move to native servers",
-                              name, holders.size(), kFilesHoldersMax));
+      return fail(
+          Errc::bad_config,
+          fmt::format("the lock {} has {} holders, but SSH servers that do not have dex-lock "
+                      "installed support at most {} per lock. Nothing was changed. Wait until the "
+                      "lock has fewer holders, or move to native servers",
+                      name, holders.size(), kFilesHoldersMax));
     }
   }
   return {};
@@ -84,7 +85,7 @@ Result<void> check_stores_can_join(const Inspection& target, const Group& group)
     if (identity.proposed && identity.proposed->id != group.id) {
       return fail(Errc::bad_config,
                   one.shown +
-                      " belongs to another group, or was about to join one. Remove it from "
+                      " belongs to another group or has started to join one. Remove it from "
                       "lock_servers, or empty its store directory if no client needs its locks");
     }
     const auto [first, is_new] = address_by_id.emplace(identity.incarnation, one.shown);
@@ -124,10 +125,10 @@ Result<void> check_capacity(Inspection& target, const KnownLocks& locks) {
   return problems.empty()
              ? Result<void>()
              : fail(Errc::store_full,
-                    fmt::format(
-                        "not every new lock server can store the locks, so nothing was changed | "
-                        "{} | fix the disk, or remove the server from lock_servers",
-                        fmt::join(problems, " | ")));
+                    fmt::format("some of the new lock servers cannot store the locks, so nothing "
+                                "was changed | "
+                                "{} | fix the disk, or remove the server from lock_servers",
+                                fmt::join(problems, " | ")));
 }
 
 }  // namespace dexlock
