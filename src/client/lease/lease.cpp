@@ -32,9 +32,8 @@ constexpr milliseconds kLongest{kSmallNumberMax};
 Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   const bool makes_way = job.replace || job.replaceable;
   if ((!job.once.empty() || makes_way) && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(
-        Errc::bad_argument,
-        "an exclusive lock is required for the 'once', 'replace' and 'replaceable' options");
+    return fail(Errc::bad_argument,
+                "the 'once', 'replace' and 'replaceable' options require an exclusive lock");
   }
   if (job.replace && (!job.once.empty() || job.waiting_max || options.try_once)) {
     return fail(Errc::bad_argument,
