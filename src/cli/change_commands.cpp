@@ -411,8 +411,8 @@ struct Moving {
       }
       names = std::move(*begun);
       complain(
-          fmt::format("{} locks to move; new locks can no longer be created on the old lock "
-                      "servers, so switch your clients to the new configuration",
+          fmt::format("locks to move: {}; the old servers no longer accept new locks, so switch "
+                      "your clients to the new configuration",
                       names.size()));
     }
     const int status = migrate_each(names, options, telling);

@@ -232,7 +232,7 @@ int ask_command(std::span<const std::string> words) {
   }
   complain(outcome->holder +
            (outcome->answer.empty()
-                ? "; the holder did not answer and may be running without --on-wanted"
+                ? "; the holder did not answer (it may have been started without --on-wanted)"
                 : "; the holder answered: " + shown_text(outcome->answer)));
   return kNot;
 }

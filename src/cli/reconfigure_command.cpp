@@ -136,21 +136,22 @@ bool agrees() {
 void report_damaged_locks(const Reconfigured& done) {
   for (const std::string& name : done.frozen) {
     complain(
-        fmt::format("the lock {0} was damaged on too many servers and is now frozen; check that no "
-                    "job uses it, then run dex-lock unfreeze {0}",
+        fmt::format("lock {0} is now frozen because its data was damaged on too many servers; "
+                    "check that no job is using it, then run dex-lock unfreeze {0}",
                     name));
   }
   for (const std::string& file : done.lost) {
     complain(
-        fmt::format("the lock in the file {} was damaged on too many servers and could not be "
-                    "copied; stop any job that holds it",
+        fmt::format("cannot copy the lock file {} because it is damaged on too many servers; stop "
+                    "any job that holds that lock",
                     file));
   }
 }
 
 int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
   for (const std::string& trouble : done.troubles) {
-    complain("the change is incomplete; fix this problem and run the command again | " + trouble);
+    complain("the change is incomplete; fix the problem below and run the command again | " +
+             trouble);
   }
   report_damaged_locks(done);
   return print(json ? plan_json(plan, &done)

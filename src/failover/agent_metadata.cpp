@@ -107,7 +107,7 @@ PackageStep metadata_step(const Resource& agent, const std::string& ocf_root) {
 
 Result<AgentMetadata> metadata_of(const Resource& agent, const StepEnd& end) {
   if (end.timed_out) {
-    return refuse(agent, "its meta-data action did not respond");
+    return refuse(agent, "its meta-data action timed out");
   }
   if (end.status != 0) {
     return refuse(agent, fmt::format("its meta-data action exited with status {}", end.status));

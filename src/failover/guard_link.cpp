@@ -119,7 +119,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
       break;
     }
     if (link.socket_.get() < 0 && errno != ENOENT && errno != ECONNREFUSED) {
-      return refuse(directory, "cannot connect to the guard");
+      return refuse(directory, "cannot connect to the package's guard process");
     }
     if (link.socket_.get() < 0) {
       if (const auto ready = before_start(); !ready) {
@@ -127,7 +127,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
       }
       const UniqueFd listener = listen_in(place);
       if (listener.get() < 0) {
-        return refuse(directory, "cannot create the guard's socket");
+        return refuse(directory, "cannot create a socket for the package's guard process");
       }
       // No key and no hang-up of a terminal is for it.
       if (const auto started = start_child(
@@ -137,7 +137,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
                .unwaited = true});
           !started) {
         errno = started.error();
-        return refuse(directory, "cannot start the guard");
+        return refuse(directory, "cannot start the package's guard process");
       }
       is_new = true;
       link.socket_ = connect_to(place);
@@ -148,14 +148,15 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
   if (greeted == Greeted::silent) {
     return fail(Errc::held_by_other,
                 directory.native() +
-                    ": the guard is not responding; wait for the package's timeout to pass, or "
-                    "kill its 'dex-lock failover guard' process");
+                    ": the package's guard process ('dex-lock failover guard') is not responding; "
+                    "kill it, or wait for the package's timeout to expire");
   }
   if (greeted != Greeted::well) {
-    return fail(Errc::io,
-                directory.native() +
-                    ": the guard exited immediately or sent an unknown message; check its output, "
-                    "or kill this package's 'dex-lock failover guard' processes and try again");
+    return fail(
+        Errc::io,
+        directory.native() +
+            ": the guard process exited immediately or sent an unexpected reply; check its output, "
+            "or kill this package's 'dex-lock failover guard' processes and try again");
   }
   link.process_ = ProcessHandle(link.pid_);
   return link;

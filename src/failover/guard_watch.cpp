@@ -59,9 +59,9 @@ Result<void> GuardWatch::open(const PackageSettings& settings) {
   if (link_->greeting().version != kTalkVersion) {
     return fail(
         Errc::io,
-        "the guard of " + settings.name +
-            " is from another version of dex-lock; wait for the package's timeout to pass, so that "
-            "the guard stops the package and exits, then start the supervisor again");
+        "the guard process for " + settings.name +
+            " is running a different version of dex-lock; it will stop the package and exit when "
+            "the package's timeout expires; start the supervisor again after that");
   }
   lease_ = link_->greeting().lease;
   if (auto trace = read_trace(directory_)) {

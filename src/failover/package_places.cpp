@@ -131,9 +131,8 @@ Result<PackageSettings> read_package(const std::string& name) {
   }
   std::error_code error;
   if (!*text && !std::filesystem::exists(script, error)) {
-    return fail(Errc::bad_argument, "cannot find package " + quoted_text(name) +
-                                        ": found neither " + file.native() + " nor " +
-                                        script.native());
+    return fail(Errc::bad_argument, "cannot find package " + quoted_text(name) + ": neither " +
+                                        file.native() + " nor " + script.native() + " exists");
   }
   const auto plain = config_text(file, text->value_or(""));
   if (!plain) {

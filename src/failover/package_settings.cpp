@@ -213,7 +213,7 @@ Result<void> check_whole(const PackageSettings& settings) {
   for (const std::string& other : settings.apart) {
     if (std::ranges::find(settings.together, other) != settings.together.end()) {
       return fail(Errc::bad_config,
-                  "both 'together' and 'apart' name " + other + "; remove one of them");
+                  other + " is listed in both 'together' and 'apart'; remove it from one of them");
     }
   }
   return {};
@@ -246,8 +246,8 @@ Result<void> check_stops(const PackageSettings& settings, const std::vector<OwnT
 Result<void> check_times(const PackageSettings& settings) {
   if (settings.given.pace && settings.pace > settings.timeout) {
     return fail(Errc::bad_config,
-                fmt::format("pace: {} is longer than the timeout of {}, so a failed service would "
-                            "be detected later than a failed host; lower pace",
+                fmt::format("pace: {} is longer than the timeout of {}, so a service failure would "
+                            "take longer to detect than a host failure; set pace to a lower value",
                             seconds_text(settings.pace), seconds_text(settings.timeout)));
   }
   constexpr int kStopsPerTimeout = 100;

@@ -332,7 +332,8 @@ Result<void> supervise(SupervisorOptions options) {
     for (const std::string& hazard : units.hazards) {
       say(options.settings.name + ": " + hazard);
     }
-    return fail(Errc::bad_config, "refusing to start, because the package could run on two hosts");
+    return fail(Errc::bad_config,
+                "refusing to start because the package could end up running on two hosts at once");
   }
   warn_about_units(options.settings.name, units, {});
   if (const auto change = change_of_locks()) {

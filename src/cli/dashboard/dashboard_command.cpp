@@ -74,9 +74,10 @@ Result<SocketAddress> address_of(const DashboardWords& words) {
                                         "127.0.0.1, or pass --public to allow that");
   }
   if (words.allow_changes) {
-    return fail(Errc::bad_argument,
-                "--public cannot be combined with --allow-changes, because anyone could stop "
-                "packages; use --listen unix:/PATH behind a web server that requires a password");
+    return fail(
+        Errc::bad_argument,
+        "--public cannot be combined with --allow-changes, because anyone could then stop your "
+        "services; use --listen unix:/PATH behind a web server that requires a password");
   }
   return address;
 }

@@ -194,9 +194,10 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
   if (would_stay(*view, to)) {
     return fail(
         Errc::held_by_other,
-        fmt::format("not moved: {} {} take over {} right now: {}",
-                    to.empty() ? "no other host" : to, to.empty() ? "can" : "cannot", package,
-                    view->control.maintenance ? "it is in maintenance mode" : hosts_text(*view)));
+        fmt::format(
+            "not moved: {} {} take over {} right now: {}", to.empty() ? "no other host" : to,
+            to.empty() ? "can" : "cannot", package,
+            view->control.maintenance ? "the package is in maintenance mode" : hosts_text(*view)));
   }
   const auto changed = change(package, [&](ControlRecord& control) {
     ++control.move;
@@ -245,9 +246,10 @@ Result<void> forget_package(const std::string& package) {
   if (forgotten == view.hosts.size() && !is_stopped) {
     return forget_text(control_of(package));
   }
-  return forgotten > 0 ? Result<void>()
-                       : fail(Errc::held_by_other, "nothing to forget: every host of " + package +
-                                                       " has a supervisor: " + hosts_text(view));
+  return forgotten > 0
+             ? Result<void>()
+             : fail(Errc::held_by_other, "nothing to forget: a supervisor for " + package +
+                                             " is running on every host: " + hosts_text(view));
 }
 
 }  // namespace dexlock

@@ -22,7 +22,7 @@ Result<std::optional<HostPath>> parse_resource_place(const std::string& resource
     return std::nullopt;
   }
   if (resource.compare(colon, 3, "://") == 0) {
-    return refuse(resource, "is a URL (set the port in ~/.ssh/config)");
+    return refuse(resource, "is a URL, which is not supported (to set a port, edit ~/.ssh/config)");
   }
   const std::size_t user = resource.substr(0, colon).rfind('@') + 1;  // 0: there is none
   std::size_t end = colon;

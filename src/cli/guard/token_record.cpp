@@ -53,7 +53,7 @@ std::optional<Highest> parse(std::string_view text) {
 
 Result<TokenRecord> TokenRecord::open(const std::string& path) {
   if (path.empty()) {
-    return fail(Errc::bad_argument, "the name of the resource is empty");
+    return fail(Errc::bad_argument, "the resource name is empty");
   }
   // Whatever it is called by: what a link leads to.
   std::error_code error;
@@ -113,7 +113,7 @@ Result<void> TokenRecord::raise(const std::string& lock, std::uint64_t token) {
   if (!highest) {
     return fail(
         Errc::store_damaged,
-        path_ + " is damaged; find out which token was used last before you remove the file");
+        path_ + " is damaged; find out which token was used last, and only then remove the file");
   }
   if (highest->lock != lock) {
     return fail(Errc::bad_argument, "the resource is guarded by lock " + highest->lock +
@@ -123,9 +123,8 @@ Result<void> TokenRecord::raise(const std::string& lock, std::uint64_t token) {
   if (token < highest->token) {
     return fail(
         Errc::lease_lost,
-        fmt::format(
-            "token {} is stale: this resource has already been used with token {} of lock {}",
-            token, highest->token, lock));
+        fmt::format("token {} is stale: this resource has already seen token {} for lock {}", token,
+                    highest->token, lock));
   }
   return token == highest->token ? Result<void>{} : write(text_of({lock, token}));
 }

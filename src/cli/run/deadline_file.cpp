@@ -47,9 +47,9 @@ void DeadlineFile::set(std::chrono::nanoseconds deadline) const {
 Result<std::chrono::nanoseconds> read_deadline(const std::string& path) {
   const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   if (file.get() < 0 && errno == EACCES) {
-    return fail(
-        Errc::not_permitted,
-        "dex-lock run belongs to another user; start dex-lock run as the same user as the command");
+    return fail(Errc::not_permitted,
+                "cannot read the remaining time because dex-lock run was started by another user; "
+                "run both commands as the same user");
   }
   for (int i = 0; file.get() >= 0 && i < kReadsMax; ++i) {
     std::array<char, 2 * kLine + 1> text{};

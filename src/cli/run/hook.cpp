@@ -33,7 +33,7 @@ Hook::Hook(std::string option, const std::string& command, const std::vector<std
                                     .descriptors = {kNothing},
                                     .dies_with_us = true});
   if (!started) {
-    complain_at_once(option_ + " hook cannot be started: " + std::strerror(started.error()));
+    complain_at_once("cannot start the " + option_ + " hook: " + std::strerror(started.error()));
     status_ = kNotRun;
     return;
   }
@@ -67,7 +67,7 @@ std::optional<int> Hook::ended() {
     status_ = WIFSIGNALED(status) ? kSignalExit + WTERMSIG(status) : WEXITSTATUS(status);
   }
   if (!status_ && time_left().count() == 0) {
-    complain_at_once(option_ + " took too long and was killed; see --hook-timeout");
+    complain_at_once("the " + option_ + " hook took too long and was killed; see --hook-timeout");
     end();
   }
   return status_;

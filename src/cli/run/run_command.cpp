@@ -256,8 +256,8 @@ class Holding {
     }
     if (const auto recorded = lease_.fenced(options_.lease.timeout); !recorded) {
       complain_at_once(
-          "the command was not started because the success of --fence-previous could not be saved "
-          "on the lock servers: " +
+          "the command was not started; --fence-previous succeeded, but dex-lock could not record "
+          "that on the lock servers: " +
           recorded.error().text);
       return give_up(exit_with(ExitStatus::failed));
     }
@@ -372,7 +372,7 @@ class Holding {
       return true;
     }
     complain_at_once("cannot record job " + options_.job.once +
-                     " as done, because too few lock servers respond; retrying for up to " +
+                     " as done because too few lock servers are responding; retrying for up to " +
                      duration_text(limit - kReleaseLimit));
     while (outcome.wait_for(kSignalPoll) != std::future_status::ready) {
       if (const auto signal = signals_.next();
@@ -426,8 +426,8 @@ std::optional<int> ask_before(const RunOptions& options, const CaughtSignals& si
   if (*status == 0) {
     return std::nullopt;
   }
-  complain("lock " + names + " was not requested because --before exited with status " +
-           std::to_string(*status));
+  complain("--before exited with status " + std::to_string(*status) +
+           ", so dex-lock did not try to acquire \"" + names + '"');
   return W_EXITCODE(options.not_acquired, 0);
 }
 
