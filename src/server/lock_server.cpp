@@ -333,8 +333,10 @@ class Server final : public LockServer {
 
   void refuse(asio::generic::stream_protocol::socket socket, bool tls) {
     refused("limit");
-    complain(fmt::format("refused a connection because {} are already open; raise --connections",
-                         connections_.size()));
+    complain(
+        fmt::format("refused a connection because the limit of {} connections has been reached; "
+                    "increase --connections",
+                    connections_.size()));
     if (!tls) {  // a client under TLS would take it for noise
       const std::string line =
           trouble_line(Error{Errc::io, "too many connections; try again later"}, true);

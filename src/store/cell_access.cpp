@@ -14,22 +14,22 @@ Result<void> check_size(std::string_view what, std::size_t bytes, std::size_t le
                         std::size_t most) {
   if (bytes < least || bytes > most) {
     return fail(Errc::bad_argument,
-                fmt::format("a {} in a store must be {} to {} bytes long, not {}", what, least,
-                            most, bytes));
+                fmt::format("cannot store a {} of {} bytes; the allowed size is {} to {} bytes",
+                            what, bytes, least, most));
   }
   return {};
 }
 
 Result<void> check_key(std::string_view key) {
   if (key.starts_with('\0')) {
-    return fail(Errc::bad_argument, "a key in a store must not start with a zero byte");
+    return fail(Errc::bad_argument, "cannot store a key that starts with a NUL byte");
   }
   return check_size("key", key.size(), 1, kCellKeyBytesMax);
 }
 
 Result<void> check_change(const EmbeddedStore::Change& change) {
   const auto check = [](const std::optional<std::string>& text) {
-    return check_size("text", text ? text->size() : 0, 0, kCellTextBytesMax);
+    return check_size("value", text ? text->size() : 0, 0, kCellTextBytesMax);
   };
   return sequence([&] { return check(change.durable); }, [&] { return check(change.soft); });
 }

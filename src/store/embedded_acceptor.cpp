@@ -145,10 +145,11 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
     if (!here) {
       replies[at] = fault_of(here.error());
     } else if (*here != where) {
-      replies[at] = Fault{FaultKind::not_member,
-                          "the client and this server disagree about the group's servers; run "
-                          "dex-lock status to check them (this store is a member of " +
-                              where_text(*here) + ", not of " + where_text(where) + ")"};
+      replies[at] =
+          Fault{FaultKind::not_member,
+                "the client and this server disagree about which servers are in the group; run "
+                "dex-lock status to see the current servers (this server's membership ID is " +
+                    where_text(*here) + ", but the client expected " + where_text(where) + ")"};
     } else if ((std::holds_alternative<Read>(request) && !store_->in_batch()) ||
                (alone_ && std::holds_alternative<Prepare>(request))) {
       replies[at] = look(name, where.epoch, request);
@@ -509,8 +510,8 @@ Result<void> EmbeddedAcceptor::check_place(const Where& where) {
   }
   if (*here != where) {
     return fail(Errc::store_gone,
-                "the client and this server disagree about the group's servers; run dex-lock "
-                "status to check them (this store is a member of " +
+                "the client and this server disagree about which servers are in the group; run "
+                "dex-lock status to see the current servers (this server's membership ID is " +
                     where_text(*here) + ")");
   }
   return {};

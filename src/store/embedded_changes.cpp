@@ -125,7 +125,7 @@ Result<bool> EmbeddedStore::recover(Writing& writing) {
   }
   log->clear(**checkpoint + (changed ? 1 : 0));
   if (!log->empty()) {
-    return fail(Errc::io, fmt::format("{}: cannot be written; check the disk and the kernel log",
+    return fail(Errc::io, fmt::format("cannot write to {}; check the disk and the kernel log",
                                       log->path().native()));
   }
   return true;

@@ -146,17 +146,16 @@ Result<Group> EmbeddedAcceptor::enter(const Group& group) {
       return std::unexpected(stands.error());
     }
     if (standing && stands->id != group.id) {
-      return fail(
-          Errc::bad_config,
-          "this store belongs to group " + stands->id +
-              ", which is a different set of lock servers; use a server with an empty store");
+      return fail(Errc::bad_config,
+                  "this store already belongs to another group of lock servers (" + stands->id +
+                      "); use a server with an empty store");
     }
     if (standing && same_change(*stands, group)) {
       return std::nullopt;
     }
     if (standing && !may_enter(*stands, group)) {
       return fail(Errc::bad_config,
-                  "this server has already accepted a different change of servers (number " +
+                  "this server has already accepted a different reconfiguration (number " +
                       std::to_string(stands->epoch.value) +
                       "); run dex-lock status to see the current servers");
     }
@@ -186,7 +185,7 @@ Result<Group> EmbeddedAcceptor::begin(const Group& group) {
       known->proposed->epoch != group.epoch) {
     return fail(
         Errc::bad_config,
-        "this server is not taking part in this change of servers; run dex-lock reconfigure again");
+        "this server is not part of the current reconfiguration; run dex-lock reconfigure again");
   }
   const auto loaded =
       known->active ? Result<std::optional<std::string>>("") : store_->meta(kLoaded);
@@ -207,8 +206,8 @@ Result<SealedStore*> EmbeddedAcceptor::sealed_store() {
     auto opened = SealedStore::open(store_->path());
     if (!opened || !*opened) {
       return opened ? fail(Errc::store_gone,
-                           "cannot read the locks that this server had before the change of "
-                           "servers, because their files are missing; run dex-lock doctor")
+                           "cannot copy the locks from this server, because its lock files from "
+                           "before the reconfiguration are missing; run dex-lock doctor")
                     : std::unexpected(opened.error());
     }
     sealed_ = std::move(*opened);
@@ -226,9 +225,10 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
     return fail(Errc::store_busy, "another client is copying the locks");
   }
   if (!known->sealed || known->proposed->id != asked.group || *known->sealed != asked.epoch) {
-    return fail(Errc::store_gone,
-                "this server has no locks to copy for this change of servers; run dex-lock status "
-                "to check the servers, then run dex-lock reconfigure again");
+    return fail(
+        Errc::store_gone,
+        "this server has no locks to copy for the current reconfiguration; run dex-lock status "
+        "to check the servers, then run dex-lock reconfigure again");
   }
   Sealed found;
   const auto each = [&](std::string_view name, std::string_view kept,
@@ -265,8 +265,8 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
       group->epoch == Epoch{1} ||
       std::ranges::find(group->members, known->incarnation) == group->members.end()) {
     return fail(Errc::store_gone,
-                "cannot copy the locks to this server, because it is not taking part in this "
-                "change of servers; run dex-lock reconfigure again");
+                "cannot copy the locks to this server, because it is not part of the current "
+                "reconfiguration; run dex-lock reconfigure again");
   }
   std::vector<EmbeddedStore::Put> puts;
   bool all = false;

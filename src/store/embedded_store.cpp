@@ -185,11 +185,9 @@ SoftTable::Place EmbeddedStore::place() const {
 
 Result<void> EmbeddedStore::usable() const {
   if (pid_ != ::getpid()) {
-    return fail(
-        Errc::io,
-        fmt::format(
-            "{}: the store was opened by pid {} before a fork; open it in the process that uses it",
-            directory_.path().native(), pid_));
+    return fail(Errc::io, fmt::format("{}: a forked child process cannot use a store that its "
+                                      "parent (pid {}) opened; open the store after the fork",
+                                      directory_.path().native(), pid_));
   }
   if (records_->failed()) {
     return fail(Errc::io, fmt::format("{}: an earlier sync or write failed; check the disk and the "
@@ -393,7 +391,7 @@ Result<void> EmbeddedStore::close_to_new_keys(const std::string& why) {
 Result<std::string> EmbeddedStore::put_meta(std::string_view name, std::string_view text,
                                             bool once) {
   const auto fit = sequence([&] { return check_size("name", name.size(), 1, kOwnKeyBytesMax); },
-                            [&] { return check_size("text", text.size(), 0, kCellTextBytesMax); });
+                            [&] { return check_size("value", text.size(), 0, kCellTextBytesMax); });
   if (!fit) {
     return std::unexpected(fit.error());
   }

@@ -29,7 +29,7 @@ Result<bool> EmbeddedStore::seal(std::string_view name, std::string_view used,
   }
   if (!closed->value_or("").empty()) {
     return fail(Errc::bad_config,
-                fmt::format("{}: its locks are migrating {}; finish or undo the migration first",
+                fmt::format("the locks in {} are migrating {}; finish or undo the migration first",
                             directory_.path().native(), **closed));
   }
   StoreDirectory::Facts facts{{own, **text}};

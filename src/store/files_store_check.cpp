@@ -73,11 +73,11 @@ std::optional<std::string> damage(const fs::path& lock) {
   const auto content = read_small(lock / ("c." + std::string((*parts)[1])), kContentBytesMax);
   const auto words = content ? split_fields(*content, ' ', 3) : std::optional<Fields>{};
   if (!words || words->size() != 3 || (*words)[2] != "end\n") {
-    return "has no complete content file";
+    return "has a missing or incomplete content file";
   }
   const std::string_view value = (*words)[1];
   if (!content_is_intact((*parts)[1], (*words)[0], value)) {
-    return "has a content file that fails its checksum";
+    return "has a content file with a bad checksum";
   }
   if (!parse_durable(value.substr(0, value.find('~')))) {
     return "has a content file that cannot be parsed";
@@ -115,17 +115,19 @@ Result<std::string> check_files_store(const fs::path& path) {
       if (!fs::is_directory(directory, ignored)) {
         return fail(Errc::store_damaged,
                     directory.string() +
-                        " was removed, so this server cannot grant that lock; do not restore it "
-                        "from a backup; replace this server with dex-lock reconfigure");
+                        " was removed, so this server cannot grant the lock that was stored there; "
+                        "replace this server with dex-lock reconfigure, and do not restore the "
+                        "directory from a backup");
       }
       if (mark) {
         continue;
       }
       ++locks;
       if (const auto wrong = damage(directory)) {
-        return fail(Errc::store_damaged, directory.string() + " " + *wrong +
-                                             ", so this server cannot grant that lock; replace "
-                                             "this server with dex-lock reconfigure");
+        return fail(Errc::store_damaged,
+                    directory.string() + " " + *wrong +
+                        ", so this server cannot grant the lock that is stored there; replace "
+                        "this server with dex-lock reconfigure");
       }
     }
   }

@@ -392,7 +392,7 @@ Result<std::optional<std::string>> LmdbEnv::Txn::get_own(std::string_view name) 
   if (text && *text == kDamagedText) {
     return fail(
         Errc::store_damaged,
-        fmt::format("{} is damaged: its entry \"{}\" fails its checksum; this store must not be "
+        fmt::format("{} is damaged: entry \"{}\" has a bad checksum; this store must not be "
                     "used again, so remove its directory and replace this lock server",
                     env_->data_file_.native(), name));
   }

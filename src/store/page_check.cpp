@@ -285,7 +285,7 @@ std::string find_page_damage(int fd, std::size_t file_size, PageCheck extent) {
       newer.commit == 0 || (even.commit % 2 == 0 && newer.commit - older.commit == 1);
   if (!consecutive || walk.newest_commit() != (newer.commit > 1 ? newer.commit : 0) ||
       (older_walk.check_free_list() && older_walk.newest_commit() > newer.commit)) {
-    return "its commit numbers contradict each other";
+    return "its transaction IDs are inconsistent";
   }
   return "";
 }

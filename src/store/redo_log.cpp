@@ -175,9 +175,8 @@ Result<RedoLog::Replayed> RedoLog::replay(std::uint64_t checkpoint, std::string_
   }
   if (noted ? noted->running && !text->ends_with(kLogEnd) : text->size() < kLogBytes) {
     return refuse(
-        "is damaged: it was emptied or overwritten and its server did not stop cleanly, so recent "
-        "changes to locks "
-        "may be lost");
+        "is damaged: it was truncated or overwritten, and the server did not shut down cleanly, so "
+        "recent changes to locks may be lost");
   }
   const std::size_t found = first.batch == state_.batch ? entries.size() : 0;
   if ((state_.checkpoint == checkpoint && found < state_.synced) ||

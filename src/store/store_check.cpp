@@ -113,10 +113,10 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
     case Outcome::bad_checksum:
       return fail(Errc::store_damaged,
                   fmt::format("{} has damaged records, so this server cannot grant some locks; "
-                              "run dex-lock doctor to see which, and replace this lock server",
+                              "run dex-lock doctor to list them, then replace this lock server",
                               env.data_file().native()));
     case Outcome::too_slow:
-      return fail(Errc::io, fmt::format("{}: reading it took over {} minutes; check the disk",
+      return fail(Errc::io, fmt::format("reading {} took more than {} minutes; check the disk",
                                         env.data_file().native(), kCheckTimeMax.count()));
     case Outcome::died:
       break;

@@ -332,13 +332,13 @@ Result<void> StoreDirectory::still_there(const fs::path& file, const FileIdentit
     return refuse(
         Errc::store_gone, file,
         fmt::format("the store was removed while it was in use ({}); do not restore it from a "
-                    "backup; restart the program that uses it, such as dex-lock serve",
+                    "backup; restart the program that uses the store, such as dex-lock serve",
                     std::strerror(now.error())));
   }
   if (*now != identity) {
     return refuse(Errc::store_gone, file,
-                  "the store was replaced while it was in use; restart the program that uses it, "
-                  "such as dex-lock serve");
+                  "the store was replaced while it was in use; restart the program that uses the "
+                  "store, such as dex-lock serve");
   }
   return {};
 }

@@ -129,7 +129,7 @@ std::unexpected<Error> cannot_run(const std::string& program, int error) {
 
 Result<void> check_words(const std::vector<std::string>& argv) {
   if (argv.empty() || argv.front().empty()) {
-    return fail(Errc::bad_argument, "no program to run was given");
+    return fail(Errc::bad_argument, "no program was specified");
   }
   for (const std::string& word : argv) {
     if (word.find('\0') != std::string::npos) {

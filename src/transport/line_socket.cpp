@@ -105,8 +105,11 @@ class LineSocket::Impl final : public SocketStream::User {
       return;
     }
     if (unsent() + bytes.size() > kSocketQueueMax) {
-      end_later(Error{Errc::io, fmt::format("is not reading from the connection: {} MB are queued",
-                                            kSocketQueueMax >> 20U)});
+      end_later(
+          Error{Errc::io,
+                fmt::format(
+                    "has stopped reading from the connection ({} MB of data is waiting to be sent)",
+                    kSocketQueueMax >> 20U)});
       return;
     }
     queued_ += bytes;

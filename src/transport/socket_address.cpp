@@ -45,9 +45,10 @@ Result<SocketAddress> parse_tcp(std::string_view text, SocketAddress::Kind kind)
   }
   const auto port = split->port ? parse_port(*split->port) : std::nullopt;
   if (!port) {
-    return fail(Errc::bad_config, fmt::format("a port from 1 to {} must follow the host, as in "
-                                              "{}://HOST:7411",
-                                              kPortMax, text.substr(0, 3)));
+    return fail(Errc::bad_config,
+                fmt::format("the port is missing or invalid; use a port from 1 to {}, as in "
+                            "{}://HOST:7411",
+                            kPortMax, text.substr(0, 3)));
   }
   return SocketAddress{.kind = kind,
                        .path = {},

@@ -278,7 +278,8 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
     return std::unexpected(std::move(checked.error()));
   }
   if (remote_command.empty()) {
-    return fail(Errc::bad_argument, "no command for the server was given; ssh would start a shell");
+    return fail(Errc::bad_argument,
+                "internal error: no remote command was specified for ssh; please report this bug");
   }
   std::vector<std::string> argv = ssh_program();
   const auto option = [&argv](std::string value) {

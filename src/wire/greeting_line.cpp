@@ -168,7 +168,7 @@ std::unexpected<GreetingTrouble> unreadable(const std::string& why) {
   return std::unexpected(GreetingTrouble{
       std::string(kUnreadable),
       "its handshake is invalid: " + why +
-          "; check whether dex-lock on that server is damaged or a different version"});
+          "; check whether dex-lock on that server is damaged or is a different version"});
 }
 
 }  // namespace
@@ -216,12 +216,12 @@ std::expected<Greeting, GreetingTrouble> parse_greeting_line(std::string_view li
     return unreadable(*why);
   }
   if (greeting.active && greeting.active->incarnation != greeting.incarnation) {
-    return unreadable("it is active as " + quoted_text(greeting.active->incarnation) +
-                      ", which is a different store");
+    return unreadable("it contains the store ID " + quoted_text(greeting.active->incarnation) +
+                      ", which belongs to a different store");
   }
   const std::string_view directory = rest.substr(kDirectory.size());
   if (directory.empty() || directory.size() > kDirectoryBytesMax) {
-    return unreadable("the name of its directory is empty or too long");
+    return unreadable("the directory name is empty or too long");
   }
   greeting.directory = printable(directory);
   return greeting;

@@ -53,6 +53,12 @@ void LineFields::refuse(std::string_view name, std::string_view text) {
   }
 }
 
+void LineFields::refuse_too_long(std::string_view name, std::size_t bytes_max) {
+  if (problem_.empty()) {
+    problem_ = std::string(name) + " is longer than " + std::to_string(bytes_max) + " bytes";
+  }
+}
+
 bool is_printable(std::string_view text) {
   unsigned char beyond = 0;  // in a form that the compiler takes sixteen bytes at once of
   for (const char c : text) {

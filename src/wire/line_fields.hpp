@@ -53,6 +53,7 @@ class LineFields {
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
   void refuse(std::string_view name, std::string_view text);
+  void refuse_too_long(std::string_view name, std::size_t bytes_max);
 
  private:
   [[nodiscard]] std::optional<std::string_view> take(std::string_view name);

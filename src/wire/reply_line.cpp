@@ -130,17 +130,17 @@ State read_state(LineFields& fields) {
               .copied = durable.copied,
               .value = std::move(durable.value)};
   state.boot = fields.next("boot id", parse_boot);
-  state.beats = fields.next("list of beats", ParseCache<Beats, parse_beats>::read);
-  state.tickets = fields.next("list of tickets",
+  state.beats = fields.next("list of heartbeats", ParseCache<Beats, parse_beats>::read);
+  state.tickets = fields.next("list of waiters",
                               ParseCache<std::vector<Ticket>, parse_tickets, kLineBytesMax>::read);
   return state;
 }
 
 Fault read_fault(LineFields& fields) {
-  Fault fault{.kind = fields.next("kind of fault", kFaults)};
-  const std::string_view text = fields.remainder("text of the fault");
+  Fault fault{.kind = fields.next("error type", kFaults)};
+  const std::string_view text = fields.remainder("error message");
   if (text.size() > kFaultBytesMax) {
-    fields.refuse("text of the fault", text);
+    fields.refuse_too_long("the server's error message", kFaultBytesMax);
   }
   fault.text = text == "-" ? "" : text;
   return fault;
@@ -191,13 +191,13 @@ std::optional<ServerReply> read_reply(std::string_view word, LineFields& fields)
     return read_sealed(fields);
   }
   if (word == "noted") {
-    return BeatsNoted{fields.next("list of marks", parse_marks)};
+    return BeatsNoted{fields.next("list of heartbeat results", parse_marks)};
   }
   if (word == "pong") {
     return Pong{};
   }
   if (word == "history") {
-    return PastHolds{fields.next("list of holds", parse_past_holds)};
+    return PastHolds{fields.next("lock history", parse_past_holds)};
   }
   if (word == "facts") {
     return read_facts(fields);
