@@ -23,7 +23,7 @@ guard() {
   run -0 guard --token 7 data/file -- true
   run -121 --separate-stderr guard --token 6 data/file -- touch ran
   [ "$stderr" = \
-    "dex-lock: guard: data/file: token 6 is stale: this resource has already been used with token 7 of lock job" ]
+    "dex-lock: guard: data/file: token 6 is stale: this resource has already seen token 7 for lock job" ]
   [ ! -e ran ]
   run -0 guard --token 6 data/other -- true
 }

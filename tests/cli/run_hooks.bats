@@ -14,7 +14,7 @@ teardown() {
 
 @test "--before says whether the lock is asked for at all" {
   run -124 --separate-stderr dex-lock run --before 'exit 3' job -- touch ran
-  [ "$stderr" = "dex-lock: lock job was not requested because --before exited with status 3" ]
+  [ "$stderr" = "dex-lock: --before exited with status 3, so dex-lock did not try to acquire \"job\"" ]
   [ ! -e ran ]
   run -7 dex-lock run -E 7 --before false job -- touch ran
   # shellcheck disable=SC2016
@@ -33,14 +33,14 @@ teardown() {
   run -0 dex-lock run --before "$asks" --any b c a -- true
   [ "$output" = ":b c a" ]
   run -124 --separate-stderr dex-lock run --before false --any b a -- touch ran
-  [ "$stderr" = "dex-lock: lock b a was not requested because --before exited with status 1" ]
+  [ "$stderr" = "dex-lock: --before exited with status 1, so dex-lock did not try to acquire \"b a\"" ]
   [ ! -e ran ]
 }
 
 @test "a --before that hangs is killed when its time is over, with what it has started" {
   run -124 --separate-stderr dex-lock run --hook-timeout 0.2 \
     --before 'sleep 1000 & echo $! >hung; wait' job -- touch ran
-  [[ $stderr == *"--before took too long and was killed"* ]]
+  [[ $stderr == *"the --before hook took too long and was killed"* ]]
   [ ! -e ran ]
   eventually ended "$(cat hung)"
 }

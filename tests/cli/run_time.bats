@@ -64,7 +64,7 @@ EOF
   "${as_other[@]}" dex-lock --version >/dev/null || skip "others may not run the program here"
   run -77 --separate-stderr dex-lock run job -- "${as_other[@]}" dex-lock remaining
   [ "$output" = "" ]
-  [[ $stderr == *"dex-lock run belongs to another user"* ]]
+  [[ $stderr == *"dex-lock run was started by another user"* ]]
 }
 
 @test "remaining says what it is for where it is of no use, and refuses nonsense" {

@@ -348,7 +348,7 @@ refused() {
   lost c
   listed new a d
   run -1 --separate-stderr operator dex-lock reconfigure --yes
-  [[ $stderr == *"only 1 of the 3 current lock servers can vote (2 needed)"* ]]
+  [[ $stderr == *"only 1 of the 3 current lock servers are usable (2 needed)"* ]]
   up b c
   run -0 --separate-stderr operator dex-lock reconfigure --yes --json
   [ "${#lines[@]}" = 1 ]

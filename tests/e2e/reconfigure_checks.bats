@@ -40,7 +40,7 @@ in_use_by_default() {
   DEXLOCK_CONF=$PLACE/staging dex-lock run other -- true
   listed new e
   run -78 operator dex-lock reconfigure --yes
-  [[ $output == *"unclear which locks to move"*--from* ]]
+  [[ $output == *"cannot determine which locks to move"*--from* ]]
   operator dex-lock reconfigure --yes --from "$(addresses a b c)"
   run -1 on_host other operator get-lock job 600
 }

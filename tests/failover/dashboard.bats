@@ -157,7 +157,7 @@ END
   run -64 dex-lock dashboard --listen 0.0.0.0:7480
   [[ "$output" == *"lets other hosts read the page; use 127.0.0.1, or pass --public"* ]]
   run -64 dex-lock dashboard --listen 0.0.0.0:7480 --public --allow-changes
-  [[ "$output" == *"anyone could stop packages"* ]]
+  [[ "$output" == *"anyone could then stop your services"* ]]
   run -64 dex-lock dashboard --listen nonsense
   dashboard
   run -78 dex-lock dashboard --listen "$PORT"

@@ -137,7 +137,7 @@ teardown() { cluster_teardown; }
   eventually is running a web
   rm conf/failover/web.conf
   run -1 dex-lock failover forget web
-  [[ "$output" == *"nothing to forget: every host of web has a supervisor: a: running"* ]]
+  [[ "$output" == *"nothing to forget: a supervisor for web is running on every host: a: running"* ]]
   kill -KILL "$(supervisor_of a web)"
   eventually is dead a web
   run -1 dex-lock failover forget web

@@ -164,7 +164,7 @@ END_OF_AGENT
   # One after the other they would take longer than a guard waits for its supervisor.
   : >hang
   on a dex-lock failover reload web
-  eventually grep -q 'keeping the previous settings: .*meta-data action did not respond' web-a.err
+  eventually grep -q 'keeping the previous settings: .*meta-data action timed out' web-a.err
   [ "$(grep -c asked asked)" -eq 3 ]
   not grep -q 'has exited' web-a.err
   [ "$(grep -c . starts)" -eq 3 ]

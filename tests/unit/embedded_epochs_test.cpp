@@ -196,7 +196,7 @@ TEST_F(EmbeddedEpochsTest, AreEnteredInOrderAndOnce) {
   form();
   Group other = second_;
   other.id = "g2";
-  expect_refused(step(GroupStep::Kind::enter, other), Errc::bad_config, "group g1");
+  expect_refused(step(GroupStep::Kind::enter, other), Errc::bad_config, "servers (g1)");
   ASSERT_TRUE(step(GroupStep::Kind::enter, second_));
   const std::string boot = acceptor_->store().boot();
   EXPECT_TRUE(step(GroupStep::Kind::enter, second_));
@@ -214,7 +214,7 @@ TEST_F(EmbeddedEpochsTest, AreEnteredInOrderAndOnce) {
   expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "(number 5)");
   EXPECT_EQ(acceptor_->identity().value().sealed, Epoch{2});
   expect_refused(acceptor_->read_sealed({"g1", Epoch{1}, ""}), Errc::store_gone,
-                 "no locks to copy for this change of servers");
+                 "no locks to copy for the current reconfiguration");
   EXPECT_TRUE(all_sealed(2).empty());
 }
 
@@ -245,7 +245,7 @@ TEST_F(EmbeddedEpochsTest, AreLeftForGoodByWhoIsNoMemberAnyMore) {
   const Group without{"g1", Epoch{2}, {"y", "z"}, {"dir:y", "dir:z"}, {"dir:a"}};
   ASSERT_TRUE(step(GroupStep::Kind::enter, without));
   EXPECT_TRUE(all_sealed().empty());
-  expect_refused(load({}, true), Errc::store_gone, "not taking part");
+  expect_refused(load({}, true), Errc::store_gone, "not part of the current reconfiguration");
   expect_refused(step(GroupStep::Kind::begin, without), Errc::bad_config, "have not been copied");
 }
 

@@ -159,8 +159,8 @@ TEST(GreetingLine, WithABadFieldNamesTheField) {
   EXPECT_TRUE(with("proposed=-", "proposed=g:1:a:b").contains("proposed"));
   EXPECT_TRUE(with("active=-", "active=g.0f3a").contains("active"));
   EXPECT_TRUE(with("active=-", "active=g.0f3a.e0").contains("active"));
-  EXPECT_TRUE(
-      with("active=-", "active=g.other.e1").contains("\"other\", which is a different store"));
+  EXPECT_TRUE(with("active=-", "active=g.other.e1")
+                  .contains("\"other\", which belongs to a different store"));
   EXPECT_TRUE(with("active=-", "active=- active=-").contains("repeated"));
   EXPECT_TRUE(with("inc=0f3a", "inc=0f3a inc=0f3a").contains("repeated"));
   EXPECT_TRUE(with("inc=0f3a", "inc").contains("not of the form KEY=VALUE"));

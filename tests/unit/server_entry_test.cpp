@@ -101,7 +101,9 @@ TEST(ServerEntry, RefusesSocketsThatCannotBe) {
   }
   EXPECT_TRUE(refusal("unix:/" + std::string(107, 'x')).contains("longer than 107 bytes"));
   for (const auto* text : {"tcp://a", "tls://a:", "tcp://a:0", "tcp://a:65536", "tls://[::1]"}) {
-    EXPECT_TRUE(refusal(text).contains("a port from 1 to 65535 must follow")) << text;
+    EXPECT_TRUE(
+        refusal(text).contains("the port is missing or invalid; use a port from 1 to 65535"))
+        << text;
   }
   EXPECT_TRUE(refusal("tcp://:1").contains("host name is empty"));
   EXPECT_TRUE(refusal("tcp://-x:1").contains("must not begin with -"));
@@ -128,9 +130,9 @@ TEST(ServerEntry, NamesKindsThatDoNotExist) {
 }
 
 TEST(ServerEntry, SaysWhereSlashesAreMissing) {
-  EXPECT_TRUE(refusal("tcp:host:7411").contains("write tcp://host:7411"));
-  EXPECT_TRUE(refusal("TLS:/host:7411").contains("write tls://host:7411"));
-  EXPECT_TRUE(refusal("ssh:me@host").contains("write ssh://me@host"));
+  EXPECT_TRUE(refusal("tcp:host:7411").contains("use tcp://host:7411"));
+  EXPECT_TRUE(refusal("TLS:/host:7411").contains("use tls://host:7411"));
+  EXPECT_TRUE(refusal("ssh:me@host").contains("use ssh://me@host"));
   EXPECT_EQ(entry("tcp:22").user_host, "tcp") << "a host may be called so";
 }
 
