@@ -115,7 +115,7 @@ Result<void> add_unit(PackageSettings& settings, std::string_view value) {
   }
   if (const auto dot = value.rfind('.'); dot > 0 && value[dot - 1] == '@') {
     return fail(Errc::bad_config,
-                fmt::format("{} is a template; name one of its instances, such as {}main{}", value,
+                fmt::format("{} is a template; specify an instance, such as {}main{}", value,
                             value.substr(0, dot), value.substr(dot)));
   }
   settings.resources.push_back({.kind = ResourceKind::unit, .name = std::string(value)});

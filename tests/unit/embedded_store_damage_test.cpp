@@ -241,8 +241,8 @@ TEST_F(EmbeddedStoreTest, LosesNothingOnAFullDisk) {
     }
     expect_refused(done, Errc::store_full, "free up");
     EXPECT_GT(kept, 5U);
-    expect_refused(write(*store, "x", {.durable = text, .soft = {}}), Errc::store_full, "room");
-    expect_refused(write(*store, "x", {.durable = {}, .soft = text}), Errc::store_full, "room");
+    expect_refused(write(*store, "x", {.durable = text, .soft = {}}), Errc::store_full, "free up");
+    expect_refused(write(*store, "x", {.durable = {}, .soft = text}), Errc::store_full, "free up");
     EXPECT_EQ(store->keys().value().size(), kept);
     ASSERT_TRUE(mounted.resize("size=64m"));
     EXPECT_TRUE(write(*store, "x", {.durable = text, .soft = text}));

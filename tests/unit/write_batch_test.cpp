@@ -427,7 +427,7 @@ TEST_F(EmbeddedStoreTest, IsDamagedWithRecordsFromBeforeItsLog) {
                 fs::copy_options::overwrite_existing);
   const Store store = open_store(path());
   ASSERT_TRUE(store);
-  expect_refused(store->read("n"), Errc::store_damaged, "older");
+  expect_refused(store->read("n"), Errc::store_damaged, "is newer than the store's records");
 }
 
 TEST_F(EmbeddedStoreTest, IsDamagedWithoutTheLogOfItsKeptTurns) {

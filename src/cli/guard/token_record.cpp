@@ -111,9 +111,10 @@ Result<void> TokenRecord::raise(const std::string& lock, std::uint64_t token) {
   text.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
   const auto highest = parse(text);
   if (!highest) {
-    return fail(
-        Errc::store_damaged,
-        path_ + " is damaged; find out which token was used last, and only then remove the file");
+    return fail(Errc::store_damaged,
+                path_ +
+                    " is damaged, so stale tokens cannot be detected; make sure that no previous "
+                    "holder is still running, then delete the file");
   }
   if (highest->lock != lock) {
     return fail(Errc::bad_argument, "the resource is guarded by lock " + highest->lock +
