@@ -53,7 +53,7 @@ define_database() {
   package_of 'db@15\x2dmain.service' db.service
   is_fine
   package_of db@.service
-  has_problem 'db@.service is a template; name one of its instances'
+  has_problem 'db@.service is a template; specify an instance'
 }
 
 @test "the units behind a wrapper are gone before another host starts them" {
