@@ -35,8 +35,9 @@ Result<LockName> LockName::parse(std::string_view text) {
     return refuse(text, "it is empty; use " + std::string(kAlphabet));
   }
   if (text.size() > kLockNameBytesMax) {
-    return refuse(text, "the name is too long; use at most " + std::to_string(kLockNameBytesMax) +
-                            " characters");
+    return refuse(text, "at " + std::to_string(text.size()) +
+                            " bytes, the name is too long; use at most " +
+                            std::to_string(kLockNameBytesMax));
   }
   const auto bad = std::ranges::find_if_not(text, [](char c) { return kNameAlphabet.has(c); });
   if (bad != text.end()) {

@@ -110,7 +110,7 @@ TEST_F(EmbeddedStoreTest, KeptTurnsForgetWhatWasParsedWithAChangeThatFails) {
     ++*std::static_pointer_cast<std::uint64_t>(cell.parsed);
     return Change{.durable = std::string(kCellTextBytesMax + 1, 'x'), .soft = {}};
   });
-  expect_refused(refused, Errc::bad_argument, "text");
+  expect_refused(refused, Errc::bad_argument, "cannot store a value of");
   EXPECT_EQ(increment_parsed(*store, parsed), 2U);
   EXPECT_FALSE(parsed);
 }
@@ -218,7 +218,7 @@ TEST_F(EmbeddedStoreTest, KeptTurnsForgetAChangeThatFailsAndNothingElse) {
       {"m", [](const Cell&, std::string_view) {
          return Change{.durable = std::string(kCellTextBytesMax + 1, 'x'), .soft = {}};
        }}};
-  expect_refused(store->transact(items), Errc::bad_argument, "text");
+  expect_refused(store->transact(items), Errc::bad_argument, "cannot store a value of");
   EXPECT_EQ(durable_there(*store, "n"), 1U);
   EXPECT_THROW(static_cast<void>(
                    store->transact("n", [](const Cell&, std::string_view) -> Change { throw 1; })),
@@ -427,7 +427,7 @@ TEST_F(EmbeddedStoreTest, IsDamagedWithRecordsFromBeforeItsLog) {
                 fs::copy_options::overwrite_existing);
   const Store store = open_store(path());
   ASSERT_TRUE(store);
-  expect_refused(store->read("n"), Errc::store_damaged, "is newer than the store's records");
+  expect_refused(store->read("n"), Errc::store_damaged, "is newer than the rest of the store");
 }
 
 TEST_F(EmbeddedStoreTest, IsDamagedWithoutTheLogOfItsKeptTurns) {

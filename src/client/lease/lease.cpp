@@ -64,7 +64,8 @@ Result<void> check_options(const LeaseOptions& options) {
                 "the number of permits must be between 1 and the semaphore's total");
   }
   if (options.fences && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(Errc::bad_argument, "fencing the previous holder requires an exclusive lock");
+    return fail(Errc::bad_argument,
+                "the option fences (--fence-previous) requires an exclusive lock");
   }
   return {};
 }

@@ -112,7 +112,7 @@ Result<std::unique_ptr<Lease>> Lease::acquire_all(LeaseOptions options,
   }
   if (options.fences) {
     return fail(Errc::bad_argument,
-                "fencing the previous holder requires a lease on a single lock");
+                "the option fences (--fence-previous) cannot be used with several locks");
   }
   std::vector<std::string> names = also;
   names.push_back(options.name);
