@@ -68,7 +68,7 @@ int health_command(std::span<const std::string> words) {
   constexpr std::string_view kHeaderEnd = "\r\n\r\n";
   const std::size_t header = reply.find(kHeaderEnd);
   if (!reply.starts_with("HTTP/1.") || header == std::string::npos) {
-    complain("no lock server responded at " + where +
+    complain("no lock server answers at " + where +
              "; check that the server is running and was started with --metrics");
     return static_cast<int>(ExitStatus::not_held);
   }

@@ -94,7 +94,7 @@ start_majority() {
   one_store
   for step in {1..18}; do dex-lock run --once "step-$step" migrate -- true; done
   run -9 dex-lock run --verbose --once step-1 --done-exit-code 9 migrate -- true
-  [[ $output == *"step-1 is done"* ]]
+  [[ $output == *"step-1 was already done"* ]]
   run -0 dex-lock once migrate step-1
   [[ $(dex-lock once migrate) == *"(and 2 older jobs"* ]]
   [[ $(dex-lock once migrate --json) == *'"older":2}' ]]

@@ -114,7 +114,7 @@ END
   run -1 dex-lock health "unix:$PLACE/pages"
   [[ $output == *"the store was removed"* ]]
   run -1 dex-lock health "unix:$PLACE/none"
-  [[ $output == *"no lock server responded at unix:$PLACE/none"* ]]
+  [[ $output == *"no lock server answers at unix:$PLACE/none"* ]]
   shows healthy 0
 }
 

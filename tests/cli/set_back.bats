@@ -36,7 +36,8 @@ restore() {
 
 is_refused() {
   run --separate-stderr "$@"
-  [ "${#stderr_lines[@]}" -eq 1 ]
+  [ "${#stderr_lines[@]}" -eq 3 ]
+  [[ ${stderr_lines[1]} == "  "* && ${stderr_lines[2]} == "  "* ]]
   [[ $stderr == *"were rolled back"*"init-lock --new-group"* ]]
 }
 
