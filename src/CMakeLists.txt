@@ -59,7 +59,8 @@ target_compile_definitions(dexlock_client PRIVATE $<$<BOOL:${DEXLOCK_STATIC}>:DE
 dexlock_folder(package PURE USES dexlock_lock)
 dexlock_folder(server USES dexlock_store dexlock_transport dexlock_wire ${DEXLOCK_FMT} Threads::Threads)
 if(DEXLOCK_SMALL)  # only what answers over ssh
-  set_target_properties(dexlock_server PROPERTIES SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/server/line_server.cpp)
+  set_target_properties(dexlock_server PROPERTIES SOURCES
+    "${CMAKE_CURRENT_SOURCE_DIR}/server/line_server.cpp;${CMAKE_CURRENT_SOURCE_DIR}/server/vote_problem.cpp")
 endif()
 dexlock_folder(failover USES dexlock_client dexlock_package dexlock_process dexlock_system ${DEXLOCK_FMT})
 dexlock_folder(cli USES dexlock_client dexlock_keeper dexlock_process dexlock_system dexlock_server dexlock_lease CLI11::CLI11 ${DEXLOCK_FMT})
