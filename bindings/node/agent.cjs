@@ -25,7 +25,7 @@ const EXIT_POLL = 2; // ms
 let uptimeFile; // It stays open, because a holder must be able to read the clock when no descriptor is left.
 const uptimeText = Buffer.alloc(64);
 
-/** Milliseconds by a clock that goes on while the machine sleeps, as none of Node's does; up to 10 too few. */
+/** Returns the milliseconds since boot, rounded down to 10. Unlike Node's clocks, this one counts a suspend. */
 function uptime() {
   uptimeFile ??= openSync("/proc/uptime", "r");
   const length = readSync(uptimeFile, uptimeText, 0, uptimeText.length, 0);
@@ -60,10 +60,10 @@ class Agent {
   /** @type {number | undefined} */
   #pid;
   /** @type {Map<number, OnEvent>} */
-  #told = new Map(); // by the number of a request, who is told of its events
+  #told = new Map(); // This maps the ID of each open request to its callback.
   #lines = 0; // written to it: a request has the number of its line
   #begun = ""; // a line that has not come to its end
-  #ahead = Infinity; // by so much its clock is ahead of uptime(), at most
+  #ahead = Infinity; // The agent's clock is at most this far ahead of uptime().
   #pingedAt = -1; // This many events had been received at the latest ping.
   #whyEnded = "dex-lock agent has exited: see its messages on stderr";
 
@@ -89,7 +89,7 @@ class Agent {
     if (!isMainThread) {
       process.once("beforeExit", () => this.#reap());
     }
-    this.#input?.on("error", () => {}).unref(); // it has ended, which its output tells
+    this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
     this.#output?.on("error", () => {}).on("close", () => {
       this.close();
       this.#end();
@@ -98,7 +98,7 @@ class Agent {
   }
 
   /**
-   * The number of the request. `told` is called with all events about it, until forget().
+   * Sends a request and returns its ID. `told` receives the request's events until forget() is called.
    * @param {Record<string, unknown>} request
    * @param {OnEvent} told
    */
@@ -114,7 +114,7 @@ class Agent {
       Promise.resolve().then(() => told(this.#endEvent()));
     } else {
       this.#told.set(id, told);
-      this.#output?.ref(); // somebody waits, so this program goes on
+      this.#output?.ref(); // An open request keeps the event loop alive.
       this.#input?.write(line);
     }
     return id;
@@ -184,7 +184,7 @@ class Agent {
   }
 
   /**
-   * Nothing of the request is left soon, whatever has come of it.
+   * Cancels a request, and releases its lock if that has already been granted.
    * @param {number} id
    */
   cancel(id) {
@@ -193,7 +193,7 @@ class Agent {
   }
 
   /**
-   * To call with a lock that is held, before now(): in some containers /proc/uptime tells their own age.
+   * Call this with a held lock before now(). In some containers, /proc/uptime shows the container's age.
    * @param {number} lock
    */
   async compareClocks(lock) {
@@ -267,7 +267,7 @@ class Agent {
         this.#told.get(lock)?.({event: "renewed", deadline_ms: deadline});
       }
     } else {
-      this.#told.get(event.id ?? event.line)?.(event); // a line that is no JSON for the agent has no id
+      this.#told.get(event.id ?? event.line)?.(event); // The refusal of an unparsable line has no ID.
     }
   }
 
@@ -302,7 +302,7 @@ class Agent {
 /** @type {Agent | undefined} */
 let current;
 
-/** That of this thread, started if there is none. */
+/** Returns this thread's agent, and starts one if necessary. */
 function agent() {
   if (current === undefined || current.ended) {
     current = new Agent();

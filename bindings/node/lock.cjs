@@ -97,7 +97,7 @@ class Lock {
       signal?.removeEventListener("abort", giveUp);
     }
     Lock.#unreleased.add(lock);
-    setImmediate(lock.#handOver); // comes after whoever awaits the lock
+    setImmediate(lock.#handOver); // This runs after the caller has received the lock.
     return lock;
   }
 
@@ -175,7 +175,7 @@ class Lock {
     this.#jobDone = this.#isJob && !this.signal.aborted;
   }
 
-  /** Says nothing of a loss that the block has heard of: two errors in one are hard to catch. */
+  /** Does not report a loss that the block has already seen, because a combined error is hard to catch. */
   async [ASYNC_DISPOSE]() {
     const told = this.#told;
     await this.release().catch((error) => {
@@ -236,9 +236,9 @@ class Lock {
     }
   }
 
-  /** A lease ends in time also if the agent is stopped. */
+  /** Reports the loss at the deadline, even if the agent is stopped. */
   #watch(delay = this.#timeLeft()) {
-    // Immediates come after what the agent has told while this program was busy.
+    // An immediate runs after the events that arrived while the event loop was blocked.
     const later = () => {
       const events = this.#agent.eventsReceived;
       setImmediate(() => this.#look(this.#agent.eventsReceived !== events));
@@ -269,7 +269,7 @@ class Lock {
 
   async #release() {
     clearTimeout(this.#timer);
-    let unconfirmed; // then its lease runs out, and nobody here can do more
+    let unconfirmed; // If the release is not confirmed, the lease expires by itself.
     try {
       const {warning} = await this.#agent.call({do: "release", lock: this.#id, done: this.#jobDone});
       if (warning) {

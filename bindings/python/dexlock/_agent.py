@@ -163,7 +163,7 @@ class Agent:
         self._wait_ready(self._output, False, limit)
 
     def _end_overdue(self, now: int) -> None:
-        """A lease ends in time also if the agent is stopped. All events that were sent before `now` have been read."""
+        """Reports expired leases, even if the agent is stopped. All events sent before `now` have been read."""
         for number, deadline in list(self.deadlines.items()):
             if deadline <= now:
                 self._on_event({"event": "lost", "id": number, "why": "the agent did not report a renewal in time"})
