@@ -35,12 +35,6 @@ foreach(directory conf temp)
   install(DIRECTORY DESTINATION ${compat}/${directory})
 endforeach()
 
-# The simulator of the lock protocol, for whoever wants to see it attacked.
-add_executable(dex-lock-sim dex_lock_sim_main.cpp)
-target_link_libraries(dex-lock-sim PRIVATE dexlock_sim CLI11::CLI11)
-set_target_properties(dex-lock-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
-install(TARGETS dex-lock-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-
 # What it knows of itself: manual pages, and completion for shells.
 set(share ${PROJECT_BINARY_DIR}/share)
 set(completions bash-completion/completions/dex-lock zsh/site-functions/_dex-lock

@@ -16,8 +16,8 @@
 #include <thread>
 
 #include "bench/timed_commands.hpp"
-#include "client/client_context.hpp"
-#include "client/lock_driver.hpp"
+#include "client/config/client_context.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "store/machine.hpp"
 #include "transport/line_process.hpp"
 

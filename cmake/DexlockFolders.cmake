@@ -51,13 +51,17 @@ else()
   target_compile_options(dexlock_settings INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # so does this
 endif()
 
-# dexlock_folder(NAME [PURE] [USES folder... library...]): the library dexlock_NAME of src/NAME.
+# dexlock_folder(NAME [PURE] [IN directory] [USES folder... library...]) defines the library dexlock_NAME from the
+# sources in src/NAME, or in the given directory.
 function(dexlock_folder name)
-  cmake_parse_arguments(ARG "PURE" "" "USES" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${name}/*.cpp ${name}/*/*.cpp)
-  list(FILTER sources EXCLUDE REGEX /plugin/)  # has a target of its own
+  cmake_parse_arguments(ARG "PURE" "IN" "USES" ${ARGN})
+  if(NOT ARG_IN)
+    set(ARG_IN ${CMAKE_CURRENT_SOURCE_DIR}/${name})
+  endif()
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${ARG_IN}/*.cpp)
+  list(FILTER sources EXCLUDE REGEX "/plugin/|/sim/main[.]cpp$")  # has a target of its own
   if(DEXLOCK_SMALL)
-    list(FILTER sources EXCLUDE REGEX "/client/etcd/|/cli/agent/|/cli/dashboard/|/cli/failover/|/cli/serve_")
+    list(FILTER sources EXCLUDE REGEX "/client/link/etcd/|/cli/agent/|/cli/dashboard/|/cli/failover/|/cli/serve_")
   else()
     list(FILTER sources EXCLUDE REGEX /small/)  # stands in for these
   endif()

@@ -1,6 +1,7 @@
 # What may be chosen where dex-lock is built for itself, and what is chosen for those who did not.
 option(DEXLOCK_TESTS "Build the tests (needs GoogleTest)" OFF)
 option(DEXLOCK_UNIT_TESTS "... and the unit tests among them" ON)
+option(DEXLOCK_SIM "Build dex-lock-sim even without the tests" OFF)
 option(DEXLOCK_BENCH "Build the benchmarks" OFF)
 option(DEXLOCK_FUZZ "Build the fuzz targets (needs clang; see the preset asan)" OFF)
 option(BUILD_SHARED_LIBS "Build libdexlock as a shared library" OFF)

@@ -75,7 +75,3 @@ target_compile_definitions(dexlock_cli PRIVATE
 dexlock_folder(compat USES dexlock_cli dexlock_client dexlock_system dexlock_lock)
 file(RELATIVE_PATH main_program ${CMAKE_INSTALL_FULL_LIBEXECDIR}/dex-lock/compat ${CMAKE_INSTALL_FULL_BINDIR}/dex-lock)
 target_compile_definitions(dexlock_compat PRIVATE DEXLOCK_MAIN_PROGRAM="${main_program}")
-
-# The simulator: the pure folders under a fake clock, network and disks.
-dexlock_folder(sim PURE USES dexlock_etcd dexlock_package dexlock_session dexlock_store dexlock_wire)
-set_target_properties(dexlock_sim PROPERTIES UNITY_BUILD_BATCH_SIZE 8)  # worlds and judges have names in common

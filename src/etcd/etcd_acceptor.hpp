@@ -1,7 +1,7 @@
 // The acceptor whose durable state lies in etcd: it runs here, between reading the keys of a lock
 // (etcd/etcd_sight.hpp) and changing them by one transaction that compares their revisions. The
 // cluster as a whole is the one acceptor of its group, so a promise is given on sight and made true
-// together with the value, as a sole acceptor does (store/embedded_acceptor.hpp).
+// together with the value, as a sole acceptor does (store/lmdb/embedded_acceptor.hpp).
 //
 // Invariants:  a change is written only over the very state that apply() saw: the record's
 //              revision, and of the soft state what the decision rests on;
@@ -51,7 +51,7 @@ class EtcdAcceptor {
   // Nothing more comes: what was asked may have happened, or may happen yet.
   void give_up();
 
-  // For a transaction of several heartbeats (client/etcd/etcd_requests.cpp): start() if that is one
+  // For a transaction of several heartbeats (client/link/etcd/etcd_requests.cpp): start() if that is one
   // change without a look before. Its outcome comes by on_beaten(), or start() follows.
   [[nodiscard]] std::optional<EtcdTxn> beat();
   // It has been written, and `tickets` are the lock's.

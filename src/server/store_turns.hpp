@@ -22,7 +22,7 @@
 #include "server/line_server.hpp"
 #include "server/server_metrics.hpp"
 #include "server/watches.hpp"
-#include "store/embedded_acceptor.hpp"
+#include "store/lmdb/embedded_acceptor.hpp"
 #include "wire/request_line.hpp"
 
 namespace dexlock {

@@ -12,7 +12,7 @@
 namespace dexlock {
 
 // Returns one line, or an empty string if the server votes or is waiting for its first group.
-// `expected` is where a client last expected it to vote (client/exclusion_notice.hpp).
+// `expected` is where a client last expected it to vote (client/engine/exclusion_notice.hpp).
 [[nodiscard]] std::string vote_problem(const ServerIdentity& identity,
                                        const std::optional<Where>& expected);
 

@@ -23,8 +23,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/etcd/etcd_library.hpp"
-#include "client/etcd/etcd_link.hpp"
+#include "client/link/etcd/etcd_library.hpp"
+#include "client/link/etcd/etcd_link.hpp"
 #include "conformance/acceptor_port.hpp"
 
 namespace dexlock::testing {

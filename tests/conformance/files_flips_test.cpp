@@ -13,8 +13,8 @@
 #include <variant>
 
 #include "conformance/shell_session.hpp"
-#include "store/files_store_check.hpp"
-#include "store/shell_acceptor.hpp"
+#include "store/files/files_store_check.hpp"
+#include "store/files/shell_acceptor.hpp"
 #include "unit/scratch_directory.hpp"
 #include "unit/stored_files.hpp"
 #include "wire/durable_text.hpp"

@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "store/embedded_acceptor.hpp"
+#include "store/lmdb/embedded_acceptor.hpp"
 #include "unit/embedded_store_fixture.hpp"
 #include "unit/stored_files.hpp"
 #include "wire/durable_text.hpp"

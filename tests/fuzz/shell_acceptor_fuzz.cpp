@@ -3,7 +3,7 @@
 // to the store keeps its form, and each answer says what its verdict means.
 #include "fuzz/fuzz.hpp"
 #include "lock/fields.hpp"
-#include "store/shell_acceptor.hpp"
+#include "store/files/shell_acceptor.hpp"
 #include "wire/line_fields.hpp"
 #include "wire/reply_line.hpp"
 

@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "client/cluster.hpp"
-#include "client/inspect/inspection.hpp"
+#include "client/admin/inspection.hpp"
+#include "client/engine/cluster.hpp"
 #include "scratch_directory.hpp"
 
 namespace dexlock {

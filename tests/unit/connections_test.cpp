@@ -1,6 +1,4 @@
 // Leases of one process on one set of connections, on a real store.
-#include "client/lease/connections.hpp"
-
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +11,7 @@
 #include <set>
 #include <vector>
 
+#include "client/api/shared_engine.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/election.hpp"
 #include "dexlock/lease.hpp"

@@ -1,4 +1,4 @@
-#include "client/inspect/disk_room.hpp"
+#include "client/admin/disk_room.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // The promise ceiling over real files. A reboot is played by removing the volatile table.
-#include "store/embedded_acceptor.hpp"
+#include "store/lmdb/embedded_acceptor.hpp"
 
 #include <gtest/gtest.h>
 
 #include "embedded_store_fixture.hpp"
-#include "store/kept_record.hpp"
+#include "store/lmdb/kept_record.hpp"
 #include "wire/durable_text.hpp"
 
 namespace dexlock {

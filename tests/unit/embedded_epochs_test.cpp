@@ -5,7 +5,7 @@
 
 #include "embedded_store_fixture.hpp"
 #include "lock/lock_name.hpp"
-#include "store/embedded_acceptor.hpp"
+#include "store/lmdb/embedded_acceptor.hpp"
 #include "wire/sealed_text.hpp"
 
 namespace dexlock {

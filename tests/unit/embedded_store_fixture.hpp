@@ -16,7 +16,7 @@
 #include <functional>
 
 #include "scratch_directory.hpp"
-#include "store/embedded_store.hpp"
+#include "store/lmdb/embedded_store.hpp"
 #include "store/machine.hpp"
 
 // Of LMDB in this process: how often it synced data, and how many of the next syncs are to fail.

@@ -1,4 +1,4 @@
-#include "client/etcd/etcd_files.hpp"
+#include "client/link/etcd/etcd_files.hpp"
 
 #include <gtest/gtest.h>
 

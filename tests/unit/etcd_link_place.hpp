@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "client/etcd/etcd_link.hpp"
-#include "client/host/side_thread.hpp"
+#include "client/link/etcd/etcd_link.hpp"
+#include "transport/side_thread.hpp"
 #include "unit/fake_etcd.hpp"
 #include "unit/scratch_directory.hpp"
 

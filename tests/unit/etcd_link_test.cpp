@@ -1,5 +1,5 @@
 // The link to etcd over one that does what it is told to do wrong.
-#include "client/etcd/etcd_link.hpp"
+#include "client/link/etcd/etcd_link.hpp"
 
 #include "etcd/etcd_sight.hpp"
 #include "unit/etcd_link_place.hpp"

@@ -1,5 +1,5 @@
 // What the link to etcd tells of changes, and what it saves by it.
-#include "client/etcd/etcd_watcher.hpp"
+#include "client/link/etcd/etcd_watcher.hpp"
 
 #include "etcd/etcd_sight.hpp"
 #include "unit/etcd_link_place.hpp"

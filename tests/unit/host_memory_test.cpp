@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "client/remembered_servers.hpp"
+#include "client/config/remembered_servers.hpp"
 #include "scratch_directory.hpp"
 
 namespace dexlock {

@@ -1,4 +1,4 @@
-#include "store/kept_record.hpp"
+#include "store/lmdb/kept_record.hpp"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "store/shell_acceptor.hpp"
+#include "store/files/shell_acceptor.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,5 +1,3 @@
-#include "client/lease/lease_race.hpp"
-
 #include <gtest/gtest.h>
 
 #include <condition_variable>
@@ -8,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include "client/ops/lease_pool.hpp"
 #include "told_lease.hpp"
 
 namespace dexlock {

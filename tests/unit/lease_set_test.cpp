@@ -1,4 +1,4 @@
-#include "client/lease/lease_set.hpp"
+#include "client/ops/lease_set.hpp"
 
 #include <gtest/gtest.h>
 #include <poll.h>

@@ -1,8 +1,7 @@
 // One call of a command, on servers that are not there.
-#include "client/one_shot/one_shot_call.hpp"
-
 #include <gtest/gtest.h>
 
+#include "client/ops/lock_operation.hpp"
 #include "scratch_directory.hpp"
 
 namespace dexlock {

@@ -1,4 +1,4 @@
-#include "client/inspect/past_holds.hpp"
+#include "client/admin/past_holds.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "client/lease/quiet_holders.hpp"
+#include "client/ops/quiet_holders.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,15 +1,15 @@
 // The release that a dead client can send no more, on a real store and for a process that was
 // killed.
-#include "client/release_dead.hpp"
+#include "client/ops/release_dead.hpp"
 
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/engine/record_reader.hpp"
 #include "client/host/process_proof.hpp"
-#include "client/one_shot/one_shot_call.hpp"
-#include "client/record_reader.hpp"
+#include "client/ops/lock_operation.hpp"
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 

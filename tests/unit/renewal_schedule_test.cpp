@@ -1,5 +1,5 @@
 // Many leases of one process, on real lock servers.
-#include "client/lease/renewal_schedule.hpp"
+#include "client/engine/renewal_schedule.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <deque>
 #include <fstream>
 
-#include "client/client_context.hpp"
+#include "client/config/client_context.hpp"
 #include "client/host/client_id.hpp"
 #include "served_place.hpp"
 #include "slow_line.hpp"

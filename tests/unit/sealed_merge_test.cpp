@@ -1,10 +1,10 @@
-#include "client/inspect/sealed_merge.hpp"
+#include "client/admin/sealed_merge.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "client/link/sealed_files_reader.hpp"
-#include "store/shell_acceptor.hpp"
+#include "store/files/shell_acceptor.hpp"
 #include "wire/durable_text.hpp"
 #include "wire/sealed_text.hpp"
 

@@ -1,10 +1,10 @@
-#include "client/lease/seen_locks.hpp"
+#include "client/host/seen_locks.hpp"
 
 #include <gtest/gtest.h>
 
 #include <thread>
 
-#include "client/lease/lease_context.hpp"
+#include "client/api/lease_context.hpp"
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 

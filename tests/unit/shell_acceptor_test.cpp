@@ -1,5 +1,5 @@
 // The acceptor in front of a store of plain files that answers what no store would.
-#include "store/shell_acceptor.hpp"
+#include "store/files/shell_acceptor.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "client/silence.hpp"
+#include "client/ops/silence.hpp"
 
 #include <gtest/gtest.h>
 

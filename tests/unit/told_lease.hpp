@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "client/lease/loss_news.hpp"
+#include "client/ops/loss_news.hpp"
 #include "dexlock/lease.hpp"
 
 namespace dexlock {

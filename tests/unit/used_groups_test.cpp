@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "client/config/config.hpp"
-#include "client/remembered_servers.hpp"
+#include "client/config/remembered_servers.hpp"
 #include "scratch_directory.hpp"
-#include "store/shell_acceptor.hpp"
+#include "store/files/shell_acceptor.hpp"
 
 namespace dexlock {
 namespace {

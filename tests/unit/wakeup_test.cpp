@@ -1,9 +1,9 @@
-#include "client/host/wakeup.hpp"
-
 #include <gtest/gtest.h>
 
 #include <optional>
 #include <string>
+
+#include "client/engine/timer.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,8 +1,6 @@
 #include "cli/agent/agent_locks.hpp"
 
 #include <algorithm>
-#include <system_error>
-#include <thread>
 
 #include "cli/text/dropped_keys_text.hpp"
 #include "system/boot_time.hpp"
@@ -65,16 +63,14 @@ void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
     };
   }
   const auto done = [this, id](Outcome outcome) { on_acquired(id, std::move(outcome)); };
-  if (request.also.empty() && request.any.empty()) {
-    async_acquire_job(std::move(lease), std::move(request.job), here_, done, lock.stop.get_token());
-    return;
+  const std::stop_token stop = lock.stop.get_token();
+  if (!request.any.empty()) {
+    async_acquire_any(std::move(lease), request.any, here_, done, stop);
+  } else if (!request.also.empty()) {
+    async_acquire_all(std::move(lease), request.also, here_, done, stop);
+  } else {
+    async_acquire_job(std::move(lease), std::move(request.job), here_, done, stop);
   }
-  aside(
-      [asked = std::move(request), stop = lock.stop.get_token()]() -> Outcome {
-        return asked.any.empty() ? Lease::acquire_all(asked.lease, asked.also, stop)
-                                 : Lease::acquire_any(asked.lease, asked.any, stop);
-      },
-      done);
 }
 
 void AgentLocks::on_wait(AgentId id, const Waiting& waiting) {
@@ -201,11 +197,7 @@ void AgentLocks::give_back(AgentId id, milliseconds limit,
       forget(id);
       done(released);
     };
-    try {
-      Lease::async_release(std::move(locks_.at(id).lease), limit, here_, over);
-    } catch (const std::system_error& error) {  // several locks take a thread
-      over(fail(Errc::io, std::string("cannot release the lock cleanly: ") + error.what()));
-    }
+    Lease::async_release(std::move(locks_.at(id).lease), limit, here_, over);
   });
 }
 
@@ -250,25 +242,31 @@ void AgentLocks::carry_out(AgentId id, const RemainingRequest& request) {
 }
 
 void AgentLocks::carry_out(AgentId id, const StoreValueRequest& request) {
-  use_aside(id, request.lock, "stored",
-            [request](Lease& lease) { return lease.set_value(request.value, request.limit); });
+  use_lease(id, request.lock, "stored", [&](Lease& lease, ResultHandler done) {
+    async_set_value(lease, request.value, request.limit, here_, std::move(done));
+  });
 }
 
 void AgentLocks::carry_out(AgentId id, const FencedRequest& request) {
-  use_aside(id, request.lock, "fenced",
-            [request](Lease& lease) { return lease.fenced(request.limit); });
+  use_lease(id, request.lock, "fenced", [&](Lease& lease, ResultHandler done) {
+    async_fenced(lease, request.limit, here_, std::move(done));
+  });
 }
 
 void AgentLocks::carry_out(AgentId id, const AnswerRequest& request) {
-  use_aside(id, request.lock, "answered",
-            [request](Lease& lease) { return answer_wanted(lease, request.text, request.limit); });
+  use_lease(id, request.lock, "answered", [&](Lease& lease, ResultHandler done) {
+    async_answer_wanted(lease, request.text, request.limit, here_, std::move(done));
+  });
 }
 
 void AgentLocks::carry_out(AgentId id, const ReadValueRequest& request) {
-  aside([request] { return read_value(request.name, request.limit); },
-        [this, id](const Result<std::optional<StoredValue>>& value) {
-          output_.put(value ? value_event(id, *value) : refused_event(id, value.error()));
-        });
+  ++reads_;
+  async_read_value(
+      request.name, request.limit, here_,
+      [this, id](const Result<std::optional<StoredValue>>& value) {
+        --reads_;
+        output_.put(value ? value_event(id, *value) : refused_event(id, value.error()));
+      });
 }
 
 void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
@@ -291,39 +289,20 @@ void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
   }
 }
 
-template <class Ask, class Tell>
-void AgentLocks::aside(Ask ask, Tell tell) {
-  using Answer = std::invoke_result_t<Ask>;
-  const auto told = [this, tell = std::move(tell)](Answer answer) {
-    --aside_;
-    tell(std::move(answer));
-  };
-  ++aside_;
-  try {
-    std::thread([ask = std::move(ask), told, here = here_]() mutable {
-      const auto answer = std::make_shared<Answer>(ask());
-      here([told, answer] { told(std::move(*answer)); });
-    }).detach();
-  } catch (const std::system_error& error) {
-    told(fail(Errc::io, std::string("cannot start a thread for the request: ") + error.what()));
-  }
-}
-
-void AgentLocks::use_aside(AgentId id, AgentId lock, std::string event,
-                           std::function<Result<void>(Lease&)> call) {
+void AgentLocks::use_lease(AgentId id, AgentId lock, std::string event,
+                           const std::function<void(Lease&, ResultHandler)>& start) {
   Lock* const used = held(id, lock);
   if (used == nullptr) {
     return;
   }
   ++used->calls;
-  aside([call = std::move(call), lease = used->lease.get()] { return call(*lease); },
-        [this, id, lock, event = std::move(event)](const Result<void>& done) {
-          output_.put(done ? plain_event(event, id) : refused_event(id, done.error()));
-          Lock& after = locks_.at(lock);
-          if (--after.calls == 0 && after.afterwards) {
-            std::exchange(after.afterwards, {})();
-          }
-        });
+  start(*used->lease, [this, id, lock, event = std::move(event)](const Result<void>& done) {
+    output_.put(done ? plain_event(event, id) : refused_event(id, done.error()));
+    Lock& after = locks_.at(lock);
+    if (--after.calls == 0 && after.afterwards) {
+      std::exchange(after.afterwards, {})();
+    }
+  });
 }
 
 void AgentLocks::look_later(AgentId id, const Lock& lock) {

@@ -21,6 +21,7 @@
 #include "cli/agent/agent_request.hpp"
 #include "cli/agent/agent_streams.hpp"
 #include "cli/agent/program_children.hpp"
+#include "client/api/async_calls.hpp"
 #include "dexlock/election.hpp"
 #include "dexlock/lease.hpp"
 #include "system/call_inbox.hpp"
@@ -47,7 +48,7 @@ class AgentLocks {
 
   // Gives all back. It is done when nothing is left.
   void end();
-  [[nodiscard]] std::size_t left() const { return locks_.size() + aside_; }
+  [[nodiscard]] std::size_t left() const { return locks_.size() + reads_; }
 
  private:
   struct Lock {
@@ -62,7 +63,7 @@ class AgentLocks {
     std::string early_loss;  // told once it is told that it was held
     // The library's thread sets this warning before it reports the release.
     std::shared_ptr<std::string> warning = std::make_shared<std::string>();
-    int calls = 0;                     // that use the lease on threads of their own...
+    int calls = 0;                     // Requests that are using the lease...
     std::function<void()> afterwards;  // ... and what waits for their end
   };
   using Outcome = Result<std::unique_ptr<Lease>>;
@@ -87,18 +88,15 @@ class AgentLocks {
   // The lock that is held, or nothing after a refusal.
   Lock* held(AgentId id, AgentId lock);
   void forget(AgentId id);
-  // Calls `action` once no other thread uses the lease.
+  // Calls `action` once no request uses the lease.
   void when_unused(AgentId id, std::function<void()> action);
   void abandon(AgentId id, std::function<void()> done);
   void look_later(AgentId id, const Lock& lock);
   void give_back(AgentId id, std::chrono::milliseconds limit,
                  std::function<void(const Result<void>&)> done);
-  // Of what blocks: `ask` on a thread of its own, then `tell` with its result here.
-  template <class Ask, class Tell>
-  void aside(Ask ask, Tell tell);
-  // The same with a lease, which stays until then.
-  void use_aside(AgentId id, AgentId lock, std::string event,
-                 std::function<Result<void>(Lease&)> call);
+  // Starts a request that uses a lease, and keeps the lease until the request has completed.
+  void use_lease(AgentId id, AgentId lock, std::string event,
+                 const std::function<void(Lease&, ResultHandler)>& start);
 
   std::shared_ptr<CallInbox> inbox_;
   AgentOutput& output_;
@@ -108,7 +106,7 @@ class AgentLocks {
   std::map<AgentId, Lock> locks_;
   std::map<AgentId, std::unique_ptr<Election>> observed_;
   std::set<std::pair<std::chrono::nanoseconds, AgentId>> looks_;  // when to look at which deadline
-  std::size_t aside_ = 0;                                         // how many threads are at work
+  std::size_t reads_ = 0;    // This counts the values that are being read.
   std::size_t guarded_ = 0;  // This counts the locks with `reports_exit`.
   bool exiting_ = false;
   bool ending_ = false;

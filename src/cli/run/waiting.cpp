@@ -16,7 +16,6 @@
 #include <stop_token>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -24,6 +23,7 @@
 #include "cli/run/outer_runs.hpp"
 #include "cli/run/waiting_line.hpp"
 #include "cli/text/complain.hpp"
+#include "client/api/async_calls.hpp"
 
 namespace dexlock {
 namespace {
@@ -96,29 +96,25 @@ LeaseResult cannot_wait(const std::exception& error) {
   return fail(Errc::io, std::string("cannot wait for the lock: ") + error.what());
 }
 
-// What the lock's wait comes to. Several locks are waited for on a thread of their own.
+// What the lock's wait comes to.
 class LockWait {
  public:
   LockWait(const RunOptions& options, const std::stop_token& stop) {
     try {
-      if (options.any.empty() && options.also.empty()) {
-        const auto at_once = [](const std::function<void()>& call) { call(); };
-        async_acquire_job(
-            options.lease, options.job, at_once,
-            [this](LeaseResult result) { end(std::move(result)); }, stop);
+      const auto at_once = [](const std::function<void()>& call) { call(); };
+      const auto done = [this](LeaseResult result) { end(std::move(result)); };
+      if (!options.any.empty()) {
+        async_acquire_any(options.lease, names_asked_for(options), at_once, done, stop);
+      } else if (!options.also.empty()) {
+        async_acquire_all(options.lease, options.also, at_once, done, stop);
       } else {
-        several_ = std::thread([this, &options, stop] { end(wait_for_several(options, stop)); });
+        async_acquire_job(options.lease, options.job, at_once, done, stop);
       }
     } catch (const std::exception& error) {
       end(cannot_wait(error));
     }
   }
-  ~LockWait() {
-    if (several_.joinable()) {
-      several_.join();
-    }
-    ::close(ended_);
-  }
+  ~LockWait() { ::close(ended_); }
   LockWait(const LockWait&) = delete;
   LockWait& operator=(const LockWait&) = delete;
 
@@ -127,16 +123,6 @@ class LockWait {
   [[nodiscard]] LeaseResult outcome() { return outcome_.get_future().get(); }
 
  private:
-  static LeaseResult wait_for_several(const RunOptions& options, const std::stop_token& stop) {
-    try {
-      return options.any.empty()
-                 ? Lease::acquire_all(options.lease, options.also, stop)
-                 : Lease::acquire_any(options.lease, names_asked_for(options), stop);
-    } catch (const std::exception& error) {
-      return cannot_wait(error);
-    }
-  }
-
   // The last that is done with this on whatever thread: then it may go.
   void end(LeaseResult result) {
     outcome_.set_value(std::move(result));
@@ -154,7 +140,6 @@ class LockWait {
 
   const int ended_ = make_event();
   std::promise<LeaseResult> outcome_;
-  std::thread several_;
 };
 
 }  // namespace

@@ -335,6 +335,24 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
 
 }  // namespace
 
+std::vector<std::string> shown_names(const Config& config) {
+  std::vector<std::string> names;
+  for (const ServerEntry& entry : config.servers) {
+    names.push_back(entry.shown);
+  }
+  return names;
+}
+
+bool is_single_network_address(const Config& config) {
+  if (config.servers.size() != 1) {
+    return false;
+  }
+  const ServerEntry& entry = config.servers.front();
+  return entry.kind == ServerEntry::Kind::ssh ||
+         (entry.kind == ServerEntry::Kind::socket &&
+          entry.socket.kind != SocketAddress::Kind::unix_socket);
+}
+
 std::string single_server_warning(const ServerEntry& server) {
   return fmt::format(
       "only one lock server ({}): no lock can be acquired while it is down; use 3 servers",

@@ -48,6 +48,11 @@ Result<Config> load_config(const ConfigPlaces& places);
 // That of who has configured nothing: this user's own store on this machine.
 Result<Config> embedded_config();
 
+[[nodiscard]] std::vector<std::string> shown_names(const Config& config);
+
+// Returns true if the list consists of one SSH, TCP or TLS server.
+[[nodiscard]] bool is_single_network_address(const Config& config);
+
 // Returns the warning that a group of this one server has no redundancy.
 std::string single_server_warning(const ServerEntry& server);
 

@@ -6,24 +6,20 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
-#include <system_error>
 #include <utility>
 
-#include "client/host/replace_file.hpp"
 #include "lock/fields.hpp"
 #include "lock/quorum.hpp"
-#include "system/small_file.hpp"
 
 namespace dexlock {
 namespace {
 
-namespace fs = std::filesystem;
 using Addresses = std::vector<std::string>;
 
 constexpr std::size_t kFileBytesMax = std::size_t{16} * 1024;
 
-std::optional<Addresses> read(const fs::path& file) {
-  const auto text = read_small(file, kFileBytesMax);
+std::optional<Addresses> read(const StatePath& file) {
+  const auto text = file.read(kFileBytesMax);
   if (!text || !text->ends_with('\n')) {
     return std::nullopt;
   }
@@ -32,23 +28,23 @@ std::optional<Addresses> read(const fs::path& file) {
   return lines ? std::optional(Addresses(lines->begin(), lines->end())) : std::nullopt;
 }
 
-void write(const fs::path& file, const Addresses& addresses) {
+void write(const StatePath& file, const Addresses& addresses) {
   if (read(file) != addresses) {
-    static_cast<void>(replace_file(file, fmt::format("{}\n", fmt::join(addresses, "\n"))));
+    static_cast<void>(file.replace(fmt::format("{}\n", fmt::join(addresses, "\n"))));
   }
 }
 
 }  // namespace
 
-GroupMembers::GroupMembers(fs::path list_file, Addresses listed, std::string source)
+GroupMembers::GroupMembers(StatePath list_file, Addresses listed, std::string source)
     : list_file_(std::move(list_file)), listed_(std::move(listed)), source_(std::move(source)) {}
 
-fs::path GroupMembers::beside(std::string_view ending) const {
-  return fmt::format("{}.{}", list_file_.native(), ending);
+StatePath GroupMembers::beside(std::string_view ending) const {
+  return list_file_.with_suffix(fmt::format(".{}", ending));
 }
 
 std::optional<Addresses> GroupMembers::of(const std::string& group) const {
-  return read(list_file_.parent_path() / (group + ".servers"));
+  return read(list_file_.parent() / (group + ".servers"));
 }
 
 std::optional<Addresses> GroupMembers::instead_of_listed() const {
@@ -77,16 +73,15 @@ void GroupMembers::note(const Group& group, bool moved) const {
     write(beside("instead"), group.addresses);
   }
   if (moved || confirmed || !of(group.id)) {
-    write(list_file_.parent_path() / (group.id + ".servers"),
+    write(list_file_.parent() / (group.id + ".servers"),
           moved || confirmed ? group.addresses : listed_);
   }
 }
 
 void GroupMembers::forget() const {
-  std::error_code ignored;
-  fs::remove(beside("instead"), ignored);
-  fs::remove(beside("told"), ignored);
-  fs::remove(beside("epoch"), ignored);
+  beside("instead").remove();
+  beside("told").remove();
+  beside("epoch").remove();
 }
 
 std::optional<std::string> GroupMembers::advice() const {

@@ -6,11 +6,11 @@
 // Threads: any; the last writer wins, whole.
 #pragma once
 
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/host/host_state.hpp"
 #include "register/group.hpp"
 
 namespace dexlock {
@@ -18,8 +18,7 @@ namespace dexlock {
 class GroupMembers {
  public:
   // `list_file`: of the configured list; `source`: the file or variable that lists them.
-  GroupMembers(std::filesystem::path list_file, std::vector<std::string> listed,
-               std::string source);
+  GroupMembers(StatePath list_file, std::vector<std::string> listed, std::string source);
   GroupMembers() = default;
 
   // By which list this host knows the group.
@@ -38,9 +37,9 @@ class GroupMembers {
   [[nodiscard]] std::optional<std::string> news() const;
 
  private:
-  [[nodiscard]] std::filesystem::path beside(std::string_view ending) const;
+  [[nodiscard]] StatePath beside(std::string_view ending) const;
 
-  std::filesystem::path list_file_;
+  StatePath list_file_;
   std::vector<std::string> listed_;
   std::string source_;
 };

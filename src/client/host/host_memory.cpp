@@ -1,24 +1,16 @@
 #include "client/host/host_memory.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <iterator>
 #include <limits>
-#include <system_error>
 
-#include "client/host/replace_file.hpp"
 #include "client/host/state_file.hpp"
 #include "lock/clock_reading.hpp"
 #include "lock/fields.hpp"
 #include "store/digest.hpp"
-#include "system/small_file.hpp"
 
 namespace dexlock {
 namespace {
-
-namespace fs = std::filesystem;
 
 constexpr std::size_t kSightsMax = 2048;
 constexpr std::size_t kGroupFileBytesMax = 256;
@@ -128,13 +120,13 @@ std::optional<SeenLock> parse_seen(std::string_view text) {
   return seen;
 }
 
-fs::path HostMemory::group_file(const fs::path& state_dir, const std::string& servers) {
+StatePath HostMemory::group_file(const StatePath& state_dir, const std::string& servers) {
   return state_dir / "groups" / sha256_hex(servers).substr(0, 32);
 }
 
 // Unlike the rest this must outlive a reboot, so it has no header of its boot.
-std::optional<std::string> HostMemory::group_in(const fs::path& file) {
-  const auto text = read_small(file, kGroupFileBytesMax);
+std::optional<std::string> HostMemory::group_in(const StatePath& file) {
+  const auto text = file.read(kGroupFileBytesMax);
   if (!text || text->empty() || text->back() != '\n') {
     return std::nullopt;
   }
@@ -142,12 +134,12 @@ std::optional<std::string> HostMemory::group_in(const fs::path& file) {
   return is_id_text(group) ? std::optional(group) : std::nullopt;
 }
 
-HostMemory::HostMemory(fs::path state_dir, const std::string& servers,
+HostMemory::HostMemory(StatePath state_dir, const std::string& servers,
                        const std::vector<std::string>& formerly, KnownPlaces places,
                        const std::vector<std::string>& listed, const std::string& source)
     : state_dir_(std::move(state_dir)),
       group_file_(group_file(state_dir_, servers)),
-      tokens_(group_file_.string() + ".tokens"),
+      tokens_(group_file_.with_suffix(".tokens")),
       places_(std::move(places)),
       members_(group_file_, listed, source) {
   std::ranges::transform(formerly, std::back_inserter(former_files_),
@@ -156,7 +148,7 @@ HostMemory::HostMemory(fs::path state_dir, const std::string& servers,
 
 std::optional<std::string> HostMemory::group() const {
   auto group = group_in(group_file_);
-  for (const fs::path& file : former_files_) {
+  for (const StatePath& file : former_files_) {
     group = group ? group : group_in(file);
   }
   return group;
@@ -170,21 +162,19 @@ std::optional<std::string> HostMemory::news() const {
 Result<void> HostMemory::remember_group(const Group& group, bool moved) const {
   static_cast<void>(places_.note());  // for a warning only: no reason to go without the lock
   members_.note(group, moved);
-  return group_in(group_file_) == group.id ? Result<void>()
-                                           : replace_file(group_file_, group.id + '\n');
+  return group_in(group_file_) == group.id ? Result<void>() : group_file_.replace(group.id + '\n');
 }
 
 void HostMemory::forget_former() const {
-  std::error_code ignored;
-  for (const fs::path& file : former_files_) {
-    fs::remove(file, ignored);
+  for (const StatePath& file : former_files_) {
+    file.remove();
   }
-  fs::remove(etcd_file(), ignored);
+  etcd_file().remove();
   members_.forget();
   tokens_.forget_all();
 }
 
-fs::path HostMemory::etcd_file() const { return group_file_.string() + ".etcd"; }
+StatePath HostMemory::etcd_file() const { return group_file_.with_suffix(".etcd"); }
 
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
   const auto text = read_state_file(state_dir_ / "seen" / lock_file);

@@ -8,7 +8,6 @@
 // Threads:     any; the last writer wins, whole.
 #pragma once
 
-#include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
@@ -53,15 +52,14 @@ class HostMemory {
  public:
   // `servers`: the configured list as text, whatever the order of its entries. `formerly`: as which
   // older versions may have remembered the same. `listed`, `source`: as GroupMembers.
-  HostMemory(std::filesystem::path state_dir, const std::string& servers,
+  HostMemory(StatePath state_dir, const std::string& servers,
              const std::vector<std::string>& formerly = {}, KnownPlaces places = {},
              const std::vector<std::string>& listed = {}, const std::string& source = {});
 
   // Where the group that such a list led to is noted.
-  [[nodiscard]] static std::filesystem::path group_file(const std::filesystem::path& state_dir,
-                                                        const std::string& servers);
+  [[nodiscard]] static StatePath group_file(const StatePath& state_dir, const std::string& servers);
   // Returns the group ID that such a file contains.
-  [[nodiscard]] static std::optional<std::string> group_in(const std::filesystem::path& file);
+  [[nodiscard]] static std::optional<std::string> group_in(const StatePath& file);
 
   [[nodiscard]] std::optional<std::string> group() const;
   // `moved`: it has other members than the list that led to it.
@@ -74,8 +72,8 @@ class HostMemory {
   [[nodiscard]] std::optional<std::string> news() const;
   // False until remember_group() has noted where on the servers the locks are.
   [[nodiscard]] bool knows_place() const { return places_.has_used(); }
-  // What client/etcd/etcd_files.hpp remembers, where the servers are one etcd cluster.
-  [[nodiscard]] std::filesystem::path etcd_file() const;
+  // What client/link/etcd/etcd_files.hpp remembers, where the servers are one etcd cluster.
+  [[nodiscard]] StatePath etcd_file() const;
 
   [[nodiscard]] std::optional<SeenLock> seen(const std::string& lock_file) const;
   void remember_seen(const std::string& lock_file, const SeenLock& seen) const;
@@ -84,9 +82,9 @@ class HostMemory {
   }
 
  private:
-  std::filesystem::path state_dir_;
-  std::filesystem::path group_file_;
-  std::vector<std::filesystem::path> former_files_;
+  StatePath state_dir_;
+  StatePath group_file_;
+  std::vector<StatePath> former_files_;
   KnownTokens tokens_;
   KnownPlaces places_;
   GroupMembers members_;

@@ -7,10 +7,10 @@
 // Threads: any.
 #pragma once
 
-#include <filesystem>
 #include <optional>
 #include <string>
 
+#include "client/host/host_state.hpp"
 #include "dexlock/error.hpp"
 
 namespace dexlock {
@@ -19,11 +19,11 @@ class KnownPlaces {
  public:
   // Versions that noted no places left this file when they used that one.
   struct Older {
-    std::filesystem::path file;
+    StatePath file;
     std::string place;
   };
   // `hosts`: the lock servers without the place; `place`: one line, for people.
-  KnownPlaces(std::filesystem::path dir, const std::string& hosts, std::string place, Older older);
+  KnownPlaces(StatePath dir, const std::string& hosts, std::string place, Older older);
   // Servers that have no more than one place.
   KnownPlaces() = default;
 
@@ -35,10 +35,10 @@ class KnownPlaces {
  private:
   [[nodiscard]] std::optional<std::string> former() const;
 
-  std::filesystem::path dir_;
+  StatePath dir_;
   std::string prefix_;
   std::string place_;
-  std::filesystem::path file_;
+  StatePath file_;
   Older older_;
 };
 

@@ -1,19 +1,12 @@
 #include "client/host/known_tokens.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <limits>
-#include <system_error>
 
 #include "lock/fields.hpp"
 #include "lock/invariant.hpp"
 #include "store/digest.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
@@ -33,26 +26,18 @@ struct TokenPlace {
 
 std::string digest_of(std::string_view lock) { return sha256_hex(lock).substr(0, kDigestBytes); }
 
-off_t place_of(std::string_view digest) {
+std::uint64_t place_of(std::string_view digest) {
   std::uint32_t number = 0;
   std::from_chars(digest.data(), digest.data() + 8, number, 16);
-  return static_cast<off_t>(number % kPlaces * kPlaceBytes);
+  return number % kPlaces * kPlaceBytes;
 }
 
-UniqueFd open_places(const std::filesystem::path& file, int flags) {
-  UniqueFd fd(::open(file.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, S_IRUSR | S_IWUSR));
-  struct stat facts {};
-  const bool regular = ::fstat(fd.get(), &facts) == 0 && S_ISREG(facts.st_mode);
-  return regular ? std::move(fd) : UniqueFd();
-}
-
-std::optional<TokenPlace> read_place(const UniqueFd& fd, std::string_view digest) {
-  std::array<char, kPlaceBytes> bytes{};
-  const ssize_t got = ::pread(fd.get(), bytes.data(), bytes.size(), place_of(digest));
-  const std::string_view text(bytes.data(), bytes.size());
-  if (got != static_cast<ssize_t>(text.size()) || !text.ends_with('\n')) {
+std::optional<TokenPlace> parse_place(const std::optional<std::string>& bytes,
+                                      std::string_view digest) {
+  if (!bytes || !bytes->ends_with('\n')) {
     return std::nullopt;
   }
+  const std::string_view text = *bytes;
   const auto parts = split_fields(text.substr(0, text.find("  ")), ' ', 4);
   const auto token = parts && parts->size() == 4
                          ? parse_number((*parts)[2], std::numeric_limits<std::int64_t>::max())
@@ -68,31 +53,22 @@ std::optional<TokenPlace> read_place(const UniqueFd& fd, std::string_view digest
                     mark == kMovedAway};
 }
 
-UniqueFd open_places_to_write(const std::filesystem::path& file) {
-  UniqueFd fd = open_places(file, O_RDWR);
-  if (fd.get() < 0) {
-    std::error_code ignored;
-    std::filesystem::create_directories(file.parent_path(), ignored);
-    fd = open_places(file, O_RDWR | O_CREAT);
-  }
-  return fd;
+std::optional<TokenPlace> read_place(const StatePath& file, std::string_view digest) {
+  return parse_place(file.host().read_part(file.path(), place_of(digest), kPlaceBytes), digest);
 }
 
-void write_place(const UniqueFd& fd, std::string_view digest, const KnownToken& known,
-                 std::string_view mark) {
+std::string place_text(std::string_view digest, const KnownToken& known, std::string_view mark) {
   std::string text;
   append(text, digest, ' ', known.group, ' ', known.token.value, ' ', mark);
   INVARIANT(text.size() + 3 <= kPlaceBytes);
   text.resize(kPlaceBytes - 1, ' ');
-  text += '\n';
-  // Where it fails, a check is missing.
-  static_cast<void>(::pwrite(fd.get(), text.data(), text.size(), place_of(digest)) < 0);
+  return text + '\n';
 }
 
 }  // namespace
 
 std::optional<KnownToken> KnownTokens::find(std::string_view lock) const {
-  const auto place = read_place(open_places(file_, O_RDONLY), digest_of(lock));
+  const auto place = read_place(file_, digest_of(lock));
   return place && !place->moved ? std::optional(place->known) : std::nullopt;
 }
 
@@ -100,32 +76,34 @@ void KnownTokens::note(std::string_view lock, KnownToken known) const {
   if (known.token == FencingToken{}) {
     return;
   }
-  const UniqueFd fd = open_places_to_write(file_);
   const std::string digest = digest_of(lock);
-  if (const auto before = read_place(fd, digest);
-      before && before->known.group == known.group &&
-      (before->known.token > known.token || before->known == known)) {
-    return;
-  }
-  write_place(fd, digest, known, known.forgotten ? kForgotten : kKnown);
+  const auto edit = [&](const std::optional<std::string>& bytes) -> std::optional<std::string> {
+    if (const auto before = parse_place(bytes, digest);
+        before && before->known.group == known.group &&
+        (before->known.token > known.token || before->known == known)) {
+      return std::nullopt;
+    }
+    return place_text(digest, known, known.forgotten ? kForgotten : kKnown);
+  };
+  file_.host().edit_part(file_.path(), place_of(digest), kPlaceBytes, edit);
 }
 
 void KnownTokens::note_moved(std::string_view lock, const std::string& group) const {
-  const UniqueFd fd = open_places_to_write(file_);
   const std::string digest = digest_of(lock);
-  const auto before = read_place(fd, digest);
-  write_place(fd, digest, {.group = group, .token = before ? before->known.token : FencingToken{}},
-              kMovedAway);
+  const auto edit = [&](const std::optional<std::string>& bytes) {
+    const auto before = parse_place(bytes, digest);
+    return place_text(digest,
+                      {.group = group, .token = before ? before->known.token : FencingToken{}},
+                      kMovedAway);
+  };
+  file_.host().edit_part(file_.path(), place_of(digest), kPlaceBytes, edit);
 }
 
 bool KnownTokens::has_moved(std::string_view lock) const {
-  const auto place = read_place(open_places(file_, O_RDONLY), digest_of(lock));
+  const auto place = read_place(file_, digest_of(lock));
   return place && place->moved;
 }
 
-void KnownTokens::forget_all() const {
-  std::error_code ignored;
-  std::filesystem::remove(file_, ignored);
-}
+void KnownTokens::forget_all() const { file_.remove(); }
 
 }  // namespace dexlock

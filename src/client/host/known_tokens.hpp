@@ -12,11 +12,12 @@
 // Threads:     any.      Never does: sync.
 #pragma once
 
-#include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "client/host/host_state.hpp"
 #include "lock/ids.hpp"
 
 namespace dexlock {
@@ -30,7 +31,7 @@ struct KnownToken {
 
 class KnownTokens {
  public:
-  explicit KnownTokens(std::filesystem::path file) : file_(std::move(file)) {}
+  explicit KnownTokens(StatePath file) : file_(std::move(file)) {}
 
   [[nodiscard]] std::optional<KnownToken> find(std::string_view lock) const;
   void note(std::string_view lock, KnownToken known) const;
@@ -41,7 +42,7 @@ class KnownTokens {
   void forget_all() const;
 
  private:
-  std::filesystem::path file_;
+  StatePath file_;
 };
 
 }  // namespace dexlock

@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "client/host/host_state.hpp"
 #include "dexlock/error.hpp"
 
 namespace dexlock {
@@ -25,6 +26,9 @@ namespace dexlock {
 struct LocalPaths {
   std::filesystem::path state_dir;  // exists
   std::filesystem::path store_dir;  // its parent exists; the store makes itself
+  HostState* host = &system_host_state();
+
+  [[nodiscard]] StatePath state() const { return {*host, state_dir}; }
   friend bool operator==(const LocalPaths&, const LocalPaths&) = default;
 };
 

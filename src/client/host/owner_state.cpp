@@ -10,10 +10,9 @@
 #include <functional>
 #include <system_error>
 
-#include "client/host/client_id.hpp"
-#include "client/host/clock.hpp"
 #include "client/host/state_file.hpp"
 #include "store/machine.hpp"
+#include "system/clock.hpp"
 
 namespace dexlock {
 namespace {
@@ -39,12 +38,11 @@ bool holds_nothing(const fs::path& file) {
 
 }  // namespace
 
-OwnerState::OwnerState(const fs::path& state_dir, const std::string& lock_file,
+OwnerState::OwnerState(const StatePath& state_dir, const std::string& lock_file,
                        const std::string& owner)
-    : directory_(state_dir / "owners" / lock_file),
-      file_(directory_ / owner),
+    : file_(state_dir / "owners" / lock_file / owner),
       whose_("owner " + owner + " of " + lock_file + '\n'),
-      turn_file_(state_dir / "turns" /
+      turn_file_(state_dir.path() / "turns" /
                  std::to_string(std::hash<std::string>{}(lock_file + '/' + owner) % kTurnFiles)) {}
 
 Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
@@ -86,41 +84,36 @@ bool OwnerState::is_in_place() const {
          opened.st_dev == there.st_dev && opened.st_ino == there.st_ino;
 }
 
-Saved OwnerState::load() const {
+void OwnerState::remove_stale() const {
   remove_stale_state_files(
-      directory_, [view = view_of_processes()](const fs::path& file, std::chrono::seconds age) {
+      file_.path().parent_path(),
+      [view = view_of_processes()](const fs::path& file, std::chrono::seconds age) {
         const std::string name = file.filename();
         return has_ended(name, view) ||
                (name.starts_with("env-") && age > kNameKept && holds_nothing(file));
       });
+}
+
+std::optional<Saved> OwnerState::load() const {
   const auto text = read_state_file(file_);
   if (text && text->starts_with(whose_) && text->ends_with('\n')) {
     const std::string_view content(*text);
-    if (auto saved =
-            parse_saved(content.substr(whose_.size(), content.size() - whose_.size() - 1))) {
-      return *saved;
-    }
+    return parse_saved(content.substr(whose_.size(), content.size() - whose_.size() - 1));
   }
-  return blank();
+  return std::nullopt;
 }
-
-Saved OwnerState::blank() { return Saved{.client = draw_client_id()}; }
 
 Result<void> OwnerState::save(const Saved& saved) const {
   return write_state_file(file_, whose_ + saved_text(saved) + '\n');
 }
 
-void OwnerState::forget() const {
-  if (!save(blank())) {
-    std::error_code ignored;
-    fs::remove(file_, ignored);
+void OwnerState::forget(const ClientId& fresh) const {
+  if (!save(Saved{.client = fresh})) {
+    file_.remove();
   }
 }
 
-bool OwnerState::is_known() const {
-  std::error_code ignored;
-  return fs::exists(file_, ignored);
-}
+bool OwnerState::is_known() const { return file_.exists(); }
 
 Result<OwnerIdentity> find_owner_of(const std::string& lock_file, const fs::path& state_dir,
                                     const std::optional<std::string>& given) {

@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "client/host/host_state.hpp"
 #include "client/host/owner.hpp"
 #include "dexlock/error.hpp"
 #include "session/saved.hpp"
@@ -23,26 +24,26 @@ namespace dexlock {
 class OwnerState {
  public:
   // `lock_file`: key_file_name() of the lock; `owner`: OwnerIdentity::key.
-  OwnerState(const std::filesystem::path& state_dir, const std::string& lock_file,
-             const std::string& owner);
+  OwnerState(const StatePath& state_dir, const std::string& lock_file, const std::string& owner);
 
   // Waits until no other call of this owner is under way. store_busy: not in time.
   [[nodiscard]] Result<void> take_turn(std::chrono::milliseconds limit);
 
-  // What is saved; with a fresh random client id where nothing is, or nothing usable.
-  [[nodiscard]] Saved load() const;
-  [[nodiscard]] static Saved blank();
+  // Removes the files of other owners of this lock that can never call again.
+  void remove_stale() const;
+
+  // Returns nothing if no usable state is saved.
+  [[nodiscard]] std::optional<Saved> load() const;
   [[nodiscard]] Result<void> save(const Saved& saved) const;
-  // The owner holds nothing, and has no place in line.
-  void forget() const;
+  // The owner holds nothing, and has no place in line. It uses the ID `fresh` from now on.
+  void forget(const ClientId& fresh) const;
   // False: it has never called for this lock.
   [[nodiscard]] bool is_known() const;
 
  private:
   [[nodiscard]] bool is_in_place() const;
 
-  std::filesystem::path directory_;
-  std::filesystem::path file_;
+  StatePath file_;
   std::string whose_;  // stands in the file: a copy under another name is another's
   std::filesystem::path turn_file_;
   UniqueFd turn_;

@@ -14,16 +14,16 @@
 #include <string>
 #include <string_view>
 
+#include "client/host/host_state.hpp"
 #include "dexlock/error.hpp"
 
 namespace dexlock {
 
 // The content, if the file is whole and of this boot and time namespace; else nothing.
-[[nodiscard]] std::optional<std::string> read_state_file(const std::filesystem::path& path);
+[[nodiscard]] std::optional<std::string> read_state_file(const StatePath& file);
 
 // Makes missing parent directories.
-[[nodiscard]] Result<void> write_state_file(const std::filesystem::path& path,
-                                            std::string_view content);
+[[nodiscard]] Result<void> write_state_file(const StatePath& file, std::string_view content);
 
 // Removes files in `directory` that no one can need any more: of another boot, untouched for longer
 // than any lease lasts, or void. Looks at a bounded number of them.

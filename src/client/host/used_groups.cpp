@@ -10,9 +10,7 @@
 #include "client/host/group_members.hpp"
 #include "client/host/host_memory.hpp"
 #include "client/host/known_tokens.hpp"
-#include "client/host/replace_file.hpp"
-#include "store/shell_acceptor.hpp"
-#include "system/small_file.hpp"
+#include "store/files/shell_acceptor.hpp"
 
 namespace dexlock {
 namespace {
@@ -22,8 +20,8 @@ namespace fs = std::filesystem;
 constexpr std::size_t kListDigestChars = 32;
 constexpr std::size_t kSeenFileBytesMax = std::size_t{256} * 1024;
 
-fs::path moved_marker(const LocalPaths& paths, const std::string& group) {
-  return paths.state_dir / "groups" / (group + ".moved");
+StatePath moved_marker(const LocalPaths& paths, const std::string& group) {
+  return paths.state() / "groups" / (group + ".moved");
 }
 
 bool is_local_store(const LocalPaths& paths, const std::vector<std::string>& servers) {
@@ -37,22 +35,19 @@ bool is_local_store(const LocalPaths& paths, const std::vector<std::string>& ser
 }
 
 // Version 0.1.0 saved no lists, but the name of the group's file shows which list led to it.
-bool is_list_file_of_local_store(const LocalPaths& paths, const fs::path& file) {
-  return file == HostMemory::group_file(paths.state_dir,
-                                        ".dex-lock\ndir:" + paths.store_dir.native() + '\n');
+bool is_list_file_of_local_store(const LocalPaths& paths, const StatePath& file) {
+  return file ==
+         HostMemory::group_file(paths.state(), ".dex-lock\ndir:" + paths.store_dir.native() + '\n');
 }
 
 // Includes the groups whose locks have moved.
 std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
   std::vector<UsedGroup> groups;
-  std::error_code error;
-  for (fs::directory_iterator at(paths.state_dir / "groups", error), end; !error && at != end;
-       at.increment(error)) {
-    const fs::path& file = at->path();
-    if (file.filename().native().size() != kListDigestChars || file.has_extension()) {
+  for (const fs::path& path : paths.host->list(paths.state_dir / "groups")) {
+    if (path.filename().native().size() != kListDigestChars || path.has_extension()) {
       continue;
     }
-    std::error_code ignored;
+    const StatePath file(*paths.host, path);
     const auto id = HostMemory::group_in(file);
     if (!id) {
       continue;
@@ -67,11 +62,10 @@ std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
                                     .last_used = fs::file_time_type::min(),
                                     .token_files = {}});
     }
-    group->token_files.emplace_back(file.native() + ".tokens");
-    // A missing file has the earliest possible time.
-    for (const fs::path& written :
-         {file, group->token_files.back(), fs::path(file.native() + ".etcd")}) {
-      group->last_used = std::max(group->last_used, fs::last_write_time(written, ignored));
+    group->token_files.push_back(file.with_suffix(".tokens"));
+    for (const StatePath& one : {file, group->token_files.back(), file.with_suffix(".etcd")}) {
+      const auto written = paths.host->written_at(one.path());
+      group->last_used = std::max(group->last_used, written.value_or(group->last_used));
     }
   }
   std::ranges::sort(groups, std::greater(), &UsedGroup::last_used);
@@ -117,7 +111,7 @@ std::vector<UsedGroup> groups_on_servers(const LocalPaths& paths, const std::str
 bool has_used_lock(const LocalPaths& paths, const UsedGroup& group, const std::string& name) {
   const std::string lock_file = key_file_name(name);
   bool moved = false;
-  for (const fs::path& file : group.token_files) {
+  for (const StatePath& file : group.token_files) {
     const KnownTokens tokens(file);
     if (const auto token = tokens.find(lock_file); token && token->group == group.id) {
       return true;
@@ -126,21 +120,20 @@ bool has_used_lock(const LocalPaths& paths, const UsedGroup& group, const std::s
   }
   // No tokens are saved for etcd, and version 0.1.0 saved none. The group that this file names is
   // still correct after a reboot, unlike the rest of the file.
-  const auto seen = read_small(paths.state_dir / "seen" / lock_file, kSeenFileBytesMax);
+  const auto seen = (paths.state() / "seen" / lock_file).read(kSeenFileBytesMax);
   return !moved && seen && seen->contains("\ngroup " + group.id + ' ');
 }
 
 Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,
                               const std::string& to) {
-  std::error_code ignored;
-  fs::remove(moved_marker(paths, to), ignored);
-  return from == to ? Result<void>() : replace_file(moved_marker(paths, from), to + '\n');
+  moved_marker(paths, to).remove();
+  return from == to ? Result<void>() : moved_marker(paths, from).replace(to + '\n');
 }
 
 void note_lock_moved(const LocalPaths& paths, const std::string& from, const std::string& name) {
   for (const UsedGroup& group : saved_groups(paths)) {
     if (group.id == from || final_group(paths, group.id) == from) {
-      for (const fs::path& file : group.token_files) {
+      for (const StatePath& file : group.token_files) {
         KnownTokens(file).note_moved(key_file_name(name), group.id);
       }
     }

@@ -18,7 +18,7 @@ struct UsedGroup {
   std::vector<std::string> servers;  // Empty if only version 0.1.0 has used the group.
   bool is_local = false;             // The group is the user's private local store.
   std::filesystem::file_time_type last_used{};
-  std::vector<std::filesystem::path> token_files;  // One for each list that led to the group.
+  std::vector<StatePath> token_files;  // One for each list that led to the group.
 };
 
 // Returns the groups other than `except`, most recently used first. Groups whose locks have moved

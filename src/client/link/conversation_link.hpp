@@ -11,9 +11,9 @@
 #include <string>
 #include <utility>
 
-#include "client/host/side_thread.hpp"
+#include "client/engine/link.hpp"
 #include "client/link/conversation.hpp"
-#include "client/link/link.hpp"
+#include "transport/side_thread.hpp"
 
 namespace dexlock {
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/link/connection_pool.hpp"
+#include "client/engine/connection_pool.hpp"
 #include "dexlock/one_shot.hpp"
 
 namespace dexlock {

@@ -8,8 +8,8 @@
 #include <system_error>
 #include <utility>
 
-#include "client/host/side_thread.hpp"
-#include "store/embedded_acceptor.hpp"
+#include "store/lmdb/embedded_acceptor.hpp"
+#include "transport/side_thread.hpp"
 #include "wire/sealed_text.hpp"
 
 namespace dexlock {

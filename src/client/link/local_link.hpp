@@ -9,7 +9,7 @@
 #include <filesystem>
 #include <memory>
 
-#include "client/link/link.hpp"
+#include "client/engine/link.hpp"
 
 namespace boost::asio {
 class io_context;

@@ -9,8 +9,8 @@
 #include <system_error>
 #include <utility>
 
-#include "client/host/clock.hpp"
 #include "client/host/state_file.hpp"
+#include "system/clock.hpp"
 #include "system/small_file.hpp"
 #include "transport/background_login.hpp"
 #include "transport/ssh_command.hpp"

@@ -5,8 +5,8 @@
 
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
-#include "store/content_checksum.hpp"
-#include "store/shell_acceptor.hpp"
+#include "store/files/content_checksum.hpp"
+#include "store/files/shell_acceptor.hpp"
 #include "wire/durable_text.hpp"
 
 namespace dexlock {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/link/link.hpp"
+#include "client/engine/link.hpp"
 
 namespace dexlock {
 

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "client/link/link.hpp"
+#include "client/engine/link.hpp"
 #include "transport/socket_address.hpp"
 #include "transport/tls_context.hpp"
 

@@ -14,7 +14,6 @@
 #include <system_error>
 #include <utility>
 
-#include "client/host/clock.hpp"
 #include "client/host/local_paths.hpp"
 #include "client/link/conversation_link.hpp"
 #include "client/link/files_session.hpp"
@@ -26,6 +25,7 @@
 #include "shell/store_text.hpp"
 #include "store/digest.hpp"
 #include "store/machine.hpp"
+#include "system/clock.hpp"
 #include "transport/background_login.hpp"
 #include "transport/greeting.hpp"
 #include "transport/line_process.hpp"

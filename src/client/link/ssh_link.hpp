@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "client/link/connection_pool.hpp"
-#include "client/link/link.hpp"
+#include "client/engine/connection_pool.hpp"
+#include "client/engine/link.hpp"
 #include "transport/ssh_command.hpp"
 
 namespace boost::asio {

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "client/link/link.hpp"
+#include "client/engine/link.hpp"
 #include "wire/greeting_line.hpp"
 
 namespace dexlock {

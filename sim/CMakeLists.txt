@@ -1,0 +1,9 @@
+# The simulator runs the client engine on simulated clocks, networks and disks.
+dexlock_folder(sim PURE IN ${CMAKE_CURRENT_SOURCE_DIR} USES dexlock_client dexlock_package)
+target_include_directories(dexlock_sim PUBLIC ${PROJECT_SOURCE_DIR})
+set_target_properties(dexlock_sim PROPERTIES UNITY_BUILD_BATCH_SIZE 8)  # worlds and judges have names in common
+
+add_executable(dex-lock-sim main.cpp)
+target_link_libraries(dex-lock-sim PRIVATE dexlock_sim CLI11::CLI11)
+set_target_properties(dex-lock-sim PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+install(TARGETS dex-lock-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -1,0 +1,446 @@
+// Everything that dex-lock doctor checks: first on this host, then each server.
+#include "dexlock/examination.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/admin/disk_room.hpp"
+#include "client/admin/host_examination.hpp"
+#include "client/admin/inspection.hpp"
+#include "client/admin/lock_scan.hpp"
+#include "client/admin/server_sights.hpp"
+#include "client/config/remembered_servers.hpp"
+#include "client/host/clock_rate.hpp"
+#include "client/host/host_memory.hpp"
+#include "etcd/etcd_version.hpp"
+#include "lease/timing.hpp"
+#include "lock/quorum.hpp"
+#include "system/clock.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::size_t kClockSamples = 10;  // at the begin, and at the end
+constexpr milliseconds kSlowCommit{50};
+constexpr milliseconds kSlowAnswer{500};
+constexpr std::chrono::nanoseconds kUptimeTick{10'000'000};  // of /proc/uptime
+
+class ServersExamination {
+ public:
+  ServersExamination(const ExamineOptions& options, Inspection& inspection, TellDiagnosis tell)
+      : options_(options),
+        inspection_(inspection),
+        tell_(std::move(tell)),
+        rates_(inspection.size()) {}
+
+  void run() {
+    inspection_.connect();
+    ServerChecks checks = check_servers(inspection_);
+    sight_ = std::move(checks.status);
+    const auto began = now().boot;
+    sample_clocks(&ClockRate::add_first);
+    tell_servers();
+    tell_reports(checks.reports);
+    tell_group();
+    tell_endpoints();
+    tell_disks();
+    tell_syncs();
+    tell_locks();
+    const auto passed = std::chrono::duration_cast<milliseconds>(now().boot - began);
+    if (options_.clock_time.count() > 0) {
+      inspection_.pause(std::max(options_.clock_time - passed, milliseconds(0)));
+      sample_clocks(&ClockRate::add_last);
+    }
+    tell_clocks();
+  }
+
+ private:
+  // `text` may begin with the server's name.
+  [[nodiscard]] std::string without_name(std::size_t server, const std::string& text) const {
+    const std::string named = inspection_.server(server).shown + ": ";
+    return text.starts_with(named) ? text.substr(named.size()) : text;
+  }
+
+  void tell_about(std::size_t server, Diagnosis diagnosis) const {
+    diagnosis.server = inspection_.server(server).shown;
+    diagnosis.text = without_name(server, diagnosis.text);
+    tell_(diagnosis);
+  }
+
+  [[nodiscard]] bool is_local(std::size_t server) const {
+    return inspection_.config().servers[server].kind == ServerEntry::Kind::dir;
+  }
+
+  [[nodiscard]] bool is_etcd(std::size_t server) const {
+    return inspection_.config().servers[server].kind == ServerEntry::Kind::etcd;
+  }
+
+  void tell_servers() const {
+    for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
+      const ServerStatus& one = sight_.servers[server];
+      const auto& down = inspection_.server(server).down;
+      if (down) {
+        // One that is merely down is work for the day, as long as the others are a majority.
+        const bool fails =
+            must_correct(down->code) || down->code == Errc::store_damaged || !sight_.has_majority();
+        tell_about(
+            server,
+            {.grade = fails ? Grade::fail : Grade::warn, .check = "server", .text = down->text});
+        continue;
+      }
+      const bool slow = !one.answer || *one.answer > kSlowAnswer;
+      tell_about(
+          server,
+          {.grade = slow ? Grade::warn : Grade::ok,
+           .check = "server",
+           .text = fmt::format("connect {} ms, ping {} ms", in_ms(one.greeting), in_ms(one.answer)),
+           .remedy = slow ? "check the server's load and network connection, because every lock "
+                            "operation waits for a majority of the servers"
+                          : ""});
+    }
+  }
+
+  void tell_reports(const std::vector<SelfReport>& reports) const {
+    for (std::size_t server = 0; server < reports.size(); ++server) {
+      if (!reports[server].problem.empty()) {
+        tell_about(server, {.grade = sight_.has_majority() ? Grade::warn : Grade::fail,
+                            .check = "server",
+                            .text = reports[server].problem});
+      }
+      if (!reports[server].warning.empty()) {
+        tell_about(server,
+                   {.grade = Grade::warn, .check = "server", .text = reports[server].warning});
+      }
+    }
+    if (const auto own = check_own_certificate(inspection_); !own.text.empty()) {
+      tell_({.grade = own.unusable ? Grade::fail : Grade::warn,
+             .check = "certificate",
+             .text = own.text});
+    }
+  }
+
+  static std::string in_ms(const std::optional<std::chrono::nanoseconds>& time) {
+    return time ? fmt::format("{:.2f}", std::chrono::duration<double, std::milli>(*time).count())
+                : "?";
+  }
+
+  void tell_group() const {
+    const auto& problems = inspection_.assembly().problems();
+    for (const AssemblyProblem& problem : problems) {
+      tell_({.grade = problem.fatal ? Grade::fail : Grade::warn,
+             .check = "group",
+             .text = problem.text});
+    }
+    tell_members();
+    tell_({.grade = sight_.has_majority() ? Grade::ok : Grade::fail,
+           .check = "majority",
+           .text = sight_.verdict(),
+           .remedy = inspection_.assembly().lost_majority()});
+  }
+
+  void tell_members() const {
+    if (!inspection_.assembly().group()) {
+      return;
+    }
+    std::size_t same = 0;
+    for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
+      const ServerStatus& one = sight_.servers[server];
+      if (!one.reachable) {
+        continue;
+      }
+      const Group& group = *inspection_.assembly().group();
+      if (one.group == group.id && one.epoch == group.epoch.value && one.members == group.members) {
+        ++same;
+      } else {
+        tell_about(
+            server,
+            {.grade = Grade::fail,
+             .check = "group",
+             .text = one.group.empty()
+                         ? "its store does not belong to any group"
+                         : "its store has a different list of members (group " + one.group + ")",
+             .remedy = "make sure that the server uses its original store directory; if that is "
+                       "lost, run dex-lock reconfigure (docs/servers.md)"});
+      }
+    }
+    tell_(
+        {.check = "group",
+         .text = fmt::format("{} epoch {}: {} servers list the same {} members", sight_.group,
+                             sight_.epoch, same, inspection_.assembly().group()->members.size())});
+  }
+
+  // Of an etcd cluster each endpoint is told of: it goes on as long as one answers.
+  void tell_endpoints() {
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      if (is_etcd(server)) {
+        inspection_.ask(server, AskEndpoints{}, [this, server](const Told& told) {
+          if (const auto* known = std::get_if<EndpointsTold>(&told)) {
+            for (const EndpointsTold::Endpoint& endpoint : known->endpoints) {
+              tell_about(server, judged_endpoint(endpoint));
+            }
+          }
+        });
+      }
+    }
+    inspection_.settle();
+  }
+
+  static Diagnosis judged_endpoint(const EndpointsTold::Endpoint& endpoint) {
+    const std::string name = "endpoint " + endpoint.name + ": ";
+    if (!endpoint.trouble.empty()) {
+      return {.grade = Grade::warn,
+              .check = "server",
+              .text = name + "no answer (" + endpoint.trouble + ")",
+              .remedy = "check that etcd member and its network connection"};
+    }
+    if (!endpoint.alarms.empty()) {
+      return {
+          .grade = Grade::fail,
+          .check = "server",
+          .text = fmt::format("{}alarm {}", name, fmt::join(endpoint.alarms, ", ")),
+          .remedy = "use etcdctl to compact and defragment the database, then disarm the alarm"};
+    }
+    if (endpoint.version.empty()) {
+      return {
+          .grade = Grade::ok,
+          .check = "server",
+          .text = name +
+                  "reachable; etcd reports its version and size only to users with the root role",
+          .remedy = ""};
+    }
+    const bool old = is_too_old(endpoint.version);
+    return {.grade = old ? Grade::fail : Grade::ok,
+            .check = "server",
+            .text = fmt::format("{}etcd {}, database size {:.1f} MB", name, endpoint.version,
+                                static_cast<double>(endpoint.bytes) / 1e6),
+            .remedy = old ? "upgrade to etcd 3.4 or later" : ""};
+  }
+
+  void tell_disks() const {
+    for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
+      const ServerStatus& one = sight_.servers[server];
+      if (one.reachable && !is_etcd(server)) {
+        tell_about(server, judged_room(one.free_bytes, one.free_inodes));
+      }
+    }
+  }
+
+  void tell_syncs() {
+    std::vector<std::optional<Told>> tried(inspection_.size());
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      if (is_local(server)) {
+        inspection_.ask(server, TryCommit{},
+                        [&tried, server](const Told& told) { tried[server] = told; });
+      }
+    }
+    inspection_.settle();
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      if (!sight_.servers[server].reachable) {
+        continue;
+      }
+      tell_about(server, is_local(server) ? judged_commit(tried[server])
+                                          : judged_sync(sight_.servers[server].sync));
+    }
+  }
+
+  static Diagnosis judged_commit(const std::optional<Told>& told) {
+    const auto* took = told ? std::get_if<CommitTook>(&*told) : nullptr;
+    if (took == nullptr) {
+      const auto* fault = told ? std::get_if<Fault>(&*told) : nullptr;
+      if (fault != nullptr && fault->kind == FaultKind::refused) {
+        return {.check = "sync", .text = fault->text};
+      }
+      return {.grade = Grade::fail,
+              .check = "sync",
+              .text = fault != nullptr ? fault->text : "a test commit did not finish in time",
+              .remedy = fault != nullptr ? "" : "check the disk and the kernel log"};
+    }
+    const bool slow = took->time > kSlowCommit;
+    return {.grade = slow ? Grade::warn : Grade::ok,
+            .check = "sync",
+            .text = fmt::format("a commit takes {} ms", in_ms(took->time)),
+            .remedy =
+                slow ? "check the load on the disk, because every lock operation waits for a commit"
+                     : ""};
+  }
+
+  static Diagnosis judged_sync(const std::string& how) {
+    Diagnosis found{
+        .check = "sync",
+        .text = "the server reports the sync method '" + how + "'; its speed was not measured"};
+    if (how == "none") {
+      found = {
+          .grade = Grade::fail,
+          .check = "sync",
+          .text =
+              "the server does not sync writes to disk, so a crash could give a lock two holders",
+          .remedy = "install sync, fsync or perl on the server, and remove allow_unsynced_store"};
+    } else if (how == "all") {
+      found.grade = Grade::warn;
+      found.remedy =
+          "this method syncs every file system, so install GNU coreutils or perl on the server";
+    }
+    return found;
+  }
+
+  void tell_locks() {
+    std::vector<bool> voted(inspection_.size());
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      voted[server] = inspection_.voter(server);
+    }
+    // A server that is behind on a lock catches up when that lock is next used.
+    std::vector<std::size_t> behind(inspection_.size());
+    const auto scans = scan_locks(
+        inspection_, "*", [&behind](const std::string&, const std::vector<ShownState>& shown) {
+          for (const ShownState& one : shown) {
+            const auto newer = [&one](const ShownState& other) {
+              return other.state.accepted > one.state.accepted;
+            };
+            behind[one.server] += std::ranges::any_of(shown, newer) ? 1U : 0U;
+          }
+        });
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      if (voted[server]) {
+        tell_locks_of(server, scans[server], behind[server]);
+      }
+    }
+  }
+
+  void tell_locks_of(std::size_t server, const ServerScan& scan, std::size_t behind) const {
+    if (!inspection_.server(server).connected) {
+      tell_about(server, {.grade = Grade::fail,
+                          .check = "locks",
+                          .text = inspection_.server(server).down->text,
+                          .remedy = "check the server's disk, because it accepts connections but "
+                                    "cannot read its store"});
+      return;
+    }
+    if (scan.faults.empty()) {
+      tell_about(server,
+                 {.check = "locks",
+                  .text = fmt::format("{0} locks, {0} read, none damaged, {1} behind other servers",
+                                      scan.names, behind)});
+      return;
+    }
+    const Fault& first = scan.faults.front();
+    const bool denied = first.kind == FaultKind::denied;
+    tell_about(
+        server,
+        {.grade = denied ? Grade::warn : Grade::fail,
+         .check = "locks",
+         .text = denied ? "not checked: " + without_name(server, first.text)
+                        : fmt::format("{} of {} cannot be read: {}", scan.failures,
+                                      std::max(scan.names, scan.failures),
+                                      without_name(server, first.text)),
+         .remedy = denied ? "run doctor with a certificate that has access to all locks" : ""});
+  }
+
+  // One after the other, so that each tells as much as it can.
+  void sample_clocks(void (ClockRate::*add)(const ClockSample&)) {
+    for (std::size_t sample = 0; sample < kClockSamples; ++sample) {
+      for (std::size_t server = 0; server < inspection_.size(); ++server) {
+        if (is_local(server) || is_etcd(server)) {
+          continue;
+        }
+        const auto asked = now().boot;
+        inspection_.ask(server, AskFacts{}, [this, server, add, asked](const Told& told) {
+          const auto* facts = std::get_if<ServerFacts>(&told);
+          if (facts != nullptr && facts->uptime) {
+            const bool coarse = inspection_.server(server).greeting->format == "files";
+            (rates_[server].*add)({.asked = asked,
+                                   .received = now().boot,
+                                   .shown = *facts->uptime,
+                                   .tick = coarse ? kUptimeTick : std::chrono::nanoseconds(0)});
+          }
+        });
+      }
+      inspection_.settle();
+    }
+  }
+
+  void tell_clocks() const {
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      if (!inspection_.server(server).connected) {
+        continue;
+      }
+      if (is_local(server)) {
+        tell_about(server, {.check = "clock", .text = "the server uses this host's clock"});
+        continue;
+      }
+      if (is_etcd(server)) {
+        tell_about(server, {.check = "clock",
+                            .text = "not measured, because leases do not depend on etcd's clocks; "
+                                    "etcd uses them only to expire queue entries and unused data"});
+        continue;
+      }
+      const auto bounds = rates_[server].bounds();
+      tell_about(
+          server,
+          bounds ? judged_rate(*bounds)
+                 : Diagnosis{
+                       .grade = Grade::warn,
+                       .check = "clock",
+                       .text = "the clock rate was not measured, because " +
+                               std::string(options_.clock_time.count() == 0
+                                               ? "the measuring time is 0"
+                                               : "the server did not report its time"),
+                       .remedy =
+                           "compare the clocks manually, or make sure that the server runs NTP"});
+    }
+  }
+
+  // Each of the two clocks may be wrong by the drift that is allowed.
+  static Diagnosis judged_rate(const RateBounds& bounds) {
+    const double surely = std::max({bounds.least, -bounds.most, 0.0});
+    Diagnosis found{
+        .check = "clock",
+        .text = fmt::format("the clock drifts by {:+.0f} to {:+.0f} ppm relative to this host",
+                            bounds.least, bounds.most)};
+    if (surely > kDriftPpm) {
+      found.grade = surely > 2 * kDriftPpm ? Grade::fail : Grade::warn;
+      found.remedy = fmt::format(
+          "a drift of more than {} ppm could give a lock two holders, so check the clock source "
+          "and time synchronization on both hosts",
+          kDriftPpm);
+    }
+    return found;
+  }
+
+  const ExamineOptions& options_;
+  Inspection& inspection_;
+  TellDiagnosis tell_;
+  std::vector<ClockRate> rates_;
+  ServersStatus sight_;
+};
+
+}  // namespace
+
+void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {
+  const auto config = examine_configuration(options.patience, tell);
+  const auto paths = examine_state(options.patience, tell);
+  examine_clock_source(tell);
+  if (config) {
+    examine_ssh(*config, tell);
+    std::optional<HostMemory> memory;
+    if (paths) {
+      memory = memory_of_servers(paths->state_dir, *config);
+      if (const auto news = memory->news()) {
+        tell({.grade = Grade::warn, .check = "group", .text = *news});
+      }
+    }
+    Inspection inspection(*config, memory,
+                          {.answer = options.patience, .connect = 2 * options.patience});
+    ServersExamination(options, inspection, tell).run();
+  }
+  tell_tolerance(options, tell);
+}
+
+}  // namespace dexlock

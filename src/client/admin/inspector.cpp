@@ -1,0 +1,274 @@
+// An Inspector over the configured servers.
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <utility>
+
+#include "client/admin/inspection.hpp"
+#include "client/admin/lock_scan.hpp"
+#include "client/admin/lock_sights.hpp"
+#include "client/admin/past_holds.hpp"
+#include "client/admin/server_sights.hpp"
+#include "client/config/client_context.hpp"
+#include "client/link/keeper_pool.hpp"
+#include "dexlock/inspection.hpp"
+#include "lock/lock_name.hpp"
+#include "lock/quorum.hpp"
+#include "store/files/shell_acceptor.hpp"
+#include "system/clock.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::milliseconds kMoment{200};
+constexpr std::chrono::milliseconds kLogin{10'000};  // while a live look goes on without it
+constexpr std::chrono::milliseconds kStragglerGrace{600};
+constexpr std::size_t kRememberedMax = 256;  // a small file each
+
+class ClusterInspector final : public Inspector {
+ public:
+  ClusterInspector(const ClientContext& context, const InspectorOptions& options,
+                   const std::optional<KeeperUse>& keeper)
+      : memory_(context.memory),
+        live_(options.live),
+        pool_(keeper ? std::make_unique<KeeperPool>(*keeper, context.paths.state_dir) : nullptr),
+        inspection_(
+            context.present_config(), context.memory,
+            {.answer = options.patience,
+             .connect = options.live ? kMoment : options.patience + kMoment,
+             .login = options.live ? kLogin : options.patience,
+             .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt},
+            pool_.get()) {}
+
+  ServersStatus servers() override {
+    inspection_.connect();
+    auto [status, reports] = check_servers(inspection_);
+    for (std::size_t server = 0; server < reports.size(); ++server) {
+      if (!reports[server].warning.empty()) {
+        status.problems.push_back(status.servers[server].name + ": " + reports[server].warning);
+      }
+    }
+    if (std::string own = check_own_certificate(inspection_).text; !own.empty()) {
+      status.problems.push_back(std::move(own));
+    }
+    return std::move(status);
+  }
+
+  Result<LocksStatus> locks(const std::string& pattern) override {
+    if (pattern.empty()) {
+      return fail(Errc::bad_argument, "the pattern is empty; leave it out to see all locks");
+    }
+    inspection_.connect();
+    LocksStatus sight;
+    const auto scans =
+        scan_locks(inspection_, pattern, [&](const std::string& name, const auto& states) {
+          sight.locks.push_back(lock_sight(name, states, inspection_.size(), look(name, states)));
+        });
+    sight.servers = servers_sight(inspection_);
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      const ServerScan& scan = scans[server];
+      // One that has greeted meanwhile was not asked.
+      ServerStatus& one = sight.servers.servers[server];
+      one.votes = one.votes && scan.listed && scan.only_denied;
+      for (const Fault& fault : scan.faults) {
+        sight.troubles.push_back(fault.text);
+      }
+      if (scan.failures > scan.faults.size()) {
+        sight.troubles.push_back(one.name + ": " +
+                                 std::to_string(scan.failures - scan.faults.size()) +
+                                 " more locks cannot be read");
+      }
+    }
+    return sight;
+  }
+
+  Result<OneLockStatus> lock(const std::string& name) override {
+    if (const auto parsed = LockName::parse(name); !parsed) {
+      return std::unexpected(parsed.error());
+    }
+    inspection_.connect();
+    return read_one(name);
+  }
+
+  Result<HistoryStatus> history(const std::string& name) override {
+    if (const auto parsed = LockName::parse(name); !parsed) {
+      return std::unexpected(parsed.error());
+    }
+    inspection_.connect();
+    HistoryStatus sight;
+    std::vector<std::vector<PastHold>> kept;
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      if (inspection_.voter(server)) {
+        inspection_.ask(
+            server, ListHolds{inspection_.place(server), name}, [&, server](const Told& told) {
+              if (const auto* past = std::get_if<PastHolds>(&told)) {
+                kept.push_back(past->holds);
+              } else if (const auto* fault = std::get_if<Fault>(&told)) {
+                sight.troubles.push_back(fault->kind == FaultKind::refused
+                                             ? inspection_.server(server).shown +
+                                                   ": this server does not keep a history"
+                                             : fault->text);
+              }
+            });
+      }
+    }
+    inspection_.settle();
+    OneLockStatus one = read_one(name);
+    sight.holds = merged_holds(kept, one.lock);
+    sight.servers = std::move(one.servers);
+    return sight;
+  }
+
+  void wait(std::chrono::milliseconds length) override { inspection_.pause(length); }
+
+  void stop() override { inspection_.stop(); }
+
+ private:
+  void read(std::size_t server, const std::string& name, std::vector<ShownState>& shown,
+            std::function<void(const Fault&)> on_fault) {
+    if (!inspection_.voter(server)) {
+      return;
+    }
+    const bool local = inspection_.config().servers[server].kind == ServerEntry::Kind::dir;
+    inspection_.read(server, name,
+                     [&shown, local, server, on_fault = std::move(on_fault)](const Reply& reply) {
+                       if (const auto* answer = std::get_if<Answer>(&reply)) {
+                         shown.push_back({answer->state, local, server, now()});
+                       } else {
+                         on_fault(std::get<Fault>(reply));
+                       }
+                     });
+  }
+
+  OneLockStatus read_one(const std::string& name) {
+    std::vector<std::vector<ShownState>> shown(inspection_.size());
+    std::vector<std::vector<std::string>> troubles(inspection_.size());
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      read(server, name, shown[server],
+           [&, server](const Fault& fault) { troubles[server].push_back(fault.text); });
+    }
+    inspection_.settle();
+    OneLockStatus sight{.servers = servers_sight(inspection_)};
+    std::vector<ShownState> all;
+    for (const auto& of_one : shown) {
+      all.insert(all.end(), of_one.begin(), of_one.end());
+    }
+    const Silence silence = look(name, all);
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      LockOnServer on_server;
+      if (!shown[server].empty()) {
+        on_server.lock = lock_sight(name, shown[server], inspection_.size(), silence);
+      } else if (!troubles[server].empty()) {
+        on_server.trouble = troubles[server].front();
+      } else {
+        const ServerStatus& seen = sight.servers.servers[server];
+        if (seen.reachable && seen.trouble.empty() && sight.servers.group.empty()) {
+          on_server.lock = LockStatus{.name = name};  // no lock was ever used there
+        } else {
+          on_server.trouble = seen.trouble.empty() ? seen.name + ": no answer" : seen.trouble;
+        }
+      }
+      sight.on_server.push_back(std::move(on_server));
+    }
+    sight.lock = lock_sight(name, all, inspection_.size(), silence);
+    return sight;
+  }
+
+  // What is known of the holders' silence. One that looks again and again remembers by itself.
+  Silence look(const std::string& name, const std::vector<ShownState>& shown) {
+    const bool held = std::ranges::any_of(
+        shown, [](const ShownState& one) { return !record_of(one.state).is_free(); });
+    std::vector<std::string> incarnations;
+    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      const auto& greeting = inspection_.server(server).greeting;
+      incarnations.push_back(greeting ? greeting->identity.incarnation : "");
+    }
+    const std::string file = key_file_name(name);
+    const auto seen = seen_.find(name);
+    std::optional<SeenLock> before;
+    if (held) {
+      before = seen != seen_.end() ? seen->second : memory_.seen(file);
+    }
+    const auto& group = inspection_.assembly().group();
+    Silence silence(std::move(before), group ? group->id : "", std::move(incarnations));
+    for (const ShownState& one : shown) {
+      silence.saw(one.server, one.state, one.at);
+    }
+    if (!held) {
+      seen_.erase(name);
+    } else if (auto news = silence.news()) {
+      if (!live_ && remembered_ < kRememberedMax) {
+        ++remembered_;
+        memory_.remember_seen(file, *news);
+      }
+      seen_[name] = std::move(*news);
+    }
+    return silence;
+  }
+
+  const HostMemory memory_;
+  const bool live_;
+  std::size_t remembered_ = 0;            // files that were written
+  std::map<std::string, SeenLock> seen_;  // by name, of locks that are held
+  const std::unique_ptr<KeeperPool> pool_;
+  Inspection inspection_;
+};
+
+}  // namespace
+
+std::size_t ServersStatus::reachable() const {
+  return static_cast<std::size_t>(std::ranges::count_if(servers, &ServerStatus::reachable));
+}
+
+std::size_t ServersStatus::voting() const {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      servers, [](const ServerStatus& one) { return one.reachable && one.votes; }));
+}
+
+bool ServersStatus::has_majority() const {
+  const auto can_join = [](const ServerStatus& one) {
+    return one.reachable && one.trouble.empty();
+  };
+  return usable && (group.empty() ? std::ranges::all_of(servers, can_join) : voting() >= majority);
+}
+
+std::string ServersStatus::verdict() const {
+  const std::string of_all = " of " + std::to_string(servers.size());
+  std::string text = std::to_string(reachable()) + of_all + " lock servers reachable";
+  if (!usable) {
+    return text + ": this list of servers cannot be used; see the problem above";
+  }
+  if (group.empty() && reachable() == servers.size() && !has_majority()) {
+    return text + ": no group yet, and a server has a problem; fix it before you use a lock";
+  }
+  if (group.empty()) {
+    return text +
+           (has_majority()
+                ? ": no group yet; it is formed when you first use a lock"
+                : ": no group yet; all servers must be reachable to form it, so start the others");
+  }
+  if (voting() != reachable()) {
+    text += ", " + std::to_string(voting()) + " voting";
+  }
+  if (reachable() >= majority && !has_majority()) {
+    return text + ": too few servers can vote, so no lock can be acquired";
+  }
+  return text + (has_majority() ? ": a majority"
+                                : ": no majority, so no lock can be acquired; at least " +
+                                      std::to_string(majority) + of_all + " must be reachable");
+}
+
+Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options) {
+  return open(options, std::nullopt);
+}
+
+Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options,
+                                                   const std::optional<KeeperUse>& keeper) {
+  const auto context = ClientContext::load();
+  if (!context) {
+    return std::unexpected(context.error());
+  }
+  return std::make_unique<ClusterInspector>(*context, options, keeper);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,32 @@
+// Reads all locks from the servers that vote, a batch at a time. Only the names and one batch of
+// records are in memory at once.
+//
+// Threads: as Inspection.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/admin/inspection.hpp"
+#include "client/admin/lock_sights.hpp"
+
+namespace dexlock {
+
+struct ServerScan {
+  bool listed = false;        // The server has sent all of its names.
+  std::size_t names = 0;      // that match the pattern
+  std::size_t failures = 0;   // Requests that it answered with a fault.
+  std::vector<Fault> faults;  // the first few of them
+  bool only_denied = true;    // Every fault was a refusal by the permissions.
+};
+
+using LockVisitor = std::function<void(const std::string& name, const std::vector<ShownState>&)>;
+
+// Calls `visit` in the order of names for each lock that matches the shell pattern and that at
+// least one server could read. Returns one entry for each configured server.
+[[nodiscard]] std::vector<ServerScan> scan_locks(Inspection& inspection, const std::string& pattern,
+                                                 const LockVisitor& visit);
+
+}  // namespace dexlock

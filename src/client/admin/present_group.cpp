@@ -1,0 +1,372 @@
+#include "client/admin/present_group.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <deque>
+#include <filesystem>
+#include <map>
+#include <set>
+#include <system_error>
+#include <utility>
+
+#include "client/config/local_fallback.hpp"
+#include "client/host/used_groups.hpp"
+#include "client/link/server_link.hpp"
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+using AddressList = std::vector<std::string>;
+using AddressById = std::map<std::string, std::string>;
+
+constexpr std::string_view kFromExample = "--from 'SERVER SERVER ...'";
+// The search follows a group through at most this many outdated lists.
+constexpr std::size_t kListsTriedMax = 12;
+
+AddressList in_order(AddressList list) {
+  std::ranges::sort(list);
+  return list;
+}
+
+// Returns the group that the store belongs to. A first epoch that was only proposed is no group.
+const Group* group_at(const Inspection& servers, std::size_t index) {
+  const auto& greeting = servers.server(index).greeting;
+  if (!greeting || !greeting->identity.proposed) {
+    return nullptr;
+  }
+  const Group& group = *greeting->identity.proposed;
+  return greeting->identity.active || group.epoch.value > 1 ? &group : nullptr;
+}
+
+void learn_addresses(const Inspection& servers, AddressById& reached) {
+  for (std::size_t index = 0; index < servers.size(); ++index) {
+    if (const Inspection::Server& one = servers.server(index); one.connected) {
+      reached.emplace(one.greeting->identity.incarnation, one.shown);
+    }
+  }
+}
+
+// A member that was not reached gets its recorded address, or else one of `spare`. The result is
+// empty if there are too few addresses.
+AddressList addresses_for(const Group& group, const AddressById& reached, AddressList spare) {
+  AddressList list(group.members.size());
+  const auto is_taken = [&list](const std::string& address) {
+    return std::ranges::count(list, address) > 0;
+  };
+  for (std::size_t member = 0; member < list.size(); ++member) {
+    if (const auto at = reached.find(group.members[member]); at != reached.end()) {
+      list[member] = at->second;
+    }
+  }
+  for (std::size_t member = 0; member < group.addresses.size(); ++member) {
+    if (list[member].empty() && !is_taken(group.addresses[member])) {
+      list[member] = group.addresses[member];
+    }
+  }
+  spare.insert(spare.end(), group.addresses.begin(), group.addresses.end());
+  for (std::string& address : list) {
+    if (address.empty()) {
+      const auto unused = std::ranges::find_if_not(spare, is_taken);
+      if (unused == spare.end()) {
+        return {};
+      }
+      address = *unused;
+    }
+  }
+  return list;
+}
+
+Error two_groups(const std::string& old_servers, const std::string& new_servers,
+                 const std::string& otherwise) {
+  return Error{
+      Errc::bad_config,
+      fmt::format(
+          "the old and new servers form two separate groups, so two clients could hold the same "
+          "lock at once | old servers: {0} | new servers: {1} | a client probably used the new "
+          "servers before the locks were moved | to keep the locks of both groups, use dex-lock "
+          "migrate --all{2} | to keep only the locks of the old servers: | 1. restore the old "
+          "lock_servers file on every client, and wait for jobs that use the new servers to finish"
+          " | 2. empty the store directory on each new server | 3. on this host, list the new "
+          "servers in lock_servers and run dex-lock reconfigure --from '{0}' | 4. list the new "
+          "servers on the other clients, and run init-lock --new-group on those that used them "
+          "too early",
+          old_servers, new_servers, otherwise)};
+}
+
+std::string list_text(const AddressList& list) { return fmt::format("{}", fmt::join(list, " ")); }
+
+// Returns the list that this user gets without DEXLOCK_CONF and DEXLOCK_SERVERS, if there is one.
+std::optional<AddressList> usual_list() {
+  ConfigPlaces places = standard_config_places();
+  places.explicit_dir.reset();
+  places.servers.reset();
+  const auto config = load_config(places);
+  return config && !config->embedded_default ? std::optional(shown_names(*config)) : std::nullopt;
+}
+
+// None of the new servers has ever had a lock, so only this host can know which group is meant.
+Result<AddressList> list_in_use(const ClientContext& context, std::string& note) {
+  std::set<AddressList> lists;
+  bool local_used_last = false;
+  for (const UsedGroup& group : other_groups(context.paths)) {
+    local_used_last = local_used_last || (group.is_local && lists.empty());
+    if (!group.is_local) {
+      lists.insert(in_order(group.servers));
+    }
+  }
+  const auto usual = usual_list();
+  if (usual && in_order(*usual) != in_order(shown_names(context.config))) {
+    lists.insert(in_order(*usual));
+  }
+  if (lists.empty() && LocalFallback(context.paths, "").warning()) {  // It consults SUDO_USER.
+    lists.emplace();
+  }
+  const auto own = embedded_config();
+  std::error_code ignored;
+  if (lists.empty() && own && std::filesystem::exists(own->servers.front().path, ignored)) {
+    note = fmt::format(
+        "this moves the private local locks of this user, because this host has not used any lock "
+        "servers; "
+        "to move the locks of other servers instead, pass {}",
+        kFromExample);
+    return shown_names(*own);
+  }
+  if (lists.empty()) {
+    return fail(Errc::bad_config,
+                fmt::format("the servers in the new list have never stored any locks | to move "
+                            "existing locks to them, use {} to specify the current servers | if "
+                            "there are no locks to move, just start using the new list",
+                            kFromExample));
+  }
+  if (lists.size() == 1 && !local_used_last && !lists.begin()->empty()) {
+    note = "this moves the locks of the servers that this host uses: " + list_text(*lists.begin());
+    return *lists.begin();
+  }
+  std::string places;
+  for (const AddressList& list : lists) {
+    places += list.empty() ? " | they may be on servers whose addresses are not saved for this user"
+                           : " | they may be on the servers '" + list_text(list) + "'";
+  }
+  if (local_used_last && own) {
+    places += " | they may be in the local store '" + own->servers.front().shown + "'";
+  }
+  return fail(
+      Errc::bad_config,
+      fmt::format("cannot determine which locks to move; use {} to specify their current servers{}",
+                  kFromExample, places));
+}
+
+// Tries one list after another until it has an address for each member of the newest epoch.
+class GroupSearch {
+ public:
+  GroupSearch(Config config, const Inspection& target) : config_(std::move(config)) {
+    learn(target);
+  }
+
+  void add_list(const AddressList& list) {
+    if (!list.empty()) {
+      todo_.push_back(list);
+      spare_.insert(spare_.end(), list.begin(), list.end());
+    }
+  }
+
+  // Adds the lists that follow from what the servers have said so far.
+  void add_derived_lists() {
+    if (unfinished()) {
+      add_list(entered_->before);
+      add_list(entered_->addresses);
+    }
+    if (const AddressList exact = exact_list(); !exact.empty()) {
+      todo_.push_front(exact);
+    }
+  }
+
+  // Connects to the operator's list, and checks that it leads to the group of the new list.
+  Result<void> start_from(const AddressList& from, const Inspection& target) {
+    add_list(from);
+    if (auto connected = connect(from); !connected) {
+      return connected;
+    }
+    std::set<std::string> ids;
+    for (std::size_t index = 0; index < servers_->size(); ++index) {
+      if (const Group* group = group_at(*servers_, index)) {
+        ids.insert(group->id);
+      }
+    }
+    if (!ids.empty() && !ids.contains(id_)) {
+      return std::unexpected(
+          two_groups(list_text(from), list_text(shown_names(target.config())), ""));
+    }
+    return {};
+  }
+
+  Result<PresentGroup> run() {
+    while (!is_found() && !todo_.empty() && tried_.size() < kListsTriedMax) {
+      const AddressList list = std::move(todo_.front());
+      todo_.pop_front();
+      if (tried_.contains(in_order(list))) {
+        continue;
+      }
+      if (auto connected = connect(list); !connected) {
+        return std::unexpected(connected.error());
+      }
+      add_derived_lists();
+    }
+    if (const AddressList exact = exact_list(); !exact.empty() && !is_connected_to(exact)) {
+      if (auto connected = connect(exact); !connected) {
+        return std::unexpected(connected.error());
+      }
+    }
+    if (!servers_) {
+      return fail(Errc::bad_config,
+                  fmt::format("this host has no record of the group's current servers; use {} to "
+                              "specify the servers that were previously listed in lock_servers",
+                              kFromExample));
+    }
+    return PresentGroup{.servers = std::move(servers_),
+                        .unfinished = unfinished() ? entered_ : std::nullopt,
+                        .note = {}};
+  }
+
+ private:
+  Result<void> connect(const AddressList& list) {
+    auto entries = parse_server_entries(list);
+    if (!entries) {
+      return std::unexpected(entries.error());
+    }
+    tried_.insert(in_order(list));
+    config_.servers = std::move(*entries);
+    servers_ = std::make_unique<Inspection>(config_, std::nullopt, kPlanningLimits);
+    servers_->connect();
+    learn(*servers_);
+    return {};
+  }
+
+  void learn(const Inspection& servers) {
+    learn_addresses(servers, reached_);
+    for (std::size_t index = 0; index < servers.size(); ++index) {
+      const Group* group = group_at(servers, index);
+      if (group == nullptr || (!id_.empty() && group->id != id_)) {
+        continue;
+      }
+      id_ = group->id;
+      auto& newest = servers.server(index).greeting->identity.active ? begun_ : entered_;
+      if (!newest || newest->epoch < group->epoch) {
+        newest = *group;
+      }
+    }
+  }
+
+  [[nodiscard]] bool unfinished() const {
+    return entered_ && (!begun_ || begun_->epoch < entered_->epoch);
+  }
+  [[nodiscard]] AddressList exact_list() const {
+    return begun_ ? addresses_for(*begun_, reached_, spare_) : AddressList();
+  }
+  [[nodiscard]] bool is_connected_to(const AddressList& list) const {
+    return servers_ && in_order(shown_names(servers_->config())) == in_order(list);
+  }
+  [[nodiscard]] bool is_found() const {
+    if (!begun_ || !is_connected_to(exact_list())) {
+      return false;
+    }
+    std::size_t voters = 0;
+    for (std::size_t index = 0; index < servers_->size(); ++index) {
+      voters += servers_->voter(index) ? 1U : 0U;
+    }
+    return voters >= majority(begun_->members.size());
+  }
+
+  Config config_;
+  std::string id_;
+  std::optional<Group> begun_;    // This is the newest epoch in which a server votes.
+  std::optional<Group> entered_;  // This is the newest epoch that a server has only entered.
+  AddressById reached_;           // The addresses of the new list take precedence.
+  AddressList spare_;
+  std::deque<AddressList> todo_;
+  std::set<AddressList> tried_;
+  std::unique_ptr<Inspection> servers_;
+};
+
+}  // namespace
+
+Result<std::optional<Group>> group_of_new_list(const Inspection& target) {
+  std::optional<Group> latest;
+  for (std::size_t index = 0; index < target.size(); ++index) {
+    const Group* group = group_at(target, index);
+    if (group == nullptr) {
+      continue;
+    }
+    if (latest && latest->id != group->id) {
+      return fail(
+          Errc::bad_config,
+          target.server(index).shown +
+              " belongs to a different group than the other servers in the new list; remove it "
+              "from the list, or empty its store directory if no client needs its locks");
+    }
+    const bool votes = target.server(index).greeting->identity.active.has_value();
+    if (!latest || latest->epoch < group->epoch || (latest->epoch == group->epoch && votes)) {
+      latest = *group;
+    }
+  }
+  return latest;
+}
+
+Result<PresentGroup> find_present_group(const ClientContext& context, const Inspection& target,
+                                        const std::optional<std::string>& from) {
+  const auto latest = group_of_new_list(target);
+  if (!latest) {
+    return std::unexpected(latest.error());
+  }
+  GroupSearch search(context.config, target);
+  std::string note;
+  if (from) {
+    auto entries = parse_servers("--from", *from);
+    if (!entries) {
+      return std::unexpected(entries.error());
+    }
+    Config named;
+    named.servers = std::move(*entries);
+    if (auto same = search.start_from(shown_names(named), target); !same) {
+      return std::unexpected(same.error());
+    }
+  } else if (*latest) {
+    search.add_list(context.memory.members().of((*latest)->id).value_or(AddressList()));
+  } else if (const auto list = list_in_use(context, note)) {
+    search.add_list(*list);
+  } else {
+    return std::unexpected(list.error());
+  }
+  search.add_derived_lists();
+  auto present = search.run();
+  if (present) {
+    present->note = std::move(note);
+  }
+  return present;
+}
+
+Result<void> check_no_second_group(const ClientContext& context, const Group& group) {
+  if (group.epoch.value > 1) {  // Its members were chosen by an earlier reconfigure.
+    return {};
+  }
+  const std::string listed = list_text(shown_names(context.config));
+  for (const UsedGroup& other : other_groups(context.paths, group.id)) {
+    if (!other.is_local && !other.servers.empty()) {
+      return std::unexpected(two_groups(
+          list_text(other.servers), listed,
+          fmt::format(" | if the groups are meant to be separate, pass --from '{}'", listed)));
+    }
+  }
+  return {};
+}
+
+std::vector<std::string> member_addresses(const Inspection& servers, const Group& group) {
+  AddressById reached;
+  learn_addresses(servers, reached);
+  return addresses_for(group, reached, shown_names(servers.config()));
+}
+
+}  // namespace dexlock

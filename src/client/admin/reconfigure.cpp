@@ -1,0 +1,554 @@
+// reconfigure: gives the group other members, a step at a time.
+#include "dexlock/reconfigure.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include "client/admin/inspection.hpp"
+#include "client/admin/lock_survey.hpp"
+#include "client/admin/present_group.hpp"
+#include "client/admin/raise_epoch.hpp"
+#include "client/admin/succession.hpp"
+#include "client/admin/successor_call.hpp"
+#include "client/admin/target_checks.hpp"
+#include "client/config/client_context.hpp"
+#include "client/config/remembered_servers.hpp"
+#include "client/link/server_link.hpp"
+#include "lock/quorum.hpp"
+#include "register/abandonment.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+using ChangeStage = ReconfigurationProgress::Stage;
+
+constexpr milliseconds kCreationLimit{10'000};
+constexpr milliseconds kLook{20};
+constexpr milliseconds kPlanLifetime{5'000};
+
+Reconfigured result_of(const SuccessionReport& report) {
+  return {.epoch = report.group.epoch.value,
+          .locks = report.locks,
+          .pause = report.pause,
+          .troubles = report.troubles,
+          .frozen = report.frozen,
+          .lost = report.unnamed};
+}
+
+bool is_etcd(const Config& config) {
+  return std::ranges::any_of(config.servers, [](const ServerEntry& server) {
+    return server.kind == ServerEntry::Kind::etcd;
+  });
+}
+
+// `always` plans a new epoch even if the members stay the same.
+enum class NewEpoch { if_needed, always };
+
+class MemberChange;
+Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
+                                               const ReconfigurationOptions& options,
+                                               NewEpoch new_epoch = NewEpoch::if_needed);
+
+class MemberChange final : public Reconfiguration {
+ public:
+  MemberChange(ClientContext context, ReconfigurationOptions options, NewEpoch new_epoch)
+      : context_(std::move(context)),
+        options_(std::move(options)),
+        new_epoch_(new_epoch),
+        target_(context_.config, std::nullopt, kPlanningLimits) {}
+
+  // False: a change that somebody had left half-way is complete now; all is to be looked at anew.
+  // `completed` lists the changes that earlier calls have completed.
+  Result<bool> look(std::vector<SuccessionReport>& completed) {
+    if (context_.config.embedded_default) {
+      return fail(Errc::bad_config,
+                  "no lock servers are configured; list the servers that you want in lock_servers, "
+                  "then run the command again");
+    }
+    if (is_etcd(context_.config)) {
+      return fail(Errc::bad_config,
+                  "reconfigure cannot change the members of an etcd cluster; run etcdctl member "
+                  "remove ID, then etcdctl member add NAME --peer-urls=URL");
+    }
+    target_.connect();
+    if (auto all = all_answer(); !all) {
+      return std::unexpected(all.error());
+    }
+    // Locks may be unavailable right now, so this comes before any wait for other servers.
+    const auto latest = group_of_new_list(target_);
+    if (latest && *latest && !all_vote_in(**latest) && complete_earlier(**latest, completed)) {
+      return false;
+    }
+    auto present = find_present_group(context_, target_, options_.from);
+    if (!present) {
+      return std::unexpected(present.error());
+    }
+    if (present->unfinished && complete_earlier(*present->unfinished, completed)) {
+      return false;
+    }
+    if (auto planned = make_plan(std::move(*present)); !planned) {
+      return std::unexpected(planned.error());
+    }
+    planned_at_ = std::chrono::steady_clock::now();
+    for (const SuccessionReport& earlier : completed) {
+      if (earlier.pause.count() > 0) {
+        plan_.completed.push_back(result_of(earlier));
+      }
+    }
+    return true;
+  }
+
+  [[nodiscard]] const ReconfigurationPlan& plan() const override { return plan_; }
+  [[nodiscard]] const Group& group() const { return group_; }
+
+  Result<Reconfigured> run() override {
+    if (!plan_.changes) {
+      return Reconfigured{.epoch = plan_.epoch, .locks = plan_.locks, .pause = {}, .troubles = {}};
+    }
+    // Holders and free disk space may have changed while the operator was reading the plan.
+    if (std::chrono::steady_clock::now() - planned_at_ > kPlanLifetime) {
+      if (const auto again = prepared(context_, options_, new_epoch_); !again) {
+        return std::unexpected(again.error());
+      }
+    }
+    return begin_next_epoch();
+  }
+
+ private:
+  Result<Reconfigured> begin_next_epoch() {
+    if (auto made = create_stores(); !made) {
+      return std::unexpected(made.error());
+    }
+    Group next = wanted();
+    if (options_.from_minority) {
+      next.before = survivors_;
+      std::this_thread::sleep_for(plan_.wait);
+    }
+    if (auto same = all_is_as_seen(); !same) {
+      return std::unexpected(same.error());
+    }
+    // Those who are left cannot decide; who typed the group's id has.
+    const auto decided =
+        options_.from_minority ? Result<Group>(next) : propose_successor(*before_, next);
+    if (!decided) {
+      return std::unexpected(decided.error());
+    }
+    const bool is_ours = same_change(*decided, next);
+    const auto started = std::chrono::steady_clock::now();
+    auto report = complete_change(*decided, is_ours);
+    if (!report && !is_ours) {
+      return abandon_and_restart(*decided, report.error());
+    }
+    if (!report) {
+      return fail(report.error().code,
+                  report.error().text + " | fix the problem and run dex-lock reconfigure again");
+    }
+    if (!same_change(report->group, next)) {
+      return std::unexpected(changed_meanwhile());
+    }
+    if (auto noted = context_.memory.remember_group(next); !noted) {
+      report->troubles.push_back(noted.error().text);
+    }
+    if (report->locks == 0 && plan_.locks > 0) {  // Another client has finished the work.
+      report->locks = plan_.locks;
+      report->pause = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - started);
+    }
+    return result_of(*report);
+  }
+
+  [[nodiscard]] const ServerIdentity& identity(std::size_t server) const {
+    return target_.server(server).greeting->identity;
+  }
+
+  Result<void> all_answer() const {
+    std::string silent;
+    for (std::size_t server = 0; server < target_.size(); ++server) {
+      const Inspection::Server& one = target_.server(server);
+      if (!one.connected) {
+        silent += " | " + (one.down ? one.down->text : one.shown + ": no answer");
+      }
+    }
+    return silent.empty() ? Result<void>()
+                          : fail(Errc::no_quorum,
+                                 "every server in the new list must be reachable" + silent +
+                                     " | start these servers, or remove them from lock_servers");
+  }
+
+  // Returns false if a server of the new list has entered this epoch without beginning it.
+  [[nodiscard]] bool all_vote_in(const Group& epoch) const {
+    for (std::size_t server = 0; server < target_.size(); ++server) {
+      const ServerIdentity& one = identity(server);
+      if (one.proposed && same_change(*one.proposed, epoch) && !one.active) {
+        return epoch.epoch.value == 1;
+      }
+    }
+    return true;
+  }
+
+  void report_progress(ChangeStage stage, std::size_t done, std::size_t total) const {
+    if (options_.on_progress) {
+      options_.on_progress({.stage = stage, .done = done, .total = total});
+    }
+  }
+
+  Result<SuccessionReport> complete_change(const Group& change, bool decided_here) const {
+    return complete_succession(
+        context_.config, change,
+        {.decided_here = decided_here,
+         .on_copied =
+             [this](std::size_t locks) {
+               report_progress(ChangeStage::copying, locks, plan_.locks);
+             },
+         .on_deferred = [this] { report_progress(ChangeStage::waiting, 0, plan_.locks); }});
+  }
+
+  // Returns true if it has just completed `change`. Each change is tried once.
+  bool complete_earlier(const Group& change, std::vector<SuccessionReport>& completed) {
+    const auto is_same = [&change](const Group& other) { return same_change(other, change); };
+    if (std::ranges::any_of(completed, is_same, &SuccessionReport::group) ||
+        (stuck_ && is_same(stuck_->first))) {
+      return false;
+    }
+    const auto done = complete_change(change, false);
+    if (done) {
+      completed.emplace_back(*done).group = change;
+    } else {
+      stuck_.emplace(change, done.error());
+    }
+    return done.has_value();
+  }
+
+  // An earlier change was decided and cannot finish. The group first moves to that change's epoch
+  // with the members it has, which rules the change out. Then this change is planned again.
+  Result<Reconfigured> abandon_and_restart(const Group& decided, const Error& why) {
+    if (decided.members == group_.members || addresses_.empty()) {
+      return std::unexpected(cannot_complete(why));
+    }
+    const auto replacement =
+        propose_replacement(*before_, replacement_for(decided, group_, addresses_));
+    const auto done =
+        replacement ? complete_change(*replacement, true) : std::unexpected(replacement.error());
+    if (!done) {
+      return std::unexpected(cannot_complete(why));
+    }
+    if (!same_change(done->group, *replacement)) {
+      return std::unexpected(changed_meanwhile());
+    }
+    ReconfigurationOptions again = options_;
+    again.from = fmt::format("{}", fmt::join(addresses_, " "));
+    const auto change = prepared(context_, again);
+    auto changed = change ? (*change)->run() : std::unexpected(change.error());
+    if (changed) {
+      changed->pause += done->pause;
+      std::ranges::copy(done->frozen, std::back_inserter(changed->frozen));
+      std::ranges::copy(done->unnamed, std::back_inserter(changed->lost));
+    }
+    return changed;
+  }
+
+  [[nodiscard]] Error cannot_complete(const Error& why) const {
+    return Error{why.code,
+                 "an earlier membership change cannot be completed: " + why.text +
+                     " | if the required servers are permanently lost, pass --from-minority " +
+                     (stuck_ ? stuck_->first.id : group_.id)};
+  }
+
+  // Sets group_. After the loss of a majority, it may connect to more servers.
+  Result<void> choose_group(PresentGroup& present) {
+    const auto& group = present.servers->assembly().group();
+    if (present.unfinished && options_.from_minority &&
+        (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
+      group_ = *present.unfinished;  // nobody has begun it, and nobody will
+      auto around = servers_around(group_, context_.config.servers);
+      if (!around) {
+        return std::unexpected(around.error());
+      }
+      Config config = context_.config;
+      config.servers = std::move(*around);
+      present.servers = std::make_unique<Inspection>(config, std::nullopt, kPlanningLimits);
+      present.servers->connect();
+      return {};
+    }
+    if (stuck_ && !options_.from_minority &&
+        (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
+      return std::unexpected(cannot_complete(stuck_->second));
+    }
+    if (const AssemblyProblem* problem = present.servers->assembly().fatal_problem()) {
+      return fail(Errc::bad_config, problem->text);
+    }
+    if (!group) {
+      return fail(Errc::no_quorum, "the current group of lock servers cannot be found: " +
+                                       present.servers->assembly().waiting_for());
+    }
+    group_ = *group;
+    return {};
+  }
+
+  Result<void> make_plan(PresentGroup present) {
+    if (auto chosen = choose_group(present); !chosen) {
+      return chosen;
+    }
+    if (auto joinable = check_stores_can_join(target_, group_); !joinable) {
+      return joinable;
+    }
+    Inspection& servers = *present.servers;
+    before_.emplace(context_);
+    before_->config.servers = servers.config().servers;
+    before_->memory = memory_of_servers(before_->paths.state(), before_->config);
+    addresses_ = member_addresses(servers, group_);
+    plan_ = {.group = group_.id, .epoch = group_.epoch.value};
+    const std::vector<std::size_t> left = latest_voters(servers, group_);
+    if (left.empty()) {
+      return fail(Errc::no_quorum,
+                  "none of the servers that store this group's locks can be reached; start them, "
+                  "then run the command again");
+    }
+    survivors_ = shown(servers, left);
+    plan_members(servers);
+    const std::size_t needed = majority(group_.members.size());
+    if (auto may = may_go_on(votes(servers, group_), needed); !may) {
+      return may;
+    }
+    plan_.may_fail_now = left.size() - std::min(needed, left.size());
+    plan_.may_fail_after = target_.size() - majority(target_.size());
+    if (!present.note.empty()) {
+      plan_.notes.push_back(std::move(present.note));
+    }
+    if (auto surveyed = survey_locks(servers, left, group_, target_, options_, plan_); !surveyed) {
+      return surveyed;
+    }
+    if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
+        pending && pending->members != wanted().members) {
+      plan_.pause *= 2;
+      plan_.notes.push_back(fmt::format(
+          "an earlier reconfigure did not finish moving the locks to {}; that move will be "
+          "completed first if those servers are available, and canceled otherwise",
+          fmt::join(pending->addresses, " ")));
+    }
+    return {};
+  }
+
+  static std::vector<std::string> shown(const Inspection& present,
+                                        const std::vector<std::size_t>& servers) {
+    std::vector<std::string> addresses;
+    std::ranges::transform(servers, std::back_inserter(addresses),
+                           [&present](std::size_t server) { return present.server(server).shown; });
+    return addresses;
+  }
+
+  [[nodiscard]] static std::size_t votes(const Inspection& present, const Group& group) {
+    std::set<std::string> voters;  // A store may be listed by two names.
+    for (std::size_t server = 0; server < present.size(); ++server) {
+      const auto& greeting = present.server(server).greeting;
+      if (present.server(server).connected && votes_in(greeting->identity, group)) {
+        voters.insert(greeting->identity.incarnation);
+      }
+    }
+    return voters.size();
+  }
+
+  [[nodiscard]] static bool votes_in(const ServerIdentity& identity, const Group& group) {
+    return identity.active == group.id && identity.proposed &&
+           same_change(*identity.proposed, group);
+  }
+
+  void plan_members(const Inspection& present) {
+    std::set<std::string> stay;
+    bool was_away = false;  // and has to be loaded anew
+    for (std::size_t server = 0; server < target_.size(); ++server) {
+      const bool member = std::ranges::binary_search(group_.members, identity(server).incarnation);
+      was_away = was_away || (member && !votes_in(identity(server), group_));
+      if (member) {
+        stay.insert(identity(server).incarnation);
+      }
+      plan_.members.push_back(
+          {.address = target_.server(server).shown,
+           .part = member ? PlannedMember::Part::stays : PlannedMember::Part::joins,
+           .trouble = {}});
+    }
+    for (std::size_t server = 0; server < present.size(); ++server) {
+      const Inspection::Server& one = present.server(server);
+      const bool joins_after_loss =
+          options_.from_minority &&
+          std::ranges::count(context_.config.servers, one.shown, &ServerEntry::shown) > 0;
+      if (!joins_after_loss &&
+          (!one.greeting || !stay.contains(one.greeting->identity.incarnation))) {
+        plan_.members.push_back({.address = one.shown,
+                                 .part = PlannedMember::Part::leaves,
+                                 .trouble = one.down ? one.down->text : ""});
+      }
+    }
+    plan_.changes = new_epoch_ == NewEpoch::always || was_away || stay.size() != target_.size() ||
+                    stay.size() != group_.members.size() || has_new_addresses();
+  }
+
+  // The first epoch records no addresses, so only this host's saved list can show a move.
+  [[nodiscard]] bool has_new_addresses() const {
+    if (group_.epoch.value > 1) {
+      return wanted().addresses != group_.addresses;
+    }
+    const auto saved = context_.memory.members().of(group_.id);
+    return saved && !std::ranges::is_permutation(*saved, shown_names(context_.config));
+  }
+
+  Result<void> may_go_on(std::size_t voters, std::size_t needed) const {
+    if (options_.from_minority && voters >= needed) {
+      return fail(Errc::bad_config,
+                  "a majority of the current lock servers is reachable; run the command without "
+                  "--from-minority");
+    }
+    if (options_.from_minority && *options_.from_minority != group_.id) {
+      return fail(Errc::bad_config,
+                  "the group ID that you gave does not match these lock servers, whose ID is " +
+                      group_.id +
+                      " | pass this ID to --from-minority to continue with the remaining servers; "
+                      "any changes stored only on the lost servers will be discarded");
+    }
+    return voters >= needed || options_.from_minority
+               ? Result<void>()
+               : fail(Errc::no_quorum,
+                      fmt::format(
+                          "only {} of the {} current lock servers are usable ({} needed); if "
+                          "the others are permanently lost, pass --from-minority {}",
+                          voters, group_.members.size(), needed, group_.id));
+  }
+
+  Result<void> create_stores() {
+    std::string trouble;
+    for (std::size_t server = 0; server < target_.size(); ++server) {
+      if (identity(server).incarnation.empty()) {
+        target_.change_group(
+            server, {.kind = GroupStep::Kind::create, .group = {}},
+            [&trouble](const Result<Group>& made) { trouble += made ? "" : made.error().text; });
+      }
+    }
+    target_.settle();
+    const auto end = std::chrono::steady_clock::now() + kCreationLimit;
+    for (std::size_t server = 0; server < target_.size(); ++server) {
+      while (trouble.empty() && identity(server).incarnation.empty()) {
+        if (target_.server(server).down || std::chrono::steady_clock::now() >= end) {
+          trouble = target_.server(server).shown + ": cannot create a store on this server";
+        }
+        target_.pause(kLook);
+      }
+    }
+    return trouble.empty() ? Result<void>() : fail(Errc::io, trouble);
+  }
+
+  // Time has passed since: somebody may have used the new servers, or the lost ones are back.
+  Result<void> all_is_as_seen() const {
+    Inspection now(context_.config, std::nullopt, kPlanningLimits);
+    now.connect();
+    for (std::size_t server = 0; server < now.size(); ++server) {
+      const auto& greeting = now.server(server).greeting;
+      if (!greeting || greeting->identity.incarnation != identity(server).incarnation ||
+          greeting->identity.proposed != identity(server).proposed) {
+        return fail(Errc::bad_config,
+                    now.server(server).shown +
+                        ": its store changed after reconfigure started; run the command again");
+      }
+    }
+    if (!options_.from_minority) {
+      return {};
+    }
+    Inspection before(before_->config, std::nullopt, kPlanningLimits);
+    before.connect();
+    if (votes(before, group_) >= majority(group_.members.size())) {
+      return fail(Errc::bad_config,
+                  "a majority of the current lock servers is reachable again; run the command "
+                  "without --from-minority");
+    }
+    return shown(before, latest_voters(before, group_)) == survivors_
+               ? Result<void>()
+               : fail(Errc::bad_config,
+                      "the set of reachable lock servers changed after reconfigure started; run "
+                      "the command again");
+  }
+
+  // The group with the members of the new list.
+  [[nodiscard]] Group wanted() const {
+    std::vector<std::pair<std::string, std::string>> members;
+    for (std::size_t server = 0; server < target_.size(); ++server) {
+      members.emplace_back(identity(server).incarnation, target_.server(server).shown);
+    }
+    std::ranges::sort(members);
+    Group next{.id = group_.id,
+               .epoch = options_.from_minority ? epoch_after_loss(group_.epoch)
+                                               : epoch_after_change(group_.epoch),
+               .members = {},
+               .addresses = {},
+               .before = shown_names(before_->config)};
+    for (auto& [incarnation, address] : members) {
+      next.members.push_back(std::move(incarnation));
+      next.addresses.push_back(std::move(address));
+    }
+    return next;
+  }
+
+  ClientContext context_;
+  ReconfigurationOptions options_;
+  NewEpoch new_epoch_;
+  Inspection target_;
+  std::optional<ClientContext> before_;
+  Group group_;
+  std::vector<std::string> addresses_;            // of its members, in their order
+  std::optional<std::pair<Group, Error>> stuck_;  // An earlier change failed to complete.
+  std::vector<std::string> survivors_;            // of its members, by their addresses
+  ReconfigurationPlan plan_;
+  std::chrono::steady_clock::time_point planned_at_;
+};
+
+Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
+                                               const ReconfigurationOptions& options,
+                                               NewEpoch new_epoch) {
+  for (std::vector<SuccessionReport> completed;;) {
+    auto change = std::make_unique<MemberChange>(context, options, new_epoch);
+    const auto looked = change->look(completed);
+    if (!looked) {
+      return std::unexpected(looked.error());
+    }
+    if (*looked) {
+      return change;
+    }
+  }
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
+    const ReconfigurationOptions& options) {
+  const auto context = ClientContext::load();
+  auto change = context ? prepared(*context, options) : std::unexpected(context.error());
+  if (change && !(*change)->plan().changes && !options.from) {
+    if (auto only = check_no_second_group(*context, (*change)->group()); !only) {
+      return std::unexpected(only.error());
+    }
+  }
+  return change;
+}
+
+Result<void> raise_epoch(const ClientContext& context, Epoch least) {
+  for (std::uint64_t epoch = 0; epoch < least.value;) {
+    const auto change = prepared(context, {}, NewEpoch::always);
+    if (!change) {
+      return std::unexpected(change.error());
+    }
+    epoch = (*change)->plan().epoch;
+    if (epoch < least.value) {
+      if (const auto done = (*change)->run(); !done) {
+        return std::unexpected(done.error());
+      }
+    }
+  }
+  return {};
+}
+
+}  // namespace dexlock

@@ -1,0 +1,144 @@
+// Retiring uses only steps that released servers know, and leaves a state that released clients
+// understand: that of a server which has entered the group's epoch without being a member.
+#include "dexlock/retire.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "client/admin/inspection.hpp"
+#include "client/config/client_context.hpp"
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::seconds kRetireLimit{15};
+constexpr std::chrono::seconds kRetireGrace{1};
+
+std::unexpected<Error> still_in_group(const ServerEntry& entry) {
+  return fail(
+      Errc::bad_argument,
+      entry.shown +
+          " is still in the group. Remove it from lock_servers and run dex-lock reconfigure first");
+}
+
+// The epoch must have begun on a majority. Otherwise the server may still be needed to finish it.
+Result<Group> group_without(const ClientContext& context, const ServerEntry& entry) {
+  Inspection current(context.present_config(), context.memory,
+                     {.answer = kRetireLimit, .connect = kRetireLimit, .grace = kRetireGrace});
+  current.connect();
+  if (const AssemblyProblem* problem = current.assembly().fatal_problem()) {
+    return fail(Errc::bad_config, problem->text);
+  }
+  std::size_t voters = 0;
+  for (std::size_t server = 0; server < current.size(); ++server) {
+    voters += current.voter(server) ? 1U : 0U;
+  }
+  if (voters < majority(current.size())) {
+    return fail(Errc::no_quorum, "cannot retire " + entry.shown +
+                                     ", because too few of the configured lock servers are "
+                                     "available. Run dex-lock status for details");
+  }
+  if (std::ranges::any_of(current.config().servers,
+                          [&](const ServerEntry& one) { return is_same_place(one, entry); })) {
+    return still_in_group(entry);
+  }
+  return *current.assembly().group();
+}
+
+Error retiree_error(const Inspection& target) {
+  const Inspection::Server& server = target.server(0);
+  return {Errc::no_quorum, server.down ? server.down->text : server.shown + ": cannot be reached"};
+}
+
+Result<Group> apply_step(Inspection& target, GroupStep::Kind kind, const Group& group) {
+  std::optional<Result<Group>> outcome;
+  target.change_group(0, {.kind = kind, .group = group},
+                      [&outcome](const Result<Group>& stands) { outcome = stands; });
+  target.settle();
+  return outcome ? *outcome : std::unexpected(retiree_error(target));
+}
+
+// Returns the group that the store has recorded. An empty store gets the marker first, because a
+// store without any group cannot enter an epoch of which it is not a member.
+Result<Group> recorded_or_marker(Inspection& target, const std::string& group) {
+  const auto identity = [&target] { return target.server(0).greeting->identity; };
+  if (identity().incarnation.empty()) {
+    if (auto created = apply_step(target, GroupStep::Kind::create, {}); !created) {
+      return created;
+    }
+    target.run_until([&, end = Inspection::Clock::now() + kRetireLimit] {
+      return !identity().incarnation.empty() || target.server(0).down ||
+             Inspection::Clock::now() >= end;
+    });
+    if (identity().incarnation.empty()) {
+      return std::unexpected(retiree_error(target));
+    }
+  }
+  if (auto recorded = identity().proposed) {
+    return std::move(*recorded);
+  }
+  return apply_step(target, GroupStep::Kind::propose,
+                    {.id = group, .members = {std::string(kRetiredMember)}});
+}
+
+}  // namespace
+
+Result<RetiredServer> retire_server(const std::string& server) {
+  const auto entry = parse_server_entry(server);
+  const auto context = entry ? ClientContext::load() : std::unexpected(entry.error());
+  if (!context) {
+    return std::unexpected(context.error());
+  }
+  if (entry->kind == ServerEntry::Kind::etcd) {
+    return fail(Errc::bad_argument,
+                "an etcd cluster cannot be retired. Revoke the clients' access to it instead");
+  }
+  const auto group = group_without(*context, *entry);
+  if (!group) {
+    return std::unexpected(group.error());
+  }
+  Config config = context->config;
+  config.servers = {*entry};
+  Inspection target(std::move(config), std::nullopt,
+                    {.answer = kRetireLimit, .connect = kRetireLimit});
+  target.connect();
+  if (!target.server(0).connected) {
+    return std::unexpected(retiree_error(target));
+  }
+  if (std::ranges::binary_search(group->members, target.server(0).greeting->identity.incarnation)) {
+    return still_in_group(*entry);
+  }
+  const auto recorded = recorded_or_marker(target, group->id);
+  if (!recorded) {
+    return std::unexpected(recorded.error());
+  }
+  if (recorded->id != group->id) {
+    return is_retirement_marker(*recorded)
+               ? Result<RetiredServer>(RetiredServer{})
+               : fail(Errc::bad_argument,
+                      server + " belongs to another group (" + recorded->id +
+                          "). If its locks are no longer needed, empty its store and retry");
+  }
+  if (recorded->epoch > group->epoch) {
+    return fail(Errc::bad_argument, server +
+                                        " is involved in an unfinished reconfiguration. Run "
+                                        "dex-lock reconfigure to finish it first");
+  }
+  if (recorded->epoch < group->epoch) {
+    const auto entered = apply_step(target, GroupStep::Kind::enter, *group);
+    if (!entered) {
+      return std::unexpected(entered.error());
+    }
+    if (entered->id != group->id || entered->epoch != group->epoch) {
+      return fail(
+          Errc::bad_argument,
+          "the lock servers were reconfigured while this command was running; run it again");
+    }
+  }
+  return RetiredServer{.redirects = group->epoch > Epoch{1}};
+}
+
+}  // namespace dexlock

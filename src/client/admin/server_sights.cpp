@@ -1,0 +1,219 @@
+#include "client/admin/server_sights.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "client/admin/disk_room.hpp"
+#include "client/engine/exclusion_notice.hpp"
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+void show_greeting(const LinkGreeting& greeting, ServerStatus& sight) {
+  sight.format = greeting.format;
+  sight.sync = greeting.sync;
+  sight.directory = greeting.directory;
+  sight.incarnation = greeting.identity.incarnation;
+  sight.boot = greeting.boot;
+  if (greeting.identity.proposed) {
+    sight.group = greeting.identity.proposed->id;
+    sight.epoch = greeting.identity.proposed->epoch.value;
+    sight.members = greeting.identity.proposed->members;
+  }
+}
+
+// Of the problems of the group, those of one server begin with its name.
+std::string problem_of(const Assembly& assembly, const std::string& name) {
+  const auto at = std::ranges::find_if(assembly.problems(), [&](const AssemblyProblem& problem) {
+    return problem.text.starts_with(name + ": ");
+  });
+  return at == assembly.problems().end() ? "" : at->text;
+}
+
+struct ServerProbe {
+  std::optional<std::chrono::nanoseconds> answer;
+  ServerFacts facts;
+  SelfReport report;
+
+  // A refusal only means that this kind of server does not know the request.
+  void note_fault(const Told& told) {
+    if (const auto* fault = std::get_if<Fault>(&told);
+        fault != nullptr && fault->kind != FaultKind::refused) {
+      report.problem = fault->text;
+    }
+  }
+};
+
+void ping_server(Inspection& inspection, std::size_t index, ServerProbe& probe) {
+  if (inspection.config().servers[index].kind == ServerEntry::Kind::socket) {
+    const Inspection::Server& server = inspection.server(index);
+    notify_if_excluded(*server.link, *server.greeting, inspection.assembly().group(),
+                       inspection.remembered());
+  }
+  inspection.ask(index, Ping{}, [&probe, asked = Inspection::Clock::now()](const Told& told) {
+    if (std::holds_alternative<Pong>(told)) {
+      probe.answer = Inspection::Clock::now() - asked;
+    }
+    probe.note_fault(told);
+  });
+}
+
+void request_facts(Inspection& inspection, std::size_t index, ServerProbe& probe) {
+  inspection.ask(index, AskFacts{}, [&probe](const Told& told) {
+    if (const auto* facts = std::get_if<ServerFacts>(&told)) {
+      probe.facts = *facts;
+      probe.report = self_report_of(*facts).value_or(probe.report);
+    }
+  });
+}
+
+void check_etcd_quota(Inspection& inspection, std::size_t index, ServerProbe& probe) {
+  // An unreachable endpoint delays the answer, which must not make the whole cluster count as down.
+  constexpr std::chrono::seconds kEndpointsTime{3};
+  if (inspection.limits().answer < kEndpointsTime) {
+    return;
+  }
+  inspection.ask(index, AskEndpoints{}, [&probe](const Told& told) {
+    if (const auto* known = std::get_if<EndpointsTold>(&told)) {
+      for (const EndpointsTold::Endpoint& endpoint : known->endpoints) {
+        if (std::ranges::any_of(endpoint.alarms, [](const std::string& alarm) {
+              return alarm.contains("NOSPACE");
+            })) {
+          probe.report.problem =
+              "etcd is out of space; compact and defragment it, then disarm the alarm";
+        }
+      }
+    }
+  });
+}
+
+void check_writing(Inspection& inspection, std::size_t index, ServerProbe& probe) {
+  const ServerEntry::Kind kind = inspection.config().servers[index].kind;
+  const LinkGreeting& greeting = *inspection.server(index).greeting;
+  if (self_report_of(probe.facts)) {
+    return;  // The server has checked it.
+  }
+  // A read-only directory on this machine cannot even be opened, so only space is in doubt there.
+  const bool worth_trying =
+      kind == ServerEntry::Kind::dir
+          ? judged_room(probe.facts.free_bytes, probe.facts.free_inodes).grade != Grade::ok
+          : greeting.format == "files";
+  if (kind == ServerEntry::Kind::etcd) {
+    check_etcd_quota(inspection, index, probe);
+  } else if (worth_trying && !greeting.identity.incarnation.empty()) {
+    inspection.ask(index, TryCommit{}, [&probe](const Told& told) { probe.note_fault(told); });
+  } else if (probe.facts.free_bytes == 0U) {
+    probe.report.problem = "its disk is full; free up some space";
+  }
+}
+
+}  // namespace
+
+ServersStatus servers_sight(const Inspection& inspection) {
+  const Assembly& assembly = inspection.assembly();
+  ServersStatus sight{.config = inspection.config().source,
+                      .majority = majority(inspection.size()),
+                      .usable = assembly.fatal_problem() == nullptr};
+  if (assembly.group() && sight.usable) {
+    sight.group = assembly.group()->id;
+    sight.epoch = assembly.group()->epoch.value;
+  } else if (sight.usable) {
+    sight.group = inspection.remembered().value_or("");
+  }
+  const auto unfinished = assembly.half_entered();
+  if (unfinished && sight.usable && sight.group.empty()) {
+    sight.group = unfinished->id;
+  }
+  for (std::size_t index = 0; index < inspection.size(); ++index) {
+    const Inspection::Server& server = inspection.server(index);
+    ServerStatus one{.name = server.shown, .reachable = server.connected};
+    if (server.greeting) {
+      show_greeting(*server.greeting, one);
+    }
+    one.votes = inspection.voter(index);
+    one.greeting = server.greeted_after;
+    if (server.down) {
+      one.trouble = server.down->text;
+    } else if (!server.connected) {
+      one.trouble = server.shown + ": no answer yet";
+    } else if (!one.votes) {
+      one.trouble = assembly.is_between(index)
+                        ? server.shown + ": a membership change has not finished on this server"
+                        : problem_of(assembly, server.shown);
+    }
+    if (server.connected && !one.votes && one.trouble.empty() && !sight.group.empty()) {
+      one.trouble = server.shown + ": its store is not active in the group yet; " +
+                    (sight.epoch > 1 ? "run dex-lock reconfigure to add it"
+                                     : "the next lock request will activate it");
+    }
+    sight.servers.push_back(std::move(one));
+  }
+  for (const AssemblyProblem& problem : assembly.problems()) {
+    sight.problems.push_back(problem.text);
+  }
+  if (unfinished && !sight.has_majority()) {
+    sight.problems.emplace_back(
+        "a membership change has not finished; if this persists, run dex-lock reconfigure again");
+  }
+  if (auto advice = inspection.advice()) {
+    sight.problems.push_back(std::move(*advice));
+  }
+  if (std::string lost = assembly.lost_majority(); !lost.empty()) {
+    sight.problems.push_back(std::move(lost));
+  }
+  return sight;
+}
+
+ServerChecks check_servers(Inspection& inspection) {
+  std::vector<ServerProbe> probes(inspection.size());
+  for (const auto step : {ping_server, request_facts, check_writing}) {
+    for (std::size_t index = 0; index < inspection.size(); ++index) {
+      if (inspection.server(index).connected) {
+        step(inspection, index, probes[index]);
+      }
+    }
+    inspection.settle();
+  }
+  ServerChecks checks{.status = servers_sight(inspection), .reports = {}};
+  for (std::size_t index = 0; index < inspection.size(); ++index) {
+    ServerProbe& probe = probes[index];
+    ServerStatus& one = checks.status.servers[index];
+    one.answer = probe.answer;
+    one.free_bytes = probe.facts.free_bytes;
+    one.bytes = probe.facts.bytes;
+    one.free_inodes = probe.facts.free_inodes;
+    one.inodes = probe.facts.inodes;
+    if (const std::string& problem = probe.report.problem; !problem.empty()) {
+      one.votes = false;
+      if (one.trouble.empty()) {
+        one.trouble = problem.starts_with(one.name + ": ") ? problem : one.name + ": " + problem;
+      }
+    }
+    checks.reports.push_back(std::move(probe.report));
+  }
+  return checks;
+}
+
+CertificateFinding check_own_certificate(const Inspection& inspection) {
+  const Config& config = inspection.config();
+  for (std::size_t index = 0; index < inspection.size(); ++index) {
+    const ServerEntry& entry = config.servers[index];
+    const bool uses_tls = entry.kind == ServerEntry::Kind::socket
+                              ? entry.socket.kind == SocketAddress::Kind::tls
+                              : entry.kind == ServerEntry::Kind::etcd && entry.etcd_tls;
+    if (uses_tls && inspection.server(index).connected && !config.tls.certificate.empty()) {
+      const auto tls = make_tls(TlsSide::client, config.tls);
+      return tls ? judge_certificates(TlsSide::client, (*tls)->dates(),
+                                      std::chrono::system_clock::now())
+                 : CertificateFinding();
+    }
+  }
+  return {};
+}
+
+}  // namespace dexlock

@@ -1,0 +1,28 @@
+// What is known of the servers, for people and programs that look on.
+//
+// Threads: as Inspection.
+#pragma once
+
+#include <vector>
+
+#include "client/admin/inspection.hpp"
+#include "dexlock/inspection.hpp"
+#include "transport/certificate_expiry.hpp"
+#include "wire/self_report.hpp"
+
+namespace dexlock {
+
+// From what is known already.
+[[nodiscard]] ServersStatus servers_sight(const Inspection& inspection);
+
+struct ServerChecks {
+  ServersStatus status;             // A server with a problem has no vote here.
+  std::vector<SelfReport> reports;  // by server
+};
+// Measures each connected server, and checks that it can store a vote.
+[[nodiscard]] ServerChecks check_servers(Inspection& inspection);
+
+// Checks the dates of this client's TLS files, if it is connected with them.
+[[nodiscard]] CertificateFinding check_own_certificate(const Inspection& inspection);
+
+}  // namespace dexlock

@@ -1,0 +1,167 @@
+// What is known of locks and stores, as text for people.
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "client/config/client_context.hpp"
+#include "client/config/lock_scope.hpp"
+#include "client/host/home_directory.hpp"
+#include "client/ops/held_text.hpp"
+#include "dexlock/inspection.hpp"
+#include "dexlock/one_shot.hpp"
+#include "lock/lock_name.hpp"
+#include "lock/quoted_text.hpp"
+#include "store/files/files_store_check.hpp"
+#include "store/lmdb/embedded_store.hpp"
+#include "system/one_line.hpp"
+
+namespace dexlock {
+namespace {
+
+std::string holder_line(const HolderStatus& holder) {
+  return fmt::format("    token {}, {}, {}, timeout {} ms + {} ms, heartbeat {}\n", holder.token,
+                     one_line(holder.who), sharing_text(holder.sharing), holder.timeout.count(),
+                     holder.stop_timeout.count(),
+                     holder.heartbeat ? std::to_string(*holder.heartbeat) : "none yet");
+}
+
+std::string lock_text(const LockStatus& lock) {
+  std::string text =
+      fmt::format("{}, last token {}\n", lock.is_held() ? "held" : "free", lock.last_token);
+  for (const HolderStatus& holder : lock.holders) {
+    text += holder_line(holder);
+  }
+  if (!lock.closed.empty()) {
+    text += "    " + one_line(lock.closed) + '\n';
+  }
+  if (!lock.waiters.empty()) {
+    text += fmt::format("    waiting: {}\n", lock.waiters.size());
+  }
+  for (const WaiterStatus& waiter : lock.waiters) {
+    text += fmt::format("      {} {}\n", waiter.number, one_line(waiter.who));
+  }
+  if (lock.value) {
+    text += fmt::format("    value of token {}: {}\n", lock.value_token, quoted_text(*lock.value));
+  }
+  if (lock.last) {
+    text +=
+        fmt::format("    before: token {}, {}, {}\n", lock.last->token, one_line(lock.last->who),
+                    lock.last->how == "expired" ? "taken over" : lock.last->how);
+  }
+  return text;
+}
+
+// What the newest record says; nothing without a majority.
+std::string summary(const OneLockStatus& seen) {
+  if (!seen.servers.has_majority()) {
+    return "";
+  }
+  std::string holders;
+  for (const HolderStatus& holder : seen.lock.holders) {
+    holders += (holders.empty() ? " is held by " : " and ") + one_line(holder.who);
+  }
+  return !holders.empty() ? holders : seen.lock.closed.empty() ? " is free" : " is closed";
+}
+
+std::string own_text(const OwnHoldStatus& own) {
+  if (own.token != 0) {
+    return fmt::format("held with token {}, {} ms left\n", own.token, own.left.count());
+  }
+  return own.unconfirmed ? "not held (a release is not confirmed yet)\n" : "not held\n";
+}
+
+}  // namespace
+
+Result<std::string> show_lock(const OneShotOptions& options) {
+  return show_lock(options, {.majority_is_enough = true});
+}
+
+Result<std::string> show_lock(const OneShotOptions& options, const InspectorOptions& inspecting) {
+  if (const auto name = LockName::parse(options.name); !name) {
+    return std::unexpected(name.error());
+  }
+  const auto own = own_hold(options.name, options.owner);
+  const auto inspector = Inspector::open(inspecting, options.keeper);
+  if (!inspector) {
+    return std::unexpected(inspector.error());
+  }
+  const auto seen = (*inspector)->lock(options.name);
+  if (!seen) {
+    return std::unexpected(seen.error());
+  }
+  const ServersStatus& servers = seen->servers;
+  if (!servers.usable) {
+    return fail(Errc::bad_config, servers.problems.front());
+  }
+  std::string text = "lock " + options.name + summary(*seen) + '\n';
+  if (own && *own) {
+    text += "  " + one_line((*own)->owner) + ": " + own_text(**own);
+  }
+  for (std::size_t server = 0; server < servers.servers.size(); ++server) {
+    const std::string named = servers.servers[server].name + ": ";
+    const LockOnServer& shown = seen->on_server[server];
+    text += "  " + (shown.trouble.starts_with(named) ? "" : named) +
+            (shown.lock ? lock_text(*shown.lock) : one_line(shown.trouble) + '\n');
+  }
+  for (const HolderStatus& holder : seen->lock.holders) {
+    if (holder.lapsed) {
+      text += fmt::format("  token {}: {}\n", holder.token, holder.lapse());
+    }
+  }
+  for (const std::string& problem : servers.problems) {
+    text += "  note: " + one_line(problem) + '\n';
+  }
+  return text;
+}
+
+Result<std::string> lock_scope() {
+  const auto config = load_config(standard_config_places());
+  return config ? Result<std::string>(lock_scope_text(*config)) : std::unexpected(config.error());
+}
+
+std::optional<std::string> change_of_locks() {
+  const auto context = ClientContext::load();
+  return context ? context->memory.news() : std::nullopt;
+}
+
+Result<std::string> own_state_directory() {
+  const auto paths = local_paths();
+  if (!paths) {
+    return std::unexpected(paths.error());
+  }
+  return paths->state_dir.string();
+}
+
+Result<std::string> check_lock_store(const std::string& path) {
+  std::filesystem::path place = path;
+  if (place.empty()) {
+    const auto context = ClientContext::load();
+    if (!context) {
+      return std::unexpected(context.error());
+    }
+    place = context->config.embedded_default
+                ? context->paths.store_dir
+                : std::filesystem::path(context->config.remote_path.path);
+    if (place.is_relative()) {
+      const auto home = home_directory();
+      place = home ? *home / place : place;
+    }
+  }
+  std::error_code ignored;
+  if (!std::filesystem::exists(place, ignored)) {
+    return place.string() + ": no store yet; it is created on first use";
+  }
+  if (is_files_store(place)) {
+    return check_files_store(place);
+  }
+  auto store = EmbeddedStore::open({.path = place});
+  if (!store) {
+    return std::unexpected(store.error());
+  }
+  if (const auto checked = (*store)->check(); !checked) {
+    return std::unexpected(checked.error());
+  }
+  return place.string() + ": native store, sound";
+}
+
+}  // namespace dexlock

@@ -1,0 +1,38 @@
+// Asynchronous forms of the calls that the public API offers only as blocking ones. `dex-lock run`
+// and the agent use them, so that no thread exists only to wait.
+//
+// Threads: any. `done` is passed to `executor` once. A lease must exist until then, and must have
+//          come from this library.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "dexlock/lease.hpp"
+#include "dexlock/value.hpp"
+
+namespace dexlock {
+
+using ResultHandler = std::function<void(Result<void>)>;
+
+void async_acquire_all(LeaseOptions options, const std::vector<std::string>& also,
+                       Executor executor, Lease::Acquired done, std::stop_token stop);
+void async_acquire_any(LeaseOptions options, const std::vector<std::string>& names,
+                       Executor executor, Lease::Acquired done, std::stop_token stop);
+
+void async_set_value(Lease& lease, std::string text, std::chrono::milliseconds limit,
+                     Executor executor, ResultHandler done);
+void async_fenced(Lease& lease, std::chrono::milliseconds limit, Executor executor,
+                  ResultHandler done);
+void async_answer_wanted(Lease& lease, std::string text, std::chrono::milliseconds limit,
+                         Executor executor, ResultHandler done);
+
+// Unlike read_value(), this connects the process as Client::connect() does.
+void async_read_value(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+                      std::function<void(Result<std::optional<StoredValue>>)> done);
+
+}  // namespace dexlock

@@ -1,0 +1,144 @@
+#include "dexlock/election.hpp"
+
+#include <utility>
+
+#include "client/api/shared_engine.hpp"
+#include "client/config/client_context.hpp"
+#include "client/engine/quorum_status.hpp"
+#include "client/engine/record_reader.hpp"
+#include "client/ops/stored_value.hpp"
+#include "lock/lock_name.hpp"
+#include "system/mutex.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+// How often it looks: where servers push only in case a word of them was lost.
+constexpr milliseconds kLocalLook{100};
+constexpr milliseconds kRemoteLook{1'000};
+constexpr milliseconds kPushedLook{5'000};
+
+// Works on the loop of its connections; what others ask is told from what it noted last.
+class Observation final : public Election, private Engine::User {
+ public:
+  Observation(const ClientContext& context, std::string name, OnChange on_change)
+      : name_(std::move(name)),
+        on_change_(std::move(on_change)),
+        shared_(SharedEngine::of(context)),
+        timer_(shared_->engine().runtime(), [this] { reader_->read(); }) {
+    shared_->call([this] { shared_->engine().enter(*this); });
+  }
+
+  ~Observation() override {
+    shared_->call([this] {
+      shared_->engine().leave(*this);
+      shared_->engine().cluster().unwatch(name_, client_);
+      reader_.reset();
+      timer_.cancel();
+    });
+  }
+
+  std::optional<Leader> leader() const override {
+    const MutexLock lock(mutex_);
+    return leader_;
+  }
+  std::string trouble() const override {
+    const MutexLock lock(mutex_);
+    return trouble_;
+  }
+
+ private:
+  void on_fatal(const Error& error) override { note_trouble(error.text); }
+
+  void on_change(std::size_t) override {
+    if (!shared_->engine().cluster().group()) {
+      note_trouble(shared_->engine().cluster().assembly().waiting_for());
+    }
+  }
+
+  void on_ready() override {
+    Cluster& cluster = shared_->engine().cluster();
+    reader_.emplace(cluster, name_,
+                    [this](const std::optional<Record>& record) { on_read(record); });
+    cluster.watch(name_, client_, [this](std::size_t, const Answer&) { reader_->read(); });
+    reader_->read();
+  }
+
+  void on_read(const std::optional<Record>& record) {
+    if (!record) {
+      note_trouble(explain_no_quorum(shared_->engine().cluster(), name_).text);
+      return;
+    }
+    note_trouble({});
+    std::optional<Leader> leader;
+    if (const auto value = stored_value(*record); value && value->by_holder) {
+      leader = Leader{value->text, value->token};
+    }
+    bool changed = false;
+    {
+      const MutexLock lock(mutex_);
+      changed = !told_ || leader_ != leader;
+      told_ = true;
+      leader_ = leader;
+    }
+    if (changed && on_change_) {
+      on_change_(leader);
+    }
+    const Cluster& cluster = shared_->engine().cluster();
+    timer_.set_after(cluster.is_local() ? kLocalLook
+                     : cluster.pushes() ? kPushedLook
+                                        : kRemoteLook);
+  }
+
+  void note_trouble(std::string why) {
+    const MutexLock lock(mutex_);
+    trouble_ = std::move(why);
+  }
+
+  std::string name_;
+  OnChange on_change_;
+  std::shared_ptr<SharedEngine> shared_;
+  const ClientId client_ = shared_->engine().runtime().new_client_id();
+  Timer timer_;
+  std::optional<RecordReader> reader_;
+
+  mutable Mutex mutex_;
+  std::optional<Leader> leader_ GUARDED_BY(mutex_);
+  bool told_ GUARDED_BY(mutex_) = false;
+  std::string trouble_ GUARDED_BY(mutex_) = "not connected yet";
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Lease>> Election::campaign(LeaseOptions options, std::string value,
+                                                  std::stop_token stop) {
+  if (const auto fits = check_value(value); !fits) {
+    return std::unexpected(fits.error());
+  }
+  const milliseconds limit = options.timeout;  // then it is lost anyway
+  options.sharing = {};
+  auto lease = Lease::acquire(std::move(options), std::move(stop));
+  if (!lease) {
+    return lease;
+  }
+  if (const auto stored = (*lease)->set_value(std::move(value), limit); !stored) {
+    return std::unexpected(stored.error());
+  }
+  return lease;
+}
+
+Result<std::unique_ptr<Election>> Election::observe(std::string name, OnChange on_change) {
+  const auto parsed = LockName::parse(name);
+  if (!parsed) {
+    return std::unexpected(parsed.error());
+  }
+  auto context = ClientContext::load_for(parsed->text());
+  if (!context) {
+    return std::unexpected(context.error());
+  }
+  return std::make_unique<Observation>(*context, parsed->text(), std::move(on_change));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,236 @@
+// The holder's side of a lease on one lock. Its counterpart on the event loop is LeaseLoop.
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include "client/api/blocking_lease.hpp"
+#include "client/api/lease_source.hpp"
+#include "client/engine/limits.hpp"
+#include "client/ops/check_line.hpp"
+#include "client/ops/lease_facts.hpp"
+#include "client/ops/lease_loop.hpp"
+#include "client/ops/stored_value.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+class HeldLock final : public BlockingLease {
+ public:
+  HeldLock(const LeaseSource& source, LeasePreparation preparation, LeaseOptions options,
+           JobOptions job)
+      : BlockingLease(source.engine),
+        name_(options.name),
+        exclusive_(options.sharing.mode == Sharing::Mode::exclusive),
+        fences_(options.fences),
+        has_job_(!job.once.empty()),
+        facts_(std::make_shared<LeaseFacts>(engine_->engine().runtime(), options.on_lost)),
+        loop_(std::make_shared<LeaseLoop>(engine_->engine(), source.context, std::move(preparation),
+                                          std::move(options), std::move(job), facts_)) {}
+
+  ~HeldLock() override {
+    // A finished job would run again if its release were given up, so the whole lease is used.
+    const milliseconds limit = std::max<milliseconds>(
+        kTidyLimit, job_done_ ? std::chrono::ceil<milliseconds>(remaining()) : milliseconds(0));
+    if (!engine_->in_callback()) {
+      if (holds()) {
+        static_cast<void>(release(limit));
+      }
+      if (!closed_) {
+        engine_->call([this] { loop_->close(); });
+      }
+    } else if (holds()) {  // nothing can be waited for here
+      facts_->end("released");
+      loop_->release(limit, job_done_,
+                     [loop = loop_, engine = engine_](const Result<void>&) { loop->close(); });
+    } else {
+      loop_->close();
+    }
+  }
+
+  // `done` is called when the lock is granted, or when the request has failed and the servers have
+  // been told that a late grant is not wanted. It may destroy this object.
+  void start_acquire(const std::stop_token& stop, Completion<void> done) {
+    on_stop_.emplace(stop, [this] { post([](LeaseLoop& loop) { loop.stop_waiting(); }); });
+    post([this, done = std::move(done)](LeaseLoop& loop) mutable {
+      loop.acquire([this, done = std::move(done)](const Result<void>& granted) {
+        if (granted) {
+          done(granted);
+        } else {
+          start_release(kTidyLimit, [done, granted](const Result<void>&) { done(granted); });
+        }
+      });
+    });
+  }
+
+  void start_release(milliseconds limit, Completion<void> done) override {
+    facts_->end("released");
+    post([limit, job_done = job_done_.load(), done = std::move(done)](LeaseLoop& loop) mutable {
+      loop.release(limit, job_done, std::move(done));
+    });
+  }
+
+  Result<void> release(milliseconds limit) override {
+    // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
+    return wait([&](auto done) {
+      start_release(limit, [this, done = std::move(done)](Result<void> released) {
+        // Where the holder cannot tell, the destructor need not wait for this thread once more.
+        if (released && !loop_->keeps_of_holder()) {
+          loop_->close();
+          closed_ = true;
+        }
+        done(std::move(released));  // may be the end of this
+      });
+    });
+    // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
+  }
+
+  void start_set_value(std::string text, milliseconds limit, Completion<void> done) override {
+    if (!exclusive_) {
+      done(fail(Errc::bad_argument, "storing a value requires an exclusive lock"));
+    } else if (const auto fits = check_value(text); !fits) {
+      done(fits);
+    } else {
+      post([text = std::move(text), limit, done = std::move(done)](LeaseLoop& loop) {
+        loop.store(text, limit, done);
+      });
+    }
+  }
+
+  void start_answer(std::string text, milliseconds limit, Completion<void> done) override {
+    if (const auto fits = check_line("the answer", text); !fits) {
+      done(fits);
+      return;
+    }
+    post([text = std::move(text), limit, done = std::move(done)](LeaseLoop& loop) {
+      loop.answer(text, limit, done);
+    });
+  }
+
+  void start_fenced(milliseconds limit, Completion<void> done) override {
+    const auto departed = previous();
+    if (!departed) {
+      done({});
+      return;
+    }
+    const auto on_recorded = [facts = facts_, done = std::move(done)](const Result<void>& result) {
+      if (result) {
+        facts->note_previous(std::nullopt);
+      }
+      done(result);
+    };
+    post([token = FencingToken{departed->token}, limit, on_recorded](LeaseLoop& loop) {
+      loop.mark_fenced(token, limit, on_recorded);
+    });
+  }
+
+  // The destructor releases only a lease that is still held.
+  void abandon() override { facts_->end("abandoned"); }
+  void note_job_done() override { job_done_ = has_job_; }
+
+  std::map<std::string, std::uint64_t> tokens() const override { return {{name_, token()}}; }
+  std::uint64_t token() const override { return facts_->token().value; }
+  std::chrono::nanoseconds elapsed() const override { return facts_->elapsed(); }
+  std::chrono::nanoseconds remaining() const override { return facts_->remaining(); }
+  bool holds() const override { return remaining() > Nanoseconds(0); }
+  std::string loss() const override { return facts_->loss(); }
+  std::stop_token lost_token() const override { return facts_->news().token(); }
+
+  std::optional<Predecessor> previous() const override {
+    const auto departed = facts_->previous();
+    if (!fences_ || !departed) {
+      return std::nullopt;
+    }
+    return Predecessor{.token = departed->token.value,
+                       .who = who_or_id(departed->who, departed->client),
+                       .broken = departed->how == EndKind::broken};
+  }
+
+ private:
+  template <class What>
+  void post(What what) {
+    const auto engine = engine_;  // `what` may destroy this before post() has returned
+    engine->engine().runtime().post(
+        [loop = loop_, what = std::move(what)]() mutable { what(*loop); });
+  }
+
+  std::string name_;
+  bool exclusive_;
+  bool fences_;
+  bool has_job_;
+  std::atomic<bool> job_done_ = false;
+  std::atomic<bool> closed_ = false;
+  std::shared_ptr<LeaseFacts> facts_;
+  std::shared_ptr<LeaseLoop> loop_;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_;
+};
+
+std::unique_ptr<HeldLock> prepared_here(const LeaseSource& source, LeaseOptions options,
+                                        JobOptions job) {
+  LeasePreparation preparation = prepare_lease(source.engine->engine(), *source.context, options);
+  return std::make_unique<HeldLock>(source, std::move(preparation), std::move(options),
+                                    std::move(job));
+}
+
+// The request owns the lock until it hands it to `done`.
+void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token& stop,
+                           Completion<LeasePointer> done) {
+  HeldLock& requested = *lock;
+  requested.start_acquire(stop, [owned = std::make_shared<LeasePointer>(std::move(lock)),
+                                 done = std::move(done)](const Result<void>& granted) {
+    if (granted) {
+      done(std::move(*owned));
+    } else {
+      owned->reset();
+      done(std::unexpected(granted.error()));
+    }
+  });
+}
+
+}  // namespace
+
+Result<LeasePointer> LeaseSource::acquire(LeaseOptions options, JobOptions job,
+                                          const std::stop_token& stop) const {
+  auto lock = prepared_here(*this, std::move(options), std::move(job));
+  const auto granted = wait_outside_callback<void>(
+      *engine, [&](auto done) { lock->start_acquire(stop, std::move(done)); });
+  if (!granted) {
+    return std::unexpected(granted.error());
+  }
+  return lock;
+}
+
+void LeaseSource::start_acquire(LeaseOptions options, JobOptions job, const std::stop_token& stop,
+                                Completion<LeasePointer> done) const {
+  request_and_hand_over(prepared_here(*this, std::move(options), std::move(job)), stop,
+                        std::move(done));
+}
+
+AcquireOne LeaseSource::acquirer() const {
+  return [source = *this](LeaseOptions options, std::stop_token stop,
+                          Completion<LeasePointer> done) {
+    // The file task moves all its captures into the continuation. If it kept the engine alive, the
+    // file thread could end up destroying it.
+    source.engine->engine().with_files([own = source, options = std::move(options),
+                                        stop = std::move(stop), done = std::move(done)]() mutable {
+      Result<LeasePreparation> prepared;
+      if (const auto admitted = own.context->client.admit(options.name); admitted) {
+        prepared = prepare_lease(own.engine->engine(), *own.context, options);
+      } else {
+        prepared = std::unexpected(admitted.error());
+      }
+      return Runtime::Task([own = std::move(own), options = std::exchange(options, {}), stop,
+                            prepared = std::move(prepared), done = std::exchange(done, nullptr)] {
+        if (prepared) {
+          request_and_hand_over(std::make_unique<HeldLock>(own, *prepared, options, JobOptions()),
+                                stop, done);
+        } else {
+          done(std::unexpected(prepared.error()));
+        }
+      });
+    });
+  };
+}
+
+}  // namespace dexlock

@@ -1,0 +1,127 @@
+// Leases on several locks: all of a set, which are held and lost as one, or any one of a pool.
+#include <algorithm>
+#include <utility>
+
+#include "client/api/blocking_lease.hpp"
+#include "client/api/lease_source.hpp"
+#include "client/ops/lease_pool.hpp"
+#include "client/ops/lease_set.hpp"
+#include "lock/random.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+class HeldSet final : public BlockingLease {
+ public:
+  HeldSet(std::shared_ptr<EngineHandle> engine, LeaseSet set, const std::string& first)
+      : BlockingLease(std::move(engine)),
+        set_(std::move(set)),
+        first_(*std::ranges::find(set_.members, first, &LeaseSet::Member::name)->lease) {}
+
+  std::uint64_t token() const override { return first_.token(); }
+  std::stop_token lost_token() const override { return set_.news->token(); }
+  // Each lock may have been taken from a different holder.
+  std::optional<Predecessor> previous() const override { return std::nullopt; }
+
+  std::map<std::string, std::uint64_t> tokens() const override {
+    std::map<std::string, std::uint64_t> tokens;
+    for (const auto& one : set_.members) {
+      tokens.emplace(one.name, one.lease->token());
+    }
+    return tokens;
+  }
+
+  std::chrono::nanoseconds elapsed() const override {
+    std::chrono::nanoseconds longest{};
+    for (const auto& one : set_.members) {
+      longest = std::max(longest, one.lease->elapsed());
+    }
+    return longest;
+  }
+
+  std::chrono::nanoseconds remaining() const override {
+    auto shortest = std::chrono::nanoseconds::max();
+    for (const auto& one : set_.members) {
+      shortest = std::min(shortest, one.lease->remaining());
+    }
+    return shortest;
+  }
+
+  bool holds() const override { return set_.holds_all(); }
+
+  std::string loss() const override {
+    for (const auto& one : set_.members) {
+      if (const std::string why = one.lease->loss(); !why.empty()) {
+        return one.name + ": " + why;
+      }
+    }
+    return {};
+  }
+
+  void start_release(milliseconds limit, Completion<void> done) override {
+    release_members(engine_->engine().runtime(), set_, limit, std::move(done));
+  }
+
+  void start_set_value(std::string text, milliseconds limit, Completion<void> done) override {
+    first_.start_set_value(std::move(text), limit, std::move(done));
+  }
+
+  void start_fenced(milliseconds, Completion<void> done) override { done({}); }
+
+  void start_answer(std::string, milliseconds, Completion<void> done) override {
+    done(fail(Errc::bad_argument, "answer_wanted() needs a lease on a single lock"));
+  }
+
+  void abandon() override {
+    for (const auto& one : set_.members) {
+      one.lease->abandon();
+    }
+  }
+
+ private:
+  LeaseSet set_;
+  AsyncLease& first_;
+};
+
+}  // namespace
+
+void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::string> names,
+                                    std::stop_token stop, Completion<LeasePointer> done) const {
+  const auto on_set = [handle = engine, first = options.name,
+                       done = std::move(done)](Result<LeaseSet> set) {
+    if (set) {
+      done(std::make_unique<HeldSet>(handle, std::move(*set), first));
+    } else {
+      done(std::unexpected(set.error()));
+    }
+  };
+  start_detached<LeaseSet>(
+      engine,
+      [options = std::move(options), names = std::move(names), acquire_one = acquirer(),
+       stop = std::move(stop)](Engine& on, Completion<LeaseSet> finished) {
+        return start_lease_set(on.runtime(), options, names, acquire_one, stop,
+                               std::move(finished));
+      },
+      on_set);
+}
+
+void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::string> names,
+                                    std::stop_token stop, Completion<LeasePointer> done) const {
+  // Each client has its own order, so that clients which start together ask for different locks.
+  Random random(engine->engine().runtime().random_number());
+  for (std::size_t left = names.size(); left > 1; --left) {
+    std::swap(names[left - 1], names[random.below(left)]);
+  }
+  start_detached<LeasePointer>(
+      engine,
+      [options = std::move(options), names = std::move(names), acquire_one = acquirer(),
+       stop = std::move(stop)](Engine& on, Completion<LeasePointer> finished) {
+        return start_lease_pool(on.runtime(), options, names, acquire_one, stop,
+                                std::move(finished));
+      },
+      std::move(done));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,191 @@
+// What those who do not hold a lock themselves say and hear by its record: job.hpp, value.hpp.
+#include <unistd.h>
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "client/api/call_engine.hpp"
+#include "client/host/who_text.hpp"
+#include "client/ops/check_line.hpp"
+#include "client/ops/closed_text.hpp"
+#include "client/ops/held_text.hpp"
+#include "client/ops/job_text.hpp"
+#include "client/ops/read_record.hpp"
+#include "client/ops/stored_value.hpp"
+#include "dexlock/job.hpp"
+#include "lock/agreement.hpp"
+#include "lock/migration.hpp"
+#include "lock/older_keys.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+using RecordChange = std::function<Change(const Record&, const ReleaseSpec&)>;
+
+// `outcome` of a change, if that is one that the caller has no other words for.
+Result<Record> changed(const Result<AmendOutcome>& outcome) {
+  if (!outcome) {
+    return std::unexpected(outcome.error());
+  }
+  if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
+    switch (declined->declined) {
+      case Declined::not_held:
+        return fail(Errc::lease_lost, "the lock is not held with this token");
+      case Declined::held:
+        return fail(Errc::bad_argument, "only an exclusive holder can store a value with the lock");
+      default:
+        return fail(Errc::bad_argument, why_not(*declined));
+    }
+  }
+  return std::get<Amended>(*outcome).record;
+}
+
+Result<Record> read_record(const std::string& name, milliseconds limit) {
+  auto call = CallEngine::open(name, {.forms_group = false});
+  if (!call) {
+    return std::unexpected(call.error());
+  }
+  return call->run<Record>(
+      [&](Engine& engine, auto done) { return start_read(engine, name, limit, std::move(done)); });
+}
+
+Result<void> change_record(const std::string& name, RecordChange change) {
+  auto call = CallEngine::open(name, {});
+  if (!call) {
+    return std::unexpected(call.error());
+  }
+  const auto record = changed(call->amend(Alter{.change = std::move(change), .opens = true}));
+  return record ? Result<void>() : std::unexpected(record.error());
+}
+
+std::string why_closed(const std::string& name, const Record& record) {
+  const Gate& gate = record.gate;
+  if (gate.state == GateState::open) {
+    return "";
+  }
+  if (gate.state == GateState::moved || is_note_of_migration(gate.note)) {
+    return gate_text(gate);
+  }
+  return "frozen" + (gate.note.empty() ? "" : ": " + gate.note) + "; run dex-lock unfreeze " +
+         name + " to unfreeze it";
+}
+
+bool is_asked(const Record& record, const Plea& plea) {
+  return std::ranges::any_of(record.holders,
+                             [&](const Holder& holder) { return holder.token <= plea.token; });
+}
+
+// The answer is to this request or a later one, because a new request removes the old answer.
+bool has_answer(const Record& record) { return record.plea && !record.plea->answer.empty(); }
+
+}  // namespace
+
+Result<std::optional<StoredValue>> read_value(const std::string& name, milliseconds limit) {
+  const auto record = read_record(name, limit);
+  if (!record) {
+    return std::unexpected(record.error());
+  }
+  return stored_value(*record);
+}
+
+Result<JobList> list_jobs(const std::string& name, const std::string& key, milliseconds limit) {
+  const auto record = read_record(name, limit);
+  if (!record) {
+    return std::unexpected(record.error());
+  }
+  JobList jobs;
+  for (const DoneJob& job : record->done) {
+    if (key.empty() || job.key == key) {
+      jobs.latest.push_back(job_of(job));
+    }
+  }
+  if (key.empty()) {
+    jobs.older = older_keys(*record).size();
+  } else if (jobs.latest.empty() && has_older_key(*record, key)) {
+    jobs.older = 1;
+  }
+  return jobs;
+}
+
+Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds limit) {
+  auto jobs = list_jobs(name, "", limit);
+  if (!jobs) {
+    return std::unexpected(jobs.error());
+  }
+  return std::move(jobs->latest);
+}
+
+Result<void> forget_jobs(const std::string& name, const std::string& key) {
+  const auto forgotten = change_record(name, [=](const Record& base, const ReleaseSpec& as) {
+    return forget_done(base, key, as.op);
+  });
+  const bool was_never_used = !forgotten && forgotten.error().code == Errc::lease_lost;
+  return was_never_used ? Result<void>() : forgotten;
+}
+
+Result<AskOutcome> ask_holder(const std::string& name, const std::string& message,
+                              milliseconds limit) {
+  if (auto fine = check_line("the message", message); !fine) {
+    return std::unexpected(fine.error());
+  }
+  auto call = CallEngine::open(name, {});
+  if (!call) {
+    return std::unexpected(call.error());
+  }
+  const auto change = [message, who = who_text(who_here(::getpid(), "ask"))](
+                          const Record& base, const ReleaseSpec& as) {
+    return make_plea(base, {.op = as.op, .who = who, .message = message}, as.epoch);
+  };
+  const auto outcome = call->amend(Alter{.change = change, .opens = true});
+  const auto* declined = outcome ? std::get_if<NotAmended>(&*outcome) : nullptr;
+  if (declined != nullptr && declined->declined == Declined::not_held) {
+    return AskOutcome{
+        .free = true, .holder = {}, .answer = {}, .closed = why_closed(name, declined->record)};
+  }
+  auto record = changed(outcome);
+  if (!record) {
+    return std::unexpected(record.error());
+  }
+  const Plea plea = *record->plea;
+  const auto is_final = [&plea](const Record& read) {
+    return !is_asked(read, plea) || has_answer(read);
+  };
+  const auto latest = call->run<Record>([&](Engine& engine, auto done) {
+    return start_polling(engine, name, *record, is_final, limit, std::move(done));
+  });
+  if (!latest) {
+    return std::unexpected(latest.error());
+  }
+  return AskOutcome{.free = !is_asked(*latest, plea),
+                    .holder = held_text(*latest),
+                    .answer = has_answer(*latest) ? latest->plea->answer : "",
+                    .closed = latest->is_free() ? why_closed(name, *latest) : ""};
+}
+
+Result<void> answer_for(const std::string& name, std::uint64_t token, const std::string& text) {
+  if (auto fine = check_line("the answer", text); !fine) {
+    return fine;
+  }
+  return change_record(name, [=](const Record& base, const ReleaseSpec& as) {
+    return answer_plea(base, FencingToken{token}, text, as.op);
+  });
+}
+
+Result<void> store_value_for(const std::string& name, std::uint64_t token,
+                             const std::string& text) {
+  if (auto fits = check_value(text); !fits) {
+    return fits;
+  }
+  return change_record(name, [=](const Record& base, const ReleaseSpec& as) {
+    const Holder* holder = base.find(FencingToken{token});
+    if (holder == nullptr || holder->mode != Mode::exclusive) {
+      return Change::decline(holder == nullptr ? Declined::not_held : Declined::held);
+    }
+    return store_value(base, holder->client, holder->token, text, as.op);
+  });
+}
+
+}  // namespace dexlock

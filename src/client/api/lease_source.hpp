@@ -1,0 +1,40 @@
+// Acquires leases from a given engine. The public functions use the shared engine of the process,
+// and the simulator uses engines of its own.
+//
+// Threads: any, except where noted. Completions are called from the event loop.
+#pragma once
+
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "client/engine/engine_handle.hpp"
+#include "client/ops/async_lease.hpp"
+#include "client/ops/lease_preparation.hpp"
+#include "dexlock/job.hpp"
+
+namespace dexlock {
+
+// The caller has validated all options and names.
+struct LeaseSource {
+  std::shared_ptr<EngineHandle> engine;
+  std::shared_ptr<const LeaseContext> context;
+
+  // These two read host state on the calling thread.
+  [[nodiscard]] Result<LeasePointer> acquire(LeaseOptions options, JobOptions job,
+                                             const std::stop_token& stop) const;
+  void start_acquire(LeaseOptions options, JobOptions job, const std::stop_token& stop,
+                     Completion<LeasePointer> done) const;
+
+  // `names` includes `options.name`, whose token is the token of the set.
+  void start_acquire_all(LeaseOptions options, std::vector<std::string> names, std::stop_token stop,
+                         Completion<LeasePointer> done) const;
+  void start_acquire_any(LeaseOptions options, std::vector<std::string> names, std::stop_token stop,
+                         Completion<LeasePointer> done) const;
+
+  // Returns a function that the event loop may call, because it reads host state in a file task.
+  [[nodiscard]] AcquireOne acquirer() const;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,126 @@
+#include "client/api/shared_engine.hpp"
+
+#include <condition_variable>
+#include <future>
+#include <utility>
+#include <vector>
+
+#include "client/host/warn.hpp"
+#include "client/ops/change_completion.hpp"
+#include "client/runtime/system_runtime.hpp"
+#include "system/longest_wait.hpp"
+#include "system/mutex.hpp"
+#include "system/of_this_process.hpp"
+#include "system/quiet_thread.hpp"
+
+namespace dexlock {
+namespace {
+
+// The loops of this process that have not ended with all they had.
+class RunningLoops {
+ public:
+  void begin() {
+    const MutexLock lock(mutex_);
+    ++running_;
+  }
+  void end() {
+    const MutexLock lock(mutex_);
+    --running_;
+    changed_.notify_all();
+  }
+  bool wait_for_none(std::chrono::milliseconds limit) {
+    MutexLock lock(mutex_);
+    return changed_.wait_for(lock, countable(limit),
+                             [this]() REQUIRES(mutex_) { return running_ == 0; });
+  }
+
+ private:
+  Mutex mutex_;
+  std::condition_variable changed_;
+  std::size_t running_ GUARDED_BY(mutex_) = 0;
+};
+
+struct SharedEngines {
+  Mutex mutex;
+  std::vector<std::weak_ptr<SharedEngine>> all GUARDED_BY(mutex);
+};
+
+}  // namespace
+
+struct SharedEngine::Core {
+  explicit Core(const ClientContext& context)
+      : engine(runtime, context,
+               {.complete_change = start_change_completion, .on_warning = warn_once}) {
+    runtime.start_file_thread();
+  }
+
+  SystemRuntime runtime;
+  Engine engine;
+};
+
+bool SharedEngine::wait_for_none(std::chrono::milliseconds limit) {
+  return of_this_process<RunningLoops>().wait_for_none(limit);
+}
+
+std::shared_ptr<SharedEngine> SharedEngine::find(const ClientContext& context) {
+  return look_up(context, false);
+}
+
+std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context) {
+  return look_up(context, true);
+}
+
+std::shared_ptr<SharedEngine> SharedEngine::look_up(const ClientContext& context, bool creates) {
+  auto& engines = of_this_process<SharedEngines>();
+  // One of these may be the last reference, which must be dropped without the mutex.
+  std::vector<std::shared_ptr<SharedEngine>> others;
+  const MutexLock lock(engines.mutex);
+  std::erase_if(engines.all, [](const auto& one) { return one.expired(); });
+  for (const auto& one : engines.all) {
+    if (auto shared = one.lock()) {
+      const Engine& engine = shared->engine();
+      if (engine.context().config == context.config && engine.context().paths == context.paths &&
+          !engine.has_failed()) {
+        return shared;
+      }
+      others.push_back(std::move(shared));
+    }
+  }
+  if (!creates) {
+    return nullptr;
+  }
+  std::shared_ptr<SharedEngine> made(new SharedEngine(context));
+  engines.all.push_back(made);
+  return made;
+}
+
+SharedEngine::SharedEngine(const ClientContext& context)
+    : core_(std::make_shared<Core>(context)), thread_(start_quiet_thread([core = core_]() mutable {
+        of_this_process<RunningLoops>().begin();
+        core->engine.open();
+        core->runtime.run();
+        core.reset();
+        of_this_process<RunningLoops>().end();
+      })) {}
+
+SharedEngine::~SharedEngine() {
+  SystemRuntime& runtime = core_->runtime;
+  if (std::this_thread::get_id() == thread_.get_id()) {
+    runtime.stop();
+    thread_.detach();
+  } else {
+    runtime.post([&runtime] { runtime.stop(); });
+    thread_.join();
+  }
+}
+
+Engine& SharedEngine::engine() { return core_->engine; }
+
+void SharedEngine::wait(const std::function<void(Runtime::Task done)>& start) {
+  const auto done = std::make_shared<std::promise<void>>();
+  const auto finished = done->get_future();
+  start([done] { done->set_value(); });
+  finished.wait();
+}
+
+}  // namespace dexlock

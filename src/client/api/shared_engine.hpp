@@ -1,0 +1,41 @@
+// The engine that all leases and observers of one configuration share within a process. It runs on
+// a background thread for as long as any of them exists.
+//
+// Invariants:  a child of fork() never uses its parent's engines.
+// Threads:     any.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <thread>
+
+#include "client/engine/engine_handle.hpp"
+
+namespace dexlock {
+
+class SharedEngine final : public EngineHandle {
+ public:
+  // Returns the engine for this configuration, or null if none is running.
+  [[nodiscard]] static std::shared_ptr<SharedEngine> find(const ClientContext& context);
+  // Starts the engine if necessary. Throws std::runtime_error if the process has run out of threads
+  // or file descriptors.
+  [[nodiscard]] static std::shared_ptr<SharedEngine> of(const ClientContext& context);
+  // Waits until every background thread has finished. Returns false after `limit`.
+  static bool wait_for_none(std::chrono::milliseconds limit);
+  // All users must have left the engine. If this runs on the background thread, that thread
+  // finishes afterwards.
+  ~SharedEngine() override;
+
+  Engine& engine() override;
+  void wait(const std::function<void(Runtime::Task done)>& start) override;
+
+ private:
+  struct Core;
+  explicit SharedEngine(const ClientContext& context);
+  static std::shared_ptr<SharedEngine> look_up(const ClientContext& context, bool creates);
+
+  std::shared_ptr<Core> core_;  // The thread owns it too.
+  std::thread thread_;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,93 @@
+#include "client/config/client_context.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "client/config/remembered_servers.hpp"
+#include "client/host/used_groups.hpp"
+#include "client/host/warn.hpp"
+
+namespace dexlock {
+namespace {
+
+std::optional<std::string> second_group_warning(const ClientContext& context, const Group& group) {
+  // The local store and another directory on the same servers have warnings of their own.
+  if (context.config.embedded_default || context.memory.group() || context.memory.news()) {
+    return std::nullopt;
+  }
+  const auto used = other_groups(context.paths);
+  if (used.empty() || std::ranges::find(used, group.id, &UsedGroup::id) != used.end()) {
+    return std::nullopt;
+  }
+  return fmt::format(
+      "warning: the locks on {} are separate from those on {} | this host has now used both "
+      "groups, and two jobs can hold the same lock, one in each group | if you meant to move the "
+      "locks, stop the jobs that use the new servers, then run dex-lock reconfigure to see the "
+      "next steps",
+      fmt::join(shown_names(context.config), " "), used_group_text(used.front()));
+}
+
+}  // namespace
+
+Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
+  auto config = load_config(places);
+  if (!config) {
+    return std::unexpected(config.error());
+  }
+  auto paths = local_paths();
+  if (!paths) {
+    return std::unexpected(paths.error());
+  }
+  HostMemory memory = memory_of_servers(paths->state(), *config);
+  ClientContext context{std::move(*config), std::move(*paths), std::move(memory)};
+  // After reconfigure has moved the local store to servers, the default leads to those servers.
+  if (context.config.embedded_default && !places.local &&
+      !context.memory.members().instead_of_listed()) {
+    context.fallback = LocalFallback(context.paths, context.memory.group().value_or(""));
+  }
+  return context;
+}
+
+Result<ClientContext> ClientContext::load_for(const std::string& name) {
+  auto context = load();
+  if (const auto admitted = context ? context->admit(name) : Result<void>(); !admitted) {
+    return std::unexpected(admitted.error());
+  }
+  return context;
+}
+
+Result<void> ClientContext::admit(const std::string& name) const {
+  auto allowed = fallback.check(name);
+  if (const auto warning = allowed ? fallback.warning() : std::nullopt) {
+    warn_once(*warning);
+  }
+  return allowed;
+}
+
+Config ClientContext::present_config() const {
+  Config present = config;
+  if (const auto members = memory.members().instead_of_listed()) {
+    present.servers = parse_server_entries(*members).value_or(config.servers);
+  }
+  return present;
+}
+
+Result<std::vector<std::string>> ClientContext::remember(const ReachedGroup& reached) const {
+  std::vector<std::string> warnings;
+  if (auto warning = second_group_warning(*this, reached.group)) {
+    warnings.push_back(std::move(*warning));
+  }
+  if (reached.formed && is_single_network_address(config)) {
+    warnings.push_back(single_server_warning(config.servers.front()));
+  }
+  if (const auto noted = memory.remember_group(reached.group, reached.moved); !noted) {
+    return std::unexpected(noted.error());
+  }
+  return warnings;
+}
+
+}  // namespace dexlock

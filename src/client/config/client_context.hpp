@@ -1,0 +1,47 @@
+// What every client call needs first: the configuration, this user's places, and what this host
+// remembers of the configured servers.
+//
+// Threads: plain value.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/config/config.hpp"
+#include "client/config/local_fallback.hpp"
+#include "client/host/host_memory.hpp"
+#include "client/host/local_paths.hpp"
+#include "dexlock/error.hpp"
+
+namespace dexlock {
+
+// What a host saves about the group that a cluster has reached.
+struct ReachedGroup {
+  Group group;          // If `moved` is set, it has the addresses that the cluster uses.
+  bool moved = false;   // These addresses differ from those that the cluster started with.
+  bool formed = false;  // The cluster took part in forming the group.
+};
+
+struct ClientContext {
+  Config config;
+  LocalPaths paths;
+  HostMemory memory;
+  bool begins_anew = false;  // whatever group is remembered: a new one may be formed
+  LocalFallback fallback = {};
+
+  [[nodiscard]] static Result<ClientContext> load(
+      const ConfigPlaces& places = standard_config_places());
+  // Loads the context for a call about the lock `name`, and applies admit() to it.
+  [[nodiscard]] static Result<ClientContext> load_for(const std::string& name);
+
+  // Refuses the lock `name`, or prints a warning, if it would be a local lock by mistake.
+  [[nodiscard]] Result<void> admit(const std::string& name) const;
+
+  // With the members that the group has by now, as far as this host has heard.
+  [[nodiscard]] Config present_config() const;
+  // Saves the group that the list has led to. Returns the warnings that are due if this host has
+  // just formed the group, or uses it for the first time.
+  [[nodiscard]] Result<std::vector<std::string>> remember(const ReachedGroup& reached) const;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,669 @@
+#include "client/engine/cluster.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/engine/exclusion_notice.hpp"
+#include "lock/invariant.hpp"
+#include "lock/quorum.hpp"
+#include "store/digest.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::milliseconds kFirstRetry{200};
+constexpr std::chrono::milliseconds kLongestRetry{15000};
+constexpr std::uint32_t kRetryDoublings = 7;
+
+// A connection that has not answered so many requests in a row in time is given up for a fresh one.
+constexpr std::uint32_t kSilentMax = 2;
+
+// Of so many locks it is kept why a server could not do the latest change.
+constexpr std::size_t kFaultsMax = 1024;
+
+// Many who are in a hurry do not make it try to connect more often than that.
+constexpr std::chrono::milliseconds kHurry{1000};
+
+// A server that has left one epoch of its group and not begun the next is asked again so soon.
+constexpr std::chrono::milliseconds kBetweenEpochs{100};
+
+}  // namespace
+
+ClusterOptions cluster_options(const ClientContext& context) {
+  if (context.begins_anew) {
+    return {.config = context.config, .remembered_group = {}};
+  }
+  ClusterOptions options{.config = context.present_config(),
+                         .remembered_group = context.memory.group(),
+                         .etcd_file = context.memory.etcd_file(),
+                         .listed = context.config.servers};
+  if (options.config.servers != context.config.servers) {
+    options.known_epoch = context.memory.members().epoch_of_instead();
+  }
+  return options;
+}
+
+std::string group_digest(std::string_view text) { return sha256_hex(text).substr(0, 24); }
+
+Cluster::Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers)
+    : runtime_(runtime),
+      options_(std::move(options)),
+      handlers_(std::move(handlers)),
+      assembly_(shown_names(options_.config), options_.remembered_group, group_digest),
+      search_(runtime, options_.config,
+              {.on_found = [this](const ServerEntry& entry, const ServerIdentity& found,
+                                  Clock::duration took) { on_found(entry, found, took); },
+               .on_settled = [this] { on_search_settled(); }}),
+      timer_(runtime, [this] { on_timer(); }) {
+  pool_.pool = options_.pool;
+  if (options_.listed.empty()) {
+    options_.listed = options_.config.servers;
+  }
+  add_known_addresses(options_.listed);
+  make_links();
+}
+
+Cluster::~Cluster() = default;
+
+void Cluster::make_links() {
+  for (const Server& server : servers_) {
+    server.link->close();
+  }
+  servers_ = std::vector<Server>(options_.config.servers.size());
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    servers_[index].shown = options_.config.servers[index].shown;
+    servers_[index].link = make_link(index);
+  }
+  add_known_addresses(options_.config.servers);
+}
+
+std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
+  return runtime_.make_link(
+      options_.config, index,
+      {.on_greeting = [this, index](const LinkGreeting& greeting) { on_greeting(index, greeting); },
+       .on_down = [this, index](Error why) { on_link_down(index, std::move(why)); }},
+      {.pool = options_.pool != nullptr ? &pool_ : nullptr,
+       .etcd_file = options_.etcd_file,
+       .looks = !options_.forms_group});
+}
+
+std::optional<KeptConnection> Cluster::WatchedPool::take(const std::string& key) {
+  auto connection = pool->take(key);
+  taken = connection.has_value();
+  return connection;
+}
+
+void Cluster::WatchedPool::keep(const std::string& key, KeptConnection connection) {
+  pool->keep(key, std::move(connection));
+}
+
+void Cluster::open() {
+  for (Server& server : servers_) {
+    open(server);
+  }
+  schedule_timer();
+}
+
+void Cluster::open(Server& server) {
+  server.opening = true;
+  server.opened = runtime_.steady_now();
+  server.greet_by = server.opened + options_.greeting_limit;
+  pool_.taken = false;
+  server.link->open();
+  server.kept = pool_.taken;
+}
+
+void Cluster::disconnect(std::size_t index) {
+  Server& server = servers_[index];
+  server.connected = false;
+  server.opening = false;
+  server.group_steps = 0;
+  server.link->close();
+  for (auto& [_, watched] : watched_) {
+    watched.asked[index] = false;
+  }
+}
+
+void Cluster::hand_back_connections() {
+  for (Server& server : servers_) {
+    if ((server.connected || server.opening) && server.silent == 0 && !told_fatal_) {
+      server.link->keep();
+    }
+  }
+}
+
+void Cluster::forget_requests() {
+  alive_.forget();
+  search_.probe({});
+  for (Server& server : servers_) {
+    server.pending.clear();
+  }
+}
+
+void Cluster::reconnect_now() {
+  for (Server& server : servers_) {
+    if (!server.connected && !server.opening) {
+      server.open_again = std::min(server.open_again, server.opened + kHurry);
+    }
+  }
+  schedule_timer();
+}
+
+Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) const {
+  const Server& server = servers_.at(index);
+  ServerView view{server.shown, server.greeting, server.down, assembly_.votes(index), "",
+                  "",           server.failed_at};
+  if (may_be_replaced(index)) {
+    view.down.reset();  // The member may answer at another address in a moment.
+  }
+  if (server.opening) {
+    view.instead_of_greeting = server.link->instead_of_greeting();
+  }
+  if (const auto fault = server.faults.find(name);
+      server.connected && fault != server.faults.end()) {
+    view.fault = fault->second.text;
+    if (fault->second.kind == FaultKind::denied) {
+      view.down = Error{Errc::not_permitted, view.fault};
+      view.failed_at = runtime_.steady_now();
+    }
+  }
+  return view;
+}
+
+bool Cluster::has_files_store() const {
+  // One not heard of yet may be of that kind.
+  return std::ranges::any_of(options_.config.servers, [](const ServerEntry& entry) {
+    return entry.kind == ServerEntry::Kind::ssh;
+  });
+}
+
+bool Cluster::is_local() const {
+  return std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
+    return entry.kind == ServerEntry::Kind::dir;
+  });
+}
+
+bool Cluster::pushes() const {
+  return std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
+    return entry.kind == ServerEntry::Kind::socket || entry.kind == ServerEntry::Kind::etcd;
+  });
+}
+
+bool Cluster::all_up() const {
+  return std::ranges::all_of(servers_, [](const Server& server) {
+    return (server.connected || !server.down) && server.silent == 0;
+  });
+}
+
+bool Cluster::settled() const {
+  return !moves_ && !search_.is_under_way() &&
+         std::ranges::all_of(servers_, [](const Server& server) {
+           return (server.connected || server.down) && server.group_steps == 0 &&
+                  !server.replacement;
+         });
+}
+
+void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
+  Server& server = servers_[index];
+  if (is_outdated(index, greeting.identity)) {
+    greet_anew(index, {});
+    return;
+  }
+  if (has_replaced_addresses_ && is_reached_elsewhere(index, greeting.identity.incarnation)) {
+    on_down(index, Error{Errc::no_quorum,
+                         server.shown + ": this is the same server as another entry in the list"});
+    return;
+  }
+  server.replacement.reset();
+  server.connected = true;
+  server.opening = false;
+  server.refuses_many_beats = false;
+  server.failures = 0;
+  server.silent = 0;
+  server.greeting = greeting;
+  server.down.reset();
+  server.faults.clear();
+  take_steps(assembly_.on_identity(index, greeting.identity));
+  for (std::size_t other = 0; other < servers_.size(); ++other) {
+    if (servers_[other].connected &&
+        options_.config.servers[other].kind == ServerEntry::Kind::socket) {
+      notify_if_excluded(*servers_[other].link, *servers_[other].greeting, group(),
+                         options_.remembered_group);
+    }
+  }
+  if (assembly_.is_between(index)) {
+    greet_anew(index, has_majority() ? kLongestRetry : kBetweenEpochs);
+  }
+  if (!moves_ && (server.connected || has_majority())) {
+    fail_held_back(index);
+  }
+}
+
+// A connection from the pool repeats the greeting that an earlier process received. If that names a
+// group of another size, it is probably from before a membership change.
+bool Cluster::is_outdated(std::size_t index, const ServerIdentity& identity) const {
+  return servers_[index].kept && identity.active && identity.proposed &&
+         identity.proposed->members.size() != servers_.size();
+}
+
+// The end of a connection from the pool says nothing about the server: its epoch may be over.
+void Cluster::on_link_down(std::size_t index, Error why) {
+  if (servers_[index].kept && servers_[index].connected) {
+    hold_back_sent(index, why.text);
+    greet_anew(index, {});
+  } else {
+    on_down(index, std::move(why));
+  }
+}
+
+void Cluster::on_down(std::size_t index, Error why) {
+  Server& server = servers_[index];
+  disconnect(index);
+  if (server.replacement) {
+    replace_address(index, *server.replacement);
+    if (server.opening) {
+      return;
+    }
+  }
+  assembly_.on_down(index, why.text);
+  const auto wait =
+      std::min(kLongestRetry, kFirstRetry * (1U << std::min(server.failures, kRetryDoublings)));
+  ++server.failures;
+  server.failed_at = runtime_.steady_now();
+  server.open_again = server.failed_at + wait;
+  server.down = std::move(why);
+  follow_group();
+  // Requests wait for a better address only if they could not succeed without this server.
+  std::size_t usable = 0;
+  for (std::size_t other = 0; other < servers_.size(); ++other) {
+    usable += takes_requests(other) ? 1U : 0U;
+  }
+  if (may_be_replaced(index) && usable < majority(servers_.size())) {
+    hold_back_sent(index, server.down->text);
+  } else {
+    fail_pending(index, false, server.down->text);
+  }
+  check();
+  schedule_timer();
+  handlers_.on_change(index);
+}
+
+void Cluster::take_steps(std::vector<GroupStep> steps) {
+  if (!options_.forms_group) {
+    std::erase_if(steps, [](const auto& step) { return step.kind != GroupStep::Kind::look; });
+  }
+  if (!steps.empty() && steps.front().kind == GroupStep::Kind::propose && !address_checked_ &&
+      is_single_network_address(options_.config)) {
+    check_address(std::exchange(steps, {}));
+  }
+  for (const GroupStep& step : steps) {
+    formed_ = formed_ || step.kind == GroupStep::Kind::propose;
+    ++servers_[step.server].group_steps;
+    servers_[step.server].link->change_group(step, [this, step](const Result<Group>& stands) {
+      Server& server = servers_[step.server];
+      if (!server.connected) {
+        return;
+      }
+      --server.group_steps;
+      if (!stands) {
+        on_down(step.server, stands.error());
+      } else if (step.kind == GroupStep::Kind::propose) {
+        take_steps(assembly_.on_proposed(step.server, *stands));
+      } else if (step.kind == GroupStep::Kind::activate) {
+        take_steps(assembly_.on_activated(step.server));
+      }
+    });
+  }
+  follow_group();
+  check();
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (takes_requests(index)) {
+      servers_[index].member = servers_[index].greeting->identity.incarnation;
+    }
+    flush(index);
+  }
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    handlers_.on_change(index);
+  }
+}
+
+void Cluster::check_address(std::vector<GroupStep> proposals) {
+  ++servers_.front().group_steps;
+  address_check_ = std::make_unique<SingleAddressCheck>(
+      runtime_, options_.config, servers_.front().greeting->identity.incarnation,
+      options_.greeting_limit,
+      [this, proposals = std::move(proposals),
+       opened = servers_.front().opened](const Result<void>& same) {
+        Server& server = servers_.front();
+        if (!same && !std::exchange(told_fatal_, true)) {
+          handlers_.on_fatal(same.error());
+        } else if (!told_fatal_ && server.connected && server.opened == opened) {
+          --server.group_steps;
+          address_checked_ = true;
+          take_steps(proposals);
+        }
+      });
+}
+
+// Tells at most once that the group is ready, or that this list must not be used.
+void Cluster::check() {
+  if (const AssemblyProblem* problem = assembly_.fatal_problem(); problem && !told_fatal_) {
+    told_fatal_ = true;
+    handlers_.on_fatal(Error{Errc::bad_config, problem->text});
+    return;
+  }
+  if (group() && !moves_ && !told_ready_ && !told_fatal_) {
+    told_ready_ = true;
+    handlers_.on_ready();
+  }
+}
+
+void Cluster::request(std::shared_ptr<const Asker> asker, const Send& send) {
+  const bool reads = std::holds_alternative<Read>(send.request);
+  enqueue(send.server, {.asker = std::move(asker), .attempt = send.attempt, .reads = reads},
+          &send.request);
+}
+
+void Cluster::request(std::shared_ptr<const Asker> asker, std::size_t index,
+                      std::shared_ptr<const ManyBeats> beats) {
+  enqueue(index, {.asker = std::move(asker), .beats = std::move(beats)}, nullptr);
+}
+
+void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request) {
+  Server& server = servers_.at(index);
+  if (server.pending.size() >= options_.pending_max) {
+    fail_later(index, asked,
+               {FaultKind::busy, server.shown + ": too many requests are pending for this server"});
+    return;
+  }
+  // The id tells the server too: then the handler for the link needs no memory of its own.
+  asked.id = next_id_++ * kServersMax + index;
+  const bool first = server.pending.empty();  // else one that expires sooner has set the timer
+  Pending& pending = server.pending.emplace_back(std::move(asked));
+  pending.expires = runtime_.steady_now() + options_.request_limit;
+  if (takes_requests(index)) {
+    send(index, pending, request);
+  } else if (request != nullptr) {
+    pending.request = std::make_unique<Request>(*request);
+  }
+  if (first) {
+    schedule_timer();
+  }
+}
+
+bool Cluster::takes_many_beats() const {
+  return std::ranges::none_of(servers_, &Server::refuses_many_beats) &&
+         std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
+           return entry.kind == ServerEntry::Kind::socket;
+         });
+}
+
+bool Cluster::has_answered(std::uint64_t asked) const {
+  const auto done = std::ranges::count_if(servers_, [asked](const Server& server) {
+    return server.connected &&
+           (server.pending.empty() || server.pending.front().id / kServersMax >= asked);
+  });
+  return static_cast<std::size_t>(done) >= majority(servers_.size());
+}
+
+bool Cluster::awaits_answers() const {
+  return std::ranges::any_of(
+      servers_, [](const Server& server) { return !server.down && !server.pending.empty(); });
+}
+
+void Cluster::ask_quiet(std::size_t index, const std::string& name, Link::ToldHandler handler) {
+  if (takes_requests(index)) {
+    servers_[index].link->ask(AskQuiet{place(index), name}, std::move(handler));
+  }
+}
+
+bool Cluster::takes_requests(std::size_t index) const {
+  return servers_[index].connected && assembly_.votes(index) && !told_fatal_;
+}
+
+void Cluster::flush(std::size_t index) {
+  if (!takes_requests(index)) {
+    return;
+  }
+  for (Pending& pending : servers_[index].pending) {
+    if (!pending.sent && !pending.held_back) {
+      send(index, pending, pending.request.get());
+    }
+  }
+  for (auto& [key, watched] : watched_) {
+    if (!watched.asked[index]) {
+      send(index, key, watched);
+    }
+  }
+}
+
+Where Cluster::place(std::size_t index) const {
+  const Group& group = *assembly_.group();
+  return {group.id, servers_[index].greeting->identity.incarnation, group.epoch};
+}
+
+void Cluster::send(std::size_t index, Pending& pending, const Request* request) {
+  const std::uint64_t id = pending.id;
+  pending.sent = true;
+  if (request == nullptr) {
+    servers_[index].link->ask(BriefBeats{place(index), pending.beats->list},
+                              [this, index, id](const Told& told) { on_noted(index, id, told); });
+    return;
+  }
+  servers_[index].link->request(
+      place(index), pending.asker->name, *request,
+      [this, id](const Reply& reply) { on_reply(id % kServersMax, id, reply); });
+}
+
+void Cluster::send(std::size_t index, const LockAndClient& key, Watched& watched) {
+  watched.asked[index] = true;
+  servers_[index].link->watch(place(index), key.first, key.second,
+                              [this, index, handler = watched.handler](const Answer& answer) {
+                                if (answer.state.promised.epoch == group()->epoch.value) {
+                                  handler(index, answer);
+                                }
+                              });
+}
+
+void Cluster::watch(const std::string& name, const ClientId& client, NewsHandler handler) {
+  unwatch(name, client);
+  const auto at = watched_
+                      .emplace(LockAndClient(name, client),
+                               Watched{std::move(handler), std::vector<bool>(servers_.size())})
+                      .first;
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (takes_requests(index)) {
+      send(index, at->first, at->second);
+    }
+  }
+}
+
+void Cluster::unwatch(const std::string& name, const ClientId& client) {
+  const auto at = watched_.find({name, client});
+  if (at == watched_.end()) {
+    return;
+  }
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (at->second.asked[index]) {
+      servers_[index].link->unwatch(name, client);
+    }
+  }
+  watched_.erase(at);
+}
+
+std::optional<Cluster::Pending> Cluster::take_pending(std::size_t index, std::uint64_t id) {
+  auto& pending = servers_[index].pending;
+  const auto at = pending.empty() || pending.front().id == id
+                      ? pending.begin()
+                      : std::ranges::lower_bound(pending, id, {}, &Pending::id);
+  if (at == pending.end() || at->id != id) {
+    return std::nullopt;
+  }
+  Pending taken = std::move(*at);
+  pending.erase(at);
+  return taken;
+}
+
+// A server that refuses the epoch is reconnected, to learn which epoch it is in now.
+bool Cluster::holds_back(std::size_t index, std::uint64_t id, const Fault& fault) {
+  Server& server = servers_[index];
+  if (fault.kind != FaultKind::not_member) {
+    return false;
+  }
+  const bool has_epochs = options_.config.servers[index].kind != ServerEntry::Kind::etcd;
+  const auto least = pushes() ? kBetweenEpochs : kHurry;  // a login takes its time
+  if (runtime_.steady_now() - server.opened < least &&
+      (!has_epochs || (server.reconnected && !server.kept))) {
+    return false;
+  }
+  runtime_.post(alive_.only([this, index, opened = server.opened] {
+    if (index < servers_.size() && servers_[index].opened == opened) {
+      servers_[index].reconnected = true;
+      greet_anew(index, {});
+    }
+  }));
+  const auto at = std::ranges::lower_bound(server.pending, id, {}, &Pending::id);
+  if (!has_epochs || at == server.pending.end() || at->id != id) {
+    return false;
+  }
+  at->sent = false;
+  at->held_back = std::make_unique<Fault>(fault);
+  return true;
+}
+
+void Cluster::hold_back_sent(std::size_t index, const std::string& why) {
+  for (Pending& pending : servers_[index].pending) {
+    if (std::exchange(pending.sent, false)) {
+      pending.held_back = std::make_unique<Fault>(Fault{FaultKind::unreachable, why});
+    }
+  }
+}
+
+void Cluster::fail_held_back(std::size_t index) {
+  Server& server = servers_[index];
+  for (const Pending& pending : server.pending) {
+    if (pending.held_back) {
+      if (server.faults.size() < kFaultsMax) {
+        server.faults[pending.asker->name] = *pending.held_back;
+      }
+      fail_later(index, pending, *pending.held_back);
+    }
+  }
+  std::erase_if(server.pending,
+                [](const Pending& pending) { return pending.held_back != nullptr; });
+}
+
+void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) {
+  Server& server = servers_[index];
+  server.silent = 0;
+  if (const auto* fault = std::get_if<Fault>(&reply);
+      fault != nullptr && holds_back(index, id, *fault)) {
+    return;
+  }
+  const auto taken = take_pending(index, id);
+  if (!taken) {
+    return;
+  }
+  const Pending& pending = *taken;
+  const auto& [name, tell] = *pending.asker;
+  const auto* answer = std::get_if<Answer>(&reply);
+  if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
+    tell(index, pending.attempt,
+         Fault{
+             FaultKind::corrupt,
+             server.shown + ": its reply is for a different list of servers; run dex-lock doctor"});
+    return;
+  }
+  if (const auto* fault = std::get_if<Fault>(&reply)) {
+    if (server.faults.size() >= kFaultsMax && !server.faults.contains(name)) {
+      server.faults.erase(server.faults.begin());
+    }
+    server.faults[name] = *fault;
+  } else if (!pending.reads) {
+    server.faults.erase(name);
+  }
+  tell(index, pending.attempt, reply);
+}
+
+// What a fault means for a lock, the answer to its own heartbeat tells.
+void Cluster::on_noted(std::size_t index, std::uint64_t id, const Told& told) {
+  Server& server = servers_[index];
+  server.silent = 0;
+  const auto* fault = std::get_if<Fault>(&told);
+  server.refuses_many_beats |= fault != nullptr && fault->kind == FaultKind::refused;
+  if (const auto taken = take_pending(index, id)) {
+    const auto* noted = std::get_if<BeatsNoted>(&told);
+    taken->beats->on_noted(index, noted != nullptr ? *noted : BeatsNoted{});
+  }
+}
+
+void Cluster::fail_later(std::size_t index, const Pending& pending, Fault fault) {
+  runtime_.post(
+      alive_.only([index, asker = pending.asker, attempt = pending.attempt,
+                   fault = std::move(fault)] { asker->on_reply(index, attempt, fault); }));
+}
+
+void Cluster::fail_pending(std::size_t index, bool only_expired, const std::string& why) {
+  auto& pending = servers_[index].pending;
+  const auto now = runtime_.steady_now();
+  while (!pending.empty() && (!only_expired || pending.front().expires <= now)) {
+    fail_later(index, pending.front(), {FaultKind::unreachable, why});
+    pending.pop_front();
+  }
+}
+
+void Cluster::schedule_timer() {
+  auto soonest = complete_at_.value_or(Clock::time_point::max());
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    const Server& server = servers_[index];
+    if (!server.connected) {
+      soonest = std::min(soonest, server.opening ? server.greet_by : server.open_again);
+    }
+    if (server.opening && known_addresses_.size() > servers_.size() && !is_missing(index)) {
+      soonest = std::min(soonest, server.opened + kSlowConnection);
+    }
+    if (!server.pending.empty()) {
+      soonest = std::min(soonest, server.pending.front().expires);
+    }
+    if (is_left_behind(index)) {
+      soonest = std::min(soonest, server.opened + kLongestRetry);
+    }
+  }
+  if (soonest < timer_.expiry()) {  // Otherwise, the earlier expiry sets the timer again.
+    timer_.set(soonest);
+  }
+}
+
+void Cluster::on_timer() {
+  const auto now = runtime_.steady_now();
+  if (complete_at_ && *complete_at_ <= now) {
+    complete_change();
+  }
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    Server& server = servers_[index];
+    if (is_left_behind(index) && server.opened + kLongestRetry <= now) {
+      greet_anew(index, {});
+    }
+    if (!server.connected && !server.opening && server.open_again <= now) {
+      open(server);
+    } else if (server.opening && server.greet_by <= now) {
+      on_down(index,
+              Error{Errc::no_quorum,
+                    server.shown + ": connected, but received no response from a lock server" +
+                        server.link->instead_of_greeting()});
+    }
+    const auto expired = static_cast<std::uint32_t>(std::ranges::count_if(
+        server.pending,
+        [now](const auto& pending) { return pending.sent && pending.expires <= now; }));
+    fail_pending(index, true, server.shown + ": no answer in time");
+    server.silent += expired;
+    if (server.connected && server.silent >= kSilentMax) {
+      server.silent = 0;
+      on_down(index, Error{Errc::no_quorum, server.shown + ": not responding; reconnecting"});
+    }
+  }
+  search_addresses();
+  schedule_timer();
+}
+
+}  // namespace dexlock

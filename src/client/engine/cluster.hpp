@@ -1,0 +1,304 @@
+// The configured servers as one: connects to all at once, finds or forms their group, keeps what is
+// asked of a server until it may vote, gives every request a deadline, and connects again with
+// back-off.
+//
+// Invariants:  a server that is down, dark or hung delays nobody: each has its own queue and
+//              deadlines;
+//              only answers of active members of the group reach a reply handler as Answer;
+//              a request gets exactly one reply.
+// Threads:     the event loop's.
+#pragma once
+
+#include <chrono>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/config/client_context.hpp"
+#include "client/config/config.hpp"
+#include "client/engine/address_search.hpp"
+#include "client/engine/async_operation.hpp"
+#include "client/engine/connection_pool.hpp"
+#include "client/engine/link.hpp"
+#include "client/engine/runtime.hpp"
+#include "client/engine/single_address_check.hpp"
+#include "client/engine/subscribers.hpp"
+#include "register/assembly.hpp"
+#include "register/proposer.hpp"
+#include "system/alive.hpp"
+
+namespace dexlock {
+
+// Completes a membership change that another client has left unfinished, and then calls `done`.
+using ChangeCompleter = std::function<OperationHandle(Runtime& runtime, const Config& config,
+                                                      const Group& next, Runtime::Task done)>;
+
+struct ClusterOptions {
+  Config config;
+  std::optional<std::string> remembered_group;
+  StatePath etcd_file = {};              // see HostMemory
+  ConnectionPool* pool = nullptr;        // of connections over ssh; must outlive the cluster
+  bool forms_group = true;               // else it makes no stores either
+  ChangeCompleter complete_change = {};  // Without it, other clients have to complete a change.
+  std::chrono::milliseconds request_limit{5000};    // then the reply is Fault: unreachable
+  std::chrono::milliseconds greeting_limit{15000};  // from opening a link to its greeting
+  // What may wait for one server: a dark one must not cost memory without bound.
+  std::size_t pending_max = 32768;
+  // The configured list, if `config` has a later one. Its addresses are tried for missing members.
+  std::vector<ServerEntry> listed = {};
+  std::optional<Epoch> known_epoch = {};  // The epoch in which `config` got that later list.
+};
+
+// Returns the options that lead to the group which this host remembers for its configured list.
+[[nodiscard]] ClusterOptions cluster_options(const ClientContext& context);
+
+// Derives the ID of a group from its members, for Assembly.
+[[nodiscard]] std::string group_digest(std::string_view text);
+
+class Cluster {
+ public:
+  struct Handlers {
+    std::function<void()> on_ready;              // the group is known; once
+    std::function<void(const Error&)> on_fatal;  // the list of servers must not be used; once
+    std::function<void(std::size_t)> on_change;  // a server greeted, went down or got its vote
+  };
+
+  // What is known of one server, for people. Of the latest about one lock: not permitted is as good
+  // as down.
+  struct ServerView {
+    std::string shown;
+    std::optional<LinkGreeting> greeting;
+    std::optional<Error> down;
+    bool votes = false;
+    std::string fault;                // it answers, but could not do the latest change
+    std::string instead_of_greeting;  // as Link
+    SteadyTime failed_at{};           // The time at which `down` was last confirmed.
+  };
+
+  // Who works with the servers by their number.
+  class Follower : public Subscriber {
+   public:
+    // The group is in a later epoch, or its servers have other numbers. What was asked before is
+    // not answered any more, or as if nobody had been reached.
+    virtual void on_new_members() = 0;
+    // A member is now reached at another address. No server has changed its number.
+    virtual void on_new_address() {}
+  };
+
+  Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers);
+  ~Cluster();
+  Cluster(const Cluster&) = delete;
+  Cluster& operator=(const Cluster&) = delete;
+
+  void open();
+  // Nothing more will be asked: leaves the connections that work to the pool.
+  void hand_back_connections();
+  // No reply comes any more, not even of what was asked before.
+  void forget_requests();
+  // Skips the backoff of unreachable servers, but connects to each at most once a second.
+  void reconnect_now();
+  void enter(Follower& follower) { followers_.add(follower); }
+  void leave(Follower& follower) { followers_.remove(follower); }
+
+  // Who asks about one lock, and hears the replies to all of its requests.
+  struct Asker {
+    std::string name;
+    std::function<void(std::size_t index, AttemptId, const Reply&)> on_reply;
+  };
+  void request(std::shared_ptr<const Asker> asker, const Send& send);
+
+  // The heartbeats of many locks, as one request. `on_noted` hears which of them a server has
+  // noted; it has no marks if the server could not do it. `asker` hears if no answer has come.
+  struct ManyBeats {
+    std::string list;  // as in wire/brief_beats.hpp
+    std::function<void(std::size_t index, const BeatsNoted&)> on_noted;
+  };
+  void request(std::shared_ptr<const Asker> asker, std::size_t index,
+               std::shared_ptr<const ManyBeats> beats);
+  // All servers are native ones, and none has refused such a request.
+  [[nodiscard]] bool takes_many_beats() const;
+
+  // How long the holders of a lock have shown no life, by the clock of one server. No answer comes
+  // from one that is down or hangs.
+  void ask_quiet(std::size_t index, const std::string& name, Link::ToldHandler handler);
+
+  // Tells of changes of the lock that may concern `client`, from servers that push, also after they
+  // were away; until unwatch().
+  using NewsHandler = std::function<void(std::size_t index, const Answer&)>;
+  void watch(const std::string& name, const ClientId& client, NewsHandler handler);
+  void unwatch(const std::string& name, const ClientId& client);
+
+  [[nodiscard]] Runtime& runtime() const { return runtime_; }
+  // Returns the ID of the group, if this host has used it before.
+  [[nodiscard]] const std::optional<std::string>& remembered_group() const {
+    return options_.remembered_group;
+  }
+  // Returns true if Handlers::on_ready has been called, and the group is still known.
+  [[nodiscard]] bool has_reported_group() const { return told_ready_ && group(); }
+  [[nodiscard]] std::size_t size() const { return servers_.size(); }
+  [[nodiscard]] const Assembly& assembly() const { return assembly_; }
+  [[nodiscard]] const std::optional<Group>& group() const { return assembly_.group(); }
+  // The group has other members than were listed.
+  [[nodiscard]] bool has_moved() const { return has_moved_; }
+  [[nodiscard]] ReachedGroup reached() const;  // Requires that the group is known.
+  // Returns true while a server that has not answered yet could still name other members.
+  [[nodiscard]] bool may_learn_of_members() const;
+  [[nodiscard]] ServerView view(std::size_t index, const std::string& name) const;
+  // How it greeted, if it is connected or was.
+  [[nodiscard]] const std::optional<LinkGreeting>& greeting(std::size_t index) const {
+    return servers_.at(index).greeting;
+  }
+  // True where the number of holders of one lock is bounded by the length of a file name.
+  [[nodiscard]] bool has_files_store() const;
+  [[nodiscard]] bool is_local() const;  // stores in this process alone
+  [[nodiscard]] bool pushes() const;    // all servers tell of changes
+  [[nodiscard]] bool all_up() const;    // as far as is known
+  [[nodiscard]] bool fast_ballots() const { return options_.config.fast_ballots; }
+  [[nodiscard]] std::size_t pending_max() const { return options_.pending_max; }
+  // Stands for all that was asked so far; and whether a majority has none of that left to answer.
+  [[nodiscard]] std::uint64_t asked() const { return next_id_; }
+  [[nodiscard]] bool has_answered(std::uint64_t asked) const;
+  // A server that is not known to be down has a request to answer.
+  [[nodiscard]] bool awaits_answers() const;
+  // Everything has answered or failed at least once, and no step of forming is under way.
+  [[nodiscard]] bool settled() const;
+
+ private:
+  using Clock = std::chrono::steady_clock;  // for waiting only; leases never depend on it
+
+  // After this long without a handshake, the other known addresses are tried as well.
+  static constexpr std::chrono::seconds kSlowConnection{1};
+
+  struct Pending {
+    std::shared_ptr<const Asker> asker;
+    AttemptId attempt = 0;
+    bool reads = false;
+    std::unique_ptr<Request> request;        // if it cannot be sent at once
+    std::shared_ptr<const ManyBeats> beats;  // instead of the above
+    std::uint64_t id = 0;
+    Clock::time_point expires;
+    bool sent = false;
+    // Set if the connection that carried the request has ended. The fault is held back until it is
+    // known whether the group has changed, because the caller then retries instead of giving up.
+    std::unique_ptr<Fault> held_back;
+  };
+  struct Watched {
+    NewsHandler handler;
+    std::vector<bool> asked;  // of each server, on its present connection
+  };
+  struct Server {
+    std::string shown;
+    std::unique_ptr<Link> link;
+    bool opening = false;
+    bool connected = false;
+    bool refuses_many_beats = false;  // an older version
+    std::optional<LinkGreeting> greeting;
+    std::optional<Error> down;
+    std::map<std::string, Fault> faults;  // by lock: why it could not do the latest change
+    std::deque<Pending> pending;          // by id, which is the order in which they expire
+    std::uint32_t failures = 0;           // in a row
+    std::uint32_t silent = 0;             // requests in a row that got no answer in time
+    Clock::time_point failed_at{};
+    Clock::time_point opened{};
+    Clock::time_point open_again{};
+    Clock::time_point greet_by{};
+    std::size_t group_steps = 0;  // under way
+    bool kept = false;            // The connection is from the pool, so its greeting may be old.
+    bool reconnected = false;     // It has been reconnected because it refused the epoch.
+    std::string member;           // The store that has this number in the current epoch, if known.
+    std::optional<ServerEntry> replacement;  // Used if the current attempt to connect fails.
+  };
+  // Shows whether a link has taken its connection from the pool.
+  struct WatchedPool final : ConnectionPool {
+    std::optional<KeptConnection> take(const std::string& key) override;
+    void keep(const std::string& key, KeptConnection connection) override;
+    ConnectionPool* pool = nullptr;
+    bool taken = false;
+  };
+
+  void make_links();
+  [[nodiscard]] std::unique_ptr<Link> make_link(std::size_t index);
+  void disconnect(std::size_t index);
+  void on_link_down(std::size_t index, Error why);
+  [[nodiscard]] bool is_outdated(std::size_t index, const ServerIdentity& identity) const;
+  void check_address(std::vector<GroupStep> proposals);
+  [[nodiscard]] bool holds_back(std::size_t index, std::uint64_t id, const Fault& fault);
+  void hold_back_sent(std::size_t index, const std::string& why);
+  void fail_held_back(std::size_t index);
+
+  // These are in cluster_addresses.cpp.
+  void add_known_addresses(const std::vector<ServerEntry>& entries);
+  void search_addresses();
+  [[nodiscard]] bool is_missing(std::size_t index) const;
+  [[nodiscard]] bool may_be_replaced(std::size_t index) const;
+  [[nodiscard]] bool is_reached_elsewhere(std::size_t index, const std::string& incarnation) const;
+  [[nodiscard]] std::optional<std::size_t> place_for(const ServerIdentity& found) const;
+  void on_found(const ServerEntry& entry, const ServerIdentity& found, Clock::duration took);
+  void replace_address(std::size_t index, ServerEntry entry);
+  void on_search_settled();
+
+  void on_greeting(std::size_t index, const LinkGreeting& greeting);
+  void on_down(std::size_t index, Error why);
+  void take_steps(std::vector<GroupStep> steps);
+  using LockAndClient = std::pair<std::string, ClientId>;
+
+  void open(Server& server);
+  void greet_anew(std::size_t index, std::chrono::milliseconds pause);
+  void follow_group();
+  void move_to(const Group& group);
+  void tell_epoch(bool moved);
+  void complete_change();
+  void on_completion_ended();
+  [[nodiscard]] bool has_majority() const;
+  // It greeted in an earlier epoch than the others, or is no member of theirs.
+  [[nodiscard]] bool is_left_behind(std::size_t index) const;
+  [[nodiscard]] bool takes_requests(std::size_t index) const;
+  void enqueue(std::size_t index, Pending&& asked, const Request* request);
+  void flush(std::size_t index);
+  void send(std::size_t index, Pending& pending, const Request* request);
+  void send(std::size_t index, const LockAndClient& key, Watched& watched);
+  [[nodiscard]] Where place(std::size_t index) const;
+  // Nothing: its deadline has passed, and it was told as unknown already.
+  [[nodiscard]] std::optional<Pending> take_pending(std::size_t index, std::uint64_t id);
+  void on_reply(std::size_t index, std::uint64_t id, const Reply& reply);
+  void on_noted(std::size_t index, std::uint64_t id, const Told& told);
+  void fail_later(std::size_t index, const Pending& pending, Fault fault);
+  void fail_pending(std::size_t index, bool only_expired, const std::string& why);
+  void schedule_timer();
+  void on_timer();
+  void check();
+
+  Runtime& runtime_;
+  ClusterOptions options_;
+  Handlers handlers_;
+  Assembly assembly_;
+  WatchedPool pool_;
+  std::vector<Server> servers_;
+  std::vector<ServerEntry> known_addresses_;  // Includes those of servers_.
+  AddressSearch search_;
+  std::unique_ptr<Link> former_link_;
+  std::unique_ptr<SingleAddressCheck> address_check_;
+  bool address_checked_ = false;
+  bool has_replaced_addresses_ = false;
+  bool formed_ = false;
+  std::map<LockAndClient, Watched> watched_;
+  Subscribers<Follower> followers_;
+  Epoch epoch_{0};  // of which the followers know; 0: none yet
+  bool moves_ = false;
+  bool has_moved_ = false;
+  std::optional<Clock::time_point> complete_at_;  // what somebody seems to have left half-way
+  OperationHandle completer_;                     // Set while an attempt to complete it is running.
+  std::uint32_t completions_ = 0;                 // The attempts for the current change.
+  Timer timer_;
+  std::uint64_t next_id_ = 1;
+  bool told_ready_ = false;
+  bool told_fatal_ = false;
+  Alive alive_;  // last: it ends first
+};
+
+}  // namespace dexlock

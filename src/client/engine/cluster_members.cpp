@@ -1,0 +1,131 @@
+// How a cluster follows its group to other members, and completes a change that was left half-way.
+#include <algorithm>
+#include <utility>
+
+#include "client/engine/cluster.hpp"
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+// So long, and up to so much more, others may take to complete a change of the members.
+constexpr std::chrono::milliseconds kChangePatience{1500};
+constexpr std::uint32_t kChangeSpread = 1500;
+constexpr std::uint32_t kChangeDoublings = 3;  // The pause doubles after each failed attempt.
+
+}  // namespace
+
+// For what a server says of itself by now.
+void Cluster::greet_anew(std::size_t index, std::chrono::milliseconds pause) {
+  Server& server = servers_[index];
+  disconnect(index);
+  server.open_again = runtime_.steady_now() + pause;
+  hold_back_sent(index, server.shown + ": its group is being reconfigured");
+  schedule_timer();
+}
+
+// The group may have gone on to other members, and other epochs. Whoever brings it there may have
+// been killed, or be slow: then this client does the same.
+void Cluster::follow_group() {
+  if (!assembly_.half_entered() || !options_.complete_change || has_majority()) {
+    complete_at_.reset();
+    completions_ = 0;
+  } else if (!complete_at_ && !completer_) {
+    complete_at_ = runtime_.steady_now() +
+                   kChangePatience * (1U << std::min(completions_, kChangeDoublings)) +
+                   std::chrono::milliseconds(runtime_.random_number() % kChangeSpread);
+  }
+  if (const auto there = assembly_.moved_to(); there && !std::exchange(moves_, true)) {
+    runtime_.post(alive_.only([this, there = *there] { move_to(there); }));
+  } else if (!moves_) {
+    tell_epoch(false);
+  }
+  search_addresses();
+  schedule_timer();
+}
+
+ReachedGroup Cluster::reached() const {
+  ReachedGroup found{.group = *group(), .moved = has_moved_, .formed = formed_};
+  if (has_moved_) {
+    found.group.addresses = shown_names(options_.config);
+  }
+  return found;
+}
+
+bool Cluster::may_learn_of_members() const {
+  return !group() && std::ranges::any_of(servers_, [](const Server& server) {
+    return !server.greeting && !server.down;
+  });
+}
+
+bool Cluster::has_majority() const {
+  std::size_t votes = 0;
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    votes += assembly_.votes(index) ? 1U : 0U;
+  }
+  return votes >= majority(servers_.size());
+}
+
+bool Cluster::is_left_behind(std::size_t index) const {
+  return servers_[index].connected && group() && group()->epoch.value > 1 &&
+         !assembly_.votes(index);
+}
+
+// An attempt can take minutes. The next one is only scheduled when it has ended.
+void Cluster::complete_change() {
+  complete_at_.reset();
+  const auto next = assembly_.half_entered();
+  if (!next) {
+    return;
+  }
+  ++completions_;
+  // The servers show whether the attempt has succeeded.
+  completer_ =
+      options_.complete_change(runtime_, options_.config, *next, [this] { on_completion_ended(); });
+}
+
+void Cluster::on_completion_ended() {
+  completer_.reset();
+  reconnect_now();
+  follow_group();
+}
+
+void Cluster::move_to(const Group& group) {
+  moves_ = false;
+  has_moved_ = true;
+  auto entries = parse_server_entries(group.addresses);
+  if (!entries) {
+    told_fatal_ = true;
+    handlers_.on_fatal(entries.error());
+    return;
+  }
+  options_.config.servers = std::move(*entries);
+  assembly_ = Assembly(group, group_digest);
+  make_links();
+  for (auto& [_, watched] : watched_) {
+    watched.asked.assign(servers_.size(), false);
+  }
+  tell_epoch(true);
+  check();
+  open();
+}
+
+void Cluster::tell_epoch(bool moved) {
+  const Epoch before = std::exchange(epoch_, group() ? group()->epoch : epoch_);
+  if (!moved && (before == epoch_ || before.value == 0)) {
+    return;
+  }
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    servers_[index].pending.clear();
+    servers_[index].member.clear();
+    servers_[index].reconnected = false;
+    if (servers_[index].connected && !assembly_.votes(index)) {
+      greet_anew(index, {});  // it greeted in an earlier epoch, and is asked nothing there
+    } else if (!servers_[index].connected && !servers_[index].opening) {
+      servers_[index].open_again = runtime_.steady_now();  // it may have begun this one meanwhile
+    }
+  }
+  followers_.notify_all([](Follower& follower) { follower.on_new_members(); });
+}
+
+}  // namespace dexlock

@@ -1,0 +1,280 @@
+#include "client/engine/lock_driver.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include "lease/timing.hpp"
+#include "lock/invariant.hpp"
+#include "store/files/shell_acceptor.hpp"
+
+namespace dexlock {
+namespace {
+
+// A waiter on local stores only may look often: a look is a memory read. Elsewhere it is a message,
+// and where all servers push it is needed for what is not told only: that a holder is dead.
+constexpr std::chrono::milliseconds kLocalPoll{20};
+constexpr std::chrono::milliseconds kRemotePoll{100};
+constexpr std::chrono::milliseconds kPushedPoll{500};
+
+// It tells by its revision that it was set back, and counts the tokens of a record that is made
+// anew from there.
+bool is_etcd(const Cluster& cluster) {
+  const auto& greeting = cluster.greeting(0);
+  return greeting && greeting->format == "etcd";
+}
+
+// The count alone does not tell: in etcd it begins at the revision.
+bool shows_second_grant(const std::optional<State>& state) {
+  return state && record_of(*state).count > 1 && record_of(*state).last;
+}
+
+SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options) {
+  INVARIANT(cluster.group().has_value());
+  constexpr std::uint64_t kThirtyBits = (std::uint64_t{1} << 30U) - 1;
+  std::array<std::uint64_t, 3> drawn{};
+  cluster.runtime().random_bytes(std::as_writable_bytes(std::span(drawn)));
+  SessionSetup setup{
+      .servers = cluster.size(),
+      .epoch = cluster.group()->epoch,
+      .group = cluster.group()->id,
+      .proposer = {static_cast<std::uint32_t>(drawn[0] & kThirtyBits),
+                   static_cast<std::uint32_t>(drawn[1] & kThirtyBits)},
+      .claim = options.claim,
+      .terms = options.terms,
+      .who = options.who,
+      .seed = drawn[2],
+      .sticky_promises = options.sticky_promises,
+      .fast_ballots = cluster.fast_ballots(),
+      .fences = options.fences,
+      .job = options.job,
+      .waiting_max = options.waiting_max,
+      .listens = options.listens,
+      .replaceable = options.replaceable,
+  };
+  if (cluster.has_files_store()) {
+    setup.holders_max = kFilesHoldersMax;
+  } else {
+    setup.queues = options.queues;
+    setup.step = options.step;
+    setup.poll_max = cluster.is_local() ? kLocalPoll : cluster.pushes() ? kPushedPoll : kRemotePoll;
+  }
+  if (const auto& seen = options.seen; seen && seen->group == setup.group && !is_etcd(cluster)) {
+    setup.known_token = seen->token.token;
+    // A fast ballot would count the tokens up until they pass for new ones.
+    setup.fast_ballots = setup.fast_ballots && !seen->token.forgotten;
+  }
+  return setup;
+}
+
+}  // namespace
+
+LockDriver::LockDriver(Cluster& cluster, const LockDriverOptions& options, Handlers handlers)
+    : cluster_(cluster),
+      name_(options.name),
+      client_(options.claim.client),
+      remembered_(options.seen),
+      listens_(options.listens),
+      handlers_(std::move(handlers)),
+      session_(setup_for(cluster, options)),
+      timer_(cluster.runtime(), [this] { on_timer(); }) {
+  if (remembered_ && remembered_->group != cluster.group()->id) {
+    remembered_.reset();
+  }
+  if (remembered_) {
+    if (cluster.group()->epoch == Epoch{1}) {  // the rounds of each epoch begin anew
+      session_.start_above(remembered_->round);
+    }
+    for (const TicketSighting& ticket : remembered_->tickets) {
+      session_.recall(ticket);
+    }
+  }
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    recall(server);
+  }
+  ask_anew();
+  cluster_.enter(*this);
+}
+
+LockDriver::~LockDriver() {
+  cluster_.leave(*this);
+  cluster_.unwatch(name_, client_);
+}
+
+void LockDriver::ask_anew() {
+  asker_ = std::make_shared<const Cluster::Asker>(
+      name_, alive_.only([this](std::size_t server, AttemptId attempt, const Reply& reply) {
+        carry_out(session_.on_reply(server, attempt, reply, now_()));
+      }));
+}
+
+void LockDriver::on_new_members() {
+  alive_.forget();
+  ask_anew();
+  carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, now_()));
+}
+
+void LockDriver::acquire(Patience patience) {
+  wants_news_ = listens_ || patience == Patience::wait;
+  carry_out(session_.acquire(patience, now_(), cluster_.all_up()));
+}
+
+void LockDriver::release() {
+  wants_news_ = false;
+  carry_out(session_.release(now_()));
+}
+
+void LockDriver::finish() {
+  wants_news_ = false;
+  const auto since_1970 = cluster_.runtime().wall_now().time_since_epoch();
+  const auto at = std::chrono::duration_cast<std::chrono::milliseconds>(since_1970).count();
+  carry_out(session_.finish(static_cast<std::uint64_t>(at), now_()));
+}
+
+// Most locks are free, so only who has to wait or listens asks to be told of changes. The servers
+// answer with how the lock is now: nothing is missed in between.
+void LockDriver::watch() {
+  if (std::exchange(wants_news_, false)) {
+    cluster_.watch(name_, client_, [this](std::size_t server, const Answer& news) {
+      carry_out(session_.on_news(server, news, now_()));
+    });
+  }
+}
+
+void LockDriver::recall(std::size_t server) {
+  const auto& greeting = cluster_.greeting(server);
+  if (!remembered_ || !greeting) {
+    return;
+  }
+  for (const auto& [grant, incarnation, sighting] : remembered_->sights) {
+    if (incarnation == greeting->identity.incarnation) {
+      session_.recall(grant, server, sighting);
+    }
+  }
+  for (const auto& [incarnation, sight] : remembered_->earliest) {
+    if (incarnation == greeting->identity.incarnation) {
+      session_.recall(server, sight);
+    }
+  }
+}
+
+bool LockDriver::awaits_witness(const Record& record) const {
+  std::vector<std::string> greeted;
+  std::vector<std::size_t> awaited;
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    if (const auto& greeting = cluster_.greeting(server)) {
+      greeted.push_back(greeting->identity.incarnation);
+    } else if (!cluster_.view(server, name_).down) {
+      awaited.push_back(server);
+    }
+  }
+  const auto is_dead = [&](const Holder& holder) {
+    const auto known = session_.observers().find(GrantId{holder.token, holder.op});
+    if (known == session_.observers().end()) {
+      return false;
+    }
+    Observer observer = known->second;
+    auto next = awaited.begin();  // which of them is which does not matter here
+    for (const auto& [grant, incarnation, sighting] : remembered_->sights) {
+      if (next != awaited.end() && grant == known->first &&
+          std::ranges::find(greeted, incarnation) == greeted.end()) {
+        observer.recall(*next++, sighting);
+      }
+    }
+    const Nanoseconds whole = observation_time(holder.terms, true, kDriftPpm);
+    return observer.ready({.claimed = whole, .unclaimed = whole}, now_()).has_value();
+  };
+  return remembered_ && !awaited.empty() && std::ranges::any_of(record.holders, is_dead);
+}
+
+SeenLock LockDriver::seen() const {
+  SeenLock seen{.group = cluster_.group()->id,
+                .round = session_.round_seen(),
+                .sights = {},
+                .tickets = session_.tickets_seen()};
+  const FencingToken shown = is_etcd(cluster_) ? FencingToken{} : session_.highest_token();
+  seen.token = {.group = seen.group, .token = shown};
+  if (remembered_ && remembered_->token.token > shown) {
+    seen.token = remembered_->token;
+    seen.token.forgotten = seen.token.forgotten || set_back_;
+  }
+  std::vector<IdText> greeted;
+  greeted.reserve(cluster_.size());
+  seen.earliest.reserve(cluster_.size());
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    const auto& greeting = cluster_.greeting(server);
+    if (!greeting) {
+      continue;
+    }
+    greeted.emplace_back(greeting->identity.incarnation);
+    if (const auto& sight = session_.earliest_sights()[server]) {
+      seen.earliest.push_back({greeted.back(), *sight});
+    }
+    for (const auto& [grant, observer] : session_.observers()) {
+      if (const auto& sighting = observer.sightings()[server]) {
+        seen.sights.push_back({grant, greeted.back(), *sighting});
+      }
+    }
+  }
+  if (remembered_) {  // of servers that did not greet this time nothing new is known
+    const auto is_silent = [&](const auto& known) {
+      return std::ranges::find(greeted, IdText(known.incarnation)) == greeted.end();
+    };
+    std::ranges::copy_if(remembered_->earliest, std::back_inserter(seen.earliest), is_silent);
+    std::ranges::copy_if(remembered_->sights, std::back_inserter(seen.sights),
+                         [&](const auto& sight) {
+                           return session_.observers().contains(sight.grant) && is_silent(sight);
+                         });
+  }
+  seen.first_use = seen.sights.empty() && seen.tickets.empty() &&
+                   std::ranges::none_of(session_.states(), shows_second_grant);
+  return seen;
+}
+
+void LockDriver::carry_out(const SessionOutput& output) {
+  if (output.save && handlers_.save) {
+    if (const auto saved = handlers_.save(session_.saved()); !saved) {
+      handlers_.on_save_failed(saved.error());
+      return;
+    }
+  }
+  for (const Send& send : output.sends) {
+    cluster_.request(asker_, send);
+  }
+  schedule_timer();
+  for (const auto alive = alive_.watch(); const Event& event : output.events) {
+    const auto* closed = std::get_if<Closed>(&event);
+    set_back_ = set_back_ || (closed != nullptr && closed->declined == Declined::set_back);
+    if (std::holds_alternative<Granted>(event) && !listens_) {
+      wants_news_ = false;
+    } else {
+      watch();
+    }
+    handlers_.on_event(event);  // may end this driver
+    if (!*alive) {
+      return;
+    }
+  }
+}
+
+void LockDriver::schedule_timer() {
+  const auto at = session_.wake_at();
+  if (!at) {
+    timer_.cancel();
+    return;
+  }
+  // The timer's clock stands still in suspend: whoever relies on a lease reads the clock before
+  // acting.
+  const Nanoseconds left = std::max(*at - now_().boot, Nanoseconds(0));
+  timer_.set(cluster_.runtime().steady_now() + left);
+}
+
+void LockDriver::on_timer() {
+  watch();
+  carry_out(session_.on_wake(now_()));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,99 @@
+// Drives one session over the cluster: reads the clock, saves, sends, wakes, and passes events on.
+//
+// Invariants:  what a session wants saved is saved before what it wants sent leaves; if it cannot
+//              be saved, nothing is sent.
+// Threads:     the event loop's.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "client/engine/cluster.hpp"
+#include "client/engine/timer.hpp"
+#include "client/host/host_memory.hpp"
+#include "session/session.hpp"
+#include "system/alive.hpp"
+
+namespace dexlock {
+
+struct LockDriverOptions {
+  std::string name;
+  Claim claim;
+  Terms terms;
+  std::string who;
+  bool sticky_promises = true;
+  bool queues = true;  // where the servers can
+  bool fences = false;
+  Nanoseconds step{};            // as SessionSetup
+  std::optional<SeenLock> seen;  // what this host saw before
+  std::string job{};             // as SessionSetup, as the next
+  std::optional<std::size_t> waiting_max{};
+  bool listens = false;
+  bool replaceable = false;
+};
+
+class LockDriver final : private Cluster::Follower {
+ public:
+  struct Handlers {
+    std::function<void(const Event&)> on_event;
+    std::function<Result<void>(const Saved&)> save;  // may be empty
+    std::function<void(const Error&)> on_save_failed;
+  };
+
+  // Requires: the cluster's group is known.
+  LockDriver(Cluster& cluster, const LockDriverOptions& options, Handlers handlers);
+  ~LockDriver() override;
+
+  [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] const ClientId& client() const { return client_; }
+  void resume(const Saved& saved) { session_.resume(saved); }
+  void acquire(Patience patience);
+  void renew() { carry_out(session_.renew(now_())); }
+  void store(std::string text) { carry_out(session_.store(std::move(text), now_())); }
+  void mark_fenced(FencingToken departed) { carry_out(session_.mark_fenced(departed, now_())); }
+  void answer(std::string text) { carry_out(session_.answer(std::move(text), now_())); }
+  void set_waiting_max(std::optional<std::size_t> limit) { session_.set_waiting_max(limit); }
+  void release();
+  void finish();  // as Session::finish()
+  void hand_over(std::optional<ClientId> heir) {
+    carry_out(session_.hand_over(std::move(heir), now_()));
+  }
+  void view() { carry_out(session_.view(now_())); }
+  void amend(Amendment amendment) { carry_out(session_.amend(std::move(amendment), now_())); }
+
+  // To be called when a server has greeted: only now is it known which one it is.
+  void recall(std::size_t server);
+
+  // By what was seen earlier a holder is dead, if servers agree that have not greeted yet.
+  [[nodiscard]] bool awaits_witness(const Record& record) const;
+
+  [[nodiscard]] const Session& session() const { return session_; }
+  [[nodiscard]] SeenLock seen() const;
+
+ private:
+  friend class JointRenewal;
+
+  void ask_anew();
+  void on_new_members() override;
+  [[nodiscard]] Instant now_() const { return cluster_.runtime().now(); }
+  void carry_out(const SessionOutput& output);
+  void watch();
+  void schedule_timer();
+  void on_timer();
+
+  Cluster& cluster_;
+  std::string name_;
+  ClientId client_;
+  std::optional<SeenLock> remembered_;
+  bool set_back_ = false;    // the servers know less than was remembered
+  bool wants_news_ = false;  // as soon as it has to wait
+  bool listens_;             // and while it holds the lock
+  Handlers handlers_;
+  Session session_;
+  std::shared_ptr<const Cluster::Asker> asker_;  // of the present members
+  Timer timer_;
+  Alive alive_;  // last: it ends first
+};
+
+}  // namespace dexlock

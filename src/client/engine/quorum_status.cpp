@@ -1,0 +1,109 @@
+#include "client/engine/quorum_status.hpp"
+
+#include <utility>
+
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+struct ServerProblems {
+  std::string lines;  // Each starts with " | ".
+  std::size_t count = 0;
+  std::size_t down = 0;
+  std::size_t misconfigured = 0;
+  std::size_t faulty = 0;  // These respond, but cannot change the lock.
+  bool denied = false;
+};
+
+ServerProblems server_problems(const Cluster& cluster, const std::string& name,
+                               const Session* session) {
+  ServerProblems found;
+  for (std::size_t server = 0; server < cluster.size(); ++server) {
+    const auto view = cluster.view(server, name);
+    if (view.down) {
+      found.lines += " | " + view.down->text;
+      ++found.down;
+      found.misconfigured += must_correct(view.down->code) ? 1U : 0U;
+      found.denied = found.denied || view.down->code == Errc::not_permitted;
+    } else if (view.greeting && !view.fault.empty()) {
+      found.lines += " | " + view.fault;
+      ++found.faulty;
+    } else if (!view.greeting || (session != nullptr && !session->states()[server])) {
+      found.lines += " | " + view.shown + ": no answer yet" + view.instead_of_greeting;
+    } else {
+      continue;
+    }
+    ++found.count;
+  }
+  return found;
+}
+
+}  // namespace
+
+bool is_quorum_hopeless(const Cluster& cluster, const std::string& name, SteadyTime since) {
+  if (cluster.may_learn_of_members()) {
+    return false;
+  }
+  std::size_t down = 0;
+  for (std::size_t server = 0; server < cluster.size(); ++server) {
+    const auto view = cluster.view(server, name);
+    down += view.down && view.failed_at >= since ? 1U : 0U;
+  }
+  // Forming a group takes all servers.
+  return cluster.size() - down < majority(cluster.size()) ||
+         !cluster.assembly().lost_majority().empty() ||
+         (!cluster.group() && cluster.settled() && down > 0);
+}
+
+bool has_never_formed(const Cluster& cluster, const std::string& name) {
+  return cluster.settled() && !cluster.group() && cluster.assembly().fatal_problem() == nullptr &&
+         server_problems(cluster, name, nullptr).down == 0;
+}
+
+Error explain_no_quorum(const Cluster& cluster, const std::string& name, const Session* session) {
+  if (std::string lost = cluster.assembly().lost_majority(); !lost.empty()) {
+    return Error{Errc::no_quorum, std::move(lost)};
+  }
+  ServerProblems found = server_problems(cluster, name, session);
+  const std::size_t needed = majority(cluster.size());
+  // Trying again is useless if a majority has refused, or if nothing else is wrong.
+  const bool useless = (found.count > 0 && found.misconfigured == found.count) ||
+                       cluster.size() - found.misconfigured < needed;
+  const Errc refusal = found.denied ? Errc::not_permitted : Errc::bad_config;
+  const Errc code = useless ? refusal : Errc::no_quorum;
+  if (!cluster.group() && !cluster.remembered_group()) {
+    return Error{code, found.count == 0 ? cluster.assembly().waiting_for()
+                                        : "some lock servers are unavailable" + found.lines};
+  }
+  const auto& without_vote = cluster.assembly().problems();
+  for (const AssemblyProblem& problem : without_vote) {
+    found.lines += " | " + problem.text;
+  }
+  const bool all_usable = found.faulty == 0 && without_vote.empty();
+  const char* const state = !all_usable      ? "are available"
+                            : found.down > 0 ? "are reachable"
+                                             : "have answered";
+  return Error{code, std::string("too few lock servers ") + state + " (" + std::to_string(needed) +
+                         " of " + std::to_string(cluster.size()) + " needed)" + found.lines};
+}
+
+std::vector<std::string> describe_servers(const Cluster& cluster, const std::string& name) {
+  std::vector<std::string> lines;
+  for (std::size_t server = 0; server < cluster.size(); ++server) {
+    const auto view = cluster.view(server, name);
+    if (view.down) {
+      lines.push_back(view.down->text);
+    } else if (view.greeting) {
+      lines.push_back(view.shown + ": " + view.greeting->format + " store in " +
+                      view.greeting->directory + ", sync " + view.greeting->sync +
+                      (view.votes ? "" : ", no vote"));
+    }
+  }
+  for (const AssemblyProblem& problem : cluster.assembly().problems()) {
+    lines.push_back(problem.text);
+  }
+  return lines;
+}
+
+}  // namespace dexlock

@@ -1,0 +1,32 @@
+// Decides whether a cluster can still reach a quorum for a lock, and explains why it cannot. Every
+// operation on a lock reports an outage in these words.
+//
+// Threads: the event loop's.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/engine/cluster.hpp"
+#include "session/session.hpp"
+
+namespace dexlock {
+
+// Returns true if no majority can be reached without connecting again. Failures before `since` do
+// not count, because those servers may be back.
+[[nodiscard]] bool is_quorum_hopeless(const Cluster& cluster, const std::string& name,
+                                      SteadyTime since = {});
+
+// Returns true if all servers respond and have never formed a group, so no lock has been used.
+[[nodiscard]] bool has_never_formed(const Cluster& cluster, const std::string& name);
+
+// Names each server that does not take part, and its problem. The code is no_quorum unless the user
+// has to correct something. With a session, servers that have never answered it are named too.
+[[nodiscard]] Error explain_no_quorum(const Cluster& cluster, const std::string& name,
+                                      const Session* session = nullptr);
+
+// Returns one line about each server, for verbose output.
+[[nodiscard]] std::vector<std::string> describe_servers(const Cluster& cluster,
+                                                        const std::string& name);
+
+}  // namespace dexlock

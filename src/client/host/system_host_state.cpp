@@ -1,0 +1,204 @@
+// The host state on this machine's file system.
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <system_error>
+
+#include "client/host/holder_marks.hpp"
+#include "client/host/host_state.hpp"
+#include "store/machine.hpp"
+#include "system/of_this_process.hpp"
+#include "system/small_file.hpp"
+#include "system/unique_fd.hpp"
+
+namespace dexlock {
+namespace {
+
+namespace fs = std::filesystem;
+
+// A child process may be in another time namespace, so each process reads this for itself.
+struct BootAndTimeNamespace {
+  const std::string text = [] {
+    std::error_code error;
+    const fs::path space = fs::read_symlink("/proc/self/ns/time", error);
+    return machine_boot_id() + ' ' + (error ? std::string("-") : space.string());
+  }();
+};
+
+Error state_write_error(const fs::path& path, int error) {
+  return Error{Errc::io, "cannot write the state file " + path.string() + ": " +
+                             std::strerror(error) + "; free disk space or set DEXLOCK_STATE"};
+}
+
+bool write_all(int fd, std::string_view text) {
+  while (!text.empty()) {
+    const ssize_t written = ::write(fd, text.data(), text.size());
+    if (written < 0 && errno != EINTR) {
+      return false;
+    }
+    text.remove_prefix(written < 0 ? 0 : static_cast<std::size_t>(written));
+  }
+  return true;
+}
+
+// As rename(2): whoever reads finds the one or the other. A file that is replaced by that is
+// flushed by ext4, which takes longer than all the rest; one that is exchanged is not, and need not
+// be: what it says is of this boot.
+bool put_in_place(const fs::path& made, const fs::path& path) {
+#ifdef __GLIBC__
+  const int exchanged =
+      ::renameat2(AT_FDCWD, made.c_str(), AT_FDCWD, path.c_str(), RENAME_EXCHANGE);
+#else  // it may have no name for that
+  const long exchanged =
+      ::syscall(SYS_renameat2, AT_FDCWD, made.c_str(), AT_FDCWD, path.c_str(), RENAME_EXCHANGE);
+#endif
+  if (exchanged == 0) {
+    ::unlink(made.c_str());
+    return true;
+  }
+  return ::rename(made.c_str(), path.c_str()) == 0;
+}
+
+fs::path temporary_beside(const fs::path& file) { return file.string() + ".tmp" + random_hex(6); }
+
+Result<void> replace_unsynced(const fs::path& file, std::string_view text) {
+  const fs::path temporary = temporary_beside(file);
+  const auto create = [&] {
+    return ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  };
+  int fd = create();
+  if (fd < 0 && errno == ENOENT) {
+    std::error_code ignored;
+    fs::create_directories(file.parent_path(), ignored);
+    fd = create();
+  }
+  if (fd < 0) {
+    return std::unexpected(state_write_error(file, errno));
+  }
+  const bool written = write_all(fd, text);
+  const int write_error = errno;
+  const bool closed = ::close(fd) == 0;
+  if (!written || !closed || !put_in_place(temporary, file)) {
+    const int error = written ? errno : write_error;
+    ::unlink(temporary.c_str());
+    return std::unexpected(state_write_error(file, error));
+  }
+  return {};
+}
+
+Result<void> replace_synced(const fs::path& file, std::string_view text) {
+  std::error_code ignored;
+  fs::create_directories(file.parent_path(), ignored);
+  const fs::path temporary = temporary_beside(file);
+  auto done = write_synced(temporary, text);
+  if (done && std::rename(temporary.c_str(), file.c_str()) != 0) {
+    done = std::unexpected(os_error(file, "cannot write it", errno));
+  }
+  if (!done) {
+    fs::remove(temporary, ignored);
+  }
+  return done;
+}
+
+UniqueFd open_regular(const fs::path& file, int flags) {
+  UniqueFd fd(::open(file.c_str(), flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, S_IRUSR | S_IWUSR));
+  struct stat facts {};
+  const bool regular = ::fstat(fd.get(), &facts) == 0 && S_ISREG(facts.st_mode);
+  return regular ? std::move(fd) : UniqueFd();
+}
+
+std::optional<std::string> read_exactly(const UniqueFd& fd, std::uint64_t offset,
+                                        std::size_t size) {
+  std::string bytes(size, '\0');
+  const ssize_t got = ::pread(fd.get(), bytes.data(), size, static_cast<off_t>(offset));
+  return got == static_cast<ssize_t>(size) ? std::optional(std::move(bytes)) : std::nullopt;
+}
+
+class SystemHostState final : public HostState {
+ public:
+  const std::string& boot_id() const override {
+    return of_this_process<BootAndTimeNamespace>().text;
+  }
+
+  std::optional<std::string> read(const Path& file, std::size_t bytes_max) override {
+    auto text = read_small(file, bytes_max);
+    return text ? std::optional(std::move(*text)) : std::nullopt;
+  }
+
+  Result<void> replace(const Path& file, std::string_view text, Lifetime lifetime) override {
+    return lifetime == Lifetime::permanent ? replace_synced(file, text)
+                                           : replace_unsynced(file, text);
+  }
+
+  void remove(const Path& file) override {
+    std::error_code ignored;
+    fs::remove(file, ignored);
+  }
+
+  std::optional<fs::file_time_type> written_at(const Path& file) override {
+    std::error_code error;
+    const auto time = fs::last_write_time(file, error);
+    return error ? std::nullopt : std::optional(time);
+  }
+
+  std::vector<Path> list(const Path& directory) override {
+    std::vector<Path> files;
+    std::error_code error;
+    for (fs::directory_iterator at(directory, error), end; !error && at != end;
+         at.increment(error)) {
+      files.push_back(at->path());
+    }
+    return files;
+  }
+
+  std::optional<std::string> read_part(const Path& file, std::uint64_t offset,
+                                       std::size_t size) override {
+    return read_exactly(open_regular(file, O_RDONLY), offset, size);
+  }
+
+  void edit_part(const Path& file, std::uint64_t offset, std::size_t size,
+                 const PartEditor& edit) override {
+    UniqueFd fd = open_regular(file, O_RDWR);
+    if (fd.get() < 0) {
+      std::error_code ignored;
+      fs::create_directories(file.parent_path(), ignored);
+      fd = open_regular(file, O_RDWR | O_CREAT);
+    }
+    if (const auto text = edit(read_exactly(fd, offset, size))) {
+      static_cast<void>(::pwrite(fd.get(), text->data(), size, static_cast<off_t>(offset)) < 0);
+    }
+  }
+
+  void mark_holder(const Path& state_dir, const ClientId& client, const WorkPlace& work) override {
+    HolderMarks(state_dir).leave(client, work);
+  }
+
+  void unmark_holder(const Path& state_dir, const ClientId& client) override {
+    HolderMarks(state_dir).take_back(client);
+  }
+
+  bool is_holder_dead(const Path& state_dir, const ClientId& client) override {
+    return HolderMarks(state_dir).is_proven_dead(client);
+  }
+};
+
+// This object is never destroyed, because a detached thread may use it while the process exits. It
+// is initialized at compile time, so a fork() cannot interrupt its construction.
+union ImmortalHostState {
+  constexpr ImmortalHostState() : state() {}
+  ~ImmortalHostState() {}  // NOLINT(modernize-use-equals-default)
+  SystemHostState state;
+};
+constinit ImmortalHostState the_host_state;
+
+}  // namespace
+
+HostState& system_host_state() { return the_host_state.state; }
+
+}  // namespace dexlock

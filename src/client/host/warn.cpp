@@ -1,0 +1,65 @@
+#include "client/host/warn.hpp"
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <functional>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "dexlock/warnings.hpp"
+#include "system/mutex.hpp"
+#include "system/of_this_process.hpp"
+
+namespace dexlock {
+namespace {
+
+struct WarningSink {
+  Mutex mutex;
+  std::function<void(const std::string&)> handler GUARDED_BY(mutex);
+  std::set<std::string> delivered GUARDED_BY(mutex);
+};
+
+void print_warning(const std::string& text) {
+  constexpr std::size_t kBytesMax = 2048;  // A pipe that has any room takes this much.
+  std::string line = "dex-lock: ";
+  for (const char c : text.substr(0, kBytesMax)) {
+    line += c >= ' ' && c <= '~' ? c : '?';
+  }
+  constexpr std::string_view kSeparator = " | ";
+  for (auto at = line.find(kSeparator); at != std::string::npos; at = line.find(kSeparator, at)) {
+    line.replace(at, kSeparator.size(), "\n  ");
+  }
+  line += '\n';
+  // A pipe without a reader also reports POLLERR, and writing to it would raise SIGPIPE.
+  pollfd out{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  if (::poll(&out, 1, 0) == 1 && out.revents == POLLOUT) {
+    static_cast<void>(::write(STDERR_FILENO, line.data(), line.size()) < 0);
+  }
+}
+
+}  // namespace
+
+void set_warning_handler(std::function<void(const std::string&)> handler) {
+  auto& sink = of_this_process<WarningSink>();
+  const MutexLock lock(sink.mutex);
+  sink.handler = std::move(handler);
+}
+
+void warn_once(const std::string& text) {
+  auto& sink = of_this_process<WarningSink>();
+  std::function<void(const std::string&)> deliver = print_warning;
+  {
+    const MutexLock lock(sink.mutex);
+    if (!sink.delivered.insert(text).second) {
+      return;
+    }
+    if (sink.handler) {
+      deliver = sink.handler;
+    }
+  }
+  deliver(text);
+}
+
+}  // namespace dexlock

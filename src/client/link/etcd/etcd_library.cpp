@@ -1,0 +1,34 @@
+#include "client/link/etcd/etcd_library.hpp"
+
+#ifndef DEXLOCK_STATIC
+#include "client/link/etcd/etcd_loop.hpp"
+#include "system/plugin.hpp"
+#endif
+
+namespace dexlock {
+
+#ifdef DEXLOCK_STATIC
+Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context&,
+                                                       const EtcdService::Options&) {
+  return fail(Errc::bad_config,
+              "etcd: a statically linked program cannot connect to etcd; use the Debian package, "
+              "or a build with DEXLOCK_ETCD");
+}
+#else
+Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context& loop,
+                                                       const EtcdService::Options& options) {
+  constexpr Plugin kEtcdPlugin{
+      .file = "libdexlock_etcd.so",
+      .purpose = "etcd",
+      .remedy = "install the package dex-lock-etcd, or build with DEXLOCK_ETCD=ON"};
+  const auto make = plugin_function(kEtcdPlugin, kEtcdPluginMake);
+  if (!make) {
+    return std::unexpected(make.error());
+  }
+  std::unique_ptr<EtcdService> service;
+  reinterpret_cast<EtcdMakeFunction> (*make)(options, make_etcd_loop(loop), service);
+  return service;
+}
+#endif
+
+}  // namespace dexlock

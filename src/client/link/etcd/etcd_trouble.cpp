@@ -1,0 +1,92 @@
+#include "client/link/etcd/etcd_trouble.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::size_t kReasonBytesMax = 200;
+
+std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
+  const std::string reason = printable(trouble.text);
+  switch (trouble.kind) {
+    case EtcdTrouble::Kind::denied:
+    case EtcdTrouble::Kind::signed_out:
+      return "permission denied (" + reason + "); the etcd user needs read and write access to " +
+             of.prefix;
+    case EtcdTrouble::Kind::untrusted:
+      return "certificate verification failed (" + reason +
+             "); check the client and server certificates";
+    case EtcdTrouble::Kind::full:
+      return "out of space (" + reason + "); compact and defragment etcd, then disarm its alarm";
+    case EtcdTrouble::Kind::refused:
+    case EtcdTrouble::Kind::no_lease:
+      return "rejected the request (" + reason + "); etcd 3.4 or later is required";
+    case EtcdTrouble::Kind::went_back:
+      return "was restored from a snapshot (" + reason + "); see docs/etcd.md";
+    case EtcdTrouble::Kind::stranger:
+      return reason + "; see docs/etcd.md";
+    case EtcdTrouble::Kind::unknown:
+      break;
+  }
+  // TLS 1.3 has no better word for a certificate that the server does not take.
+  return (of.tls ? "no endpoint responds, or none accepts this client's certificate ("
+                 : "no endpoint responds (") +
+         reason + ")";
+}
+
+}  // namespace
+
+std::string printable(const std::string& text) {
+  std::string out;
+  for (const char c : text.substr(0, kReasonBytesMax)) {
+    out += c >= ' ' && c <= '~' ? c : '?';
+  }
+  return out;
+}
+
+Fault fault_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
+  const auto kind = [&] {
+    switch (trouble.kind) {
+      case EtcdTrouble::Kind::denied:
+      case EtcdTrouble::Kind::signed_out:
+      case EtcdTrouble::Kind::untrusted:
+        return FaultKind::denied;
+      case EtcdTrouble::Kind::full:
+        return FaultKind::full;
+      case EtcdTrouble::Kind::refused:
+      case EtcdTrouble::Kind::no_lease:
+        return FaultKind::refused;
+      case EtcdTrouble::Kind::went_back:
+      case EtcdTrouble::Kind::stranger:
+        return FaultKind::not_member;
+      case EtcdTrouble::Kind::unknown:
+        break;
+    }
+    return FaultKind::unreachable;
+  }();
+  return Fault{kind, of.shown + ": " + text_of(trouble, of)};
+}
+
+Error error_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
+  const auto code = [&] {
+    switch (trouble.kind) {
+      case EtcdTrouble::Kind::denied:
+      case EtcdTrouble::Kind::signed_out:
+      case EtcdTrouble::Kind::untrusted:
+        return Errc::not_permitted;
+      case EtcdTrouble::Kind::full:
+        return Errc::store_full;
+      case EtcdTrouble::Kind::refused:
+      case EtcdTrouble::Kind::no_lease:
+        return Errc::bad_config;
+      case EtcdTrouble::Kind::went_back:
+      case EtcdTrouble::Kind::stranger:
+        return Errc::bad_config;
+      case EtcdTrouble::Kind::unknown:
+        break;
+    }
+    return Errc::no_quorum;
+  }();
+  return {code, of.shown + ": " + text_of(trouble, of)};
+}
+
+}  // namespace dexlock

@@ -1,0 +1,38 @@
+// A lease whose changes can be started without blocking. Every lease that the library returns is of
+// this kind.
+//
+// Threads: any. A completion is called from the event loop, or at once if an argument is invalid.
+//          The lease must exist until then.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+
+#include "client/engine/async_operation.hpp"
+#include "dexlock/lease.hpp"
+
+namespace dexlock {
+
+class AsyncLease : public Lease {
+ public:
+  virtual void start_release(std::chrono::milliseconds limit, Completion<void> done) = 0;
+  virtual void start_set_value(std::string text, std::chrono::milliseconds limit,
+                               Completion<void> done) = 0;
+  virtual void start_fenced(std::chrono::milliseconds limit, Completion<void> done) = 0;
+  virtual void start_answer(std::string text, std::chrono::milliseconds limit,
+                            Completion<void> done) = 0;
+  // After this, the destructor leaves the lock to expire instead of releasing it.
+  virtual void abandon() = 0;
+  virtual void note_job_done() {}
+};
+
+using LeasePointer = std::unique_ptr<AsyncLease>;
+
+// Starts to acquire one lock. It is called on the event loop, and completes there.
+using AcquireOne =
+    std::function<void(LeaseOptions options, std::stop_token stop, Completion<LeasePointer> done)>;
+
+}  // namespace dexlock

@@ -1,0 +1,41 @@
+// Finds holders of a lock that have ended on this host without releasing it, by what they left
+// there (holder_marks.hpp), and sends the release that they can send no more.
+//
+// Invariants:  nothing is called once this is destroyed.
+// Threads:     the event loop's.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "client/engine/engine.hpp"
+#include "client/ops/release_dead.hpp"
+#include "lock/record.hpp"
+#include "system/alive.hpp"
+
+namespace dexlock {
+
+class DeadHolders {
+ public:
+  // `released`: the release of one has ended, well or not.
+  DeadHolders(Engine& engine, std::string name, std::function<void()> released);
+  DeadHolders(const DeadHolders&) = delete;
+  DeadHolders& operator=(const DeadHolders&) = delete;
+
+  // Releases one that is proven dead, or calls `none`. Does nothing while it is still at that.
+  void look(const Record& record, std::function<void()> none);
+
+ private:
+  void release(const ClientId& client, FencingToken token);
+
+  Engine& engine_;
+  std::string name_;
+  std::function<void()> released_;
+  bool looking_ = false;
+  std::unique_ptr<DeadRelease> release_;  // under way
+  FencingToken tried_;                    // the latest whose release was sent
+  Alive alive_;                           // last: it ends first
+};
+
+}  // namespace dexlock

@@ -1,0 +1,374 @@
+// One get-lock call: it renews the owner's lease, or tries once to acquire the lock.
+#include <algorithm>
+#include <utility>
+
+#include "client/engine/limits.hpp"
+#include "client/ops/closed_text.hpp"
+#include "client/ops/held_text.hpp"
+#include "client/ops/job_text.hpp"
+#include "client/ops/lock_operation.hpp"
+#include "client/ops/owner_operations.hpp"
+#include "client/ops/shown_holders.hpp"
+#include "lease/timing.hpp"
+#include "system/duration_text.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kAnswerTime{20};  // from the end of a call's patience to its exit status
+constexpr milliseconds kWitnessLimit{1'000};   // A slower server has this long to connect.
+constexpr milliseconds kTakeoverLimit{2'000};  // The eviction then has this long.
+
+milliseconds in_ms(Nanoseconds span) { return std::chrono::duration_cast<milliseconds>(span); }
+
+// The caller was told that it holds the lock, and its lease has ended since. A caller that began
+// later has never been told: it has the name of an owner whose work is over.
+bool has_lapsed(const OwnedLock& lock, Instant at) {
+  const Saved& saved = lock.saved;
+  return saved.token.value != 0 && !lock.is_held_at(at) && lock.owner.began &&
+         *lock.owner.began <= saved.start.boot;
+}
+
+std::string mode_text(const Sharing& sharing) {
+  if (sharing.mode == Sharing::Mode::permits) {
+    return sharing_text(sharing);
+  }
+  return sharing.mode == Sharing::Mode::shared ? "in shared mode" : "in exclusive mode";
+}
+
+std::string lapsed_text(const Saved& saved, Instant at) {
+  return "lost: TIMEOUT (" + duration_text(in_ms(saved.lease)) + ") expired " +
+         duration_text(in_ms(-Belief(saved.start, saved.lease).remaining(at))) +
+         " before this call; call get-lock more often, or use a longer TIMEOUT. The next call will "
+         "try to acquire the lock again";
+}
+
+std::string busy_text(const Busy& busy, const Sharing& asked) {
+  std::string text = held_text(busy.record, asked);
+  if (busy.takeover) {
+    text += "; if the holder is dead, the lock can be taken over in " +
+            std::to_string(in_ms(*busy.takeover).count()) + " ms";
+  }
+  return text;
+}
+
+class GetLock final : public LockOperation {
+ public:
+  GetLock(Engine& engine, OwnedLock& lock, const OneShotOptions& options, Remarks& remarks,
+          Completion<GetOutcome> done)
+      : LockOperation(engine, lock.name),
+        lock_(lock),
+        options_(options),
+        remarks_(remarks),
+        done_(std::move(done)) {}
+
+  void start() {
+    lock_.load(runtime());
+    if (auto early = outcome_without_servers()) {
+      later([this, early = std::move(*early)] { complete(done_, early); });
+      return;
+    }
+    const Instant began = now();
+    renews_ = lock_.is_held_at(began);
+    limit_ = limit(began);
+    run_step({.limit = limit_,
+              .begin = [this] { on_group_known(); },
+              .on_event = [this](const Event& event) { on_event(event); },
+              .on_change = [this] { check_witnesses(); },
+              .ends_if_hopeless = true},
+             [this](bool) { yielding_ ? acquire_after_delay() : release_if_lost(); });
+  }
+
+ private:
+  std::optional<Result<GetOutcome>> outcome_without_servers() {
+    const Instant at = now();
+    if (has_lapsed(lock_, at)) {
+      if (const auto saved = lock_.state.save(given_up(lock_.saved)); !saved) {
+        return std::unexpected(saved.error());
+      }
+      remarks_.warnings.push_back(lapsed_text(lock_.saved, at));
+      return GetOutcome{.reason = remarks_.warnings.back()};
+    }
+    const LocalFallback& fallback = engine().context().fallback;
+    if (!lock_.is_held_at(at)) {  // Refusing a renewal would only stop running work.
+      if (const auto allowed = fallback.check(name()); !allowed) {
+        return std::unexpected(allowed.error());
+      }
+    }
+    if (!lock_.state.is_known()) {
+      if (auto warning = fallback.warning()) {
+        remarks_.warnings.push_back(std::move(*warning));
+      }
+      if (const auto saved = lock_.state.save(lock_.saved); !saved) {
+        return std::unexpected(saved.error());
+      }
+    }
+    return std::nullopt;
+  }
+
+  void acquire_after_delay() {
+    run_step({.limit = options_.delay}, [this](bool) {
+      run_step({.limit = limit_,
+                .begin = [this] { driver()->acquire(Patience::once); },
+                .on_event = [this](const Event& event) { on_event(event); },
+                .on_change = [this] { check_witnesses(); }},
+               [this](bool) { release_if_lost(); });
+    });
+  }
+
+  // If the lock was lost within this call, because the process was paused, others need not wait.
+  void release_if_lost() {
+    if (!lapsed_ || renews_ || driver() == nullptr) {
+      finish();
+      return;
+    }
+    const auto on_released = [this](const Event& event) {
+      if (std::holds_alternative<Released>(event)) {
+        end_step();
+      }
+    };
+    run_step(
+        {.limit = kTidyLimit, .begin = [this] { driver()->release(); }, .on_event = on_released},
+        [this](bool) { finish(); });
+  }
+
+  void finish() {
+    remember_seen();
+    if (is_news_) {
+      remarks_.warnings.push_back(reason_);
+    }
+    complete(done_, outcome());
+  }
+
+  // The holder may be dead according to servers that are slower this time than they were before.
+  // The call waits briefly for them, and then asks once more.
+  void end_unless_dead(const Record& record) {
+    if (asked_again_ || !driver()->awaits_witness(record)) {
+      end_step();
+      return;
+    }
+    held_by_dead_ = record;
+    set_step_limit(kWitnessLimit);
+  }
+
+  void check_witnesses() {
+    if (!held_by_dead_ || driver()->awaits_witness(*held_by_dead_)) {
+      return;
+    }
+    held_by_dead_.reset();
+    asked_again_ = true;
+    for (std::size_t server = 0; server < cluster().size(); ++server) {
+      driver()->recall(server);
+    }
+    set_step_limit(kTakeoverLimit);
+    driver()->acquire(Patience::once);
+  }
+
+  // A renewal ends while the caller can still rely on what is left. If it cannot any more, it ends
+  // a STEP before the lease does, or half way: who has lost the lock must still stop its work.
+  [[nodiscard]] milliseconds limit(Instant at) const {
+    const milliseconds longest = get_lock_limit(options_);
+    if (!renews_) {
+      return longest;
+    }
+    const milliseconds left = in_ms(Belief(lock_.saved.start, lock_.saved.lease).remaining(at));
+    const milliseconds spare = left - 2 * options_.step - kAnswerTime;
+    return std::min(longest, spare.count() > 0 ? spare : left - std::min(options_.step, left / 2));
+  }
+
+  void on_group_known() {
+    const std::string& group = cluster().group()->id;
+    if (lock_.saved.group != group) {  // what is saved means nothing to these servers
+      lock_.saved = Saved{.client = runtime().new_client_id()};
+      lock_.saved.group = group;
+      renews_ = false;
+    }
+    if (renews_ && holds_otherwise()) {
+      return;
+    }
+    const Claim claim = claim_of(lock_.saved.client, options_.sharing);
+    const Terms terms{options_.timeout, options_.stop_timeout,
+                      claim_lease(options_.timeout, options_.step), kDriftPpm};
+    LockDriver& started = drive(claim, terms, options_.step, lock_.who, lock_.state);
+    started.resume(lock_.saved);
+    if (renews_ && started.session().holds(now())) {
+      started.renew();
+    } else if (options_.delay.count() > 0) {
+      started.view();
+    } else {
+      started.acquire(Patience::once);
+    }
+  }
+
+  void on_viewed() {
+    yielding_ = driver()->session().may_be_had(now());
+    if (yielding_) {
+      end_step();
+    } else {
+      driver()->acquire(Patience::once);
+    }
+  }
+
+  // Success would tell the caller that it holds what it asked for.
+  bool holds_otherwise() {
+    const Saved& saved = lock_.saved;
+    if (!saved.record || saved.record->find(saved.token) == nullptr) {
+      return false;
+    }
+    const Sharing held = sharing_of(*saved.record, saved.token);
+    if (held == options_.sharing) {
+      return false;
+    }
+    fail_step(Error{Errc::bad_argument, "this owner already holds the lock " + mode_text(held) +
+                                            "; release it before you acquire it " +
+                                            mode_text(options_.sharing)});
+    return true;
+  }
+
+  void on_event(const Event& event) {
+    if (std::holds_alternative<Granted>(event) || std::holds_alternative<Renewed>(event)) {
+      fresh_ = true;
+      reason_.clear();
+      end_step();
+    } else if (std::holds_alternative<Viewed>(event)) {
+      on_viewed();
+    } else if (const auto* busy = std::get_if<Busy>(&event)) {
+      reason_ = busy_text(*busy, options_.sharing);
+      end_unless_dead(busy->record);
+    } else if (const auto* closed = std::get_if<Closed>(&event)) {
+      reason_ = closed_text(*closed);
+      is_news_ = !may_open(*closed);
+      if (closed->declined == Declined::set_back) {
+        lapsed_ = true;  // a fast ballot may have granted it
+        fail_step(Error{Errc::bad_config, reason_});
+      }
+      end_step();
+    } else if (const auto* lost = std::get_if<Lost>(&event)) {
+      lapsed_ = true;
+      is_news_ = renews_;
+      reason_ = "lost: " + lost->why;
+      end_step();
+    } else if (std::holds_alternative<AlarmRaised>(event)) {
+      fail_step(cloned_client_error());
+    } else if (std::holds_alternative<NoQuorum>(event)) {
+      end_step();
+    }
+  }
+
+  // The clock is read here once more, as the very last act: whatever happened in between, 0 is only
+  // for a lease that still runs.
+  Result<GetOutcome> outcome() {
+    if (error()) {
+      return std::unexpected(*error());
+    }
+    const Instant at = now();
+    GetOutcome outcome{.reason = reason_};
+    tell_who(outcome);
+    const Nanoseconds left = remaining(at);
+    const Nanoseconds wanted = fresh_ ? std::min<Nanoseconds>(2 * options_.step, lease() / 2)
+                                      : Nanoseconds(2 * options_.step);
+    if (!lapsed_ && reason_.empty() && left.count() > 0 && left >= wanted) {
+      outcome.held = true;
+      outcome.left = in_ms(left);
+      outcome.token =
+          driver() != nullptr ? driver()->session().token().value : lock_.saved.token.value;
+      if (driver() != nullptr) {
+        outcome.reason = wanted_text(newest_record(driver()->session()), {outcome.token});
+      }
+      return outcome;
+    }
+    if (!reason_.empty()) {
+      return outcome;
+    }
+    if (renews_ || fresh_) {  // the next call must not take back that the caller was told to stop
+      static_cast<void>(lock_.state.save(
+          given_up(driver() != nullptr ? driver()->session().saved() : lock_.saved)));
+    }
+    if (fresh_) {
+      outcome.reason =
+          "the servers confirmed the lock, but too little of the lease is left to use it";
+      return outcome;
+    }
+    Error why = failure();
+    if (renews_) {
+      why.text = "lost: the lease cannot be renewed: " + why.text;
+    }
+    return std::unexpected(std::move(why));
+  }
+
+  void tell_who(GetOutcome& outcome) {
+    if (driver() == nullptr) {
+      return;
+    }
+    const Session& session = driver()->session();
+    const Record record =
+        session.record() && session.holds(now()) ? *session.record() : newest_record(session);
+    outcome.holder_token = latest_token(record, cluster().group()->epoch).value;
+    if (!record.is_free()) {
+      const Holder* mine = record.find(lock_.saved.client);
+      const Holder& holder = mine != nullptr ? *mine : record.holders.front();
+      outcome.holder = who_or_id(holder.who, holder.client);
+      outcome.holder_token = holder.token.value;
+      outcome.heartbeat = mine != nullptr ? session.saved().beat : 0;
+      for (const auto& state : session.states()) {
+        if (state && state->beats.contains(holder.token)) {
+          outcome.heartbeat = std::max(outcome.heartbeat, state->beats.at(holder.token));
+        }
+      }
+    }
+    if (record.last) {
+      outcome.departed = who_or_id(record.last->who, record.last->client);
+    }
+  }
+
+  // As the record has it, whatever this call asks for.
+  [[nodiscard]] Nanoseconds lease() const {
+    const auto* belief = driver() != nullptr ? &driver()->session().belief() : nullptr;
+    return belief != nullptr && *belief ? (*belief)->lease() : Nanoseconds(options_.timeout);
+  }
+
+  [[nodiscard]] Nanoseconds remaining(Instant at) const {
+    if (driver() != nullptr) {
+      const auto& belief = driver()->session().belief();
+      return belief ? belief->remaining(at) : Nanoseconds(0);
+    }
+    return lock_.is_held_at(at) ? Belief(lock_.saved.start, lock_.saved.lease).remaining(at)
+                                : Nanoseconds(0);
+  }
+
+  OwnedLock& lock_;
+  const OneShotOptions& options_;
+  Remarks& remarks_;
+  Completion<GetOutcome> done_;
+  milliseconds limit_{};
+  bool renews_ = false;  // the caller holds the lock when the call begins
+  bool fresh_ = false;
+  bool lapsed_ = false;
+  bool yielding_ = false;  // to those with a shorter delay
+  std::string reason_;
+  bool is_news_ = false;                // `reason_` is more than that somebody else is at work
+  std::optional<Record> held_by_dead_;  // It is set while the call waits for slower servers.
+  bool asked_again_ = false;
+};
+
+}  // namespace
+
+Saved given_up(Saved saved) {
+  saved.token = FencingToken{};
+  saved.maybe_listed = true;
+  saved.sticky.reset();
+  return saved;
+}
+
+milliseconds get_lock_limit(const OneShotOptions& options) {
+  return options.patience.value_or(std::max(3 * options.step, kShortestCall));
+}
+
+OperationHandle start_get_lock(Engine& engine, OwnedLock& lock, const OneShotOptions& options,
+                               Remarks& remarks, Completion<GetOutcome> done) {
+  return start_operation<GetLock>(engine, lock, options, remarks, std::move(done));
+}
+
+}  // namespace dexlock

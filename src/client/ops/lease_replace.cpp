@@ -1,0 +1,89 @@
+// How a lease with `replace` or `replaceable` takes part in replacing older work.
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "client/ops/lease_loop.hpp"
+#include "lock/replacement.hpp"
+
+namespace dexlock {
+namespace {
+
+// The start is derived from the age, so a step of the wall clock during the wait does no harm.
+// The age comes from the boot clock, which keeps running while the machine is suspended.
+RunOrder run_order_now(const Runtime& runtime, Nanoseconds started,
+                       std::optional<std::uint64_t> number) {
+  using std::chrono::microseconds;
+  const auto age = std::chrono::floor<microseconds>(runtime.now().boot - started);
+  const auto wall = runtime.wall_now().time_since_epoch();
+  return {.started = std::chrono::floor<microseconds>(wall) - age, .age = age, .number = number};
+}
+
+}  // namespace
+
+void LeaseLoop::request_to_replace() {
+  const auto change = [&runtime = runtime_,
+                       request = Plea{.op = request_id(), .who = prepared_.who}, started = started_,
+                       number = job_.order](const Record& base, const ReleaseSpec& as) {
+    return request_replacement(base, request, run_order_now(runtime, started, number), as.epoch);
+  };
+  driver_->amend(Alter{.change = change, .opens = true});
+}
+
+void LeaseLoop::on_request_recorded(const Record& record) {
+  if (record.newer && record.newer->op != request_id()) {
+    on_superseded(*record.newer);
+    return;
+  }
+  requested_ = true;
+  request_is_deferred_ = record.newer && record.gate.state != GateState::open;
+}
+
+// A request that was recorded during a freeze stops the holder once the lock is open again. A
+// second session makes that change, so that this one keeps its place in the queue.
+void LeaseLoop::address_deferred_request(const Record& record) {
+  if (!request_is_deferred_ || record.gate.state != GateState::open || record.is_free() ||
+      side_driver_) {
+    return;
+  }
+  const LockDriverOptions options{.name = name_,
+                                  .claim = {.client = runtime_.new_client_id()},
+                                  .terms = prepared_.terms,
+                                  .who = prepared_.who,
+                                  .seen = std::nullopt};
+  const auto on_event = [this](const Event& event) {
+    const auto* declined = std::get_if<NotAmended>(&event);
+    if (declined != nullptr || std::holds_alternative<Amended>(event)) {
+      request_is_deferred_ = declined != nullptr && declined->declined == Declined::gate_closed;
+      side_driver_.reset();
+    }
+  };
+  side_driver_ = std::make_unique<LockDriver>(
+      cluster_, options,
+      LockDriver::Handlers{.on_event = on_event, .save = {}, .on_save_failed = {}});
+  const auto change = [id = request_id(), client = prepared_.claim.client](const Record& base,
+                                                                           const ReleaseSpec& as) {
+    return address_replacement(base, id, client, as);
+  };
+  side_driver_->amend(Alter{.change = change, .opens = true});
+}
+
+// The session notices requests that arrive while it waits. This also catches a newer run whose
+// request was already recorded when a delayed run first reached the servers.
+bool LeaseLoop::is_superseded_in(const Record& record) const {
+  if (!prepared_.replaceable || !record.newer || record.newer->op == request_id()) {
+    return false;
+  }
+  return requested_ || has_newer_run(record, run_order_now(runtime_, started_, job_.order));
+}
+
+void LeaseLoop::on_superseded(const Plea& newer) {
+  std::string why = "a newer run takes precedence: " + newer.who;
+  if (const auto order = order_of(newer); order && order->number && job_.order) {
+    why += "; its order is " + std::to_string(*order->number) + " and this run's is " +
+           std::to_string(*job_.order);
+  }
+  on_turned_away({Errc::superseded, why});
+}
+
+}  // namespace dexlock

@@ -1,0 +1,162 @@
+// How a lease waits for its lock: why, whom it asks meanwhile, and what ends the wait.
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "client/engine/quorum_status.hpp"
+#include "client/ops/closed_text.hpp"
+#include "client/ops/held_text.hpp"
+#include "client/ops/lease_loop.hpp"
+#include "lock/migration.hpp"
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+
+void LeaseLoop::ask() {
+  if (asks_first_) {
+    request_to_replace();
+  } else {
+    driver_->acquire(options_.try_once ? Patience::once : Patience::wait);
+  }
+}
+
+void LeaseLoop::has_no_majority(const std::string& why) {
+  if (taken_ || given_up_) {
+    return;
+  }
+  if (options_.try_once) {
+    settle(fail(Errc::no_quorum, why));
+  } else {
+    lacks_majority_ = true;
+    waits({.why = why});
+  }
+}
+
+// Where too few servers are left that could ever agree, no waiting helps.
+bool LeaseLoop::settle_refusal() {
+  if (taken_) {
+    return false;
+  }
+  std::size_t refused = 0;
+  std::optional<Error> why;
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    const auto view = cluster_.view(server, name_);
+    if (view.down && must_correct(view.down->code)) {
+      ++refused;
+      why = view.down;
+    }
+  }
+  if (!why || cluster_.size() - refused >= majority(cluster_.size())) {
+    return false;
+  }
+  settle(std::unexpected(*why));
+  return true;
+}
+
+// The session has begun to give up whatever it may be granted still.
+void LeaseLoop::on_turned_away(Error why) {
+  given_up_ = true;
+  settle(std::unexpected(std::move(why)));
+}
+
+void LeaseLoop::on_busy(const Busy& busy) {
+  lacks_majority_ = false;
+  remember();
+  const std::string why = held_text(busy.record, options_.sharing);
+  if (!options_.try_once || outlasts_) {
+    Waiting waiting{.why = why};
+    if (busy.takeover) {
+      waiting.takeover = std::chrono::ceil<std::chrono::milliseconds>(*busy.takeover);
+    }
+    std::ranges::transform(busy.record.holders, std::back_inserter(waiting.holders),
+                           [](const Holder& holder) { return holder.token.value; });
+    waits(std::move(waiting));
+  }
+  if (outlasts_ && show_life(busy.record, shown_when_quiet_, driver_->session().states())) {
+    settle(fail(Errc::held_by_other, why));
+    return;
+  }
+  if (given_up_) {
+    return;
+  }
+  if (job_.waiting_max) {
+    blocking_ = busy.record;
+  }
+  address_deferred_request(busy.record);
+  restore_limits(busy.record);
+  extend_short_wait(busy.record);
+  find_dead_on_this_host(busy.record, [this, why, record = busy.record] {
+    if (options_.try_once) {
+      outlast(record, why);
+    }
+  });
+}
+
+void LeaseLoop::on_closed(const Closed& closed) {
+  lacks_majority_ = false;
+  const std::string why = closed_text(closed);
+  if (given_up_) {
+    settle_release(fail(Errc::held_by_other, why));
+  } else if (closed.declined == Declined::set_back) {
+    remember();
+    settle(fail(Errc::bad_config, why));
+  } else if (options_.try_once || !closed.waits) {
+    const Gate& gate = closed.record.gate;
+    const bool frozen = gate.state == GateState::hold && !is_note_of_migration(gate.note);
+    settle(fail(
+        Errc::held_by_other,
+        (gate.state == GateState::open ? "" : "lock " + name_ + " is ") + why +
+            (frozen ? "; to allow it to be acquired again, run dex-lock unfreeze " + name_ : "")));
+  } else {
+    waits({.why = why});
+  }
+}
+
+void LeaseLoop::on_no_quorum() {
+  if (!settle_refusal()) {
+    has_no_majority(explain_no_quorum(cluster_, name_).text);
+  }
+}
+
+// A process that cannot reach any majority on its first try says so early, but goes on waiting.
+void LeaseLoop::waits(Waiting waiting) {
+  last_reason_ = waiting.why;
+  if (!options_.on_wait) {
+    return;
+  }
+  waiting.name = options_.name;
+  waiting.servers = cluster_.size();
+  waiting.queues = !cluster_.has_files_store();
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    const auto view = cluster_.view(server, name_);
+    waiting.answering += view.greeting && !view.down ? 1U : 0U;
+  }
+  if (driver_) {
+    waiting.before = driver_->session().rank();
+  }
+  options_.on_wait(waiting);
+}
+
+Error LeaseLoop::not_in_time() {
+  if (!cluster_.group()) {
+    return Error{Errc::no_quorum, cluster_.assembly().waiting_for()};
+  }
+  const Session* const session = driver_ ? &driver_->session() : nullptr;
+  std::size_t usable = 0;
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    const bool counts = last_reason_.empty() ? session != nullptr && session->states()[server]
+                                             : !cluster_.view(server, name_).down;
+    usable += counts ? 1U : 0U;
+  }
+  if (lacks_majority_) {
+    return Error{Errc::no_quorum, "not acquired in time: " + last_reason_};
+  }
+  if (usable < majority(cluster_.size())) {
+    return Error{Errc::no_quorum,
+                 "not acquired in time: " + explain_no_quorum(cluster_, name_, session).text};
+  }
+  return Error{Errc::held_by_other,
+               "not acquired in time" + (last_reason_.empty() ? "" : ": " + last_reason_)};
+}
+
+}  // namespace dexlock

@@ -1,0 +1,172 @@
+#include "client/ops/lock_operation.hpp"
+
+#include <utility>
+
+#include "client/engine/limits.hpp"
+#include "client/engine/quorum_status.hpp"
+#include "store/files/shell_acceptor.hpp"
+
+namespace dexlock {
+
+LockOperation::LockOperation(Engine& engine, std::string name, Memory memory)
+    : engine_(engine),
+      name_(std::move(name)),
+      memory_(memory),
+      started_(engine.runtime().steady_now()),
+      deadline_(engine.runtime(), [this] { finish_step(false); }) {}
+
+void LockOperation::run_step(Step step, Then then) {
+  step_ = std::move(step);
+  then_ = std::move(then);
+  deadline_.set_after(step_.limit);
+  if (!std::exchange(is_entering_, true)) {
+    enter_engine();
+  } else if (error_ && engine_.has_failed()) {
+    finish_step(false);
+  } else if (is_ready_) {
+    on_ready();
+  } else {
+    check_servers();
+  }
+}
+
+void LockOperation::enter_engine() {
+  const auto enter = alive_.only([this](std::optional<SeenLock> seen) {
+    seen_ = std::move(seen);
+    engine_.enter(*this);
+    if (!is_ready_) {
+      check_servers();
+    }
+  });
+  if (memory_ == Memory::ignore) {
+    runtime().post([enter = enter]() mutable { enter(std::nullopt); });
+    return;
+  }
+  engine_.with_files([enter, memory = engine_.context().memory, file = key_file_name(name_)] {
+    return [enter = enter, seen = memory.seen(file)]() mutable { enter(std::move(seen)); };
+  });
+}
+
+void LockOperation::on_ready() {
+  is_ready_ = true;
+  if (!then_) {
+    return;
+  }
+  if (const auto begin = std::exchange(step_.begin, nullptr)) {
+    begin();
+  }
+  check_servers();
+}
+
+void LockOperation::on_change(std::size_t server) {
+  if (driver_) {
+    driver_->recall(server);
+  }
+  check_servers();
+}
+
+void LockOperation::check_servers() {
+  if (then_ && step_.on_change) {
+    step_.on_change();
+  }
+  if (then_ && step_.ends_if_hopeless && is_hopeless()) {
+    finish_step(false);
+  }
+}
+
+// The driver's events still reach the step until its continuation runs, so that the continuation
+// sees all the effects of one reply.
+void LockOperation::finish_step(bool ended) {
+  if (then_) {
+    deadline_.cancel();
+    later([this, ended, then = std::exchange(then_, nullptr)] {
+      step_ = {};
+      then(ended);
+    });
+  }
+}
+
+void LockOperation::fail_step(Error error) {
+  if (!error_) {
+    error_ = std::move(error);
+  }
+  finish_step(false);
+}
+
+void LockOperation::set_step_limit(std::chrono::milliseconds limit) {
+  if (then_) {
+    deadline_.set_after(limit);
+  }
+}
+
+void LockOperation::later(Runtime::Task task) { runtime().post(alive_.only(std::move(task))); }
+
+LockDriver& LockOperation::drive(Claim claim, Terms terms, Nanoseconds step, std::string who,
+                                 const OwnerState& state) {
+  return drive({.name = name_,
+                .claim = std::move(claim),
+                .terms = terms,
+                .who = std::move(who),
+                .step = step,
+                .seen = seen_},
+               [&state](const Saved& saved) { return state.save(saved); });
+}
+
+LockDriver& LockOperation::drive_as_bystander(bool queues) {
+  return drive({.name = name_,
+                .claim = {.client = runtime().new_client_id()},
+                .terms = {.lease = kShortestLease},
+                .who = {},
+                .queues = queues,
+                .fences = true,  // The record must keep naming a holder that has to be fenced.
+                .seen = seen_},
+               {});
+}
+
+LockDriver& LockOperation::drive(const LockDriverOptions& options,
+                                 std::function<Result<void>(const Saved&)> save) {
+  const auto on_event = [this](const Event& event) {
+    if (step_.on_event) {
+      step_.on_event(event);
+    }
+  };
+  driver_ = std::make_unique<LockDriver>(
+      cluster(), options,
+      LockDriver::Handlers{.on_event = on_event,
+                           .save = std::move(save),
+                           .on_save_failed = [this](const Error& error) { fail_step(error); }});
+  return *driver_;
+}
+
+void LockOperation::drop_driver() {
+  driver_.reset();
+  if (!engine_.has_failed()) {
+    error_.reset();
+  }
+}
+
+void LockOperation::remember_seen() {
+  if (!driver_) {
+    return;
+  }
+  seen_ = driver_->seen();
+  engine_.with_files(
+      [memory = engine_.context().memory, file = key_file_name(name_), seen = *seen_] {
+        memory.remember_seen(file, seen);
+        return Runtime::Task();
+      });
+}
+
+bool LockOperation::is_hopeless() const { return is_quorum_hopeless(cluster(), name_, started_); }
+
+Error LockOperation::failure() const {
+  return error_ ? *error_ : explain_no_quorum(cluster(), name_);
+}
+
+Error cloned_client_error() {
+  return Error{Errc::store_damaged,
+               "this lock cannot be used, because two clients with the same identity wrote "
+               "conflicting records; check for a cloned machine"};
+}
+
+}  // namespace dexlock

@@ -1,0 +1,88 @@
+#include "client/ops/read_record.hpp"
+
+#include <optional>
+#include <utility>
+
+#include "client/engine/quorum_status.hpp"
+#include "client/engine/record_reader.hpp"
+#include "client/ops/lock_operation.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::milliseconds kPollInterval{250};
+
+class RecordRead final : public LockOperation {
+ public:
+  struct Polling {
+    Record latest;
+    std::function<bool(const Record&)> is_final;
+  };
+
+  RecordRead(Engine& engine, std::string name, std::chrono::milliseconds limit,
+             std::optional<Polling> polling, Completion<Record> done)
+      : LockOperation(engine, std::move(name), Memory::ignore),
+        limit_(limit),
+        done_(std::move(done)),
+        read_again_(engine.runtime(), [this] { reader_->read(); }) {
+    if (polling) {
+      record_ = std::move(polling->latest);
+      is_final_ = std::move(polling->is_final);
+    }
+  }
+
+  void start() {
+    const auto begin = [this] {
+      reader_.emplace(cluster(), name(), [this](const auto& record) { on_record(record); });
+      reader_->read();
+    };
+    const auto on_change = [this] {
+      if (has_never_formed(cluster(), name())) {
+        on_record(Record{});
+      }
+    };
+    run_step(
+        {.limit = limit_, .begin = begin, .on_change = on_change, .ends_if_hopeless = !is_final_},
+        [this](bool) {
+          complete(done_, record_ ? Result<Record>(*record_) : std::unexpected(failure()));
+        });
+  }
+
+ private:
+  // Without a record, the reader tries again by itself.
+  void on_record(const std::optional<Record>& record) {
+    if (!record) {
+      return;
+    }
+    record_ = record;
+    if (!is_final_ || !reader_ || is_final_(*record)) {
+      end_step();
+    } else {
+      read_again_.set_after(kPollInterval);
+    }
+  }
+
+  std::chrono::milliseconds limit_;
+  Completion<Record> done_;
+  std::function<bool(const Record&)> is_final_;
+  std::optional<Record> record_;
+  std::optional<RecordReader> reader_;
+  Timer read_again_;
+};
+
+}  // namespace
+
+OperationHandle start_read(Engine& engine, std::string name, std::chrono::milliseconds limit,
+                           Completion<Record> done) {
+  return start_operation<RecordRead>(engine, std::move(name), limit, std::nullopt, std::move(done));
+}
+
+OperationHandle start_polling(Engine& engine, std::string name, Record latest,
+                              std::function<bool(const Record&)> is_final,
+                              std::chrono::milliseconds limit, Completion<Record> done) {
+  return start_operation<RecordRead>(engine, std::move(name), limit,
+                                     RecordRead::Polling{std::move(latest), std::move(is_final)},
+                                     std::move(done));
+}
+
+}  // namespace dexlock

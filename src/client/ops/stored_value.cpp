@@ -1,0 +1,25 @@
+#include "client/ops/stored_value.hpp"
+
+#include "lock/escape.hpp"
+
+namespace dexlock {
+
+std::optional<StoredValue> stored_value(const Record& record) {
+  if (record.data_token.value == 0) {
+    return std::nullopt;
+  }
+  return StoredValue{.text = record.data,
+                     .token = record.data_token.value,
+                     .by_holder = record.find(record.data_token) != nullptr};
+}
+
+Result<void> check_value(const std::string& text) {
+  if (escape_text(text).size() > kDataBytesMax) {
+    return fail(Errc::bad_argument,
+                "the value is too long; the limit is " + std::to_string(kDataBytesMax) +
+                    " bytes, and each byte outside A-Z a-z 0-9 . _ @ / + - counts as three");
+  }
+  return {};
+}
+
+}  // namespace dexlock

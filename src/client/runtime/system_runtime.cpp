@@ -1,0 +1,58 @@
+#include "client/runtime/system_runtime.hpp"
+
+#include <boost/asio/post.hpp>
+#include <utility>
+
+#include "client/link/server_link.hpp"
+#include "store/machine.hpp"
+#include "system/clock.hpp"
+#include "transport/side_thread.hpp"
+
+namespace dexlock {
+
+SystemRuntime::SystemRuntime() : loop_(1), keep_running_(loop_.get_executor()), timer_(loop_) {}
+
+Instant SystemRuntime::now() const { return dexlock::now(); }
+
+SteadyTime SystemRuntime::steady_now() const { return std::chrono::steady_clock::now(); }
+
+std::chrono::system_clock::time_point SystemRuntime::wall_now() const {
+  return std::chrono::system_clock::now();
+}
+
+void SystemRuntime::random_bytes(std::span<std::byte> bytes) { draw_random(bytes); }
+
+void SystemRuntime::post(Task task) { boost::asio::post(loop_, std::move(task)); }
+
+bool SystemRuntime::run_until(const std::function<bool()>& done) {
+  while (!done()) {
+    if (loop_.run_one() == 0) {
+      return false;
+    }
+  }
+  return true;
+}
+
+std::unique_ptr<Link> SystemRuntime::make_link(const Config& config, std::size_t server,
+                                               Link::Handlers handlers, const ServerLinkUse& use) {
+  return make_server_link(loop_, config, server, std::move(handlers), use);
+}
+
+void SystemRuntime::run_file_task(FileTask task) { on_file_thread(loop_, std::move(task)); }
+
+void SystemRuntime::run_latest_file_task(const std::string& key, FileTask task) {
+  file_thread(loop_).put_latest(key, std::move(task));
+}
+
+void SystemRuntime::start_file_thread() { static_cast<void>(file_thread(loop_)); }
+
+void SystemRuntime::wake_at(SteadyTime time) {
+  timer_.expires_at(time);
+  timer_.async_wait([this](const boost::system::error_code& error) {
+    if (!error) {
+      run_due_timers();
+    }
+  });
+}
+
+}  // namespace dexlock
