@@ -4,93 +4,85 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
-# The sanitizers and another processor look at what ships: what only the simulator needs takes longer than all the rest.
-set(folders lock lease register wire session shell store server transport tls keeper etcd client cli compat)
-if(NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
-  list(APPEND folders sim)
-endif()
-set(libraries)
-foreach(folder ${folders})
-  if(TARGET dexlock_${folder})
-    list(APPEND libraries dexlock_${folder})
-  endif()
-endforeach()
-
-# programs_for(KIND): tests/KIND/NAME_probe.cpp is a program of its own that the tests start; they find
-# its path in the macro NAME_PROBE.
-function(programs_for kind)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/*_probe.cpp)
-  foreach(source ${sources})
-    get_filename_component(probe ${source} NAME_WE)
-    string(TOUPPER ${probe} macro)
-    add_executable(${probe} ${source})
-    target_link_libraries(${probe} PRIVATE ${libraries})
-    add_dependencies(${kind}_tests ${probe})
-    target_compile_definitions(${kind}_tests PRIVATE ${macro}="$<TARGET_FILE:${probe}>")
-  endforeach()
-endfunction()
-
-# kind_of_tests(KIND SECONDS): the program KIND_tests from tests/KIND/*_test.cpp.
-# SECONDS is what a machine five times slower than ours would never need.
-function(kind_of_tests kind seconds)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/*_test.cpp)
-  if(NOT sources)
-    return()
-  endif()
-  add_executable(${kind}_tests ${sources})
-  target_link_libraries(${kind}_tests PRIVATE ${libraries} GTest::gmock GTest::gtest_main)
-  target_compile_options(${kind}_tests PRIVATE ${DEXLOCK_UNFUZZED})
-  target_include_directories(${kind}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  set(headers <gmock/gmock.h> <gtest/gtest.h>)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
-    list(PREPEND headers ${DEXLOCK_STD_HEADERS} ${DEXLOCK_WORLD_HEADERS})
-  endif()
-  target_precompile_headers(${kind}_tests PRIVATE ${headers})
-  if((DEXLOCK_SANITIZE OR CMAKE_CROSSCOMPILING) AND kind STREQUAL unit)
-    # The checks are the same, and a test compiles in half the time.
-    target_compile_options(unit_tests PRIVATE -O0)
-  endif()
-  # Each test names its helpers as it likes.
-  set_target_properties(${kind}_tests PROPERTIES UNITY_BUILD OFF)
-  programs_for(${kind})
+# gtest_program(NAME DIRECTORY SECONDS FOLDER...) builds NAME_tests from tests/DIRECTORY/*_test.cpp and links it with
+# the libraries of the given source folders. The first part of DIRECTORY is the label of its tests.
+# SECONDS is a time limit that even a machine five times slower than ours never reaches.
+function(gtest_program name directory seconds)
+  set(program ${name}_tests)
+  string(REGEX REPLACE "/.*" "" label ${directory})
+  list(TRANSFORM ARGN PREPEND dexlock_ OUTPUT_VARIABLE libraries)
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/*_test.cpp)
+  add_executable(${program} ${sources})
+  target_link_libraries(${program} PRIVATE dexlock_test_settings ${libraries} GTest::gtest_main)
+  target_precompile_headers(${program} REUSE_FROM dexlock_test_headers)
+  set_target_properties(${program} PROPERTIES UNITY_BUILD OFF)
   if(DEXLOCK_SANITIZE)
-    # Starting a program with sanitizers takes longer than most tests: many tests to a process.
-    set(last 7)
-    math(EXPR shards "${last} + 1")
-    foreach(shard RANGE ${last})
-      add_test(NAME ${kind}.shard${shard} COMMAND ${kind}_tests)
-      set_tests_properties(${kind}.shard${shard} PROPERTIES
-        LABELS ${kind}
-        TIMEOUT ${seconds}
-        ENVIRONMENT "GTEST_TOTAL_SHARDS=${shards};GTEST_SHARD_INDEX=${shard};DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin")
-    endforeach()
+    # A program with sanitizers takes longer to start than most tests take to run, so the tests share one process.
+    add_test(NAME ${label}.${name} COMMAND ${program})
+    set_tests_properties(${label}.${name} PROPERTIES
+      LABELS ${label} TIMEOUT 900 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
     return()
   endif()
-  gtest_discover_tests(${kind}_tests
+  gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    PROPERTIES LABELS ${kind} TIMEOUT ${seconds}
+    PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
 
-if(DEXLOCK_SANITIZE)
-  kind_of_tests(unit 900)
-  kind_of_tests(worlds 900)
-else()
-  if(DEXLOCK_UNIT_TESTS)
-    kind_of_tests(unit 120)
-    kind_of_tests(worlds 300)
-  endif()
-  kind_of_tests(sim 300)
+# unit_tests_of(LAYER FOLDER...) builds LAYER_tests from tests/unit/LAYER.
+function(unit_tests_of layer)
+  gtest_program(${layer} unit/${layer} 120 ${ARGN})
+  add_dependencies(unit_tests ${layer}_tests)
+endfunction()
+
+# All test programs share one precompiled header, so they must all be compiled with the same options.
+add_library(dexlock_test_settings INTERFACE)
+target_link_libraries(dexlock_test_settings INTERFACE dexlock_settings GTest::gmock ${DEXLOCK_FMT})
+target_include_directories(dexlock_test_settings INTERFACE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/unit)
+# Without optimization, a test compiles in half the time and makes the same checks.
+target_compile_options(dexlock_test_settings INTERFACE -O0 ${DEXLOCK_UNFUZZED})
+set(headers <gmock/gmock.h> <gtest/gtest.h>)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  list(PREPEND headers ${DEXLOCK_STD_HEADERS} ${DEXLOCK_WORLD_HEADERS})
 endif()
-kind_of_tests(conformance 600)
+file(CONFIGURE OUTPUT empty.cpp CONTENT "int main() {}\n")
+add_executable(dexlock_test_headers EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/empty.cpp)
+target_link_libraries(dexlock_test_headers PRIVATE dexlock_test_settings)
+target_precompile_headers(dexlock_test_headers PRIVATE ${headers})
+
+if(DEXLOCK_UNIT_TESTS)
+  add_custom_target(unit_tests)
+  unit_tests_of(core session wire)
+  unit_tests_of(system keeper process)
+  unit_tests_of(store store)
+  unit_tests_of(transport transport tls)
+  unit_tests_of(server server)
+  unit_tests_of(etcd client)
+  unit_tests_of(client client server)
+  unit_tests_of(failover failover server)
+  unit_tests_of(cli cli)
+  gtest_program(worlds worlds 300 session wire)
+
+  # owner_test starts this program.
+  add_executable(owner_probe unit/client/owner_probe.cpp)
+  target_link_libraries(owner_probe PRIVATE dexlock_client)
+  add_dependencies(client_tests owner_probe)
+  set_source_files_properties(unit/client/owner_test.cpp PROPERTIES
+    COMPILE_DEFINITIONS OWNER_PROBE="$<TARGET_FILE:owner_probe>")
+endif()
+# Building the simulator with sanitizers or for another processor would take longer than everything else.
+if(NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  gtest_program(sim sim 300 sim)
+endif()
+gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)
 if(TARGET dexlock_etcd_plugin)
   add_dependencies(conformance_tests dexlock_etcd_plugin)
 endif()
 
-set_source_files_properties(unit/timing_test.cpp unit/released_test.cpp unit/embedded_epochs_test.cpp
-  conformance/files_session_test.cpp PROPERTIES
+set_source_files_properties(unit/core/timing_test.cpp unit/failover/released_test.cpp
+  unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp PROPERTIES
   COMPILE_DEFINITIONS DEXLOCK_SOURCES="${PROJECT_SOURCE_DIR}")
 
 # bats_tests(KIND SECONDS): one ctest test for each tests/KIND/*.bats.
