@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,6 +25,7 @@
 
 #include "client/link/etcd/etcd_library.hpp"
 #include "client/link/etcd/etcd_link.hpp"
+#include "client/runtime/system_runtime.hpp"
 #include "conformance/acceptor_port.hpp"
 
 namespace dexlock::testing {
@@ -141,13 +142,13 @@ class EtcdClient {
   explicit EtcdClient(const std::vector<std::string>& endpoints,
                       std::chrono::seconds idle = kEtcdIdle)
       : link_(make_etcd_link(
-            loop_,
+            runtime_,
             {.access =
                  [endpoints] { return Result<EtcdAccess>({.service = {.endpoints = endpoints}}); },
              .prefix = "/test/",
              .shown = "etcd://" + endpoints.front(),
              .idle = idle,
-             .make_service = make_etcd_service},
+             .make_service = std::bind_front(make_etcd_service, std::ref(runtime_.loop()))},
             {.on_greeting = [this](const auto& got) { greeting_ = got; },
              .on_down = [this](const Error& why) { down_ = why.text; }})) {
     open();
@@ -217,10 +218,7 @@ class EtcdClient {
   bool run_until(Done done) {
     const auto deadline = std::chrono::steady_clock::now() + kPatience;
     while (!done()) {
-      loop_.restart();
-      // With nothing to do it would return at once.
-      const auto work = boost::asio::make_work_guard(loop_);
-      if (loop_.run_one_until(deadline) == 0) {
+      if (runtime_.loop().run_one_until(deadline) == 0) {
         ADD_FAILURE() << "no answer within the test's patience";
         return false;
       }
@@ -228,7 +226,7 @@ class EtcdClient {
     return true;
   }
 
-  boost::asio::io_context loop_;
+  SystemRuntime runtime_;
   std::optional<LinkGreeting> greeting_;
   std::optional<std::string> down_;
   std::vector<State> news_;

@@ -3,20 +3,20 @@
 
 #include <gtest/gtest.h>
 
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/io_context.hpp>
+#include <chrono>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "client/link/etcd/etcd_link.hpp"
-#include "transport/side_thread.hpp"
 #include "unit/fake_etcd.hpp"
 #include "unit/scratch_directory.hpp"
+#include "unit/virtual_runtime.hpp"
 
 namespace dexlock::testing {
 
 using Kind = EtcdTrouble::Kind;
-inline constexpr std::chrono::seconds kPatience{60};
 inline const std::string kGroupId = "g";
 
 class EtcdLinkTest : public ::testing::Test {
@@ -25,21 +25,18 @@ class EtcdLinkTest : public ::testing::Test {
 
   void make(std::string user = {}) {
     link_.reset();
-    bool written = false;  // what the one before remembers
-    on_file_thread(loop_, [&] { return [&] { written = true; }; });
-    run_until([&] { return written; });
     greeting_.reset();
     down_.reset();
     access_ = {.service = {.endpoints = {"a:1", "b:1", "c:1"}},
                .user = std::move(user),
                .password = "secret"};
-    link_ = make_etcd_link(loop_,
+    link_ = make_etcd_link(runtime_,
                            {.access = [this] { return Result<EtcdAccess>(access_); },
                             .prefix = "/p/",
                             .shown = "etcd://a:1",
                             .remembered_file = scratch_.path() / "revision",
                             .make_service =
-                                [this](auto&, const EtcdService::Options& options) {
+                                [this](const EtcdService::Options& options) {
                                   certificate_ = options.certificate;
                                   return Result<std::unique_ptr<EtcdService>>(etcd_.service());
                                 }},
@@ -51,29 +48,10 @@ class EtcdLinkTest : public ::testing::Test {
                                 }});
   }
 
-  template <class Done>
-  void run_until(Done done) {
-    const auto deadline = std::chrono::steady_clock::now() + kPatience;
-    while (!done()) {
-      loop_.restart();
-      const auto work = boost::asio::make_work_guard(loop_);
-      ASSERT_NE(loop_.run_one_until(deadline), 0U) << "nothing has come";
-    }
-  }
+  void run_until(const std::function<bool()>& done) { ASSERT_TRUE(runtime_.run_until(done)); }
 
-  // What is under way at this moment; timers that are not due are left alone.
-  void turn() {
-    loop_.restart();
-    loop_.poll();
-  }
-
-  // What is under way, and what that has asked of files.
-  void finish_files() {
-    turn();
-    bool done = false;
-    on_file_thread(loop_, [&]() -> SideThread::Answer { return [&] { done = true; }; });
-    run_until([&] { return done; });
-  }
+  // Runs everything that is ready, without advancing the clock.
+  void turn() { runtime_.run_for({}); }
 
   void open() {
     greeting_.reset();
@@ -123,7 +101,7 @@ class EtcdLinkTest : public ::testing::Test {
   EtcdAccess access_;        // what is in the files
   std::string certificate_;  // with which it has connected
   ScratchDirectory scratch_;
-  boost::asio::io_context loop_;
+  VirtualRuntime runtime_;
   std::optional<LinkGreeting> greeting_;
   std::optional<Error> down_;
   Where where_;

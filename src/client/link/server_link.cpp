@@ -1,5 +1,6 @@
 #include "client/link/server_link.hpp"
 
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -11,9 +12,9 @@
 
 namespace dexlock {
 
-std::unique_ptr<Link> make_server_link(boost::asio::io_context& loop, const Config& config,
-                                       std::size_t server, Link::Handlers handlers,
-                                       const ServerLinkUse& use) {
+std::unique_ptr<Link> make_server_link(Runtime& runtime, boost::asio::io_context& loop,
+                                       const Config& config, std::size_t server,
+                                       Link::Handlers handlers, const ServerLinkUse& use) {
   const ServerEntry& entry = config.servers.at(server);
   if (entry.kind == ServerEntry::Kind::dir) {
     return make_local_link(loop, {.path = entry.path, .shown = entry.shown}, std::move(handlers));
@@ -26,7 +27,7 @@ std::unique_ptr<Link> make_server_link(boost::asio::io_context& loop, const Conf
     return make_socket_link(loop, entry.socket, std::move(tls), std::move(handlers));
   }
   if (entry.kind == ServerEntry::Kind::etcd) {
-    return make_etcd_link(loop,
+    return make_etcd_link(runtime,
                           {.access =
                                [endpoints = entry.endpoints,
                                 tls = entry.etcd_tls ? std::optional(config.tls) : std::nullopt,
@@ -37,8 +38,8 @@ std::unique_ptr<Link> make_server_link(boost::asio::io_context& loop, const Conf
                            .prefix = config.etcd_prefix,
                            .shown = entry.shown,
                            .idle = config.etcd_idle,
-                           .remembered_file = use.etcd_file.path(),
-                           .make_service = make_etcd_service,
+                           .remembered_file = use.etcd_file,
+                           .make_service = std::bind_front(make_etcd_service, std::ref(loop)),
                            .looks = use.looks},
                           std::move(handlers));
   }

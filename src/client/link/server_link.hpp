@@ -16,9 +16,16 @@ class io_context;
 
 namespace dexlock {
 
+// `loop` is the event loop of `runtime`.
+[[nodiscard]] std::unique_ptr<Link> make_server_link(Runtime& runtime,
+                                                     boost::asio::io_context& loop,
+                                                     const Config& config, std::size_t server,
+                                                     Link::Handlers handlers,
+                                                     const ServerLinkUse& use);
+// This overload is for Inspection, which has no runtime. It is defined with SystemRuntime.
 [[nodiscard]] std::unique_ptr<Link> make_server_link(boost::asio::io_context& loop,
                                                      const Config& config, std::size_t server,
                                                      Link::Handlers handlers,
-                                                     const ServerLinkUse& use = {});
+                                                     const ServerLinkUse& use);
 
 }  // namespace dexlock

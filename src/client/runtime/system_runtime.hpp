@@ -8,6 +8,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <optional>
 
 #include "client/engine/runtime.hpp"
 
@@ -17,6 +18,8 @@ class SystemRuntime final : public Runtime {
  public:
   // Throws std::runtime_error if the process has run out of file descriptors.
   SystemRuntime();
+  // Uses an existing loop, which must outlive the runtime.
+  explicit SystemRuntime(boost::asio::io_context& loop);
 
   Instant now() const override;
   SteadyTime steady_now() const override;
@@ -45,7 +48,8 @@ class SystemRuntime final : public Runtime {
  private:
   void wake_at(SteadyTime time) override;
 
-  boost::asio::io_context loop_;
+  std::optional<boost::asio::io_context> own_loop_;
+  boost::asio::io_context& loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_running_;
   boost::asio::steady_timer timer_;
 };

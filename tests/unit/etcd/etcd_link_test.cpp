@@ -58,7 +58,7 @@ TEST_F(EtcdLinkTest, ConnectsAgainWhenItIsNotServedAndItsCertificateWasRenewed) 
   open();
   etcd_.troubles = {{0, Kind::untrusted}, {1, Kind::untrusted}, {2, Kind::untrusted}};
   EXPECT_TRUE(std::holds_alternative<Fault>(ask("x", Read{})));
-  finish_files();
+  turn();
   EXPECT_FALSE(down_) << "nothing is new";
   link_->close();
   etcd_.troubles.clear();
@@ -66,18 +66,15 @@ TEST_F(EtcdLinkTest, ConnectsAgainWhenItIsNotServedAndItsCertificateWasRenewed) 
   etcd_.troubles = {{0, Kind::untrusted}, {1, Kind::untrusted}, {2, Kind::untrusted}};
   access_.service.certificate = "renewed";
   EXPECT_TRUE(std::holds_alternative<Fault>(ask("x", Read{})));
-  finish_files();
+  turn();
   EXPECT_FALSE(down_) << "its key may not be there yet";
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (!down_) {
-    ASSERT_LT(std::chrono::steady_clock::now(), deadline) << "it never looks again";
-    loop_.restart();
-    loop_.run_for(std::chrono::milliseconds(20));
-    if (!down_) {
-      EXPECT_TRUE(std::holds_alternative<Fault>(ask("x", Read{})));
-      finish_files();
-    }
-  }
+  EXPECT_TRUE(std::holds_alternative<Fault>(ask("x", Read{})));
+  turn();
+  EXPECT_FALSE(down_) << "the files are read at most once a second";
+  runtime_.run_for(std::chrono::seconds(1));
+  EXPECT_TRUE(std::holds_alternative<Fault>(ask("x", Read{})));
+  turn();
+  EXPECT_TRUE(down_);
   etcd_.troubles.clear();
   down_.reset();
   open();
@@ -392,8 +389,7 @@ TEST_F(EtcdLinkTest, MakesAFewLeasesForIdleRecordsAndThenNoMore) {
   const std::size_t grants = take_all("x");
   EXPECT_GT(grants, 1U);
   EXPECT_LE(grants, 64U);
-  // A day may have ended just now.
-  EXPECT_TRUE(take_all("y") == grants || take_all("z") <= 2 * grants + 64);
+  EXPECT_EQ(take_all("y"), grants);
   EXPECT_EQ(etcd_.keys.at("/p/lock/x1").lease, 0) << "held";
 }
 

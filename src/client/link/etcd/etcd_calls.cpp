@@ -1,8 +1,6 @@
 #include "client/link/etcd/etcd_calls.hpp"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <utility>
 
 #include "etcd/etcd_group.hpp"
@@ -22,9 +20,8 @@ bool is_of_endpoint(Kind kind) { return kind == Kind::untrusted || kind == Kind:
 
 }  // namespace
 
-EtcdCalls::EtcdCalls(boost::asio::io_context& loop, std::unique_ptr<EtcdService> service,
-                     Options options)
-    : loop_(loop),
+EtcdCalls::EtcdCalls(Runtime& runtime, std::unique_ptr<EtcdService> service, Options options)
+    : runtime_(runtime),
       service_(std::move(service)),
       options_(std::move(options)),
       endpoint_(options_.endpoint % options_.endpoints),
@@ -33,18 +30,21 @@ EtcdCalls::EtcdCalls(boost::asio::io_context& loop, std::unique_ptr<EtcdService>
 
 EtcdCalls::~EtcdCalls() = default;
 
-// On the loop, with what the service's thread has got.
+// Defers a handler, so that it may destroy the service that calls it.
 template <class T>
 EtcdHandler<T> EtcdCalls::posted(std::function<void(std::expected<T, EtcdTrouble>&&)> what) {
-  return [&loop = loop_, what = alive_.only(std::move(what))](auto got) mutable {
-    boost::asio::post(
-        loop, [what = std::move(what), got = std::move(got)]() mutable { what(std::move(got)); });
+  return [&runtime = runtime_, what = alive_.only(std::move(what))](auto got) mutable {
+    runtime.post(
+        [what = std::move(what), got = std::move(got)]() mutable { what(std::move(got)); });
   };
 }
 
 void EtcdCalls::later(std::function<void()> what) {
-  auto timer = std::make_shared<boost::asio::steady_timer>(loop_, kEtcdPause);
-  timer->async_wait(alive_.only([timer, what = std::move(what)](const auto&) { what(); }));
+  const auto resume = [this, what = std::move(what)] {
+    pauses_.pop_front();
+    what();
+  };
+  pauses_.emplace_back(runtime_, resume).set_after(kEtcdPause);
 }
 
 void EtcdCalls::leave(std::size_t endpoint) {
@@ -54,7 +54,7 @@ void EtcdCalls::leave(std::size_t endpoint) {
   }
 }
 
-void EtcdCalls::transact(EtcdTxn txn, Clock::time_point until, OutcomeHandler handler) {
+void EtcdCalls::transact(EtcdTxn txn, SteadyTime until, OutcomeHandler handler) {
   const auto shared =
       std::make_shared<std::pair<EtcdTxn, OutcomeHandler>>(std::move(txn), std::move(handler));
   auto call = std::make_shared<Call>();
@@ -88,7 +88,7 @@ void EtcdCalls::transact(EtcdTxn txn, Clock::time_point until, OutcomeHandler ha
 }
 
 // A request for a lease has no effect but that lease, which ends by itself.
-void EtcdCalls::grant(std::int64_t id, std::int64_t seconds, Clock::time_point until,
+void EtcdCalls::grant(std::int64_t id, std::int64_t seconds, SteadyTime until,
                       LeaseHandler handler) {
   const auto shared = std::make_shared<LeaseHandler>(std::move(handler));
   auto call = std::make_shared<Call>();
@@ -130,8 +130,8 @@ void EtcdCalls::cluster_at(std::size_t endpoint, std::string key,
 
 std::unique_ptr<EtcdStream> EtcdCalls::open_stream(std::function<void(const EtcdNews&)> handler) {
   return service_->open_stream(
-      endpoint_, [&loop = loop_, handler = alive_.only(std::move(handler))](EtcdNews news) {
-        boost::asio::post(loop, [handler, news = std::move(news)]() mutable { handler(news); });
+      endpoint_, [&runtime = runtime_, handler = alive_.only(std::move(handler))](EtcdNews news) {
+        runtime.post([handler, news = std::move(news)]() mutable { handler(news); });
       });
 }
 
@@ -176,7 +176,7 @@ void EtcdCalls::start(CallPtr call) {
 }
 
 void EtcdCalls::attempt(const CallPtr& call) {
-  const auto left = std::chrono::ceil<milliseconds>(call->until - Clock::now());
+  const auto left = std::chrono::ceil<milliseconds>(call->until - runtime_.steady_now());
   const std::size_t asked = endpoint_;
   call->session = session_;
   ++call->tries;
@@ -194,7 +194,7 @@ void EtcdCalls::on_trouble(const CallPtr& call, std::size_t asked, const EtcdTro
     leave(asked);
   }
   call->hopeless = elsewhere ? call->hopeless + 1 : 0;
-  const bool over = Clock::now() >= call->until;
+  const bool over = runtime_.steady_now() >= call->until;
   if (trouble.kind == Kind::signed_out && !options_.user.empty() && !over) {
     signed_in_ = signed_in_ && call->session != session_;
     again(call, trouble);
@@ -214,7 +214,7 @@ void EtcdCalls::again(const CallPtr& call, const EtcdTrouble& trouble) {
     return;
   }
   later([this, call, trouble] {
-    if (Clock::now() < call->until) {
+    if (runtime_.steady_now() < call->until) {
       start(call);
     } else {
       call->fail(trouble);
@@ -249,7 +249,7 @@ void EtcdCalls::on_signed_in(std::size_t asked, const std::expected<bool, EtcdTr
   }
   const bool final =
       hopeless_ >= options_.endpoints || (!elsewhere && trouble.kind != Kind::unknown);
-  const auto now = Clock::now();
+  const auto now = runtime_.steady_now();
   std::vector<CallPtr> failed;
   std::erase_if(waiting_, [&](const CallPtr& call) {
     const bool waits_on = !final && now < call->until;

@@ -9,15 +9,17 @@
 // Threads: the event loop's. Handlers are called from the loop, never from inside a call.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/engine/runtime.hpp"
+#include "client/engine/timer.hpp"
 #include "etcd/service.hpp"
 #include "system/alive.hpp"
 
@@ -25,7 +27,6 @@ namespace dexlock {
 
 class EtcdCalls {
  public:
-  using Clock = std::chrono::steady_clock;  // for waiting only
   using Outcome = std::expected<EtcdOutcome, EtcdTrouble>;
   using OutcomeHandler = std::function<void(const Outcome&)>;
   using LeaseHandler = std::function<void(const std::expected<std::int64_t, EtcdTrouble>&)>;
@@ -40,13 +41,13 @@ class EtcdCalls {
   };
 
   // No handler is called after its end.
-  EtcdCalls(boost::asio::io_context& loop, std::unique_ptr<EtcdService> service, Options options);
+  EtcdCalls(Runtime& runtime, std::unique_ptr<EtcdService> service, Options options);
   ~EtcdCalls();
   EtcdCalls(const EtcdCalls&) = delete;
   EtcdCalls& operator=(const EtcdCalls&) = delete;
 
-  void transact(EtcdTxn txn, Clock::time_point until, OutcomeHandler handler);
-  void grant(std::int64_t id, std::int64_t seconds, Clock::time_point until, LeaseHandler handler);
+  void transact(EtcdTxn txn, SteadyTime until, OutcomeHandler handler);
+  void grant(std::int64_t id, std::int64_t seconds, SteadyTime until, LeaseHandler handler);
   void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler);
   // Of which cluster that endpoint is, told to everybody who may read `key`.
   void cluster_at(std::size_t endpoint, std::string key, EtcdHandler<std::uint64_t> handler);
@@ -55,6 +56,10 @@ class EtcdCalls {
 
   // After a pause.
   void later(std::function<void()> what);
+  // Returns the time since 1970.
+  [[nodiscard]] std::chrono::milliseconds wall_time() const {
+    return std::chrono::floor<std::chrono::milliseconds>(runtime_.wall_now().time_since_epoch());
+  }
 
   [[nodiscard]] std::size_t endpoint() const { return endpoint_; }
   // That one is not to be asked next.
@@ -72,7 +77,7 @@ class EtcdCalls {
     std::function<void(std::size_t endpoint, std::chrono::milliseconds limit, Tried)> ask;
     std::function<void(const EtcdTrouble&)> fail;
     bool repeatable = false;  // it has no effect
-    Clock::time_point until;
+    SteadyTime until;
     std::size_t hopeless = 0;  // endpoints in a row that refused
     std::size_t tries = 0;
     std::uint64_t session = 0;
@@ -91,7 +96,7 @@ class EtcdCalls {
   template <class T>
   EtcdHandler<T> posted(std::function<void(std::expected<T, EtcdTrouble>&&)> what);
 
-  boost::asio::io_context& loop_;
+  Runtime& runtime_;
   std::unique_ptr<EtcdService> service_;
   Options options_;
   std::size_t endpoint_;
@@ -102,6 +107,7 @@ class EtcdCalls {
   std::size_t hopeless_ = 0;      // as Call's, of signing in
   std::uint64_t session_ = 0;     // of the user
   std::vector<CallPtr> waiting_;  // until somebody has signed in
+  std::list<Timer> pauses_;       // All are equally long, so they expire in order.
   Alive alive_;                   // last: it ends first
 };
 

@@ -1,18 +1,12 @@
 #include "client/link/etcd/etcd_files.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <fstream>
 #include <limits>
-#include <system_error>
 #include <tuple>
 #include <utility>
 
 #include "lock/fields.hpp"
-#include "store/machine.hpp"
 #include "system/config_file.hpp"
-#include "system/small_file.hpp"
 #include "transport/pem_file.hpp"
 
 namespace dexlock {
@@ -75,8 +69,8 @@ Result<EtcdAccess> read_etcd_access(std::vector<std::string> endpoints, const Tl
   return access;
 }
 
-EtcdRemembered remembered_etcd(const std::filesystem::path& file) {
-  const auto text = file.empty() ? std::unexpected(0) : read_small(file, kRememberedBytesMax);
+EtcdRemembered remembered_etcd(const StatePath& file) {
+  const auto text = file.empty() ? std::nullopt : file.read(kRememberedBytesMax);
   if (!text || !text->ends_with('\n')) {
     return {};
   }
@@ -92,21 +86,17 @@ EtcdRemembered remembered_etcd(const std::filesystem::path& file) {
              : EtcdRemembered{};
 }
 
-void remember_etcd(const std::filesystem::path& file, EtcdRemembered remembered) {
+void remember_etcd(const StatePath& file, EtcdRemembered remembered) {
   const EtcdRemembered before = remembered_etcd(file);
   remembered.revision = std::max(remembered.revision, before.revision);
   if (file.empty() || remembered == before) {
     return;
   }
-  std::error_code ignored;
-  std::filesystem::create_directories(file.parent_path(), ignored);
-  const std::filesystem::path temporary = file.string() + ".tmp" + random_hex(6);
-  std::ofstream out(temporary);
-  out << remembered.revision << ' ' << remembered.endpoint << ' ' << remembered.cluster << '\n';
-  out.close();
-  if (!out || ::rename(temporary.c_str(), file.c_str()) != 0) {
-    std::filesystem::remove(temporary, ignored);
-  }
+  const std::string text = std::to_string(remembered.revision) + ' ' +
+                           std::to_string(remembered.endpoint) + ' ' +
+                           std::to_string(remembered.cluster) + '\n';
+  // Every command writes this file, so it is not synced.
+  static_cast<void>(file.host().replace(file.path(), text, HostState::Lifetime::until_reboot));
 }
 
 }  // namespace dexlock

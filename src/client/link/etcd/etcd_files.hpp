@@ -3,7 +3,7 @@
 // snapshot is below, and the endpoint that answered last, so that one that is dark does not cost
 // each command its time.
 //
-//   REVISION ENDPOINT newline        ENDPOINT: which of the configured, from 0
+//   REVISION ENDPOINT CLUSTER newline     ENDPOINT: which of the configured, from 0
 //
 // Threads: any.
 #pragma once
@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "client/host/host_state.hpp"
 #include "dexlock/error.hpp"
 #include "etcd/service.hpp"
 #include "transport/tls_context.hpp"
@@ -39,8 +40,8 @@ struct EtcdRemembered {
 };
 
 // Nothing, as of an empty path: all zero.
-[[nodiscard]] EtcdRemembered remembered_etcd(const std::filesystem::path& file);
+[[nodiscard]] EtcdRemembered remembered_etcd(const StatePath& file);
 // The revision never goes down. A file that cannot be written costs a check, not a lock.
-void remember_etcd(const std::filesystem::path& file, EtcdRemembered remembered);
+void remember_etcd(const StatePath& file, EtcdRemembered remembered);
 
 }  // namespace dexlock

@@ -1,8 +1,6 @@
 #include "client/link/etcd/etcd_link.hpp"
 
 #include <algorithm>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <chrono>
 #include <iterator>
 #include <optional>
@@ -17,9 +15,7 @@
 #include "etcd/etcd_version.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
-#include "store/machine.hpp"
-#include "system/wall_time.hpp"
-#include "transport/side_thread.hpp"
+#include "system/alive.hpp"
 
 namespace dexlock {
 namespace {
@@ -29,25 +25,23 @@ using EtcdTroubleKind = EtcdTrouble::Kind;
 
 constexpr std::chrono::seconds kKnownNoted{10};  // by who lives longer than a moment
 constexpr std::chrono::seconds kAccessKept{1};
-constexpr std::size_t kEtcdIncarnationBytes = 12;
 constexpr std::int64_t kEtcdNamesAtOnce = 5000;  // far below what one message may carry
 
 class EtcdLink final : public Link {
  public:
-  EtcdLink(boost::asio::io_context& loop, EtcdLinkOptions options, Handlers handlers)
-      : loop_(loop),
-        options_(std::move(options)),
-        handlers_(std::move(handlers)),
-        known_(remembered_etcd(options_.remembered_file)) {}
+  EtcdLink(Runtime& runtime, EtcdLinkOptions options, Handlers handlers)
+      : runtime_(runtime), options_(std::move(options)), handlers_(std::move(handlers)) {}
   ~EtcdLink() override { close(); }
 
   void open() override {
     close();
-    alive_ = std::make_shared<bool>(true);
+    if (known_ == EtcdRemembered()) {
+      read_remembered();
+    }
     read_access([this](const Result<EtcdAccess>& found) {
       if (const auto access = settled(found)) {
         access_ = *access;
-        looked_at_access_ = {};
+        next_access_check_ = SteadyTime::min();
         connect();
       } else {
         down(access.error());
@@ -56,13 +50,13 @@ class EtcdLink final : public Link {
   }
 
   void connect() {
-    auto service = options_.make_service(loop_, access_.service);
+    auto service = options_.make_service(access_.service);
     if (!service) {
       post([this, why = service.error()] { down(why); });
       return;
     }
     calls_ = std::make_unique<EtcdCalls>(
-        loop_, std::move(*service),
+        runtime_, std::move(*service),
         EtcdCalls::Options{.endpoints = access_.service.endpoints.size(),
                            .user = access_.user,
                            .password = access_.password,
@@ -70,13 +64,13 @@ class EtcdLink final : public Link {
                            .cluster = known_.cluster,
                            .endpoint = known_.endpoint});
     requests_ = std::make_unique<EtcdRequests>(
-        loop_, *calls_,
+        runtime_, *calls_,
         EtcdRequests::Options{.said = said_of(), .prefix = options_.prefix, .idle = options_.idle},
         [this](const std::string& why) {
           down({Errc::store_gone, why});
         });
     watcher_ = std::make_unique<EtcdWatcher>(
-        loop_, *calls_, options_.prefix + "lock/",
+        runtime_, *calls_, options_.prefix + "lock/",
         [this](const Where& where, const std::string& name, std::int64_t told_from,
                ReplyHandler handler) {
           requests_->ask(where, name, Read{}, std::move(handler), told_from);
@@ -95,9 +89,7 @@ class EtcdLink final : public Link {
   }
 
   void close() override {
-    if (alive_) {
-      *std::exchange(alive_, nullptr) = false;
-    }
+    alive_.forget();
     note_known();
     watcher_.reset();
     requests_.reset();
@@ -109,7 +101,7 @@ class EtcdLink final : public Link {
     if (!calls_) {
       return;
     }
-    if (EtcdCalls::Clock::now() - noted_ >= kKnownNoted) {
+    if (runtime_.steady_now() - noted_ >= kKnownNoted) {
       note_known();
     }
     const bool member = group_.active && group_.group && group_.group->id == where.group &&
@@ -210,21 +202,16 @@ class EtcdLink final : public Link {
   }
   [[nodiscard]] Told quiet_of(const EtcdOutcome& outcome) const {
     const auto latest = latest_sign_of(outcome);
-    return latest ? Told(Quiet{std::max(wall_time() - *latest, std::chrono::milliseconds(0))})
-                  : cannot_tell();
+    return latest
+               ? Told(Quiet{std::max(calls_->wall_time() - *latest, std::chrono::milliseconds(0))})
+               : cannot_tell();
   }
 
   // On the loop, unless the link is closed before.
-  void post(std::function<void()> what) {
-    boost::asio::post(loop_, [alive = alive_, what = std::move(what)] {
-      if (alive && *alive) {
-        what();
-      }
-    });
-  }
+  void post(std::function<void()> what) { runtime_.post(alive_.only(std::move(what))); }
 
   void call(EtcdTxn txn, EtcdCalls::OutcomeHandler handler) {
-    calls_->transact(std::move(txn), EtcdCalls::Clock::now() + kEtcdAskLimit, std::move(handler));
+    calls_->transact(std::move(txn), runtime_.steady_now() + kEtcdAskLimit, std::move(handler));
   }
 
   void down(const Error& why) { handlers_.on_down(why); }
@@ -244,24 +231,27 @@ class EtcdLink final : public Link {
     return same ? *found : access_;
   }
 
+  // File tasks finish in order, so this one finishes before the link connects.
+  void read_remembered() {
+    const auto keep = alive_.only([this](const EtcdRemembered& known) { known_ = known; });
+    runtime_.run_file_task([file = options_.remembered_file, keep]() -> Runtime::Task {
+      return [keep = keep, known = remembered_etcd(file)]() mutable { keep(known); };
+    });
+  }
+
   void read_access(std::function<void(const Result<EtcdAccess>&)> then) {
-    on_file_thread(
-        loop_,
-        [access = options_.access, then = std::move(then), alive = alive_]() -> SideThread::Answer {
-          return [alive, then, found = access()] {
-            if (*alive) {
-              then(found);
-            }
-          };
+    runtime_.run_file_task(
+        [access = options_.access, then = alive_.only(std::move(then))]() -> Runtime::Task {
+          return [then = then, found = access()]() mutable { then(found); };
         });
   }
 
   // Who is not served because a certificate or a password has run out connects with the new one.
   void look_at_access() {
-    if (EtcdCalls::Clock::now() - looked_at_access_ < kAccessKept) {
+    if (runtime_.steady_now() < next_access_check_) {
       return;
     }
-    looked_at_access_ = EtcdCalls::Clock::now();
+    next_access_check_ = runtime_.steady_now() + kAccessKept;
     read_access([this](const Result<EtcdAccess>& found) {
       if (const auto access = settled(found); access && *access != access_) {
         down(
@@ -275,11 +265,11 @@ class EtcdLink final : public Link {
       known_ = {.revision = calls_->revision(),
                 .endpoint = calls_->endpoint(),
                 .cluster = calls_->cluster()};
-      on_file_thread(loop_, [file = options_.remembered_file, known = known_] {
+      runtime_.run_file_task([file = options_.remembered_file, known = known_] {
         remember_etcd(file, known);
-        return SideThread::Answer();
+        return Runtime::Task();
       });
-      noted_ = EtcdCalls::Clock::now();
+      noted_ = runtime_.steady_now();
     }
   }
 
@@ -359,7 +349,7 @@ class EtcdLink final : public Link {
   }
 
   void write_group(const std::function<void()>& then) {
-    const EtcdGroup made{.incarnation = random_hex(kEtcdIncarnationBytes),
+    const EtcdGroup made{.incarnation = std::string(runtime_.new_client_id().text),
                          .cluster = cluster_text(cluster_),
                          .group = {},
                          .active = false};
@@ -468,16 +458,16 @@ class EtcdLink final : public Link {
     });
   }
 
-  boost::asio::io_context& loop_;
+  Runtime& runtime_;
   EtcdLinkOptions options_;
   Handlers handlers_;
   EtcdAccess access_;                // in use
   std::optional<EtcdAccess> found_;  // the last time
-  EtcdCalls::Clock::time_point looked_at_access_;
+  SteadyTime next_access_check_;
   EtcdRemembered known_;
   std::uint64_t progress_ = 0;
-  EtcdCalls::Clock::time_point noted_ = EtcdCalls::Clock::now();
-  std::shared_ptr<bool> alive_;
+  SteadyTime noted_ = runtime_.steady_now();
+  Alive alive_;
   std::unique_ptr<EtcdCalls> calls_;  // the last of these three to go
   std::unique_ptr<EtcdRequests> requests_;
   std::unique_ptr<EtcdWatcher> watcher_;
@@ -488,9 +478,9 @@ class EtcdLink final : public Link {
 
 }  // namespace
 
-std::unique_ptr<Link> make_etcd_link(boost::asio::io_context& loop, EtcdLinkOptions options,
+std::unique_ptr<Link> make_etcd_link(Runtime& runtime, EtcdLinkOptions options,
                                      Link::Handlers handlers) {
-  return std::make_unique<EtcdLink>(loop, std::move(options), std::move(handlers));
+  return std::make_unique<EtcdLink>(runtime, std::move(options), std::move(handlers));
 }
 
 }  // namespace dexlock

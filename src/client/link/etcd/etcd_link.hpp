@@ -5,19 +5,15 @@
 #pragma once
 
 #include <chrono>
-#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "client/engine/link.hpp"
+#include "client/engine/runtime.hpp"
+#include "client/host/host_state.hpp"
 #include "client/link/etcd/etcd_files.hpp"
 #include "etcd/service.hpp"
-
-namespace boost::asio {
-class io_context;
-}
 
 namespace dexlock {
 
@@ -29,15 +25,12 @@ struct EtcdLinkOptions {
   std::string prefix;
   std::string shown;
   std::chrono::seconds idle = kEtcdIdle;  // a record that nobody has used for so long is removed
-  std::filesystem::path remembered_file;  // empty: nothing is remembered
-  std::function<Result<std::unique_ptr<EtcdService>>(boost::asio::io_context& loop,
-                                                     const EtcdService::Options&)>
-      make_service;
+  StatePath remembered_file = {};         // empty: nothing is remembered
+  std::function<Result<std::unique_ptr<EtcdService>>(const EtcdService::Options&)> make_service;
   bool looks = false;  // makes no group where there is none
 };
 
-[[nodiscard]] std::unique_ptr<Link> make_etcd_link(boost::asio::io_context& loop,
-                                                   EtcdLinkOptions options,
+[[nodiscard]] std::unique_ptr<Link> make_etcd_link(Runtime& runtime, EtcdLinkOptions options,
                                                    Link::Handlers handlers);
 
 }  // namespace dexlock

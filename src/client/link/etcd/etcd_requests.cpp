@@ -1,10 +1,7 @@
 #include "client/link/etcd/etcd_requests.hpp"
 
-#include <boost/asio/post.hpp>
 #include <set>
 #include <utility>
-
-#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -28,19 +25,16 @@ std::size_t operations_of(const EtcdTxn& txn) { return txn.puts.size() + txn.ran
 
 }  // namespace
 
-EtcdRequests::EtcdRequests(boost::asio::io_context& loop, EtcdCalls& calls, Options options,
-                           Gone on_gone)
-    : loop_(loop),
+EtcdRequests::EtcdRequests(Runtime& runtime, EtcdCalls& calls, Options options, Gone on_gone)
+    : runtime_(runtime),
       calls_(calls),
       options_(std::move(options)),
       on_gone_(std::move(on_gone)),
-      first_beats_(loop) {}
+      first_beats_(runtime, [this] { send_beats(); }) {}
 
 EtcdRequests::~EtcdRequests() = default;
 
-void EtcdRequests::post(std::function<void()> what) {
-  boost::asio::post(loop_, alive_.only(std::move(what)));
-}
+void EtcdRequests::post(std::function<void()> what) { runtime_.post(alive_.only(std::move(what))); }
 
 std::shared_ptr<EtcdMemory> EtcdRequests::memory_of(const std::string& name) {
   if (memories_.size() >= kMemoriesMax && !memories_.contains(name)) {
@@ -68,18 +62,18 @@ void EtcdRequests::ask(const Where& where, const std::string& name, Request requ
                                                             .server = options_.said.shown,
                                                             .group = place_.group,
                                                             .cluster = place_.cluster,
-                                                            .wall_time = wall_time(),
+                                                            .wall_time = calls_.wall_time(),
                                                             .told_from = told_from},
                                                            memory_of(name), std::move(request)),
                                   .handler = std::move(handler),
-                                  .until = EtcdCalls::Clock::now() + kEtcdAskLimit,
+                                  .until = runtime_.steady_now() + kEtcdAskLimit,
                                   .line = line,
                                   .first_beat = first_beat});
   if (beats) {
     if (!beats_.empty()) {
       // with those that are about to go
     } else if (first_beat) {
-      send_first_beats();
+      first_beats_.set_after(kFirstBeatDelay);
     } else {
       post([this] { send_beats(); });
     }
@@ -117,11 +111,11 @@ bool EtcdRequests::is_first_beat(const std::string& name, const Request& request
   return holder != nullptr && holder->ticket && !known->soft.beats.contains(heartbeat->token);
 }
 
-void EtcdRequests::with_ticket_lease(std::int64_t seconds, EtcdCalls::Clock::time_point until,
+void EtcdRequests::with_ticket_lease(std::int64_t seconds, SteadyTime until,
                                      EtcdCalls::LeaseHandler handler) {
   TicketLease& lease = ticket_leases_[seconds];
   if (lease.waiting.empty() && lease.id != 0 &&
-      EtcdCalls::Clock::now() - lease.made < std::chrono::seconds(seconds)) {
+      runtime_.steady_now() - lease.made < std::chrono::seconds(seconds)) {
     handler(lease.id);
     return;
   }
@@ -129,7 +123,7 @@ void EtcdRequests::with_ticket_lease(std::int64_t seconds, EtcdCalls::Clock::tim
   if (lease.waiting.size() > 1) {
     return;
   }
-  lease.made = EtcdCalls::Clock::now();
+  lease.made = runtime_.steady_now();
   calls_.grant(0, 2 * seconds, until, alive_.only([this, seconds](const auto& got) {
     TicketLease& made = ticket_leases_[seconds];
     made.id = got.value_or(0);
@@ -164,7 +158,7 @@ void EtcdRequests::advance(const WorkPtr& work, EtcdAcceptor::Output output) {
 void EtcdRequests::send(const WorkPtr& work, const EtcdAcceptor::Output& output) {
   EtcdTxn txn = *output.txn;
   const IdleLease idle =
-      idle_lease(options_.prefix, work->acceptor.keys().name, options_.idle, wall_time());
+      idle_lease(options_.prefix, work->acceptor.keys().name, options_.idle, calls_.wall_time());
   for (EtcdPut& put : txn.puts) {
     put.lease = put.term == EtcdTerm::idle     ? idle.id
                 : put.term == EtcdTerm::ticket ? work->ticket_lease
@@ -182,7 +176,7 @@ void EtcdRequests::send(const WorkPtr& work, const EtcdAcceptor::Output& output)
 
 void EtcdRequests::on_trouble(const WorkPtr& work, const EtcdAcceptor::Output& output,
                               const IdleLease& idle, const EtcdTrouble& trouble) {
-  const bool over = EtcdCalls::Clock::now() >= work->until;
+  const bool over = runtime_.steady_now() >= work->until;
   if (trouble.kind == EtcdKind::no_lease && output.lease_seconds && !over) {
     TicketLease& shared = ticket_leases_[*output.lease_seconds];
     shared.id = shared.id == work->ticket_lease ? 0 : shared.id;
@@ -230,17 +224,12 @@ void EtcdRequests::finish(const WorkPtr& work, Reply reply) {
   }
 }
 
-void EtcdRequests::send_first_beats() {
-  first_beats_.expires_after(kFirstBeatDelay);
-  first_beats_.async_wait(alive_.on_time([this] { send_beats(); }));
-}
-
 // Something else is under way for that lock, most likely its release.
 bool EtcdRequests::may_wait(const Work& work) const {
   constexpr long kMineAndTheMap = 2;
   const auto at = memories_.find(work.acceptor.keys().name);
   return work.first_beat && at != memories_.end() && at->second.use_count() > kMineAndTheMap &&
-         EtcdCalls::Clock::now() < work.until - kEtcdAskLimit + kFirstBeatDelayMax;
+         runtime_.steady_now() < work.until - kEtcdAskLimit + kFirstBeatDelayMax;
 }
 
 // Those of many locks in one transaction, where nothing has to be read before.
@@ -250,7 +239,7 @@ void EtcdRequests::send_beats() {
   for (const auto alive = alive_.watch(); const WorkPtr& work : std::exchange(beats_, {})) {
     if (may_wait(*work)) {
       if (beats_.empty()) {
-        send_first_beats();
+        first_beats_.set_after(kFirstBeatDelay);
       }
       beats_.push_back(work);
       continue;
@@ -297,7 +286,7 @@ void EtcdRequests::on_beaten(const std::vector<WorkPtr>& works, const EtcdCalls:
     const WorkPtr& work = works[at];
     if (done) {
       finish(work, work->acceptor.on_beaten(outcome->revision, outcome->ranges[at]));
-    } else if (trouble.kind == EtcdKind::unknown && EtcdCalls::Clock::now() < work->until) {
+    } else if (trouble.kind == EtcdKind::unknown && runtime_.steady_now() < work->until) {
       advance(work, work->acceptor.on_unknown());  // each by itself
     } else {
       fail(work, trouble);

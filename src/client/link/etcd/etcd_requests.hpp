@@ -8,8 +8,6 @@
 // after its end.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -21,6 +19,8 @@
 #include <vector>
 
 #include "client/engine/link.hpp"
+#include "client/engine/runtime.hpp"
+#include "client/engine/timer.hpp"
 #include "client/link/etcd/etcd_calls.hpp"
 #include "client/link/etcd/etcd_lease.hpp"
 #include "client/link/etcd/etcd_trouble.hpp"
@@ -47,7 +47,7 @@ class EtcdRequests final : public EtcdWatcher::Known {
   using Gone = std::function<void(const std::string& why)>;
 
   // `calls` must outlive it. `on_gone`: the group is not there any more.
-  EtcdRequests(boost::asio::io_context& loop, EtcdCalls& calls, Options options, Gone on_gone);
+  EtcdRequests(Runtime& runtime, EtcdCalls& calls, Options options, Gone on_gone);
   ~EtcdRequests() override;
   EtcdRequests(const EtcdRequests&) = delete;
   EtcdRequests& operator=(const EtcdRequests&) = delete;
@@ -67,7 +67,7 @@ class EtcdRequests final : public EtcdWatcher::Known {
   struct Work {
     EtcdAcceptor acceptor;
     Link::ReplyHandler handler;
-    EtcdCalls::Clock::time_point until;
+    SteadyTime until;
     std::string line = {};    // of in_order_: the next one may follow
     bool first_beat = false;  // of a lock that was handed over
     std::int64_t ticket_lease = 0;
@@ -75,7 +75,7 @@ class EtcdRequests final : public EtcdWatcher::Known {
   // For tickets that need so many seconds. It has twice as many when it is made.
   struct TicketLease {
     std::int64_t id = 0;
-    EtcdCalls::Clock::time_point made;
+    SteadyTime made;
     std::vector<EtcdCalls::LeaseHandler> waiting;  // while it is being made
   };
   using WorkPtr = std::shared_ptr<Work>;
@@ -88,28 +88,26 @@ class EtcdRequests final : public EtcdWatcher::Known {
   void post(std::function<void()> what);
   void start(const WorkPtr& work) { advance(work, work->acceptor.start()); }
   void advance(const WorkPtr& work, EtcdAcceptor::Output output);
-  void with_ticket_lease(std::int64_t seconds, EtcdCalls::Clock::time_point until,
-                         EtcdCalls::LeaseHandler handler);
+  void with_ticket_lease(std::int64_t seconds, SteadyTime until, EtcdCalls::LeaseHandler handler);
   [[nodiscard]] bool is_first_beat(const std::string& name, const Request& request) const;
   void send(const WorkPtr& work, const EtcdAcceptor::Output& output);
   void on_trouble(const WorkPtr& work, const EtcdAcceptor::Output& output, const IdleLease& idle,
                   const EtcdTrouble& trouble);
   void fail(const WorkPtr& work, const EtcdTrouble& trouble);
   void finish(const WorkPtr& work, Reply reply);
-  void send_first_beats();  // soon
   [[nodiscard]] bool may_wait(const Work& work) const;
   void send_beats();
   void send(Batch batch);
   void on_beaten(const std::vector<WorkPtr>& works, const EtcdCalls::Outcome& outcome);
 
-  boost::asio::io_context& loop_;
+  Runtime& runtime_;
   EtcdCalls& calls_;
   Options options_;
   Gone on_gone_;
   Place place_;
   std::map<std::string, std::shared_ptr<EtcdMemory>> memories_;
   std::map<std::int64_t, TicketLease> ticket_leases_;  // by seconds
-  boost::asio::steady_timer first_beats_;
+  Timer first_beats_;
   std::vector<WorkPtr> beats_;  // asked for at this moment
   // By lock and client, see client_in_order(). The first is under way.
   std::map<std::string, std::deque<WorkPtr>> in_order_;

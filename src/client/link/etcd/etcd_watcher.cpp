@@ -1,7 +1,6 @@
 #include "client/link/etcd/etcd_watcher.hpp"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 #include <utility>
 #include <vector>
 
@@ -23,6 +22,12 @@ constexpr milliseconds kEtcdReadAgain{1000};  // what could not be read
 // So many of those in line hear of every change: if the first is dead the next are ready.
 constexpr std::size_t kNextInLine = 3;
 
+void set_unless_pending(Timer& timer, milliseconds delay) {
+  if (timer.expiry() == SteadyTime::max()) {
+    timer.set_after(delay);
+  }
+}
+
 }  // namespace
 
 bool EtcdWatcher::lists_one_of(const Value& record, const Watched& watched) {
@@ -31,14 +36,15 @@ bool EtcdWatcher::lists_one_of(const Value& record, const Watched& watched) {
          });
 }
 
-EtcdWatcher::EtcdWatcher(boost::asio::io_context& loop, EtcdCalls& calls, std::string locks,
-                         Read read, Known& known)
-    : calls_(calls),
+EtcdWatcher::EtcdWatcher(Runtime& runtime, EtcdCalls& calls, std::string locks, Read read,
+                         Known& known)
+    : runtime_(runtime),
+      calls_(calls),
       locks_(std::move(locks)),
       read_(std::move(read)),
       known_(known),
-      timer_(loop),
-      sweep_timer_(loop) {}
+      connect_timer_(runtime, [this] { connect(); }),
+      sweep_timer_(runtime, [this] { sweep(); }) {}
 
 EtcdWatcher::~EtcdWatcher() = default;
 
@@ -48,13 +54,11 @@ void EtcdWatcher::watch(const Where& where, const std::string& name, const Clien
   watched.where = where;
   watched.clients[client] = std::move(handler);
   if (watched.id == 0) {
-    schedule_timer(kEtcdWatchDelay);
+    set_unless_pending(connect_timer_, kEtcdWatchDelay);
   } else if (const EtcdSight* known = known_.sight(name)) {  // as the stream has told it
-    boost::asio::post(
-        timer_.get_executor(),
-        alive_.only([this, name, client, known = Answer{Verdict::state, shown(*known)}] {
-          tell_one(name, client, known);
-        }));
+    runtime_.post(alive_.only([this, name, client, known = Answer{Verdict::state, shown(*known)}] {
+      tell_one(name, client, known);
+    }));
   } else {
     read(name, watched);
   }
@@ -70,23 +74,12 @@ void EtcdWatcher::unwatch(const std::string& name, const ClientId& client) {
     watched_.erase(at);
     return;
   }
-  at->second.left = EtcdCalls::Clock::now();
-  sweep_later();
-}
-
-void EtcdWatcher::sweep_later() {
-  if (std::exchange(sweeps_, true)) {
-    return;
-  }
-  sweep_timer_.expires_after(kEtcdLinger);
-  sweep_timer_.async_wait(alive_.on_time([this] {
-    sweeps_ = false;
-    sweep();
-  }));
+  at->second.left = runtime_.steady_now();
+  set_unless_pending(sweep_timer_, kEtcdLinger);
 }
 
 void EtcdWatcher::sweep() {
-  const auto since = EtcdCalls::Clock::now() - kEtcdLinger;
+  const auto since = runtime_.steady_now() - kEtcdLinger;
   std::erase_if(watched_, [&](const auto& one) {
     const Watched& watched = one.second;
     if (!watched.clients.empty() || watched.left > since) {
@@ -99,7 +92,7 @@ void EtcdWatcher::sweep() {
     return true;
   });
   if (std::ranges::any_of(watched_, [](const auto& one) { return one.second.clients.empty(); })) {
-    sweep_later();
+    set_unless_pending(sweep_timer_, kEtcdLinger);
   }
 }
 
@@ -116,17 +109,6 @@ void EtcdWatcher::left(std::size_t endpoint) {
   if (stream_ && endpoint == endpoint_) {
     reopen(milliseconds(0));
   }
-}
-
-void EtcdWatcher::schedule_timer(milliseconds delay) {
-  if (std::exchange(armed_, true)) {
-    return;
-  }
-  timer_.expires_after(delay);
-  timer_.async_wait(alive_.on_time([this] {
-    armed_ = false;
-    connect();
-  }));
 }
 
 void EtcdWatcher::connect() {
@@ -158,7 +140,7 @@ void EtcdWatcher::reopen(milliseconds delay) {
   for (auto& [_, watched] : watched_) {
     watched.id = watched.from = 0;
   }
-  schedule_timer(delay);
+  set_unless_pending(connect_timer_, delay);
 }
 
 void EtcdWatcher::on_news(const EtcdNews& news) {
@@ -207,7 +189,7 @@ void EtcdWatcher::watch_anew(Watched& watched, milliseconds delay) {
   if (watched.id != 0) {
     names_.erase(watched.id);
     watched.id = watched.from = 0;
-    schedule_timer(delay);
+    set_unless_pending(connect_timer_, delay);
   }
 }
 

@@ -9,8 +9,7 @@
 // Threads: the event loop's. Handlers are called from the loop, none after its end.
 #pragma once
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -20,6 +19,8 @@
 #include <vector>
 
 #include "client/engine/link.hpp"
+#include "client/engine/runtime.hpp"
+#include "client/engine/timer.hpp"
 #include "client/link/etcd/etcd_calls.hpp"
 #include "etcd/etcd_sight.hpp"
 #include "system/alive.hpp"
@@ -42,8 +43,7 @@ class EtcdWatcher {
   };
 
   // `calls` must outlive it. `locks`: what stands before the name in the key of a record.
-  EtcdWatcher(boost::asio::io_context& loop, EtcdCalls& calls, std::string locks, Read read,
-              Known& known);
+  EtcdWatcher(Runtime& runtime, EtcdCalls& calls, std::string locks, Read read, Known& known);
   ~EtcdWatcher();
   EtcdWatcher(const EtcdWatcher&) = delete;
   EtcdWatcher& operator=(const EtcdWatcher&) = delete;
@@ -60,19 +60,17 @@ class EtcdWatcher {
   struct Watched {
     Where where;
     std::map<ClientId, Link::AnswerHandler> clients;
-    std::int64_t id = 0;                // 0: not on the stream yet
-    std::int64_t from = 0;              // of which revision on changes are told; 0: it is read
-    EtcdCalls::Clock::time_point left;  // since then nobody here has watched it, if nobody does
-    bool reads = false;                 // under way
-    bool changed = false;               // since that was asked for
-    bool listed = false;                // one of them, when it was read last
+    std::int64_t id = 0;    // 0: not on the stream yet
+    std::int64_t from = 0;  // of which revision on changes are told; 0: it is read
+    SteadyTime left;        // since then nobody here has watched it, if nobody does
+    bool reads = false;     // under way
+    bool changed = false;   // since that was asked for
+    bool listed = false;    // one of them, when it was read last
   };
 
-  void schedule_timer(std::chrono::milliseconds delay);
   void connect();
   void reopen(std::chrono::milliseconds delay);
   void watch_anew(Watched& watched, std::chrono::milliseconds delay);
-  void sweep_later();
   void sweep();
   void on_news(const EtcdNews& news);
   // As on our own servers, the lock concerns whom it lists or listed, those who stand next in line,
@@ -84,14 +82,13 @@ class EtcdWatcher {
   void tell(const std::string& name, const Answer& answer);
   void tell_one(const std::string& name, const ClientId& client, const Answer& answer);
 
+  Runtime& runtime_;
   EtcdCalls& calls_;
   std::string locks_;
   Read read_;
   Known& known_;
-  boost::asio::steady_timer timer_;
-  boost::asio::steady_timer sweep_timer_;
-  bool armed_ = false;
-  bool sweeps_ = false;
+  Timer connect_timer_;
+  Timer sweep_timer_;
   std::unique_ptr<EtcdStream> stream_;
   std::size_t endpoint_ = 0;      // of the stream
   std::uint64_t generation_ = 0;  // what older streams tell is passed over
