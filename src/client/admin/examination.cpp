@@ -1,4 +1,4 @@
-// Everything that dex-lock doctor checks: first on this host, then each server.
+// The checks of dex-lock doctor that concern the servers.
 #include "dexlock/examination.hpp"
 
 #include <fmt/format.h>
@@ -10,18 +10,17 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/admin.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "client/admin/disk_room.hpp"
 #include "client/admin/host_examination.hpp"
-#include "client/admin/inspection.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/server_sights.hpp"
-#include "client/config/remembered_servers.hpp"
 #include "client/host/clock_rate.hpp"
 #include "client/host/host_memory.hpp"
 #include "etcd/etcd_version.hpp"
 #include "lease/timing.hpp"
 #include "lock/quorum.hpp"
-#include "system/clock.hpp"
 
 namespace dexlock {
 namespace {
@@ -35,17 +34,14 @@ constexpr std::chrono::nanoseconds kUptimeTick{10'000'000};  // of /proc/uptime
 
 class ServersExamination {
  public:
-  ServersExamination(const ExamineOptions& options, Inspection& inspection, TellDiagnosis tell)
-      : options_(options),
-        inspection_(inspection),
-        tell_(std::move(tell)),
-        rates_(inspection.size()) {}
+  ServersExamination(const ExamineOptions& options, BlockingQueries& queries, TellDiagnosis tell)
+      : options_(options), queries_(queries), tell_(std::move(tell)), rates_(queries.size()) {}
 
   void run() {
-    inspection_.connect();
-    ServerChecks checks = check_servers(inspection_);
+    queries_.connect();
+    ServerChecks checks = check_servers(queries_);
     sight_ = std::move(checks.status);
-    const auto began = now().boot;
+    const auto began = queries_.runtime().now().boot;
     sample_clocks(&ClockRate::add_first);
     tell_servers();
     tell_reports(checks.reports);
@@ -54,9 +50,10 @@ class ServersExamination {
     tell_disks();
     tell_syncs();
     tell_locks();
-    const auto passed = std::chrono::duration_cast<milliseconds>(now().boot - began);
+    const auto passed =
+        std::chrono::duration_cast<milliseconds>(queries_.runtime().now().boot - began);
     if (options_.clock_time.count() > 0) {
-      inspection_.pause(std::max(options_.clock_time - passed, milliseconds(0)));
+      queries_.pause(std::max(options_.clock_time - passed, milliseconds(0)));
       sample_clocks(&ClockRate::add_last);
     }
     tell_clocks();
@@ -65,28 +62,28 @@ class ServersExamination {
  private:
   // `text` may begin with the server's name.
   [[nodiscard]] std::string without_name(std::size_t server, const std::string& text) const {
-    const std::string named = inspection_.server(server).shown + ": ";
+    const std::string named = queries_.server(server).shown + ": ";
     return text.starts_with(named) ? text.substr(named.size()) : text;
   }
 
   void tell_about(std::size_t server, Diagnosis diagnosis) const {
-    diagnosis.server = inspection_.server(server).shown;
+    diagnosis.server = queries_.server(server).shown;
     diagnosis.text = without_name(server, diagnosis.text);
     tell_(diagnosis);
   }
 
   [[nodiscard]] bool is_local(std::size_t server) const {
-    return inspection_.config().servers[server].kind == ServerEntry::Kind::dir;
+    return queries_.config().servers[server].kind == ServerEntry::Kind::dir;
   }
 
   [[nodiscard]] bool is_etcd(std::size_t server) const {
-    return inspection_.config().servers[server].kind == ServerEntry::Kind::etcd;
+    return queries_.config().servers[server].kind == ServerEntry::Kind::etcd;
   }
 
   void tell_servers() const {
     for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
       const ServerStatus& one = sight_.servers[server];
-      const auto& down = inspection_.server(server).down;
+      const auto& down = queries_.server(server).down;
       if (down) {
         // One that is merely down is work for the day, as long as the others are a majority.
         const bool fails =
@@ -120,7 +117,7 @@ class ServersExamination {
                    {.grade = Grade::warn, .check = "server", .text = reports[server].warning});
       }
     }
-    if (const auto own = check_own_certificate(inspection_); !own.text.empty()) {
+    if (const auto own = check_own_certificate(queries_); !own.text.empty()) {
       tell_({.grade = own.unusable ? Grade::fail : Grade::warn,
              .check = "certificate",
              .text = own.text});
@@ -133,7 +130,7 @@ class ServersExamination {
   }
 
   void tell_group() const {
-    const auto& problems = inspection_.assembly().problems();
+    const auto& problems = queries_.assembly().problems();
     for (const AssemblyProblem& problem : problems) {
       tell_({.grade = problem.fatal ? Grade::fail : Grade::warn,
              .check = "group",
@@ -143,11 +140,11 @@ class ServersExamination {
     tell_({.grade = sight_.has_majority() ? Grade::ok : Grade::fail,
            .check = "majority",
            .text = sight_.verdict(),
-           .remedy = inspection_.assembly().lost_majority()});
+           .remedy = queries_.assembly().lost_majority()});
   }
 
   void tell_members() const {
-    if (!inspection_.assembly().group()) {
+    if (!queries_.assembly().group()) {
       return;
     }
     std::size_t same = 0;
@@ -156,7 +153,7 @@ class ServersExamination {
       if (!one.reachable) {
         continue;
       }
-      const Group& group = *inspection_.assembly().group();
+      const Group& group = *queries_.assembly().group();
       if (one.group == group.id && one.epoch == group.epoch.value && one.members == group.members) {
         ++same;
       } else {
@@ -171,17 +168,16 @@ class ServersExamination {
                        "lost, run dex-lock reconfigure (docs/servers.md)"});
       }
     }
-    tell_(
-        {.check = "group",
-         .text = fmt::format("{} epoch {}: {} servers list the same {} members", sight_.group,
-                             sight_.epoch, same, inspection_.assembly().group()->members.size())});
+    tell_({.check = "group",
+           .text = fmt::format("{} epoch {}: {} servers list the same {} members", sight_.group,
+                               sight_.epoch, same, queries_.assembly().group()->members.size())});
   }
 
   // Of an etcd cluster each endpoint is told of: it goes on as long as one answers.
   void tell_endpoints() {
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       if (is_etcd(server)) {
-        inspection_.ask(server, AskEndpoints{}, [this, server](const Told& told) {
+        queries_.ask(server, AskEndpoints{}, [this, server](const Told& told) {
           if (const auto* known = std::get_if<EndpointsTold>(&told)) {
             for (const EndpointsTold::Endpoint& endpoint : known->endpoints) {
               tell_about(server, judged_endpoint(endpoint));
@@ -190,7 +186,7 @@ class ServersExamination {
         });
       }
     }
-    inspection_.settle();
+    queries_.settle();
   }
 
   static Diagnosis judged_endpoint(const EndpointsTold::Endpoint& endpoint) {
@@ -234,15 +230,15 @@ class ServersExamination {
   }
 
   void tell_syncs() {
-    std::vector<std::optional<Told>> tried(inspection_.size());
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    std::vector<std::optional<Told>> tried(queries_.size());
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       if (is_local(server)) {
-        inspection_.ask(server, TryCommit{},
-                        [&tried, server](const Told& told) { tried[server] = told; });
+        queries_.ask(server, TryCommit{},
+                     [&tried, server](const Told& told) { tried[server] = told; });
       }
     }
-    inspection_.settle();
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    queries_.settle();
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       if (!sight_.servers[server].reachable) {
         continue;
       }
@@ -292,14 +288,14 @@ class ServersExamination {
   }
 
   void tell_locks() {
-    std::vector<bool> voted(inspection_.size());
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      voted[server] = inspection_.voter(server);
+    std::vector<bool> voted(queries_.size());
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      voted[server] = queries_.voter(server);
     }
     // A server that is behind on a lock catches up when that lock is next used.
-    std::vector<std::size_t> behind(inspection_.size());
+    std::vector<std::size_t> behind(queries_.size());
     const auto scans = scan_locks(
-        inspection_, "*", [&behind](const std::string&, const std::vector<ShownState>& shown) {
+        queries_, "*", [&behind](const std::string&, const std::vector<ShownState>& shown) {
           for (const ShownState& one : shown) {
             const auto newer = [&one](const ShownState& other) {
               return other.state.accepted > one.state.accepted;
@@ -307,7 +303,7 @@ class ServersExamination {
             behind[one.server] += std::ranges::any_of(shown, newer) ? 1U : 0U;
           }
         });
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       if (voted[server]) {
         tell_locks_of(server, scans[server], behind[server]);
       }
@@ -315,10 +311,10 @@ class ServersExamination {
   }
 
   void tell_locks_of(std::size_t server, const ServerScan& scan, std::size_t behind) const {
-    if (!inspection_.server(server).connected) {
+    if (!queries_.server(server).connected) {
       tell_about(server, {.grade = Grade::fail,
                           .check = "locks",
-                          .text = inspection_.server(server).down->text,
+                          .text = queries_.server(server).down->text,
                           .remedy = "check the server's disk, because it accepts connections but "
                                     "cannot read its store"});
       return;
@@ -346,29 +342,29 @@ class ServersExamination {
   // One after the other, so that each tells as much as it can.
   void sample_clocks(void (ClockRate::*add)(const ClockSample&)) {
     for (std::size_t sample = 0; sample < kClockSamples; ++sample) {
-      for (std::size_t server = 0; server < inspection_.size(); ++server) {
+      for (std::size_t server = 0; server < queries_.size(); ++server) {
         if (is_local(server) || is_etcd(server)) {
           continue;
         }
-        const auto asked = now().boot;
-        inspection_.ask(server, AskFacts{}, [this, server, add, asked](const Told& told) {
+        const auto asked = queries_.runtime().now().boot;
+        queries_.ask(server, AskFacts{}, [this, server, add, asked](const Told& told) {
           const auto* facts = std::get_if<ServerFacts>(&told);
           if (facts != nullptr && facts->uptime) {
-            const bool coarse = inspection_.server(server).greeting->format == "files";
+            const bool coarse = queries_.server(server).greeting->format == "files";
             (rates_[server].*add)({.asked = asked,
-                                   .received = now().boot,
+                                   .received = queries_.runtime().now().boot,
                                    .shown = *facts->uptime,
                                    .tick = coarse ? kUptimeTick : std::chrono::nanoseconds(0)});
           }
         });
       }
-      inspection_.settle();
+      queries_.settle();
     }
   }
 
   void tell_clocks() const {
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (!inspection_.server(server).connected) {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      if (!queries_.server(server).connected) {
         continue;
       }
       if (is_local(server)) {
@@ -415,7 +411,7 @@ class ServersExamination {
   }
 
   const ExamineOptions& options_;
-  Inspection& inspection_;
+  BlockingQueries& queries_;
   TellDiagnosis tell_;
   std::vector<ClockRate> rates_;
   ServersStatus sight_;
@@ -423,24 +419,12 @@ class ServersExamination {
 
 }  // namespace
 
-void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {
-  const auto config = examine_configuration(options.patience, tell);
-  const auto paths = examine_state(options.patience, tell);
-  examine_clock_source(tell);
-  if (config) {
-    examine_ssh(*config, tell);
-    std::optional<HostMemory> memory;
-    if (paths) {
-      memory = memory_of_servers(paths->state_dir, *config);
-      if (const auto news = memory->news()) {
-        tell({.grade = Grade::warn, .check = "group", .text = *news});
-      }
-    }
-    Inspection inspection(*config, memory,
+void examine_servers(Runtime& runtime, const Config& config,
+                     const std::optional<HostMemory>& memory, const ExamineOptions& options,
+                     const TellDiagnosis& tell) {
+  BlockingQueries queries(runtime, config, memory,
                           {.answer = options.patience, .connect = 2 * options.patience});
-    ServersExamination(options, inspection, tell).run();
-  }
-  tell_tolerance(options, tell);
+  ServersExamination(options, queries, tell).run();
 }
 
 }  // namespace dexlock

@@ -4,18 +4,16 @@
 #include <map>
 #include <utility>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/admin.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lock_sights.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/admin/server_sights.hpp"
-#include "client/config/client_context.hpp"
-#include "client/link/keeper_pool.hpp"
 #include "dexlock/inspection.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
 #include "store/files/shell_acceptor.hpp"
-#include "system/clock.hpp"
 
 namespace dexlock {
 namespace {
@@ -27,28 +25,28 @@ constexpr std::size_t kRememberedMax = 256;  // a small file each
 
 class ClusterInspector final : public Inspector {
  public:
-  ClusterInspector(const ClientContext& context, const InspectorOptions& options,
-                   const std::optional<KeeperUse>& keeper)
-      : memory_(context.memory),
+  ClusterInspector(Runtime& runtime, const ClientContext& context, const InspectorOptions& options,
+                   ConnectionPool* pool, std::shared_ptr<void> resources)
+      : resources_(std::move(resources)),
+        memory_(context.memory),
         live_(options.live),
-        pool_(keeper ? std::make_unique<KeeperPool>(*keeper, context.paths.state_dir) : nullptr),
-        inspection_(
-            context.present_config(), context.memory,
+        queries_(
+            runtime, context.present_config(), context.memory,
             {.answer = options.patience,
              .connect = options.live ? kMoment : options.patience + kMoment,
              .login = options.live ? kLogin : options.patience,
              .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt},
-            pool_.get()) {}
+            pool) {}
 
   ServersStatus servers() override {
-    inspection_.connect();
-    auto [status, reports] = check_servers(inspection_);
+    queries_.connect();
+    auto [status, reports] = check_servers(queries_);
     for (std::size_t server = 0; server < reports.size(); ++server) {
       if (!reports[server].warning.empty()) {
         status.problems.push_back(status.servers[server].name + ": " + reports[server].warning);
       }
     }
-    if (std::string own = check_own_certificate(inspection_).text; !own.empty()) {
+    if (std::string own = check_own_certificate(queries_).text; !own.empty()) {
       status.problems.push_back(std::move(own));
     }
     return std::move(status);
@@ -58,14 +56,15 @@ class ClusterInspector final : public Inspector {
     if (pattern.empty()) {
       return fail(Errc::bad_argument, "the pattern is empty; leave it out to see all locks");
     }
-    inspection_.connect();
+    queries_.connect();
     LocksStatus sight;
     const auto scans =
-        scan_locks(inspection_, pattern, [&](const std::string& name, const auto& states) {
-          sight.locks.push_back(lock_sight(name, states, inspection_.size(), look(name, states)));
+        scan_locks(queries_, pattern, [&](const std::string& name, const auto& states) {
+          sight.locks.push_back(
+              lock_sight(name, states, queries_.size(), look(name, states), now()));
         });
-    sight.servers = servers_sight(inspection_);
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    sight.servers = servers_sight(queries_);
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       const ServerScan& scan = scans[server];
       // One that has greeted meanwhile was not asked.
       ServerStatus& one = sight.servers.servers[server];
@@ -86,7 +85,7 @@ class ClusterInspector final : public Inspector {
     if (const auto parsed = LockName::parse(name); !parsed) {
       return std::unexpected(parsed.error());
     }
-    inspection_.connect();
+    queries_.connect();
     return read_one(name);
   }
 
@@ -94,70 +93,73 @@ class ClusterInspector final : public Inspector {
     if (const auto parsed = LockName::parse(name); !parsed) {
       return std::unexpected(parsed.error());
     }
-    inspection_.connect();
+    queries_.connect();
     HistoryStatus sight;
     std::vector<std::vector<PastHold>> kept;
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (inspection_.voter(server)) {
-        inspection_.ask(
-            server, ListHolds{inspection_.place(server), name}, [&, server](const Told& told) {
-              if (const auto* past = std::get_if<PastHolds>(&told)) {
-                kept.push_back(past->holds);
-              } else if (const auto* fault = std::get_if<Fault>(&told)) {
-                sight.troubles.push_back(fault->kind == FaultKind::refused
-                                             ? inspection_.server(server).shown +
-                                                   ": this server does not keep a history"
-                                             : fault->text);
-              }
-            });
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      if (queries_.voter(server)) {
+        queries_.ask(server, ListHolds{queries_.place(server), name},
+                     [&, server](const Told& told) {
+                       if (const auto* past = std::get_if<PastHolds>(&told)) {
+                         kept.push_back(past->holds);
+                       } else if (const auto* fault = std::get_if<Fault>(&told)) {
+                         sight.troubles.push_back(fault->kind == FaultKind::refused
+                                                      ? queries_.server(server).shown +
+                                                            ": this server does not keep a history"
+                                                      : fault->text);
+                       }
+                     });
       }
     }
-    inspection_.settle();
+    queries_.settle();
     OneLockStatus one = read_one(name);
     sight.holds = merged_holds(kept, one.lock);
     sight.servers = std::move(one.servers);
     return sight;
   }
 
-  void wait(std::chrono::milliseconds length) override { inspection_.pause(length); }
+  void wait(std::chrono::milliseconds length) override { queries_.pause(length); }
 
-  void stop() override { inspection_.stop(); }
+  void stop() override { queries_.stop(); }
 
  private:
+  [[nodiscard]] Instant now() const { return queries_.runtime().now(); }
+
   void read(std::size_t server, const std::string& name, std::vector<ShownState>& shown,
             std::function<void(const Fault&)> on_fault) {
-    if (!inspection_.voter(server)) {
+    if (!queries_.voter(server)) {
       return;
     }
-    const bool local = inspection_.config().servers[server].kind == ServerEntry::Kind::dir;
-    inspection_.read(server, name,
-                     [&shown, local, server, on_fault = std::move(on_fault)](const Reply& reply) {
-                       if (const auto* answer = std::get_if<Answer>(&reply)) {
-                         shown.push_back({answer->state, local, server, now()});
-                       } else {
-                         on_fault(std::get<Fault>(reply));
-                       }
-                     });
+    const bool local = queries_.config().servers[server].kind == ServerEntry::Kind::dir;
+    queries_.read(
+        server, name,
+        [this, &shown, local, server, on_fault = std::move(on_fault)](const Reply& reply) {
+          if (const auto* answer = std::get_if<Answer>(&reply)) {
+            shown.push_back({answer->state, local, server, now()});
+          } else {
+            on_fault(std::get<Fault>(reply));
+          }
+        });
   }
 
   OneLockStatus read_one(const std::string& name) {
-    std::vector<std::vector<ShownState>> shown(inspection_.size());
-    std::vector<std::vector<std::string>> troubles(inspection_.size());
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    std::vector<std::vector<ShownState>> shown(queries_.size());
+    std::vector<std::vector<std::string>> troubles(queries_.size());
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       read(server, name, shown[server],
            [&, server](const Fault& fault) { troubles[server].push_back(fault.text); });
     }
-    inspection_.settle();
-    OneLockStatus sight{.servers = servers_sight(inspection_)};
+    queries_.settle();
+    OneLockStatus sight{.servers = servers_sight(queries_)};
     std::vector<ShownState> all;
     for (const auto& of_one : shown) {
       all.insert(all.end(), of_one.begin(), of_one.end());
     }
     const Silence silence = look(name, all);
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       LockOnServer on_server;
       if (!shown[server].empty()) {
-        on_server.lock = lock_sight(name, shown[server], inspection_.size(), silence);
+        on_server.lock = lock_sight(name, shown[server], queries_.size(), silence, now());
       } else if (!troubles[server].empty()) {
         on_server.trouble = troubles[server].front();
       } else {
@@ -170,7 +172,7 @@ class ClusterInspector final : public Inspector {
       }
       sight.on_server.push_back(std::move(on_server));
     }
-    sight.lock = lock_sight(name, all, inspection_.size(), silence);
+    sight.lock = lock_sight(name, all, queries_.size(), silence, now());
     return sight;
   }
 
@@ -179,8 +181,8 @@ class ClusterInspector final : public Inspector {
     const bool held = std::ranges::any_of(
         shown, [](const ShownState& one) { return !record_of(one.state).is_free(); });
     std::vector<std::string> incarnations;
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      const auto& greeting = inspection_.server(server).greeting;
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const auto& greeting = queries_.server(server).greeting;
       incarnations.push_back(greeting ? greeting->identity.incarnation : "");
     }
     const std::string file = key_file_name(name);
@@ -189,7 +191,7 @@ class ClusterInspector final : public Inspector {
     if (held) {
       before = seen != seen_.end() ? seen->second : memory_.seen(file);
     }
-    const auto& group = inspection_.assembly().group();
+    const auto& group = queries_.assembly().group();
     Silence silence(std::move(before), group ? group->id : "", std::move(incarnations));
     for (const ShownState& one : shown) {
       silence.saw(one.server, one.state, one.at);
@@ -206,12 +208,12 @@ class ClusterInspector final : public Inspector {
     return silence;
   }
 
+  const std::shared_ptr<void> resources_;
   const HostMemory memory_;
   const bool live_;
   std::size_t remembered_ = 0;            // files that were written
   std::map<std::string, SeenLock> seen_;  // by name, of locks that are held
-  const std::unique_ptr<KeeperPool> pool_;
-  Inspection inspection_;
+  BlockingQueries queries_;
 };
 
 }  // namespace
@@ -258,17 +260,10 @@ std::string ServersStatus::verdict() const {
                                       std::to_string(majority) + of_all + " must be reachable");
 }
 
-Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options) {
-  return open(options, std::nullopt);
-}
-
-Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options,
-                                                   const std::optional<KeeperUse>& keeper) {
-  const auto context = ClientContext::load();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  return std::make_unique<ClusterInspector>(*context, options, keeper);
+std::unique_ptr<Inspector> make_inspector(Runtime& runtime, const ClientContext& context,
+                                          const InspectorOptions& options, ConnectionPool* pool,
+                                          std::shared_ptr<void> resources) {
+  return std::make_unique<ClusterInspector>(runtime, context, options, pool, std::move(resources));
 }
 
 }  // namespace dexlock

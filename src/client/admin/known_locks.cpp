@@ -13,27 +13,27 @@ namespace {
 
 class LockSurvey {
  public:
-  LockSurvey(Inspection& inspection, const SurveyProgress& on_progress)
-      : inspection_(inspection), on_progress_(on_progress) {}
+  LockSurvey(BlockingQueries& queries, const SurveyProgress& on_progress)
+      : queries_(queries), on_progress_(on_progress) {}
 
   KnownLocks run(std::span<const std::size_t> servers) {
     for (const std::size_t server : servers) {
-      const ServerIdentity& identity = inspection_.server(server).greeting->identity;
+      const ServerIdentity& identity = queries_.server(server).greeting->identity;
       if (identity.active) {
         list_names(server);
       } else if (identity.sealed) {
         read_sealed(server, {identity.proposed->id, *identity.sealed, ""});
       }
     }
-    inspection_.settle();
+    queries_.settle();
     for (auto& [server, reader] : readers_) {
       for (std::size_t asked = 0; asked < kAskedAtOnce; ++asked) {
         read_next(server);
       }
     }
-    inspection_.settle();
+    queries_.settle();
     for (const std::size_t server : servers) {
-      if (const auto& down = inspection_.server(server).down) {
+      if (const auto& down = queries_.server(server).down) {
         known_.unreadable.emplace(server, down->text);
       }
     }
@@ -62,12 +62,12 @@ class LockSurvey {
 
   // A server that cannot read the successor record cannot take part in deciding a change.
   void list_names(std::size_t server) {
-    inspection_.read(server, std::string(kSuccessorKey), [this, server](const Reply& reply) {
+    queries_.read(server, std::string(kSuccessorKey), [this, server](const Reply& reply) {
       if (const auto* fault = std::get_if<Fault>(&reply); fault && !is_damage(*fault)) {
         known_.unreadable.emplace(server, fault->text);
       }
     });
-    inspection_.ask(server, ListKeys{inspection_.place(server)}, [this, server](const Told& reply) {
+    queries_.ask(server, ListKeys{queries_.place(server)}, [this, server](const Told& reply) {
       const auto* keys = std::get_if<Keys>(&reply);
       if (keys == nullptr) {
         note_failure(server, reply);
@@ -88,7 +88,7 @@ class LockSurvey {
       return;
     }
     const auto lock = reader.locks[reader.asked++];
-    inspection_.read(server, lock->first, [this, server, lock](const Reply& reply) {
+    queries_.read(server, lock->first, [this, server, lock](const Reply& reply) {
       if (const auto* answer = std::get_if<Answer>(&reply)) {
         add(lock, answer->state.accepted, answer->state.value);
       } else if (const auto& fault = std::get<Fault>(reply); is_damage(fault)) {
@@ -102,7 +102,7 @@ class LockSurvey {
   }
 
   void read_sealed(std::size_t server, const ReadSealed& from) {
-    inspection_.ask(server, from, [this, server, from](const Told& reply) {
+    queries_.ask(server, from, [this, server, from](const Told& reply) {
       const auto* page = std::get_if<SealedRecords>(&reply);
       if (page == nullptr) {
         note_failure(server, reply);
@@ -142,10 +142,10 @@ class LockSurvey {
     known_.has_damage = known_.has_damage || (fault != nullptr && is_damage(*fault));
     known_.unreadable.emplace(
         server, fault != nullptr ? fault->text
-                                 : inspection_.server(server).shown + ": sent an unexpected reply");
+                                 : queries_.server(server).shown + ": sent an unexpected reply");
   }
 
-  Inspection& inspection_;
+  BlockingQueries& queries_;
   const SurveyProgress& on_progress_;
   Locks locks_;
   std::map<std::size_t, Reader> readers_;
@@ -156,9 +156,9 @@ class LockSurvey {
 
 }  // namespace
 
-KnownLocks known_locks(Inspection& inspection, std::span<const std::size_t> servers,
+KnownLocks known_locks(BlockingQueries& queries, std::span<const std::size_t> servers,
                        const SurveyProgress& on_progress) {
-  return LockSurvey(inspection, on_progress).run(servers);
+  return LockSurvey(queries, on_progress).run(servers);
 }
 
 }  // namespace dexlock

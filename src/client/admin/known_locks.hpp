@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "lease/timing.hpp"
 #include "lock/record.hpp"
 
@@ -31,8 +31,8 @@ struct KnownLocks {
 using SurveyProgress = std::function<void(std::size_t done, std::size_t total)>;
 
 // Reads from servers that vote, and from servers that keep the locks of an epoch that has ended.
-// The Inspection must have no requests in flight.
-[[nodiscard]] KnownLocks known_locks(Inspection& inspection, std::span<const std::size_t> servers,
+// The BlockingQueries must have no requests in flight.
+[[nodiscard]] KnownLocks known_locks(BlockingQueries& queries, std::span<const std::size_t> servers,
                                      const SurveyProgress& on_progress);
 
 }  // namespace dexlock

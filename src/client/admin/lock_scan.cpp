@@ -7,8 +7,6 @@
 #include <utility>
 #include <variant>
 
-#include "system/clock.hpp"
-
 namespace dexlock {
 namespace {
 
@@ -17,11 +15,11 @@ constexpr std::size_t kScanFaultsMax = 100;
 
 class LockScan {
  public:
-  explicit LockScan(Inspection& inspection)
-      : inspection_(inspection),
-        results_(inspection.size()),
-        names_(inspection.size()),
-        next_(inspection.size()) {}
+  explicit LockScan(BlockingQueries& queries)
+      : queries_(queries),
+        results_(queries.size()),
+        names_(queries.size()),
+        next_(queries.size()) {}
 
   std::vector<ServerScan> run(const std::string& pattern, const LockVisitor& visit) {
     list(pattern);
@@ -30,13 +28,13 @@ class LockScan {
       batch_.clear();
       while (batch_.size() < kScanBatch && read_next()) {
       }
-      inspection_.settle();
+      queries_.settle();
       for (const auto& [name, shown] : batch_) {
         if (!shown.empty()) {
           visit(name, shown);
         }
       }
-    } while (batch_.size() == kScanBatch && !inspection_.stopped());
+    } while (batch_.size() == kScanBatch && !queries_.stopped());
     return std::move(results_);
   }
 
@@ -45,11 +43,11 @@ class LockScan {
     const auto matches = [&pattern](const std::string& name) {
       return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
     };
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (!inspection_.voter(server)) {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      if (!queries_.voter(server)) {
         continue;
       }
-      inspection_.ask(server, ListKeys{inspection_.place(server)}, [&, server](const Told& told) {
+      queries_.ask(server, ListKeys{queries_.place(server)}, [&, server](const Told& told) {
         if (const auto* keys = std::get_if<Keys>(&told)) {
           std::ranges::copy_if(keys->names, std::back_inserter(names_[server]), matches);
           results_[server].listed = true;
@@ -58,8 +56,8 @@ class LockScan {
         }
       });
     }
-    inspection_.settle();
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
+    queries_.settle();
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
       std::vector<std::string>& names = names_[server];
       if (!std::ranges::is_sorted(names)) {
         std::ranges::sort(names);
@@ -96,14 +94,14 @@ class LockScan {
   }
 
   void read(std::size_t server, std::size_t slot) {
-    if (!inspection_.voter(server)) {
+    if (!queries_.voter(server)) {
       results_[server].listed = false;
       return;
     }
-    inspection_.read(server, batch_[slot].first, [this, server, slot](const Reply& reply) {
+    queries_.read(server, batch_[slot].first, [this, server, slot](const Reply& reply) {
       if (const auto* answer = std::get_if<Answer>(&reply)) {
-        const bool local = inspection_.config().servers[server].kind == ServerEntry::Kind::dir;
-        batch_[slot].second.push_back({answer->state, local, server, now()});
+        const bool local = queries_.config().servers[server].kind == ServerEntry::Kind::dir;
+        batch_[slot].second.push_back({answer->state, local, server, queries_.runtime().now()});
       } else {
         note(server, std::get<Fault>(reply));
       }
@@ -118,7 +116,7 @@ class LockScan {
     result.only_denied = result.only_denied && fault.kind == FaultKind::denied;
   }
 
-  Inspection& inspection_;
+  BlockingQueries& queries_;
   std::vector<ServerScan> results_;
   std::vector<std::vector<std::string>> names_;  // by server, sorted
   std::vector<std::size_t> next_;                // by server, the index of its next name
@@ -127,9 +125,9 @@ class LockScan {
 
 }  // namespace
 
-std::vector<ServerScan> scan_locks(Inspection& inspection, const std::string& pattern,
+std::vector<ServerScan> scan_locks(BlockingQueries& queries, const std::string& pattern,
                                    const LockVisitor& visit) {
-  return LockScan(inspection).run(pattern, visit);
+  return LockScan(queries).run(pattern, visit);
 }
 
 }  // namespace dexlock

@@ -1,7 +1,7 @@
 // Reads all locks from the servers that vote, a batch at a time. Only the names and one batch of
 // records are in memory at once.
 //
-// Threads: as Inspection.
+// Threads: as BlockingQueries.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_sights.hpp"
 
 namespace dexlock {
@@ -26,7 +26,8 @@ using LockVisitor = std::function<void(const std::string& name, const std::vecto
 
 // Calls `visit` in the order of names for each lock that matches the shell pattern and that at
 // least one server could read. Returns one entry for each configured server.
-[[nodiscard]] std::vector<ServerScan> scan_locks(Inspection& inspection, const std::string& pattern,
+[[nodiscard]] std::vector<ServerScan> scan_locks(BlockingQueries& queries,
+                                                 const std::string& pattern,
                                                  const LockVisitor& visit);
 
 }  // namespace dexlock

@@ -12,7 +12,6 @@
 #include "lease/timing.hpp"
 #include "lock/quorum.hpp"
 #include "lock/ticket_lists.hpp"
-#include "system/clock.hpp"
 #include "system/of_this_process.hpp"
 
 namespace dexlock {
@@ -47,8 +46,8 @@ bool is_of_this_host(const std::string& who) {
 }
 
 // Nothing if the number is none of this machine's clock.
-std::optional<milliseconds> age_of(std::uint32_t beat) {
-  const auto age = std::chrono::duration_cast<milliseconds>(now().boot - beat * kBeatUnit);
+std::optional<milliseconds> age_of(std::uint32_t beat, const Instant& now) {
+  const auto age = std::chrono::duration_cast<milliseconds>(now.boot - beat * kBeatUnit);
   return age.count() >= 0 ? std::optional(age) : std::nullopt;
 }
 
@@ -75,7 +74,7 @@ bool has_lapsed_by_age(const HolderStatus& sight, const Holder& holder,
 
 HolderStatus holder_sight(const Record& record, const Holder& holder,
                           const std::vector<ShownState>& shown, std::size_t servers,
-                          const Silence& silence) {
+                          const Silence& silence, const Instant& now) {
   HolderStatus sight{.token = holder.token.value,
                      .who = who_or_id(holder.who, holder.client),
                      .sharing = sharing_of(record, holder.token),
@@ -89,11 +88,11 @@ HolderStatus holder_sight(const Record& record, const Holder& holder,
     }
   }
   if (here && sight.heartbeat) {
-    sight.heartbeat_age = age_of(*sight.heartbeat);
+    sight.heartbeat_age = age_of(*sight.heartbeat, now);
   }
-  const Instant at = now();
-  sight.unchanged = silence.unchanged(holder, at);
-  sight.lapsed = silence.has_lapsed(holder, at) || has_lapsed_by_age(sight, holder, shown, servers);
+  sight.unchanged = silence.unchanged(holder, now);
+  sight.lapsed =
+      silence.has_lapsed(holder, now) || has_lapsed_by_age(sight, holder, shown, servers);
   return sight;
 }
 
@@ -135,7 +134,7 @@ std::string HolderStatus::lapse() const {
 }
 
 LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& shown,
-                      std::size_t servers, const Silence& silence) {
+                      std::size_t servers, const Silence& silence, const Instant& now) {
   LockStatus sight{.name = name};
   if (shown.empty()) {
     return sight;
@@ -145,7 +144,7 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
   sight.last_token = latest_token(record, Epoch{newest.promised.epoch}).value;
   sight.closed = closed_text(record.gate);
   for (const Holder& holder : record.holders) {
-    sight.holders.push_back(holder_sight(record, holder, shown, servers, silence));
+    sight.holders.push_back(holder_sight(record, holder, shown, servers, silence, now));
   }
   std::vector<Ticket> tickets;
   TicketLists lists(servers);

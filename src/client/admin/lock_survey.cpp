@@ -19,8 +19,8 @@ namespace {
 using std::chrono::milliseconds;
 
 // A plain-file store needs several seconds to list 100,000 locks.
-constexpr Inspection::Limits kSurveyLimits{.answer = milliseconds(60'000),
-                                           .connect = kPlanningLimits.connect};
+constexpr QueryLimits kSurveyLimits{.answer = milliseconds(60'000),
+                                    .connect = kPlanningLimits.connect};
 
 // What a change takes at least, and for each lock: in a native store, in plain files.
 constexpr milliseconds kPauseLeast{300};
@@ -40,7 +40,7 @@ milliseconds estimated_pause(const KnownLocks& locks, bool plain_files) {
 }
 
 // Every member is loaded afresh in the next epoch, so a change also repairs damaged records.
-void plan_repairs(const Inspection& present, const KnownLocks& locks, std::size_t readable,
+void plan_repairs(const BlockingQueries& present, const KnownLocks& locks, std::size_t readable,
                   std::size_t needed, ReconfigurationPlan& plan) {
   std::size_t repaired = 0;
   for (const auto& [name, servers] : locks.damaged_on) {
@@ -75,8 +75,8 @@ milliseconds wait_for_leases(const KnownLocks& locks, const ReconfigurationOptio
 
 }  // namespace
 
-Result<void> survey_locks(Inspection& present, std::span<const std::size_t> voters,
-                          const Group& group, Inspection& target,
+Result<void> survey_locks(BlockingQueries& present, std::span<const std::size_t> voters,
+                          const Group& group, BlockingQueries& target,
                           const ReconfigurationOptions& options, ReconfigurationPlan& plan) {
   present.set_limits(kSurveyLimits);
   KnownLocks locks = known_locks(present, voters, [&options](std::size_t done, std::size_t total) {

@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <span>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/reconfigure.hpp"
 #include "register/group.hpp"
@@ -16,8 +16,9 @@ namespace dexlock {
 
 // Reads every lock from the servers `voters` of `present`, so that no problem is first found after
 // the group is sealed, and adds the findings to `plan`. Fails if the change could not finish.
-[[nodiscard]] Result<void> survey_locks(Inspection& present, std::span<const std::size_t> voters,
-                                        const Group& group, Inspection& target,
+[[nodiscard]] Result<void> survey_locks(BlockingQueries& present,
+                                        std::span<const std::size_t> voters, const Group& group,
+                                        BlockingQueries& target,
                                         const ReconfigurationOptions& options,
                                         ReconfigurationPlan& plan);
 

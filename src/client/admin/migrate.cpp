@@ -1,20 +1,19 @@
 // migrate: moves a lock to other lock servers, a step of lock/migration.hpp at a time; and closes
 // the old ones to new names, before all locks are moved.
 #include <algorithm>
-#include <filesystem>
+#include <array>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "client/admin/admin.hpp"
 #include "client/admin/closed_names.hpp"
-#include "client/admin/raise_epoch.hpp"
 #include "client/admin/remote_lock.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/host/used_groups.hpp"
 #include "client/ops/closed_text.hpp"
 #include "client/ops/held_text.hpp"
 #include "client/ops/shown_holders.hpp"
-#include "client/runtime/system_runtime.hpp"
 #include "dexlock/maintenance.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/migration.hpp"
@@ -26,37 +25,6 @@ using std::chrono::milliseconds;
 
 // Looked at where only the lock servers matter.
 constexpr const char* kAnyName = "migrate";
-
-Result<ClientContext> context_of(const std::optional<std::string>& dir, std::string_view option) {
-  if (!dir) {
-    return ClientContext::load();
-  }
-  std::error_code error;
-  if (dir->empty() || !std::filesystem::is_directory(*dir, error)) {
-    return fail(Errc::bad_config,
-                std::string(option) + " " + *dir +
-                    ": not a directory; specify the directory that contains the lock_servers file");
-  }
-  return ClientContext::load(
-      {.explicit_dir = *dir, .installation_dir = {}, .user_dir = {}, .system_dir = {}});
-}
-
-struct BothContexts {
-  ClientContext from;
-  ClientContext to;
-};
-
-Result<BothContexts> contexts_of(const MigrationOptions& options) {
-  auto from = context_of(options.from, "--from");
-  if (!from) {
-    return std::unexpected(from.error());
-  }
-  auto to = context_of(options.to, "--to");
-  if (!to) {
-    return std::unexpected(to.error());
-  }
-  return BothContexts{std::move(*from), std::move(*to)};
-}
 
 // The lock on one of the two groups.
 class Side {
@@ -124,7 +92,7 @@ class Side {
   Result<void> raise_epoch(Epoch least) {
     lock_.reset();
     group_.reset();
-    if (auto raised = dexlock::raise_epoch(context_, least); !raised) {
+    if (auto raised = dexlock::raise_epoch(runtime_, context_, least); !raised) {
       return raised;
     }
     return look();
@@ -378,26 +346,11 @@ class MigrateCall {
 
 }  // namespace
 
-Result<ChangeOutcome> migrate_lock(const MigrationOptions& options, Remarks& remarks) {
-  Result<ChangeOutcome> outcome;
-  migrate_locks(
-      options, {options.name}, remarks,
-      [&outcome](const std::string&, const Result<ChangeOutcome>& one) { outcome = one; });
-  return outcome;
-}
-
-void migrate_locks(const MigrationOptions& options, const std::vector<std::string>& names,
+void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientContext& target,
+                   const MigrationOptions& options, const std::vector<std::string>& names,
                    Remarks& remarks, const MigrationHandler& on_outcome) {
-  const auto both = contexts_of(options);
-  if (!both) {
-    for (const std::string& name : names) {
-      on_outcome(name, std::unexpected(both.error()));
-    }
-    return;
-  }
-  SystemRuntime runtime;
-  Side from(runtime, both->from, remarks);
-  Side to(runtime, both->to, remarks);
+  Side from(runtime, source, remarks);
+  Side to(runtime, target, remarks);
   std::size_t handled = 0;
   for (const std::string& name : names) {
     const auto outcome = MigrateCall(options, name, from, to).run();
@@ -411,20 +364,17 @@ void migrate_locks(const MigrationOptions& options, const std::vector<std::strin
   }
 }
 
-Result<std::vector<std::string>> begin_migration(const MigrationOptions& options,
+Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientContext& source,
+                                                 const ClientContext& target,
+                                                 const MigrationOptions& options,
                                                  Remarks& remarks) {
-  const auto both = contexts_of(options);
-  if (!both) {
-    return std::unexpected(both.error());
-  }
-  SystemRuntime runtime;
-  Side from(runtime, both->from, remarks);
-  Side to(runtime, both->to, remarks);
+  Side from(runtime, source, remarks);
+  Side to(runtime, target, remarks);
   const auto migration = migration_between(from, to);
   if (!migration) {
     return std::unexpected(migration.error());
   }
-  auto names = close_to_new_names(both->from, where_to(*migration));
+  auto names = close_to_new_names(runtime, source, where_to(*migration));
   if (!names) {
     return names;
   }
@@ -444,14 +394,13 @@ Result<std::vector<std::string>> begin_migration(const MigrationOptions& options
   return names;
 }
 
-Result<void> give_up_migration(const std::optional<std::string>& from) {
-  const auto context = context_of(from, "--from");
-  const auto names = context ? close_to_new_names(*context, "") : std::unexpected(context.error());
+Result<void> give_up_migration(Runtime& runtime, const ClientContext& source) {
+  const auto names = close_to_new_names(runtime, source, "");
   if (!names) {
     return std::unexpected(names.error());
   }
-  const auto group = context->memory.group();
-  return group ? note_group_moved(context->paths, *group, *group) : Result<void>();
+  const auto group = source.memory.group();
+  return group ? note_group_moved(source.paths, *group, *group) : Result<void>();
 }
 
 }  // namespace dexlock

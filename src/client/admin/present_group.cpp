@@ -5,15 +5,12 @@
 
 #include <algorithm>
 #include <deque>
-#include <filesystem>
 #include <map>
 #include <set>
-#include <system_error>
 #include <utility>
 
 #include "client/config/local_fallback.hpp"
 #include "client/host/used_groups.hpp"
-#include "client/link/server_link.hpp"
 #include "lock/quorum.hpp"
 
 namespace dexlock {
@@ -32,7 +29,7 @@ AddressList in_order(AddressList list) {
 }
 
 // Returns the group that the store belongs to. A first epoch that was only proposed is no group.
-const Group* group_at(const Inspection& servers, std::size_t index) {
+const Group* group_at(const BlockingQueries& servers, std::size_t index) {
   const auto& greeting = servers.server(index).greeting;
   if (!greeting || !greeting->identity.proposed) {
     return nullptr;
@@ -41,9 +38,9 @@ const Group* group_at(const Inspection& servers, std::size_t index) {
   return greeting->identity.active || group.epoch.value > 1 ? &group : nullptr;
 }
 
-void learn_addresses(const Inspection& servers, AddressById& reached) {
+void learn_addresses(const BlockingQueries& servers, AddressById& reached) {
   for (std::size_t index = 0; index < servers.size(); ++index) {
-    if (const Inspection::Server& one = servers.server(index); one.connected) {
+    if (const Cluster::Connection& one = servers.server(index); one.connected) {
       reached.emplace(one.greeting->identity.incarnation, one.shown);
     }
   }
@@ -98,17 +95,9 @@ Error two_groups(const std::string& old_servers, const std::string& new_servers,
 
 std::string list_text(const AddressList& list) { return fmt::format("{}", fmt::join(list, " ")); }
 
-// Returns the list that this user gets without DEXLOCK_CONF and DEXLOCK_SERVERS, if there is one.
-std::optional<AddressList> usual_list() {
-  ConfigPlaces places = standard_config_places();
-  places.explicit_dir.reset();
-  places.servers.reset();
-  const auto config = load_config(places);
-  return config && !config->embedded_default ? std::optional(shown_names(*config)) : std::nullopt;
-}
-
 // None of the new servers has ever had a lock, so only this host can know which group is meant.
-Result<AddressList> list_in_use(const ClientContext& context, std::string& note) {
+Result<AddressList> list_in_use(const ClientContext& context, const AddressList& usual,
+                                std::string& note) {
   std::set<AddressList> lists;
   bool local_used_last = false;
   for (const UsedGroup& group : other_groups(context.paths)) {
@@ -117,22 +106,20 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
       lists.insert(in_order(group.servers));
     }
   }
-  const auto usual = usual_list();
-  if (usual && in_order(*usual) != in_order(shown_names(context.config))) {
-    lists.insert(in_order(*usual));
+  if (!usual.empty() && in_order(usual) != in_order(shown_names(context.config))) {
+    lists.insert(in_order(usual));
   }
   if (lists.empty() && LocalFallback(context.paths, "").warning()) {  // It consults SUDO_USER.
     lists.emplace();
   }
-  const auto own = embedded_config();
-  std::error_code ignored;
-  if (lists.empty() && own && std::filesystem::exists(own->servers.front().path, ignored)) {
+  const std::string own = "dir:" + context.paths.store_dir.native();
+  if (lists.empty() && StatePath(*context.paths.host, context.paths.store_dir).exists()) {
     note = fmt::format(
         "this moves the private local locks of this user, because this host has not used any lock "
         "servers; "
         "to move the locks of other servers instead, pass {}",
         kFromExample);
-    return shown_names(*own);
+    return AddressList{own};
   }
   if (lists.empty()) {
     return fail(Errc::bad_config,
@@ -150,8 +137,8 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
     places += list.empty() ? " | they may be on servers whose addresses are not saved for this user"
                            : " | they may be on the servers '" + list_text(list) + "'";
   }
-  if (local_used_last && own) {
-    places += " | they may be in the local store '" + own->servers.front().shown + "'";
+  if (local_used_last) {
+    places += " | they may be in the local store '" + own + "'";
   }
   return fail(
       Errc::bad_config,
@@ -162,7 +149,8 @@ Result<AddressList> list_in_use(const ClientContext& context, std::string& note)
 // Tries one list after another until it has an address for each member of the newest epoch.
 class GroupSearch {
  public:
-  GroupSearch(Config config, const Inspection& target) : config_(std::move(config)) {
+  GroupSearch(Config config, const BlockingQueries& target)
+      : runtime_(target.runtime()), config_(std::move(config)) {
     learn(target);
   }
 
@@ -185,7 +173,7 @@ class GroupSearch {
   }
 
   // Connects to the operator's list, and checks that it leads to the group of the new list.
-  Result<void> start_from(const AddressList& from, const Inspection& target) {
+  Result<void> start_from(const AddressList& from, const BlockingQueries& target) {
     add_list(from);
     if (auto connected = connect(from); !connected) {
       return connected;
@@ -239,13 +227,13 @@ class GroupSearch {
     }
     tried_.insert(in_order(list));
     config_.servers = std::move(*entries);
-    servers_ = std::make_unique<Inspection>(config_, std::nullopt, kPlanningLimits);
+    servers_ = std::make_unique<BlockingQueries>(runtime_, config_, std::nullopt, kPlanningLimits);
     servers_->connect();
     learn(*servers_);
     return {};
   }
 
-  void learn(const Inspection& servers) {
+  void learn(const BlockingQueries& servers) {
     learn_addresses(servers, reached_);
     for (std::size_t index = 0; index < servers.size(); ++index) {
       const Group* group = group_at(servers, index);
@@ -270,16 +258,11 @@ class GroupSearch {
     return servers_ && in_order(shown_names(servers_->config())) == in_order(list);
   }
   [[nodiscard]] bool is_found() const {
-    if (!begun_ || !is_connected_to(exact_list())) {
-      return false;
-    }
-    std::size_t voters = 0;
-    for (std::size_t index = 0; index < servers_->size(); ++index) {
-      voters += servers_->voter(index) ? 1U : 0U;
-    }
-    return voters >= majority(begun_->members.size());
+    return begun_ && is_connected_to(exact_list()) &&
+           servers_->voters() >= majority(begun_->members.size());
   }
 
+  Runtime& runtime_;
   Config config_;
   std::string id_;
   std::optional<Group> begun_;    // This is the newest epoch in which a server votes.
@@ -288,12 +271,12 @@ class GroupSearch {
   AddressList spare_;
   std::deque<AddressList> todo_;
   std::set<AddressList> tried_;
-  std::unique_ptr<Inspection> servers_;
+  std::unique_ptr<BlockingQueries> servers_;
 };
 
 }  // namespace
 
-Result<std::optional<Group>> group_of_new_list(const Inspection& target) {
+Result<std::optional<Group>> group_of_new_list(const BlockingQueries& target) {
   std::optional<Group> latest;
   for (std::size_t index = 0; index < target.size(); ++index) {
     const Group* group = group_at(target, index);
@@ -315,8 +298,9 @@ Result<std::optional<Group>> group_of_new_list(const Inspection& target) {
   return latest;
 }
 
-Result<PresentGroup> find_present_group(const ClientContext& context, const Inspection& target,
-                                        const std::optional<std::string>& from) {
+Result<PresentGroup> find_present_group(const ClientContext& context, const BlockingQueries& target,
+                                        const std::optional<std::string>& from,
+                                        const AddressList& usual_list) {
   const auto latest = group_of_new_list(target);
   if (!latest) {
     return std::unexpected(latest.error());
@@ -335,7 +319,7 @@ Result<PresentGroup> find_present_group(const ClientContext& context, const Insp
     }
   } else if (*latest) {
     search.add_list(context.memory.members().of((*latest)->id).value_or(AddressList()));
-  } else if (const auto list = list_in_use(context, note)) {
+  } else if (const auto list = list_in_use(context, usual_list, note)) {
     search.add_list(*list);
   } else {
     return std::unexpected(list.error());
@@ -363,10 +347,24 @@ Result<void> check_no_second_group(const ClientContext& context, const Group& gr
   return {};
 }
 
-std::vector<std::string> member_addresses(const Inspection& servers, const Group& group) {
+std::vector<std::string> member_addresses(const BlockingQueries& servers, const Group& group) {
   AddressById reached;
   learn_addresses(servers, reached);
   return addresses_for(group, reached, shown_names(servers.config()));
+}
+
+std::vector<std::size_t> latest_voters(const ServerQueries& queries, const Group& group) {
+  const Group later{.id = group.id, .epoch = epoch_after_loss(group.epoch)};
+  std::map<Epoch, std::vector<std::size_t>> by_epoch;
+  std::set<std::string> known;  // one may be listed by two names
+  for (std::size_t server = 0; server < queries.size(); ++server) {
+    const Cluster::Connection& one = queries.server(server);
+    const auto voted = one.connected ? one.greeting->identity.voted_before(later) : std::nullopt;
+    if (voted && known.insert(one.greeting->identity.incarnation).second) {
+      by_epoch[*voted].push_back(server);
+    }
+  }
+  return by_epoch.empty() ? std::vector<std::size_t>() : by_epoch.rbegin()->second;
 }
 
 }  // namespace dexlock

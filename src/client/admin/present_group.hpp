@@ -6,43 +6,50 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "client/config/client_context.hpp"
 #include "dexlock/error.hpp"
 #include "register/group.hpp"
 
 namespace dexlock {
 
-inline constexpr Inspection::Limits kPlanningLimits{.answer = std::chrono::milliseconds(10'000),
-                                                    .connect = std::chrono::milliseconds(10'000)};
+inline constexpr QueryLimits kPlanningLimits{.answer = std::chrono::milliseconds(10'000),
+                                             .connect = std::chrono::milliseconds(10'000)};
 
 struct PresentGroup {
   // This is connected to one address for each member of the newest epoch that has begun.
-  std::unique_ptr<Inspection> servers;
+  std::unique_ptr<BlockingQueries> servers;
   std::optional<Group> unfinished;  // This is a later epoch that a server has entered.
   std::string note;                 // If no list named the group, this says how it was chosen.
 };
 
 // Returns the newest epoch that the servers of the new list know. Fails if they belong to
 // different groups.
-[[nodiscard]] Result<std::optional<Group>> group_of_new_list(const Inspection& target);
+[[nodiscard]] Result<std::optional<Group>> group_of_new_list(const BlockingQueries& target);
 
 // `target` is connected to every server of the new list, and `from` is the operator's --from.
+// See prepare_reconfiguration() for `usual_list`.
 [[nodiscard]] Result<PresentGroup> find_present_group(const ClientContext& context,
-                                                      const Inspection& target,
-                                                      const std::optional<std::string>& from);
+                                                      const BlockingQueries& target,
+                                                      const std::optional<std::string>& from,
+                                                      const std::vector<std::string>& usual_list);
 
 // Fails if the new list is a complete group of its own while this host also uses another group. A
 // client has then probably used the new list before the locks were moved.
 [[nodiscard]] Result<void> check_no_second_group(const ClientContext& context, const Group& group);
 
 // Returns the address in `servers` of each member of `group`, in the order of its members.
-[[nodiscard]] std::vector<std::string> member_addresses(const Inspection& servers,
+[[nodiscard]] std::vector<std::string> member_addresses(const BlockingQueries& servers,
                                                         const Group& group);
+
+// Returns the servers that have voted in the latest epoch that any reports, each store once.
+[[nodiscard]] std::vector<std::size_t> latest_voters(const ServerQueries& queries,
+                                                     const Group& group);
 
 }  // namespace dexlock

@@ -8,19 +8,17 @@
 #include <iterator>
 #include <memory>
 #include <set>
-#include <thread>
 #include <utility>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/admin.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_survey.hpp"
 #include "client/admin/present_group.hpp"
-#include "client/admin/raise_epoch.hpp"
-#include "client/admin/succession.hpp"
 #include "client/admin/successor_call.hpp"
 #include "client/admin/target_checks.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/remembered_servers.hpp"
-#include "client/link/server_link.hpp"
+#include "client/ops/membership_change.hpp"
 #include "lock/quorum.hpp"
 #include "register/abandonment.hpp"
 
@@ -31,10 +29,9 @@ using std::chrono::milliseconds;
 using ChangeStage = ReconfigurationProgress::Stage;
 
 constexpr milliseconds kCreationLimit{10'000};
-constexpr milliseconds kLook{20};
 constexpr milliseconds kPlanLifetime{5'000};
 
-Reconfigured result_of(const SuccessionReport& report) {
+Reconfigured result_of(const ChangeReport& report) {
   return {.epoch = report.group.epoch.value,
           .locks = report.locks,
           .pause = report.pause,
@@ -52,22 +49,27 @@ bool is_etcd(const Config& config) {
 // `always` plans a new epoch even if the members stay the same.
 enum class NewEpoch { if_needed, always };
 
+struct ChangeRequest {
+  std::shared_ptr<void> resources;
+  Runtime& runtime;
+  ClientContext context;
+  ReconfigurationOptions options = {};
+  std::vector<std::string> usual_list = {};
+  NewEpoch new_epoch = NewEpoch::if_needed;
+};
+
 class MemberChange;
-Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
-                                               const ReconfigurationOptions& options,
-                                               NewEpoch new_epoch = NewEpoch::if_needed);
+Result<std::unique_ptr<MemberChange>> prepared(const ChangeRequest& request);
 
 class MemberChange final : public Reconfiguration {
  public:
-  MemberChange(ClientContext context, ReconfigurationOptions options, NewEpoch new_epoch)
-      : context_(std::move(context)),
-        options_(std::move(options)),
-        new_epoch_(new_epoch),
-        target_(context_.config, std::nullopt, kPlanningLimits) {}
+  explicit MemberChange(ChangeRequest request)
+      : request_(std::move(request)),
+        target_(runtime_, context_.config, std::nullopt, kPlanningLimits) {}
 
   // False: a change that somebody had left half-way is complete now; all is to be looked at anew.
   // `completed` lists the changes that earlier calls have completed.
-  Result<bool> look(std::vector<SuccessionReport>& completed) {
+  Result<bool> look(std::vector<ChangeReport>& completed) {
     if (context_.config.embedded_default) {
       return fail(Errc::bad_config,
                   "no lock servers are configured; list the servers that you want in lock_servers, "
@@ -87,7 +89,7 @@ class MemberChange final : public Reconfiguration {
     if (latest && *latest && !all_vote_in(**latest) && complete_earlier(**latest, completed)) {
       return false;
     }
-    auto present = find_present_group(context_, target_, options_.from);
+    auto present = find_present_group(context_, target_, options_.from, request_.usual_list);
     if (!present) {
       return std::unexpected(present.error());
     }
@@ -97,8 +99,8 @@ class MemberChange final : public Reconfiguration {
     if (auto planned = make_plan(std::move(*present)); !planned) {
       return std::unexpected(planned.error());
     }
-    planned_at_ = std::chrono::steady_clock::now();
-    for (const SuccessionReport& earlier : completed) {
+    planned_at_ = runtime_.steady_now();
+    for (const ChangeReport& earlier : completed) {
       if (earlier.pause.count() > 0) {
         plan_.completed.push_back(result_of(earlier));
       }
@@ -114,8 +116,8 @@ class MemberChange final : public Reconfiguration {
       return Reconfigured{.epoch = plan_.epoch, .locks = plan_.locks, .pause = {}, .troubles = {}};
     }
     // Holders and free disk space may have changed while the operator was reading the plan.
-    if (std::chrono::steady_clock::now() - planned_at_ > kPlanLifetime) {
-      if (const auto again = prepared(context_, options_, new_epoch_); !again) {
+    if (runtime_.steady_now() - planned_at_ > kPlanLifetime) {
+      if (const auto again = prepared(request_); !again) {
         return std::unexpected(again.error());
       }
     }
@@ -130,19 +132,19 @@ class MemberChange final : public Reconfiguration {
     Group next = wanted();
     if (options_.from_minority) {
       next.before = survivors_;
-      std::this_thread::sleep_for(plan_.wait);
+      target_.pause(plan_.wait);
     }
     if (auto same = all_is_as_seen(); !same) {
       return std::unexpected(same.error());
     }
     // Those who are left cannot decide; who typed the group's id has.
     const auto decided =
-        options_.from_minority ? Result<Group>(next) : propose_successor(*before_, next);
+        options_.from_minority ? Result<Group>(next) : propose_successor(runtime_, *before_, next);
     if (!decided) {
       return std::unexpected(decided.error());
     }
     const bool is_ours = same_change(*decided, next);
-    const auto started = std::chrono::steady_clock::now();
+    const auto started = runtime_.steady_now();
     auto report = complete_change(*decided, is_ours);
     if (!report && !is_ours) {
       return abandon_and_restart(*decided, report.error());
@@ -159,7 +161,7 @@ class MemberChange final : public Reconfiguration {
     }
     if (report->locks == 0 && plan_.locks > 0) {  // Another client has finished the work.
       report->locks = plan_.locks;
-      report->pause = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - started);
+      report->pause = std::chrono::ceil<milliseconds>(runtime_.steady_now() - started);
     }
     return result_of(*report);
   }
@@ -171,7 +173,7 @@ class MemberChange final : public Reconfiguration {
   Result<void> all_answer() const {
     std::string silent;
     for (std::size_t server = 0; server < target_.size(); ++server) {
-      const Inspection::Server& one = target_.server(server);
+      const Cluster::Connection& one = target_.server(server);
       if (!one.connected) {
         silent += " | " + (one.down ? one.down->text : one.shown + ": no answer");
       }
@@ -199,21 +201,26 @@ class MemberChange final : public Reconfiguration {
     }
   }
 
-  Result<SuccessionReport> complete_change(const Group& change, bool decided_here) const {
-    return complete_succession(
-        context_.config, change,
-        {.decided_here = decided_here,
-         .on_copied =
-             [this](std::size_t locks) {
-               report_progress(ChangeStage::copying, locks, plan_.locks);
-             },
-         .on_deferred = [this] { report_progress(ChangeStage::waiting, 0, plan_.locks); }});
+  Result<ChangeReport> complete_change(const Group& change, bool decided_here) const {
+    ChangeOptions options{
+        .decided_here = decided_here,
+        .on_copied =
+            [this](std::size_t locks) {
+              report_progress(ChangeStage::copying, locks, plan_.locks);
+            },
+        .on_deferred = [this] { report_progress(ChangeStage::waiting, 0, plan_.locks); }};
+    std::optional<Result<ChangeReport>> result;
+    const OperationHandle operation = start_membership_change(
+        runtime_, context_.config, change, std::move(options),
+        [&result](Result<ChangeReport> report) { result = std::move(report); });
+    runtime_.run_until([&result] { return result.has_value(); });
+    return result ? std::move(*result) : fail(Errc::outcome_unknown, "the call was interrupted");
   }
 
   // Returns true if it has just completed `change`. Each change is tried once.
-  bool complete_earlier(const Group& change, std::vector<SuccessionReport>& completed) {
+  bool complete_earlier(const Group& change, std::vector<ChangeReport>& completed) {
     const auto is_same = [&change](const Group& other) { return same_change(other, change); };
-    if (std::ranges::any_of(completed, is_same, &SuccessionReport::group) ||
+    if (std::ranges::any_of(completed, is_same, &ChangeReport::group) ||
         (stuck_ && is_same(stuck_->first))) {
       return false;
     }
@@ -233,7 +240,7 @@ class MemberChange final : public Reconfiguration {
       return std::unexpected(cannot_complete(why));
     }
     const auto replacement =
-        propose_replacement(*before_, replacement_for(decided, group_, addresses_));
+        propose_replacement(runtime_, *before_, replacement_for(decided, group_, addresses_));
     const auto done =
         replacement ? complete_change(*replacement, true) : std::unexpected(replacement.error());
     if (!done) {
@@ -242,9 +249,10 @@ class MemberChange final : public Reconfiguration {
     if (!same_change(done->group, *replacement)) {
       return std::unexpected(changed_meanwhile());
     }
-    ReconfigurationOptions again = options_;
-    again.from = fmt::format("{}", fmt::join(addresses_, " "));
-    const auto change = prepared(context_, again);
+    ChangeRequest again = request_;
+    again.new_epoch = NewEpoch::if_needed;
+    again.options.from = fmt::format("{}", fmt::join(addresses_, " "));
+    const auto change = prepared(again);
     auto changed = change ? (*change)->run() : std::unexpected(change.error());
     if (changed) {
       changed->pause += done->pause;
@@ -273,7 +281,8 @@ class MemberChange final : public Reconfiguration {
       }
       Config config = context_.config;
       config.servers = std::move(*around);
-      present.servers = std::make_unique<Inspection>(config, std::nullopt, kPlanningLimits);
+      present.servers =
+          std::make_unique<BlockingQueries>(runtime_, config, std::nullopt, kPlanningLimits);
       present.servers->connect();
       return {};
     }
@@ -299,7 +308,7 @@ class MemberChange final : public Reconfiguration {
     if (auto joinable = check_stores_can_join(target_, group_); !joinable) {
       return joinable;
     }
-    Inspection& servers = *present.servers;
+    BlockingQueries& servers = *present.servers;
     before_.emplace(context_);
     before_->config.servers = servers.config().servers;
     before_->memory = memory_of_servers(before_->paths.state(), before_->config);
@@ -336,7 +345,7 @@ class MemberChange final : public Reconfiguration {
     return {};
   }
 
-  static std::vector<std::string> shown(const Inspection& present,
+  static std::vector<std::string> shown(const BlockingQueries& present,
                                         const std::vector<std::size_t>& servers) {
     std::vector<std::string> addresses;
     std::ranges::transform(servers, std::back_inserter(addresses),
@@ -344,7 +353,7 @@ class MemberChange final : public Reconfiguration {
     return addresses;
   }
 
-  [[nodiscard]] static std::size_t votes(const Inspection& present, const Group& group) {
+  [[nodiscard]] static std::size_t votes(const BlockingQueries& present, const Group& group) {
     std::set<std::string> voters;  // A store may be listed by two names.
     for (std::size_t server = 0; server < present.size(); ++server) {
       const auto& greeting = present.server(server).greeting;
@@ -360,7 +369,7 @@ class MemberChange final : public Reconfiguration {
            same_change(*identity.proposed, group);
   }
 
-  void plan_members(const Inspection& present) {
+  void plan_members(const BlockingQueries& present) {
     std::set<std::string> stay;
     bool was_away = false;  // and has to be loaded anew
     for (std::size_t server = 0; server < target_.size(); ++server) {
@@ -375,7 +384,7 @@ class MemberChange final : public Reconfiguration {
            .trouble = {}});
     }
     for (std::size_t server = 0; server < present.size(); ++server) {
-      const Inspection::Server& one = present.server(server);
+      const Cluster::Connection& one = present.server(server);
       const bool joins_after_loss =
           options_.from_minority &&
           std::ranges::count(context_.config.servers, one.shown, &ServerEntry::shown) > 0;
@@ -386,8 +395,9 @@ class MemberChange final : public Reconfiguration {
                                  .trouble = one.down ? one.down->text : ""});
       }
     }
-    plan_.changes = new_epoch_ == NewEpoch::always || was_away || stay.size() != target_.size() ||
-                    stay.size() != group_.members.size() || has_new_addresses();
+    plan_.changes = request_.new_epoch == NewEpoch::always || was_away ||
+                    stay.size() != target_.size() || stay.size() != group_.members.size() ||
+                    has_new_addresses();
   }
 
   // The first epoch records no addresses, so only this host's saved list can show a move.
@@ -431,13 +441,13 @@ class MemberChange final : public Reconfiguration {
       }
     }
     target_.settle();
-    const auto end = std::chrono::steady_clock::now() + kCreationLimit;
-    for (std::size_t server = 0; server < target_.size(); ++server) {
-      while (trouble.empty() && identity(server).incarnation.empty()) {
-        if (target_.server(server).down || std::chrono::steady_clock::now() >= end) {
-          trouble = target_.server(server).shown + ": cannot create a store on this server";
-        }
-        target_.pause(kLook);
+    const auto end = runtime_.steady_now() + kCreationLimit;
+    for (std::size_t server = 0; server < target_.size() && trouble.empty(); ++server) {
+      const auto has_store = [&] { return !identity(server).incarnation.empty(); };
+      target_.run_until(
+          [&] { return has_store() || target_.server(server).down || target_.has_reached(end); });
+      if (!has_store()) {
+        trouble = target_.server(server).shown + ": cannot create a store on this server";
       }
     }
     return trouble.empty() ? Result<void>() : fail(Errc::io, trouble);
@@ -445,7 +455,7 @@ class MemberChange final : public Reconfiguration {
 
   // Time has passed since: somebody may have used the new servers, or the lost ones are back.
   Result<void> all_is_as_seen() const {
-    Inspection now(context_.config, std::nullopt, kPlanningLimits);
+    BlockingQueries now(runtime_, context_.config, std::nullopt, kPlanningLimits);
     now.connect();
     for (std::size_t server = 0; server < now.size(); ++server) {
       const auto& greeting = now.server(server).greeting;
@@ -459,7 +469,7 @@ class MemberChange final : public Reconfiguration {
     if (!options_.from_minority) {
       return {};
     }
-    Inspection before(before_->config, std::nullopt, kPlanningLimits);
+    BlockingQueries before(runtime_, before_->config, std::nullopt, kPlanningLimits);
     before.connect();
     if (votes(before, group_) >= majority(group_.members.size())) {
       return fail(Errc::bad_config,
@@ -493,24 +503,23 @@ class MemberChange final : public Reconfiguration {
     return next;
   }
 
-  ClientContext context_;
-  ReconfigurationOptions options_;
-  NewEpoch new_epoch_;
-  Inspection target_;
+  const ChangeRequest request_;
+  Runtime& runtime_ = request_.runtime;
+  const ClientContext& context_ = request_.context;
+  const ReconfigurationOptions& options_ = request_.options;
+  BlockingQueries target_;
   std::optional<ClientContext> before_;
   Group group_;
   std::vector<std::string> addresses_;            // of its members, in their order
   std::optional<std::pair<Group, Error>> stuck_;  // An earlier change failed to complete.
   std::vector<std::string> survivors_;            // of its members, by their addresses
   ReconfigurationPlan plan_;
-  std::chrono::steady_clock::time_point planned_at_;
+  SteadyTime planned_at_;
 };
 
-Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
-                                               const ReconfigurationOptions& options,
-                                               NewEpoch new_epoch) {
-  for (std::vector<SuccessionReport> completed;;) {
-    auto change = std::make_unique<MemberChange>(context, options, new_epoch);
+Result<std::unique_ptr<MemberChange>> prepared(const ChangeRequest& request) {
+  for (std::vector<ChangeReport> completed;;) {
+    auto change = std::make_unique<MemberChange>(request);
     const auto looked = change->look(completed);
     if (!looked) {
       return std::unexpected(looked.error());
@@ -523,21 +532,22 @@ Result<std::unique_ptr<MemberChange>> prepared(const ClientContext& context,
 
 }  // namespace
 
-Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
-    const ReconfigurationOptions& options) {
-  const auto context = ClientContext::load();
-  auto change = context ? prepared(*context, options) : std::unexpected(context.error());
+Result<std::unique_ptr<Reconfiguration>> prepare_reconfiguration(
+    Runtime& runtime, const ClientContext& context, const ReconfigurationOptions& options,
+    const std::vector<std::string>& usual_list, std::shared_ptr<void> resources) {
+  auto change = prepared({std::move(resources), runtime, context, options, usual_list});
   if (change && !(*change)->plan().changes && !options.from) {
-    if (auto only = check_no_second_group(*context, (*change)->group()); !only) {
+    if (auto only = check_no_second_group(context, (*change)->group()); !only) {
       return std::unexpected(only.error());
     }
   }
   return change;
 }
 
-Result<void> raise_epoch(const ClientContext& context, Epoch least) {
+Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch least) {
   for (std::uint64_t epoch = 0; epoch < least.value;) {
-    const auto change = prepared(context, {}, NewEpoch::always);
+    const auto change = prepared(
+        {.resources = {}, .runtime = runtime, .context = context, .new_epoch = NewEpoch::always});
     if (!change) {
       return std::unexpected(change.error());
     }

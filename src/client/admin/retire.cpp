@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
-#include "client/admin/inspection.hpp"
-#include "client/config/client_context.hpp"
+#include "client/admin/admin.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "lock/quorum.hpp"
 
 namespace dexlock {
@@ -25,18 +25,15 @@ std::unexpected<Error> still_in_group(const ServerEntry& entry) {
 }
 
 // The epoch must have begun on a majority. Otherwise the server may still be needed to finish it.
-Result<Group> group_without(const ClientContext& context, const ServerEntry& entry) {
-  Inspection current(context.present_config(), context.memory,
-                     {.answer = kRetireLimit, .connect = kRetireLimit, .grace = kRetireGrace});
+Result<Group> group_without(Runtime& runtime, const ClientContext& context,
+                            const ServerEntry& entry) {
+  BlockingQueries current(runtime, context.present_config(), context.memory,
+                          {.answer = kRetireLimit, .connect = kRetireLimit, .grace = kRetireGrace});
   current.connect();
   if (const AssemblyProblem* problem = current.assembly().fatal_problem()) {
     return fail(Errc::bad_config, problem->text);
   }
-  std::size_t voters = 0;
-  for (std::size_t server = 0; server < current.size(); ++server) {
-    voters += current.voter(server) ? 1U : 0U;
-  }
-  if (voters < majority(current.size())) {
+  if (current.voters() < majority(current.size())) {
     return fail(Errc::no_quorum, "cannot retire " + entry.shown +
                                      ", because too few of the configured lock servers are "
                                      "available. Run dex-lock status for details");
@@ -48,12 +45,12 @@ Result<Group> group_without(const ClientContext& context, const ServerEntry& ent
   return *current.assembly().group();
 }
 
-Error retiree_error(const Inspection& target) {
-  const Inspection::Server& server = target.server(0);
+Error retiree_error(const BlockingQueries& target) {
+  const Cluster::Connection& server = target.server(0);
   return {Errc::no_quorum, server.down ? server.down->text : server.shown + ": cannot be reached"};
 }
 
-Result<Group> apply_step(Inspection& target, GroupStep::Kind kind, const Group& group) {
+Result<Group> apply_step(BlockingQueries& target, GroupStep::Kind kind, const Group& group) {
   std::optional<Result<Group>> outcome;
   target.change_group(0, {.kind = kind, .group = group},
                       [&outcome](const Result<Group>& stands) { outcome = stands; });
@@ -63,15 +60,14 @@ Result<Group> apply_step(Inspection& target, GroupStep::Kind kind, const Group& 
 
 // Returns the group that the store has recorded. An empty store gets the marker first, because a
 // store without any group cannot enter an epoch of which it is not a member.
-Result<Group> recorded_or_marker(Inspection& target, const std::string& group) {
+Result<Group> recorded_or_marker(BlockingQueries& target, const std::string& group) {
   const auto identity = [&target] { return target.server(0).greeting->identity; };
   if (identity().incarnation.empty()) {
     if (auto created = apply_step(target, GroupStep::Kind::create, {}); !created) {
       return created;
     }
-    target.run_until([&, end = Inspection::Clock::now() + kRetireLimit] {
-      return !identity().incarnation.empty() || target.server(0).down ||
-             Inspection::Clock::now() >= end;
+    target.run_until([&, end = target.steady_now() + kRetireLimit] {
+      return !identity().incarnation.empty() || target.server(0).down || target.has_reached(end);
     });
     if (identity().incarnation.empty()) {
       return std::unexpected(retiree_error(target));
@@ -86,24 +82,24 @@ Result<Group> recorded_or_marker(Inspection& target, const std::string& group) {
 
 }  // namespace
 
-Result<RetiredServer> retire_server(const std::string& server) {
+Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& context,
+                                    const std::string& server) {
   const auto entry = parse_server_entry(server);
-  const auto context = entry ? ClientContext::load() : std::unexpected(entry.error());
-  if (!context) {
-    return std::unexpected(context.error());
+  if (!entry) {
+    return std::unexpected(entry.error());
   }
   if (entry->kind == ServerEntry::Kind::etcd) {
     return fail(Errc::bad_argument,
                 "an etcd cluster cannot be retired. Revoke the clients' access to it instead");
   }
-  const auto group = group_without(*context, *entry);
+  const auto group = group_without(runtime, context, *entry);
   if (!group) {
     return std::unexpected(group.error());
   }
-  Config config = context->config;
+  Config config = context.config;
   config.servers = {*entry};
-  Inspection target(std::move(config), std::nullopt,
-                    {.answer = kRetireLimit, .connect = kRetireLimit});
+  BlockingQueries target(runtime, std::move(config), std::nullopt,
+                         {.answer = kRetireLimit, .connect = kRetireLimit});
   target.connect();
   if (!target.server(0).connected) {
     return std::unexpected(retiree_error(target));

@@ -49,22 +49,22 @@ struct ServerProbe {
   }
 };
 
-void ping_server(Inspection& inspection, std::size_t index, ServerProbe& probe) {
-  if (inspection.config().servers[index].kind == ServerEntry::Kind::socket) {
-    const Inspection::Server& server = inspection.server(index);
-    notify_if_excluded(*server.link, *server.greeting, inspection.assembly().group(),
-                       inspection.remembered());
+void ping_server(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
+  if (queries.config().servers[index].kind == ServerEntry::Kind::socket) {
+    const Cluster::Connection& server = queries.server(index);
+    notify_if_excluded(*server.link, *server.greeting, queries.assembly().group(),
+                       queries.cluster().remembered_group());
   }
-  inspection.ask(index, Ping{}, [&probe, asked = Inspection::Clock::now()](const Told& told) {
+  queries.ask(index, Ping{}, [&queries, &probe, asked = queries.steady_now()](const Told& told) {
     if (std::holds_alternative<Pong>(told)) {
-      probe.answer = Inspection::Clock::now() - asked;
+      probe.answer = queries.steady_now() - asked;
     }
     probe.note_fault(told);
   });
 }
 
-void request_facts(Inspection& inspection, std::size_t index, ServerProbe& probe) {
-  inspection.ask(index, AskFacts{}, [&probe](const Told& told) {
+void request_facts(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
+  queries.ask(index, AskFacts{}, [&probe](const Told& told) {
     if (const auto* facts = std::get_if<ServerFacts>(&told)) {
       probe.facts = *facts;
       probe.report = self_report_of(*facts).value_or(probe.report);
@@ -72,13 +72,13 @@ void request_facts(Inspection& inspection, std::size_t index, ServerProbe& probe
   });
 }
 
-void check_etcd_quota(Inspection& inspection, std::size_t index, ServerProbe& probe) {
+void check_etcd_quota(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
   // An unreachable endpoint delays the answer, which must not make the whole cluster count as down.
   constexpr std::chrono::seconds kEndpointsTime{3};
-  if (inspection.limits().answer < kEndpointsTime) {
+  if (queries.limits().answer < kEndpointsTime) {
     return;
   }
-  inspection.ask(index, AskEndpoints{}, [&probe](const Told& told) {
+  queries.ask(index, AskEndpoints{}, [&probe](const Told& told) {
     if (const auto* known = std::get_if<EndpointsTold>(&told)) {
       for (const EndpointsTold::Endpoint& endpoint : known->endpoints) {
         if (std::ranges::any_of(endpoint.alarms, [](const std::string& alarm) {
@@ -92,9 +92,9 @@ void check_etcd_quota(Inspection& inspection, std::size_t index, ServerProbe& pr
   });
 }
 
-void check_writing(Inspection& inspection, std::size_t index, ServerProbe& probe) {
-  const ServerEntry::Kind kind = inspection.config().servers[index].kind;
-  const LinkGreeting& greeting = *inspection.server(index).greeting;
+void check_writing(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
+  const ServerEntry::Kind kind = queries.config().servers[index].kind;
+  const LinkGreeting& greeting = *queries.server(index).greeting;
   if (self_report_of(probe.facts)) {
     return;  // The server has checked it.
   }
@@ -104,9 +104,9 @@ void check_writing(Inspection& inspection, std::size_t index, ServerProbe& probe
           ? judged_room(probe.facts.free_bytes, probe.facts.free_inodes).grade != Grade::ok
           : greeting.format == "files";
   if (kind == ServerEntry::Kind::etcd) {
-    check_etcd_quota(inspection, index, probe);
+    check_etcd_quota(queries, index, probe);
   } else if (worth_trying && !greeting.identity.incarnation.empty()) {
-    inspection.ask(index, TryCommit{}, [&probe](const Told& told) { probe.note_fault(told); });
+    queries.ask(index, TryCommit{}, [&probe](const Told& told) { probe.note_fault(told); });
   } else if (probe.facts.free_bytes == 0U) {
     probe.report.problem = "its disk is full; free up some space";
   }
@@ -114,28 +114,28 @@ void check_writing(Inspection& inspection, std::size_t index, ServerProbe& probe
 
 }  // namespace
 
-ServersStatus servers_sight(const Inspection& inspection) {
-  const Assembly& assembly = inspection.assembly();
-  ServersStatus sight{.config = inspection.config().source,
-                      .majority = majority(inspection.size()),
+ServersStatus servers_sight(const BlockingQueries& queries) {
+  const Assembly& assembly = queries.assembly();
+  ServersStatus sight{.config = queries.config().source,
+                      .majority = majority(queries.size()),
                       .usable = assembly.fatal_problem() == nullptr};
   if (assembly.group() && sight.usable) {
     sight.group = assembly.group()->id;
     sight.epoch = assembly.group()->epoch.value;
   } else if (sight.usable) {
-    sight.group = inspection.remembered().value_or("");
+    sight.group = queries.cluster().remembered_group().value_or("");
   }
   const auto unfinished = assembly.half_entered();
   if (unfinished && sight.usable && sight.group.empty()) {
     sight.group = unfinished->id;
   }
-  for (std::size_t index = 0; index < inspection.size(); ++index) {
-    const Inspection::Server& server = inspection.server(index);
+  for (std::size_t index = 0; index < queries.size(); ++index) {
+    const Cluster::Connection& server = queries.server(index);
     ServerStatus one{.name = server.shown, .reachable = server.connected};
     if (server.greeting) {
       show_greeting(*server.greeting, one);
     }
-    one.votes = inspection.voter(index);
+    one.votes = queries.voter(index);
     one.greeting = server.greeted_after;
     if (server.down) {
       one.trouble = server.down->text;
@@ -160,7 +160,7 @@ ServersStatus servers_sight(const Inspection& inspection) {
     sight.problems.emplace_back(
         "a membership change has not finished; if this persists, run dex-lock reconfigure again");
   }
-  if (auto advice = inspection.advice()) {
+  if (auto advice = queries.advice()) {
     sight.problems.push_back(std::move(*advice));
   }
   if (std::string lost = assembly.lost_majority(); !lost.empty()) {
@@ -169,18 +169,18 @@ ServersStatus servers_sight(const Inspection& inspection) {
   return sight;
 }
 
-ServerChecks check_servers(Inspection& inspection) {
-  std::vector<ServerProbe> probes(inspection.size());
+ServerChecks check_servers(BlockingQueries& queries) {
+  std::vector<ServerProbe> probes(queries.size());
   for (const auto step : {ping_server, request_facts, check_writing}) {
-    for (std::size_t index = 0; index < inspection.size(); ++index) {
-      if (inspection.server(index).connected) {
-        step(inspection, index, probes[index]);
+    for (std::size_t index = 0; index < queries.size(); ++index) {
+      if (queries.server(index).connected) {
+        step(queries, index, probes[index]);
       }
     }
-    inspection.settle();
+    queries.settle();
   }
-  ServerChecks checks{.status = servers_sight(inspection), .reports = {}};
-  for (std::size_t index = 0; index < inspection.size(); ++index) {
+  ServerChecks checks{.status = servers_sight(queries), .reports = {}};
+  for (std::size_t index = 0; index < queries.size(); ++index) {
     ServerProbe& probe = probes[index];
     ServerStatus& one = checks.status.servers[index];
     one.answer = probe.answer;
@@ -199,17 +199,17 @@ ServerChecks check_servers(Inspection& inspection) {
   return checks;
 }
 
-CertificateFinding check_own_certificate(const Inspection& inspection) {
-  const Config& config = inspection.config();
-  for (std::size_t index = 0; index < inspection.size(); ++index) {
+CertificateFinding check_own_certificate(const BlockingQueries& queries) {
+  const Config& config = queries.config();
+  for (std::size_t index = 0; index < queries.size(); ++index) {
     const ServerEntry& entry = config.servers[index];
     const bool uses_tls = entry.kind == ServerEntry::Kind::socket
                               ? entry.socket.kind == SocketAddress::Kind::tls
                               : entry.kind == ServerEntry::Kind::etcd && entry.etcd_tls;
-    if (uses_tls && inspection.server(index).connected && !config.tls.certificate.empty()) {
+    if (uses_tls && queries.server(index).connected && !config.tls.certificate.empty()) {
       const auto tls = make_tls(TlsSide::client, config.tls);
       return tls ? judge_certificates(TlsSide::client, (*tls)->dates(),
-                                      std::chrono::system_clock::now())
+                                      queries.runtime().wall_now())
                  : CertificateFinding();
     }
   }

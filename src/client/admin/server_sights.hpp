@@ -1,11 +1,11 @@
 // What is known of the servers, for people and programs that look on.
 //
-// Threads: as Inspection.
+// Threads: as BlockingQueries.
 #pragma once
 
 #include <vector>
 
-#include "client/admin/inspection.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "dexlock/inspection.hpp"
 #include "transport/certificate_expiry.hpp"
 #include "wire/self_report.hpp"
@@ -13,16 +13,16 @@
 namespace dexlock {
 
 // From what is known already.
-[[nodiscard]] ServersStatus servers_sight(const Inspection& inspection);
+[[nodiscard]] ServersStatus servers_sight(const BlockingQueries& queries);
 
 struct ServerChecks {
   ServersStatus status;             // A server with a problem has no vote here.
   std::vector<SelfReport> reports;  // by server
 };
 // Measures each connected server, and checks that it can store a vote.
-[[nodiscard]] ServerChecks check_servers(Inspection& inspection);
+[[nodiscard]] ServerChecks check_servers(BlockingQueries& queries);
 
 // Checks the dates of this client's TLS files, if it is connected with them.
-[[nodiscard]] CertificateFinding check_own_certificate(const Inspection& inspection);
+[[nodiscard]] CertificateFinding check_own_certificate(const BlockingQueries& queries);
 
 }  // namespace dexlock

@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "client/admin/remote_lock.hpp"
-#include "client/runtime/system_runtime.hpp"
 #include "lock/lock_name.hpp"
 #include "register/abandonment.hpp"
 #include "register/successor.hpp"
@@ -14,9 +13,8 @@ namespace {
 
 using SuccessorRule = Change (*)(const Record&, const Group&, Epoch, const OpId&);
 
-Result<Group> change_successor(const ClientContext& present, const Group& next,
+Result<Group> change_successor(Runtime& runtime, const ClientContext& present, const Group& next,
                                SuccessorRule rule) {
-  SystemRuntime runtime;
   RemoteLock record(runtime, present, std::string(kSuccessorKey));
   const auto outcome =
       record.amend(Alter{.change = [&next, rule](const Record& base, const ReleaseSpec& spec) {
@@ -43,15 +41,16 @@ Result<Group> change_successor(const ClientContext& present, const Group& next,
 
 }  // namespace
 
-Result<Group> propose_successor(const ClientContext& present, const Group& next) {
-  return change_successor(present, next, decide_successor);
+Result<Group> propose_successor(Runtime& runtime, const ClientContext& present, const Group& next) {
+  return change_successor(runtime, present, next, decide_successor);
 }
 
-Result<Group> propose_replacement(const ClientContext& present, const Group& replacement) {
-  return change_successor(present, replacement, replace_successor);
+Result<Group> propose_replacement(Runtime& runtime, const ClientContext& present,
+                                  const Group& replacement) {
+  return change_successor(runtime, present, replacement, replace_successor);
 }
 
-std::optional<Group> pending_successor(Inspection& present) {
+std::optional<Group> pending_successor(BlockingQueries& present) {
   std::optional<Group> pending;
   for (std::size_t server = 0; server < present.size(); ++server) {
     if (!present.voter(server)) {

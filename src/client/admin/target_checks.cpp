@@ -19,12 +19,12 @@ struct DiskNeed {
   std::uint64_t inodes = 0;
 };
 
-bool stores_plain_files(const Inspection::Server& server) {
+bool stores_plain_files(const Cluster::Connection& server) {
   return server.greeting && server.greeting->format == "files";
 }
 
 // The old copy stays on disk, so a server that is already a member needs this much too.
-DiskNeed disk_need(const Inspection::Server& server, const KnownLocks& locks) {
+DiskNeed disk_need(const Cluster::Connection& server, const KnownLocks& locks) {
   constexpr std::uint64_t kReserveBytes = 1'000'000;
   const std::uint64_t count = locks.names.size();
   if (stores_plain_files(server)) {  // A lock is a directory, a record and two empty files.
@@ -49,7 +49,7 @@ std::string disk_shortage(const std::string& server, const ServerFacts& facts, D
   return "";
 }
 
-Result<void> check_holders_fit(const Inspection& target, const KnownLocks& locks) {
+Result<void> check_holders_fit(const BlockingQueries& target, const KnownLocks& locks) {
   if (!uses_plain_files(target)) {
     return {};
   }
@@ -68,7 +68,7 @@ Result<void> check_holders_fit(const Inspection& target, const KnownLocks& locks
 
 }  // namespace
 
-bool uses_plain_files(const Inspection& servers) {
+bool uses_plain_files(const BlockingQueries& servers) {
   for (std::size_t index = 0; index < servers.size(); ++index) {
     if (stores_plain_files(servers.server(index))) {
       return true;
@@ -77,10 +77,10 @@ bool uses_plain_files(const Inspection& servers) {
   return false;
 }
 
-Result<void> check_stores_can_join(const Inspection& target, const Group& group) {
+Result<void> check_stores_can_join(const BlockingQueries& target, const Group& group) {
   std::map<std::string, std::string> address_by_id;
   for (std::size_t index = 0; index < target.size(); ++index) {
-    const Inspection::Server& one = target.server(index);
+    const Cluster::Connection& one = target.server(index);
     const ServerIdentity& identity = one.greeting->identity;
     if (identity.proposed && identity.proposed->id != group.id) {
       return fail(Errc::bad_config,
@@ -101,13 +101,13 @@ Result<void> check_stores_can_join(const Inspection& target, const Group& group)
   return {};
 }
 
-Result<void> check_capacity(Inspection& target, const KnownLocks& locks) {
+Result<void> check_capacity(BlockingQueries& target, const KnownLocks& locks) {
   if (auto fit = check_holders_fit(target, locks); !fit) {
     return fit;
   }
   std::vector<std::string> problems;
   for (std::size_t index = 0; index < target.size(); ++index) {
-    const Inspection::Server& one = target.server(index);
+    const Cluster::Connection& one = target.server(index);
     target.ask(index, AskFacts{}, [&](const Told& reply) {
       const auto* facts = std::get_if<ServerFacts>(&reply);
       if (auto shortage = facts ? disk_shortage(one.shown, *facts, disk_need(one, locks)) : "";

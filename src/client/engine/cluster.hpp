@@ -52,6 +52,10 @@ struct ClusterOptions {
   // The configured list, if `config` has a later one. Its addresses are tried for missing members.
   std::vector<ServerEntry> listed = {};
   std::optional<Epoch> known_epoch = {};  // The epoch in which `config` got that later list.
+  // The cluster only keeps the connections and learns the group from them. It sets no timer, and
+  // never reconnects, searches for addresses or changes its list by itself. Its owner does that
+  // with connect(), give_up() and move_to(), and uses the links directly instead of request().
+  bool passive = false;
 };
 
 // Returns the options that lead to the group which this host remembers for its configured list.
@@ -80,6 +84,17 @@ class Cluster {
     SteadyTime failed_at{};           // The time at which `down` was last confirmed.
   };
 
+  struct Connection {
+    std::string shown;
+    std::unique_ptr<Link> link;
+    bool opening = false;  // A handshake is awaited.
+    bool connected = false;
+    std::optional<LinkGreeting> greeting;  // This is the latest one, even after a disconnect.
+    std::optional<Error> down;
+    SteadyTime opened{};
+    std::optional<std::chrono::nanoseconds> greeted_after;
+  };
+
   // Who works with the servers by their number.
   class Follower : public Subscriber {
    public:
@@ -104,6 +119,13 @@ class Cluster {
   void reconnect_now();
   void enter(Follower& follower) { followers_.add(follower); }
   void leave(Follower& follower) { followers_.remove(follower); }
+
+  // These three are for the owner of a passive cluster. Its on_change handler is called only for a
+  // server that has connected, has failed, or is asked to repeat its handshake.
+  void connect(std::size_t index);
+  void give_up(std::size_t index, Error why) { on_down(index, std::move(why)); }
+  // Connects to the members of `group` instead. Returns false if their addresses are invalid.
+  bool move_to(const Group& group);
 
   // Who asks about one lock, and hears the replies to all of its requests.
   struct Asker {
@@ -141,6 +163,8 @@ class Cluster {
   // Returns true if Handlers::on_ready has been called, and the group is still known.
   [[nodiscard]] bool has_reported_group() const { return told_ready_ && group(); }
   [[nodiscard]] std::size_t size() const { return servers_.size(); }
+  [[nodiscard]] const Config& config() const { return options_.config; }
+  [[nodiscard]] const Connection& connection(std::size_t index) const { return servers_.at(index); }
   [[nodiscard]] const Assembly& assembly() const { return assembly_; }
   [[nodiscard]] const std::optional<Group>& group() const { return assembly_.group(); }
   // The group has other members than were listed.
@@ -173,6 +197,10 @@ class Cluster {
 
   // After this long without a handshake, the other known addresses are tried as well.
   static constexpr std::chrono::seconds kSlowConnection{1};
+  // However many callers are in a hurry, a server is not reconnected more often than this.
+  static constexpr std::chrono::milliseconds kHurry{1000};
+  // A server that has left one epoch and has not begun the next is reconnected after this long.
+  static constexpr std::chrono::milliseconds kBetweenEpochs{100};
 
   struct Pending {
     std::shared_ptr<const Asker> asker;
@@ -191,20 +219,13 @@ class Cluster {
     NewsHandler handler;
     std::vector<bool> asked;  // of each server, on its present connection
   };
-  struct Server {
-    std::string shown;
-    std::unique_ptr<Link> link;
-    bool opening = false;
-    bool connected = false;
-    bool refuses_many_beats = false;  // an older version
-    std::optional<LinkGreeting> greeting;
-    std::optional<Error> down;
+  struct Server : Connection {
+    bool refuses_many_beats = false;      // an older version
     std::map<std::string, Fault> faults;  // by lock: why it could not do the latest change
     std::deque<Pending> pending;          // by id, which is the order in which they expire
     std::uint32_t failures = 0;           // in a row
     std::uint32_t silent = 0;             // requests in a row that got no answer in time
     Clock::time_point failed_at{};
-    Clock::time_point opened{};
     Clock::time_point open_again{};
     Clock::time_point greet_by{};
     std::size_t group_steps = 0;  // under way
@@ -250,7 +271,6 @@ class Cluster {
   void open(Server& server);
   void greet_anew(std::size_t index, std::chrono::milliseconds pause);
   void follow_group();
-  void move_to(const Group& group);
   void tell_epoch(bool moved);
   void complete_change();
   void on_completion_ended();

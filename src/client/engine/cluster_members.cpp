@@ -27,6 +27,9 @@ void Cluster::greet_anew(std::size_t index, std::chrono::milliseconds pause) {
 // The group may have gone on to other members, and other epochs. Whoever brings it there may have
 // been killed, or be slow: then this client does the same.
 void Cluster::follow_group() {
+  if (options_.passive) {
+    return;
+  }
   if (!assembly_.half_entered() || !options_.complete_change || has_majority()) {
     complete_at_.reset();
     completions_ = 0;
@@ -90,14 +93,14 @@ void Cluster::on_completion_ended() {
   follow_group();
 }
 
-void Cluster::move_to(const Group& group) {
+bool Cluster::move_to(const Group& group) {
   moves_ = false;
   has_moved_ = true;
   auto entries = parse_server_entries(group.addresses);
   if (!entries) {
     told_fatal_ = true;
     handlers_.on_fatal(entries.error());
-    return;
+    return false;
   }
   options_.config.servers = std::move(*entries);
   assembly_ = Assembly(group, group_digest);
@@ -108,6 +111,7 @@ void Cluster::move_to(const Group& group) {
   tell_epoch(true);
   check();
   open();
+  return true;
 }
 
 void Cluster::tell_epoch(bool moved) {

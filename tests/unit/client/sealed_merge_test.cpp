@@ -1,4 +1,4 @@
-#include "client/admin/sealed_merge.hpp"
+#include "client/ops/sealed_merge.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,23 +1,18 @@
-#include "client/admin/record_transfer.hpp"
+#include "client/ops/record_transfer.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <utility>
 #include <variant>
 
 #include "lock/quorum.hpp"
-#include "transport/line_process.hpp"
 #include "wire/durable_text.hpp"
 
 namespace dexlock {
 namespace {
 
 using EntryState = ChangeParticipant::State;
-
-constexpr std::size_t kBatchBytes = std::size_t{256} * 1024;
-constexpr std::size_t kBatchesInFlight = 2;
-// A batch exceeds kBatchBytes by at most one record. The SSH link has the smallest queue.
-static_assert((kBatchesInFlight + 1) * kBatchBytes < kChildQueueMax);
 
 // A lock that is damaged on one server waits for another server's copy until that server has been
 // silent for this long. A plain-file store is silent while it syncs its locks.
@@ -40,9 +35,9 @@ std::string error_in(const Told& reply, const std::string& server) {
 
 }  // namespace
 
-RecordTransfer::RecordTransfer(Inspection& inspection, const Group& next, Epoch last,
+RecordTransfer::RecordTransfer(ServerQueries& queries, const Group& next, Epoch last,
                                ChangeParticipants& participants)
-    : inspection_(inspection),
+    : queries_(queries),
       next_(next),
       last_(last),
       participants_(participants),
@@ -64,10 +59,17 @@ RecordTransfer::RecordTransfer(Inspection& inspection, const Group& next, Epoch 
 void RecordTransfer::advance() {
   std::erase_if(targets_, [this](const auto& target) {
     return participants_.at(target.first).state == EntryState::failed ||
-           !inspection_.server(target.first).connected;
+           !queries_.server(target.first).connected;
   });
-  stop_awaiting_hung_sources();
-  fill_batches();
+  for (const auto& [server, in_flight] : reading_) {
+    if (participants_.at(server).state == EntryState::failed ||
+        !queries_.server(server).connected) {
+      merge_.give_up(server);
+    }
+  }
+  do {
+    fill_batches();
+  } while (stop_awaiting_hung_sources());
   read_sources();
   for (auto& [server, target] : targets_) {
     if (is_loadable(server)) {
@@ -93,39 +95,39 @@ bool RecordTransfer::in_progress() const {
 void RecordTransfer::read_sources() {
   for (auto& [server, in_flight] : reading_) {
     const EntryState state = participants_.at(server).state;
-    if (state == EntryState::failed || !inspection_.server(server).connected) {
-      merge_.give_up(server);
-    }
     const auto after = merge_.resume_after(server);
     if (in_flight || !after || state != EntryState::entered || merge_.finished()) {
       continue;
     }
     in_flight = true;
-    inspection_.ask(server, ReadSealed{next_.id, last_, *after},
-                    [this, index = server](const Told& reply) {
-                      reading_[index] = false;
-                      if (const auto* page = std::get_if<SealedRecords>(&reply)) {
-                        merge_.add(index, *page);
-                      } else {
-                        merge_.give_up(index);
-                        read_errors_.push_back(error_in(reply, inspection_.server(index).shown));
-                      }
-                    });
+    queries_.ask(server, ReadSealed{next_.id, last_, *after},
+                 [this, index = server](const Told& reply) {
+                   reading_[index] = false;
+                   if (const auto* page = std::get_if<SealedRecords>(&reply)) {
+                     merge_.add(index, *page);
+                   } else {
+                     merge_.give_up(index);
+                     read_errors_.push_back(error_in(reply, queries_.server(index).shown));
+                   }
+                 });
   }
 }
 
 // All locks are unavailable meanwhile, so one damaged lock must not wait long for a hung server. A
 // server that is merely slow is waited for, because the lock would be frozen without it.
-void RecordTransfer::stop_awaiting_hung_sources() {
-  const auto now = Inspection::Clock::now();
+// Returns true if another server was given up.
+bool RecordTransfer::stop_awaiting_hung_sources() {
+  const std::size_t before = hung_sources_.size();
   for (const std::size_t server : merge_.awaited()) {
-    const Inspection::Server& source = inspection_.server(server);
-    const auto limit =
-        source.greeting->format == "files" ? kDamagedLockWaitForFiles : kDamagedLockWait;
-    if (source.asked > 0 && now - source.heard > limit) {
+    const bool has_files = queries_.server(server).greeting->format == "files";
+    if (queries_.awaits_answer(server) &&
+        queries_.is_unresponsive_for(server,
+                                     has_files ? kDamagedLockWaitForFiles : kDamagedLockWait)) {
       merge_.give_up(server);
+      hung_sources_.insert(server);
     }
   }
+  return hung_sources_.size() > before;
 }
 
 // The fastest majority sets the pace. Batches are kept for the other servers.
@@ -165,16 +167,16 @@ void RecordTransfer::send_batches(std::size_t server, Target& target) {
   const std::size_t made = discarded_ + batches_.size();
   while (target.sent < made && target.sent - target.stored < kBatchesInFlight) {
     const std::vector<SealedRecord>& batch = batches_[target.sent++ - discarded_];
-    inspection_.ask(server, LoadRecords{place(server), batch, false},
-                    [this, server, count = batch.size()](const Told& reply) {
-                      last_reply_ = Inspection::Clock::now();
-                      if (!std::holds_alternative<Pong>(reply)) {
-                        fail_target(server, error_in(reply, inspection_.server(server).shown));
-                      } else if (const auto at = targets_.find(server); at != targets_.end()) {
-                        ++at->second.stored;
-                        at->second.locks += count;
-                      }
-                    });
+    queries_.ask(server, LoadRecords{place(server), batch, false},
+                 [this, server, count = batch.size()](const Told& reply) {
+                   last_reply_ = queries_.steady_now();
+                   if (!std::holds_alternative<Pong>(reply)) {
+                     fail_target(server, error_in(reply, queries_.server(server).shown));
+                   } else if (const auto at = targets_.find(server); at != targets_.end()) {
+                     ++at->second.stored;
+                     at->second.locks += count;
+                   }
+                 });
   }
   if (target.stored == made && merge_.finished() && !std::exchange(target.finishing, true)) {
     finish(server);
@@ -184,23 +186,22 @@ void RecordTransfer::send_batches(std::size_t server, Target& target) {
 // Marks the load as complete, and then lets the server vote.
 void RecordTransfer::finish(std::size_t server) {
   const auto on_begun = [this, server](const Result<Group>& stands) {
-    last_reply_ = Inspection::Clock::now();
+    last_reply_ = queries_.steady_now();
     if (stands) {
       participants_.at(server).begun = true;
     } else {
       fail_target(server, stands.error().text);
     }
   };
-  inspection_.ask(server, LoadRecords{place(server), {}, true},
-                  [this, server, on_begun](const Told& reply) {
-                    last_reply_ = Inspection::Clock::now();
-                    if (std::holds_alternative<Pong>(reply)) {
-                      inspection_.change_group(
-                          server, {.kind = GroupStep::Kind::begin, .group = next_}, on_begun);
-                    } else {
-                      fail_target(server, error_in(reply, inspection_.server(server).shown));
-                    }
-                  });
+  queries_.ask(
+      server, LoadRecords{place(server), {}, true}, [this, server, on_begun](const Told& reply) {
+        last_reply_ = queries_.steady_now();
+        if (std::holds_alternative<Pong>(reply)) {
+          queries_.change_group(server, {.kind = GroupStep::Kind::begin, .group = next_}, on_begun);
+        } else {
+          fail_target(server, error_in(reply, queries_.server(server).shown));
+        }
+      });
 }
 
 void RecordTransfer::discard_sent_batches() {
@@ -231,7 +232,7 @@ std::size_t RecordTransfer::locks_stored() const {
 }
 
 Where RecordTransfer::place(std::size_t server) const {
-  return {next_.id, inspection_.server(server).greeting->identity.incarnation, next_.epoch};
+  return {next_.id, queries_.server(server).greeting->identity.incarnation, next_.epoch};
 }
 
 }  // namespace dexlock

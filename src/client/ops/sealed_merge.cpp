@@ -1,9 +1,8 @@
-#include "client/admin/sealed_merge.hpp"
+#include "client/ops/sealed_merge.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/link/sealed_files_reader.hpp"
 #include "lock/quorum.hpp"
 #include "store/files/shell_acceptor.hpp"
 
@@ -19,8 +18,8 @@ void SealedMerge::add(std::size_t source, SealedRecords page) {
   Source& from = sources_.at(source);
   from.complete = !page.more;
   for (SealedRecord& record : page.records) {
-    if (record.name.starts_with(kUnnamedLockPrefix)) {
-      from.unnamed.insert(record.name.substr(kUnnamedLockPrefix.size()));
+    if (record.name.starts_with(kUnnamedRecordPrefix)) {
+      from.unnamed.insert(record.name.substr(kUnnamedRecordPrefix.size()));
       continue;
     }
     from.covered = record.name;

@@ -3,18 +3,18 @@
 //
 // Invariants:  the data in flight to one server is bounded, whatever the number of locks;
 //              a minority of slow or hung servers, old or new, does not delay the majority.
-// Threads:     the one that runs the Inspection.
+// Threads:     the event loop's.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "client/admin/inspection.hpp"
-#include "client/admin/sealed_merge.hpp"
+#include "client/ops/sealed_merge.hpp"
+#include "client/ops/server_queries.hpp"
 #include "register/group.hpp"
 
 namespace dexlock {
@@ -32,12 +32,15 @@ using ChangeParticipants = std::map<std::size_t, ChangeParticipant>;  // by serv
 
 class RecordTransfer {
  public:
-  // The arguments must outlive the transfer, and the transfer must outlive every later run of the
-  // Inspection's event loop. Participants that are still entering join when they have entered.
-  RecordTransfer(Inspection& inspection, const Group& next, Epoch last,
+  static constexpr std::size_t kBatchBytes = std::size_t{256} * 1024;
+  static constexpr std::size_t kBatchesInFlight = 2;
+
+  // The arguments must outlive the transfer, and `queries` must be destroyed together with it.
+  // Participants that are still entering join when they have entered.
+  RecordTransfer(ServerQueries& queries, const Group& next, Epoch last,
                  ChangeParticipants& participants);
 
-  // Sends whatever can be sent now. Call this after every event.
+  // Sends whatever can be sent now. Call this from the condition of a wait.
   void advance();
 
   // Returns true while a new member that has not begun may still do so.
@@ -48,7 +51,7 @@ class RecordTransfer {
   // Returns the number of locks that a majority of the new members has stored.
   [[nodiscard]] std::size_t locks_stored() const;
   // Returns when a new member last replied.
-  [[nodiscard]] Inspection::Clock::time_point last_reply() const { return last_reply_; }
+  [[nodiscard]] SteadyTime last_reply() const { return last_reply_; }
 
  private:
   struct Target {
@@ -60,7 +63,7 @@ class RecordTransfer {
 
   [[nodiscard]] bool is_loadable(std::size_t server) const;
   void read_sources();
-  void stop_awaiting_hung_sources();
+  [[nodiscard]] bool stop_awaiting_hung_sources();
   void fill_batches();
   [[nodiscard]] bool wants_batch() const;
   void send_batches(std::size_t server, Target& target);
@@ -69,18 +72,19 @@ class RecordTransfer {
   void fail_target(std::size_t server, std::string why);
   [[nodiscard]] Where place(std::size_t server) const;
 
-  Inspection& inspection_;
+  ServerQueries& queries_;
   const Group& next_;
   Epoch last_;
   ChangeParticipants& participants_;
   SealedMerge merge_;
   std::map<std::size_t, bool> reading_;  // Says for each source whether a request is in flight.
+  std::set<std::size_t> hung_sources_;
   std::vector<std::string> read_errors_;
   std::map<std::size_t, Target> targets_;
   std::deque<std::vector<SealedRecord>> batches_;
   std::size_t discarded_ = 0;  // Counts the batches that came before batches_.front().
   std::size_t locks_ = 0;
-  Inspection::Clock::time_point last_reply_ = Inspection::Clock::now();
+  SteadyTime last_reply_ = queries_.steady_now();
 };
 
 }  // namespace dexlock

@@ -1,4 +1,4 @@
-#include "client/admin/succession.hpp"
+#include "client/ops/membership_change.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -10,19 +10,17 @@
 #include <utility>
 #include <variant>
 
-#include "client/admin/inspection.hpp"
-#include "client/admin/record_transfer.hpp"
 #include "client/ops/change_completion.hpp"
-#include "client/runtime/system_runtime.hpp"
+#include "client/ops/record_transfer.hpp"
+#include "client/ops/server_queries.hpp"
 #include "lock/quorum.hpp"
 #include "register/abandonment.hpp"
-#include "transport/side_thread.hpp"
+#include "system/alive.hpp"
 
 namespace dexlock {
 namespace {
 
 using std::chrono::milliseconds;
-using Clock = std::chrono::steady_clock;
 using Participation = ChangeParticipant::State;
 
 constexpr milliseconds kConnectLimit{15'000};  // for a login; nothing is sealed yet
@@ -43,64 +41,31 @@ constexpr milliseconds kDeferLimit{600'000};
 // A client that has sealed the old members reconnects and tries again this often.
 constexpr int kAttemptsAfterSealing = 3;
 
-class Succession {
+// One attempt at a change, over one set of connections. Its steps are connect, defer (while another
+// client is busy), admit, seal, copy and finish. Each step ends in a wait that starts the next.
+class ChangeAttempt {
  public:
-  Succession(Config config, const Group& next, const SuccessionOptions& options)
-      : next_(next),
-        options_(options),
-        inspection_(std::move(config), std::nullopt,
-                    {.answer = kNativeAnswerLimit, .connect = kConnectLimit}) {}
+  // This receives nothing if the attempt has waited for another client, because the handshakes are
+  // out of date then. It may destroy the attempt.
+  using Done = std::function<void(std::optional<Result<ChangeReport>>)>;
+
+  ChangeAttempt(Runtime& runtime, Config config, Group next, ChangeOptions options,
+                SteadyTime defer_until, Done done)
+      : next_(std::move(next)),
+        options_(std::move(options)),
+        defer_until_(defer_until),
+        done_(std::move(done)),
+        queries_(runtime, {.config = std::move(config), .remembered_group = {}},
+                 {.answer = kNativeAnswerLimit, .connect = kConnectLimit}) {}
 
   void connect() {
-    inspection_.start_connecting();
-    const auto all_connected = [this] { return !any_server(&Inspection::Server::opening); };
+    queries_.start_connecting(false);
+    const auto all_connected = [this] { return !any_server(&Cluster::Connection::opening); };
     const auto enough = [this] {
       find_participants();
       return has_majorities() && !(options_.decided_here && awaits_new_member());
     };
-    wait_for(all_connected, enough, kConnectLimit);
-    find_participants();
-    if (any_server([](const Inspection::Server& one) {
-          return one.greeting && one.greeting->format == "files";
-        })) {
-      inspection_.set_limits({.answer = kFilesAnswerLimit, .connect = kConnectLimit});
-    }
-  }
-
-  // Waits while another client is copying the locks. Returns true if it waited, in which case the
-  // greetings are out of date.
-  bool defer_to_other_client() {
-    if (begun() >= majority(next_.members.size()) || !other_client_is_busy()) {
-      return false;
-    }
-    const auto since = Clock::now();
-    // A large transfer has longer gaps between its phases.
-    for (auto busy = since;
-         Clock::now() - busy < kBusyPoll + (busy - since) / 4 && busy - since < kDeferLimit;) {
-      if (options_.on_deferred) {
-        options_.on_deferred();
-      }
-      inspection_.pause(kBusyPoll);
-      busy = other_client_is_busy() ? Clock::now() : busy;
-    }
-    return true;
-  }
-
-  Result<SuccessionReport> run() {
-    // Where a majority has begun, what is left to do may wait for a server that is away now.
-    const std::size_t needed = majority(next_.members.size());
-    Result<void> done;
-    if (begun() < next_.members.size()) {
-      done = enter();
-      done = done ? copy_locks() : done;
-    }
-    if (begun() < needed) {
-      return done ? too_few(begun(), next_.members.size(), "new lock servers have been activated")
-                  : std::unexpected(done.error());
-    }
-    report_.group = next_;
-    report_.troubles = errors(&ChangeParticipant::is_new);
-    return std::move(report_);
+    wait_for(all_connected, enough, kConnectLimit, [this] { on_connected(); });
   }
 
   // Returns true if so many old members are sealed that locks are unavailable.
@@ -110,10 +75,100 @@ class Succession {
   [[nodiscard]] const std::optional<Group>& rival() const { return rival_; }
 
  private:
+  void on_connected() {
+    find_participants();
+    if (any_server([](const Cluster::Connection& one) {
+          return one.greeting && one.greeting->format == "files";
+        })) {
+      queries_.set_limits({.answer = kFilesAnswerLimit, .connect = kConnectLimit});
+    }
+    if (options_.decided_here || now() >= defer_until_ || has_begun()) {
+      admit();
+      return;
+    }
+    check_for_busy_client([this](bool busy) { busy ? defer(now(), now()) : admit(); });
+  }
+
+  // Waits while another client is copying the locks. It was last seen doing so at `busy_at`.
+  void defer(SteadyTime since, SteadyTime busy_at) {
+    // A large transfer has longer gaps between its phases.
+    if (now() - busy_at >= kBusyPoll + (busy_at - since) / 4 || busy_at - since >= kDeferLimit) {
+      std::exchange(done_, nullptr)(std::nullopt);
+      return;
+    }
+    if (options_.on_deferred) {
+      options_.on_deferred();
+    }
+    queries_.wait([this, end = now() + kBusyPoll] { return queries_.has_reached(end); },
+                  [this, since, busy_at] {
+                    check_for_busy_client([this, since, busy_at](bool busy) {
+                      defer(since, busy ? now() : busy_at);
+                    });
+                  });
+  }
+
+  // The joining servers enter first, so that the old members are sealed only when the new ones can
+  // take over.
+  void admit() {
+    if (begun() >= next_.members.size()) {
+      finish({});
+      return;
+    }
+    resume_interrupted_entries();
+    start_entering(false);
+    wait_for([this] { return !any_entering(); },
+             [this] { return ready_new() >= majority(next_.members.size()); }, kEnterLimit,
+             [this] { seal(); });
+  }
+
+  void seal() {
+    if (const auto allowed = may_seal(); !allowed) {
+      finish(allowed);
+      return;
+    }
+    sealed_at_ = now();
+    start_entering(true);
+    wait_for([this] { return has_sealed() || !any_entering(); }, [] { return false; },
+             kNativeAnswerLimit, [this] { copy_locks(); });
+  }
+
+  void copy_locks() {
+    if (!has_sealed()) {
+      finish(overtaken_ ? std::unexpected(*overtaken_)
+                        : too_few(sealed(), next_.before.size(),
+                                  "old lock servers could be paused for the change"));
+      return;
+    }
+    transfer_.emplace(queries_, next_, last_, participants_);
+    queries_.wait([this] { return advance_transfer(); },
+                  [this] {
+                    // A retired member that has been sealed can direct clients to the new members.
+                    wait_for([this] { return !any_entering(); }, [] { return true; }, kEnterLimit,
+                             [this] { finish(report_transfer()); });
+                  });
+  }
+
+  // Once a majority has begun, the rest may wait for a server that is unavailable now.
+  void finish(const Result<void>& steps) {
+    Result<ChangeReport> result;
+    if (has_begun()) {
+      report_.group = next_;
+      report_.troubles = errors(&ChangeParticipant::is_new);
+      result = std::move(report_);
+    } else {
+      result = steps
+                   ? too_few(begun(), next_.members.size(), "new lock servers have been activated")
+                   : std::unexpected(steps.error());
+    }
+    std::exchange(done_, nullptr)(std::move(result));
+  }
+
+  [[nodiscard]] SteadyTime now() const { return queries_.steady_now(); }
+
   template <class Which>
   [[nodiscard]] bool any_server(Which which) const {
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      if (std::invoke(which, inspection_.server(server))) {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      if (std::invoke(which, queries_.server(server))) {
         return true;
       }
     }
@@ -127,6 +182,7 @@ class Succession {
   }
 
   [[nodiscard]] std::size_t begun() const { return count(&ChangeParticipant::begun); }
+  [[nodiscard]] bool has_begun() const { return begun() >= majority(next_.members.size()); }
   [[nodiscard]] std::size_t sealed() const {
     return count([](const auto& one) { return one.is_old && one.state == Participation::entered; });
   }
@@ -146,26 +202,25 @@ class Succession {
            (begun() >= needed || usable_old() >= majority(next_.before.size()));
   }
   [[nodiscard]] bool awaits_new_member() const {
-    return any_server([this](const Inspection::Server& one) {
+    return any_server([this](const Cluster::Connection& one) {
       return one.opening && std::ranges::count(next_.addresses, one.shown) > 0;
     });
   }
 
-  // Runs the event loop until `all` holds, until a grace period after `enough` holds, or `limit`.
-  void wait_for(const std::function<bool()>& all, const std::function<bool()>& enough,
-                milliseconds limit) {
-    const auto started = Clock::now();
-    auto end = started + limit;
-    bool had_enough = false;
-    inspection_.run_until([&] {
-      const auto now = Clock::now();
+  // Calls `then` when `all` holds, a grace period after `enough` holds, or after `limit`.
+  void wait_for(ServerQueries::Condition all, ServerQueries::Condition enough, milliseconds limit,
+                Runtime::Task then) {
+    const SteadyTime started = now();
+    auto is_over = [this, all = std::move(all), enough = std::move(enough), started,
+                    end = started + limit, had_enough = false]() mutable {
       if (!had_enough && enough()) {
         had_enough = true;
         const milliseconds grace = options_.decided_here ? kGraceWhileLocksWork : kGraceInOutage;
-        end = std::min(end, now + grace + (now - started));
+        end = std::min(end, now() + grace + (now() - started));
       }
-      return now >= end || all();
-    });
+      return queries_.has_reached(end) || all();
+    };
+    queries_.wait(std::move(is_over), std::move(then));
   }
 
   // Each store takes part once, by whatever name it is listed.
@@ -173,8 +228,8 @@ class Succession {
     find_last_epoch();
     participants_.clear();
     std::set<std::string> known;
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      const Inspection::Server& one = inspection_.server(server);
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const Cluster::Connection& one = queries_.server(server);
       if (!one.connected || !known.insert(one.greeting->identity.incarnation).second) {
         continue;
       }
@@ -199,8 +254,8 @@ class Succession {
 
   // After the loss of a majority: the latest one that is left.
   void find_last_epoch() {
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      const auto& greeting = inspection_.server(server).greeting;
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const auto& greeting = queries_.server(server).greeting;
       const auto voted = greeting ? greeting->identity.voted_before(next_) : std::nullopt;
       if (voted && (is_after_loss(next_.epoch) || epoch_after_change(*voted) == next_.epoch)) {
         last_ = std::max(last_, *voted);
@@ -210,34 +265,31 @@ class Succession {
 
   // A server that is asked for the sealed records of the epoch being loaded replies `busy` while a
   // client is working on it.
-  bool other_client_is_busy() {
+  void check_for_busy_client(const std::function<void(bool busy)>& then) {
     bool asked = false;
     for (const auto& [server, one] : participants_) {
-      if (one.state != Participation::entered || inspection_.server(server).asked > 0) {
+      if (one.state != Participation::entered || queries_.awaits_answer(server)) {
         continue;
       }
       asked = true;
-      inspection_.ask(server, ReadSealed{next_.id, next_.epoch, ""}, [this](const Told& reply) {
+      queries_.ask(server, ReadSealed{next_.id, next_.epoch, ""}, [this](const Told& reply) {
         const auto* fault = std::get_if<Fault>(&reply);
         reported_busy_ = reported_busy_ || (fault != nullptr && fault->kind == FaultKind::busy);
       });
     }
-    if (asked) {
-      wait_for([this] { return reported_busy_ || !any_server(&Inspection::Server::asked); },
-               [] { return true; }, kEnterLimit);
-    }
-    return std::exchange(reported_busy_, false);
+    const auto has_result = [this, asked] {
+      return !asked || reported_busy_ ||
+             std::ranges::none_of(participants_, [this](const auto& one) {
+               return queries_.awaits_answer(one.first);
+             });
+    };
+    wait_for(
+        has_result, [] { return true; }, kEnterLimit,
+        [this, then] { then(std::exchange(reported_busy_, false)); });
   }
 
-  // First those who only join: the old members are sealed when the new ones can take over.
-  Result<void> enter() {
+  [[nodiscard]] Result<void> may_seal() const {
     const std::size_t old_size = next_.before.size();
-    const auto none_entering = [this] { return !any_entering(); };
-    resume_interrupted_entries();
-    start_entering(false);
-    wait_for(
-        none_entering, [this] { return ready_new() >= majority(next_.members.size()); },
-        kEnterLimit);
     if (ready_new() < majority(next_.members.size())) {
       return too_few(ready_new(), next_.members.size(), "new lock servers are ready to take over");
     }
@@ -249,24 +301,12 @@ class Succession {
                   "more servers than expected claim to belong to this group; check whether a "
                   "server was cloned or its store directory was copied");
     }
-    if (overtaken_) {
-      return std::unexpected(*overtaken_);
-    }
-    sealed_at_ = Clock::now();
-    start_entering(true);
-    wait_for([&] { return has_sealed() || none_entering(); }, [] { return false; },
-             kNativeAnswerLimit);
-    if (has_sealed()) {
-      return {};
-    }
-    return overtaken_
-               ? std::unexpected(*overtaken_)
-               : too_few(sealed(), old_size, "old lock servers could be paused for the change");
+    return overtaken_ ? std::unexpected(*overtaken_) : Result<void>();
   }
 
   [[nodiscard]] bool any_entering() const {
     return std::ranges::any_of(participants_, [this](const auto& one) {
-      return one.second.state == Participation::entering && inspection_.server(one.first).connected;
+      return one.second.state == Participation::entering && queries_.server(one.first).connected;
     });
   }
 
@@ -274,10 +314,10 @@ class Succession {
   // It looks like a joining server. Entering again seals them, and the next attempt can read them.
   void resume_interrupted_entries() {
     for (const auto& [server, one] : participants_) {
-      const LinkGreeting& greeting = *inspection_.server(server).greeting;
+      const LinkGreeting& greeting = *queries_.server(server).greeting;
       if (one.state == Participation::entered && !one.is_old && !one.begun &&
           greeting.format == "files") {
-        inspection_.change_group(
+        queries_.change_group(
             server, {.kind = GroupStep::Kind::enter, .group = *greeting.identity.proposed},
             [](const Result<Group>&) {});
       }
@@ -291,12 +331,12 @@ class Succession {
       }
       if (one.is_new && begun() > 0) {
         // It was away; or it is a copy of one that has begun, and has forgotten its votes.
-        one.error = inspection_.server(server).shown +
+        one.error = queries_.server(server).shown +
                     ": missed the membership change; run dex-lock reconfigure again to add it";
         continue;
       }
       one.state = Participation::entering;
-      inspection_.change_group(
+      queries_.change_group(
           server, {.kind = GroupStep::Kind::enter, .group = next_},
           [this, index = server](const Result<Group>& stands) { on_entered(index, stands); });
     }
@@ -320,28 +360,25 @@ class Succession {
     overtaken_ = Error{Errc::bad_config, one.error};
   }
 
-  Result<void> copy_locks() {
-    RecordTransfer& transfer = transfer_.emplace(inspection_, next_, last_, participants_);
-    std::optional<Clock::time_point> available_at;
-    inspection_.run_until([&] {
-      transfer.advance();
-      if (options_.on_copied) {
-        options_.on_copied(transfer.locks_stored());
-      }
-      const auto now = Clock::now();
-      if (!available_at && begun() >= majority(next_.members.size())) {
-        available_at = now;
-      }
-      const bool gave_up = available_at && now - std::max(transfer.last_reply(), *available_at) >
-                                               kStragglerLimit + 2 * (*available_at - sealed_at_);
-      return gave_up || !transfer.in_progress();
-    });
-    // A retired member that has been sealed can direct clients to the new members.
-    wait_for([this] { return !any_entering(); }, [] { return true; }, kEnterLimit);
-    const SealedMerge& merge = transfer.merge();
-    report_.locks = merge.finished() ? transfer.locks() : 0;
-    report_.pause =
-        std::chrono::ceil<milliseconds>(available_at.value_or(Clock::now()) - sealed_at_);
+  // Returns true when the transfer is over.
+  bool advance_transfer() {
+    transfer_->advance();
+    if (options_.on_copied) {
+      options_.on_copied(transfer_->locks_stored());
+    }
+    if (!available_at_ && has_begun()) {
+      available_at_ = now();
+    }
+    return !transfer_->in_progress() ||
+           (available_at_ &&
+            queries_.has_reached(std::max(transfer_->last_reply(), *available_at_) +
+                                 kStragglerLimit + 2 * (*available_at_ - sealed_at_)));
+  }
+
+  Result<void> report_transfer() {
+    const SealedMerge& merge = transfer_->merge();
+    report_.locks = merge.finished() ? transfer_->locks() : 0;
+    report_.pause = std::chrono::ceil<milliseconds>(available_at_.value_or(now()) - sealed_at_);
     report_.frozen = merge.frozen();
     report_.unnamed = merge.unnamed();
     return merge.usable_sources() >= majority(next_.before.size())
@@ -356,14 +393,14 @@ class Succession {
     std::vector<std::string> lines;
     std::set<std::string> present;
     for (const auto& [server, one] : participants_) {
-      const Inspection::Server& link = inspection_.server(server);
+      const Cluster::Connection& link = queries_.server(server);
       present.insert(link.greeting->identity.incarnation);
       if (one.begun || !std::invoke(which, one)) {
         continue;
       }
       if (!one.error.empty() || link.down) {
         lines.push_back(one.error.empty() ? link.down->text : one.error);
-      } else if (link.asked > 0) {
+      } else if (queries_.awaits_answer(server)) {
         lines.push_back(link.shown + ": no answer yet");
       }
     }
@@ -376,8 +413,8 @@ class Succession {
   }
 
   [[nodiscard]] std::string why_missing(const std::string& address) const {
-    for (std::size_t server = 0; server < inspection_.size(); ++server) {
-      const Inspection::Server& one = inspection_.server(server);
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const Cluster::Connection& one = queries_.server(server);
       if (one.shown == address && one.down) {
         return one.down->text;
       }
@@ -400,58 +437,103 @@ class Succession {
                             lines.empty() ? "" : " | ", fmt::join(lines, " | ")));
   }
 
-  const Group& next_;
-  const SuccessionOptions& options_;
+  const Group next_;
+  const ChangeOptions options_;
+  const SteadyTime defer_until_;
+  Done done_;
   Epoch last_{0};  // in which the locks were until now
-  Inspection inspection_;
+  ServerQueries queries_;
   ChangeParticipants participants_;
   std::optional<RecordTransfer> transfer_;
   std::optional<Group> rival_;
   std::optional<Error> overtaken_;
   bool reported_busy_ = false;
-  Clock::time_point sealed_at_;
-  SuccessionReport report_;
+  SteadyTime sealed_at_;
+  std::optional<SteadyTime> available_at_;
+  ChangeReport report_;
 };
 
-// Sets `rival` if a server has entered another change with the same epoch number.
-Result<SuccessionReport> complete_one_change(Config config, const Group& next,
-                                             SuccessionOptions options,
-                                             std::optional<Group>& rival) {
-  auto entries = servers_around(next, config.servers);
-  if (!entries) {
-    return std::unexpected(entries.error());
+// Repeats the attempts. If they fail because a server has entered a rival change with the same
+// epoch number, it completes that change instead.
+class MembershipChange final : public AsyncOperation {
+ public:
+  MembershipChange(Runtime& runtime, Config config, Group next, ChangeOptions options,
+                   Completion<ChangeReport> done)
+      : runtime_(runtime),
+        config_(std::move(config)),
+        next_(std::move(next)),
+        options_(std::move(options)),
+        done_(std::move(done)) {}
+
+  void start() {
+    defer_until_ = runtime_.steady_now() + kDeferLimit;
+    failures_ = 0;
+    attempt();
   }
-  config.servers = std::move(*entries);
-  const auto defer_until = Clock::now() + kDeferLimit;
-  for (int attempts = 0;; options.decided_here = false) {
-    Succession succession(config, next, options);
-    succession.connect();
-    if (!options.decided_here && Clock::now() < defer_until && succession.defer_to_other_client()) {
-      continue;
+
+ private:
+  void attempt() {
+    attempt_.reset();
+    auto entries = servers_around(next_, config_.servers);
+    if (!entries) {
+      runtime_.post(alive_.only([this, error = entries.error()] { fail_with(error); }));
+      return;
     }
-    auto report = succession.run();
-    rival = succession.rival();
-    if (report || !succession.has_sealed() || report.error().code != Errc::no_quorum ||
-        ++attempts == kAttemptsAfterSealing) {
-      return report;
+    Config config = config_;
+    config.servers = std::move(*entries);
+    attempt_.emplace(
+        runtime_, std::move(config), next_, options_, defer_until_,
+        [this](std::optional<Result<ChangeReport>> result) { on_result(std::move(result)); });
+    options_.decided_here = false;
+    attempt_->connect();
+  }
+
+  void on_result(std::optional<Result<ChangeReport>> result) {
+    if (result && *result) {
+      attempt_.reset();
+      complete(done_, std::move(*result));
+    } else if (!result || (attempt_->has_sealed() && result->error().code == Errc::no_quorum &&
+                           ++failures_ < kAttemptsAfterSealing)) {
+      attempt();
+    } else if (attempt_->rival() && !first_error_) {
+      first_error_ = result->error();
+      next_ = *attempt_->rival();
+      options_ = {};
+      start();
+    } else {
+      fail_with(result->error());
     }
   }
-}
+
+  void fail_with(const Error& error) {
+    attempt_.reset();
+    complete(done_, std::unexpected(first_error_.value_or(error)));
+  }
+
+  Runtime& runtime_;
+  const Config config_;
+  Group next_;
+  ChangeOptions options_;
+  Completion<ChangeReport> done_;
+  SteadyTime defer_until_;
+  int failures_ = 0;
+  std::optional<Error> first_error_;  // This is set while the rival change is being completed.
+  std::optional<ChangeAttempt> attempt_;
+  Alive alive_;
+};
 
 }  // namespace
 
+OperationHandle start_membership_change(Runtime& runtime, Config config, Group next,
+                                        ChangeOptions options, Completion<ChangeReport> done) {
+  return start_operation<MembershipChange>(runtime, std::move(config), std::move(next),
+                                           std::move(options), std::move(done));
+}
+
 OperationHandle start_change_completion(Runtime& runtime, const Config& config, const Group& next,
                                         Runtime::Task done) {
-  struct OnThread final : AsyncOperation {
-    explicit OnThread(boost::asio::io_context& loop) : thread(loop) {}
-    SideThread thread;
-  };
-  auto operation = std::make_unique<OnThread>(dynamic_cast<SystemRuntime&>(runtime).loop());
-  operation->thread.put([config, next, done = std::move(done)] {
-    static_cast<void>(complete_succession(config, next));
-    return done;
-  });
-  return operation;
+  return start_membership_change(runtime, config, next, {},
+                                 [done = std::move(done)](const Result<ChangeReport>&) { done(); });
 }
 
 Result<std::vector<ServerEntry>> servers_around(const Group& group,
@@ -462,32 +544,6 @@ Result<std::vector<ServerEntry>> servers_around(const Group& group,
     addresses.insert(entry.shown);
   }
   return parse_server_entries({addresses.begin(), addresses.end()});
-}
-
-std::vector<std::size_t> latest_voters(const Inspection& inspection, const Group& group) {
-  const Group later{.id = group.id, .epoch = epoch_after_loss(group.epoch)};
-  std::map<Epoch, std::vector<std::size_t>> by_epoch;
-  std::set<std::string> known;  // one may be listed by two names
-  for (std::size_t server = 0; server < inspection.size(); ++server) {
-    const Inspection::Server& one = inspection.server(server);
-    const auto voted = one.connected ? one.greeting->identity.voted_before(later) : std::nullopt;
-    if (voted && known.insert(one.greeting->identity.incarnation).second) {
-      by_epoch[*voted].push_back(server);
-    }
-  }
-  return by_epoch.empty() ? std::vector<std::size_t>() : by_epoch.rbegin()->second;
-}
-
-Result<SuccessionReport> complete_succession(Config config, const Group& next,
-                                             const SuccessionOptions& options) {
-  std::optional<Group> rival;
-  auto report = complete_one_change(config, next, options, rival);
-  if (report || !rival) {
-    return report;
-  }
-  const Group other = *rival;
-  auto instead = complete_one_change(std::move(config), other, {}, rival);
-  return instead ? instead : report;
 }
 
 }  // namespace dexlock

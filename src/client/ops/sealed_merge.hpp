@@ -11,12 +11,16 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "register/sealed_record.hpp"
 #include "wire/reply_line.hpp"
 
 namespace dexlock {
+
+// A damaged record whose lock name is unknown is named by this prefix and its file name.
+inline constexpr std::string_view kUnnamedRecordPrefix = "/";
 
 class SealedMerge {
  public:

@@ -2,7 +2,8 @@
 // reads what they had, loads the new ones with it, and lets those begin. Whoever does it may be
 // killed at any moment: anybody else completes it, also several at once.
 //
-// Threads: one.
+// Threads: the event loop's. The work for one event is bounded, so leases on the same loop keep
+//          being renewed during a large change.
 #pragma once
 
 #include <chrono>
@@ -11,23 +12,25 @@
 #include <string>
 #include <vector>
 
-#include "client/admin/inspection.hpp"
 #include "client/config/config.hpp"
+#include "client/engine/async_operation.hpp"
+#include "client/engine/runtime.hpp"
 #include "dexlock/error.hpp"
 #include "register/group.hpp"
 
 namespace dexlock {
 
-struct SuccessionOptions {
+struct ChangeOptions {
   // True for the client that has just decided the change. Locks still work at that point, so it
   // waits for every new member. Any other client is ending an outage and waits for a majority only,
   // but leaves the work to a client that is already making progress.
   bool decided_here = false;
-  std::function<void(std::size_t locks)> on_copied = {};  // is called often
-  std::function<void()> on_deferred = {};                 // is called often
+  // These are called often, and must not destroy the operation.
+  std::function<void(std::size_t locks)> on_copied = {};
+  std::function<void()> on_deferred = {};
 };
 
-struct SuccessionReport {
+struct ChangeReport {
   Group group;  // The change that has begun. It is a replacement if the given one was abandoned.
   std::size_t locks = 0;              // This is 0 if another client has copied them.
   std::chrono::milliseconds pause{};  // from when the first server was sealed
@@ -40,15 +43,12 @@ struct SuccessionReport {
 // because this host may know the servers by other names.
 //   no_quorum   too few old members were sealed, or too few new ones have begun: do it again
 //   bad_config  the group has gone on to another epoch meanwhile
-[[nodiscard]] Result<SuccessionReport> complete_succession(Config config, const Group& next,
-                                                           const SuccessionOptions& options = {});
+[[nodiscard]] OperationHandle start_membership_change(Runtime& runtime, Config config, Group next,
+                                                      ChangeOptions options,
+                                                      Completion<ChangeReport> done);
 
 // Returns the members of this epoch and of the one before, together with this host's own list.
 [[nodiscard]] Result<std::vector<ServerEntry>> servers_around(
     const Group& group, const std::vector<ServerEntry>& listed);
-
-// Who has voted in the latest epoch that any server tells of, each store once.
-[[nodiscard]] std::vector<std::size_t> latest_voters(const Inspection& inspection,
-                                                     const Group& group);
 
 }  // namespace dexlock

@@ -1,0 +1,75 @@
+// ServerQueries for a command that is written as a blocking sequence. Each wait drives the runtime.
+//
+// Threads: one, which drives the runtime. Any thread may call stop().
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/host/host_memory.hpp"
+#include "client/ops/server_queries.hpp"
+#include "system/longest_wait.hpp"
+
+namespace dexlock {
+
+class BlockingQueries : public ServerQueries {
+ public:
+  // With this host's `memory`, connect() follows a group that has moved. Without it, the list is
+  // used as it stands. `pool` lends SSH connections, unless it is null.
+  BlockingQueries(Runtime& runtime, Config config, std::optional<HostMemory> memory,
+                  const QueryLimits& limits, ConnectionPool* pool = nullptr)
+      : ServerQueries(runtime,
+                      {.config = std::move(config),
+                       .remembered_group = memory ? memory->group() : std::nullopt,
+                       .etcd_file = memory ? memory->etcd_file() : StatePath(),
+                       .pool = pool},
+                      limits),
+        memory_(std::move(memory)) {}
+
+  // A server that this call does not wait for may still connect during a later wait.
+  void connect() {
+    start_connecting(memory_.has_value());
+    run_until(all_connected(memory_.has_value()));
+    if (const auto there = memory_ ? assembly().moved_to() : std::nullopt;
+        there && move_to(*there)) {
+      memory_->members().note(*there, true);
+      run_until(all_connected(true));
+    }
+  }
+  void settle() { run_until(all_answered()); }
+  void pause(std::chrono::milliseconds length) {
+    run_until([this, end = steady_now() + countable(length)] { return has_reached(end); });
+  }
+
+  // See ServerQueries::wait().
+  void run_until(Condition condition) {
+    bool holds = false;
+    wait(std::move(condition), [&holds] { holds = true; });
+    runtime().run_until([&] { return holds || stopped_; });
+    if (!holds) {
+      stopped_ = true;
+      cancel();
+    }
+  }
+
+  // Ends the current wait and every later one immediately.
+  void stop() {
+    stopped_ = true;
+    runtime().post([] {});
+  }
+  [[nodiscard]] bool stopped() const { return stopped_; }
+
+  // Returns a line that says what to write instead of the configured list, if that is outdated.
+  [[nodiscard]] std::optional<std::string> advice() const {
+    return memory_ ? memory_->members().advice() : std::nullopt;
+  }
+
+ private:
+  std::optional<HostMemory> memory_;
+  std::atomic<bool> stopped_ = false;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,153 @@
+// The public entry points of the administrative commands. Each loads the configuration, and runs
+// its command in client/admin on a real runtime of its own.
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "client/admin/admin.hpp"
+#include "client/admin/host_examination.hpp"
+#include "client/config/remembered_servers.hpp"
+#include "client/link/keeper_pool.hpp"
+#include "client/runtime/system_runtime.hpp"
+
+namespace dexlock {
+namespace {
+
+// Returns the list that this user gets without DEXLOCK_CONF and DEXLOCK_SERVERS, if there is one.
+std::vector<std::string> usual_list() {
+  ConfigPlaces places = standard_config_places();
+  places.explicit_dir.reset();
+  places.servers.reset();
+  const auto config = load_config(places);
+  return config && !config->embedded_default ? shown_names(*config) : std::vector<std::string>();
+}
+
+Result<ClientContext> context_of(const std::optional<std::string>& dir, std::string_view option) {
+  if (!dir) {
+    return ClientContext::load();
+  }
+  std::error_code error;
+  if (dir->empty() || !std::filesystem::is_directory(*dir, error)) {
+    return fail(Errc::bad_config,
+                std::string(option) + " " + *dir +
+                    ": not a directory; specify the directory that contains the lock_servers file");
+  }
+  return ClientContext::load(
+      {.explicit_dir = *dir, .installation_dir = {}, .user_dir = {}, .system_dir = {}});
+}
+
+struct BothContexts {
+  ClientContext from;
+  ClientContext to;
+};
+
+Result<BothContexts> contexts_of(const MigrationOptions& options) {
+  auto from = context_of(options.from, "--from");
+  if (!from) {
+    return std::unexpected(from.error());
+  }
+  auto to = context_of(options.to, "--to");
+  if (!to) {
+    return std::unexpected(to.error());
+  }
+  return BothContexts{std::move(*from), std::move(*to)};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
+    const ReconfigurationOptions& options) {
+  const auto context = ClientContext::load();
+  if (!context) {
+    return std::unexpected(context.error());
+  }
+  const auto runtime = std::make_shared<SystemRuntime>();
+  return prepare_reconfiguration(*runtime, *context, options, usual_list(), runtime);
+}
+
+Result<RetiredServer> retire_server(const std::string& server) {
+  const auto entry = parse_server_entry(server);
+  const auto context = entry ? ClientContext::load() : std::unexpected(entry.error());
+  SystemRuntime runtime;
+  return context ? retire_server(runtime, *context, server) : std::unexpected(context.error());
+}
+
+Result<ChangeOutcome> migrate_lock(const MigrationOptions& options, Remarks& remarks) {
+  Result<ChangeOutcome> outcome;
+  migrate_locks(
+      options, {options.name}, remarks,
+      [&outcome](const std::string&, const Result<ChangeOutcome>& one) { outcome = one; });
+  return outcome;
+}
+
+void migrate_locks(const MigrationOptions& options, const std::vector<std::string>& names,
+                   Remarks& remarks, const MigrationHandler& on_outcome) {
+  const auto both = contexts_of(options);
+  if (!both) {
+    for (const std::string& name : names) {
+      on_outcome(name, std::unexpected(both.error()));
+    }
+    return;
+  }
+  SystemRuntime runtime;
+  migrate_locks(runtime, both->from, both->to, options, names, remarks, on_outcome);
+}
+
+Result<std::vector<std::string>> begin_migration(const MigrationOptions& options,
+                                                 Remarks& remarks) {
+  const auto both = contexts_of(options);
+  SystemRuntime runtime;
+  return both ? begin_migration(runtime, both->from, both->to, options, remarks)
+              : std::unexpected(both.error());
+}
+
+Result<void> give_up_migration(const std::optional<std::string>& from) {
+  const auto context = context_of(from, "--from");
+  SystemRuntime runtime;
+  return context ? give_up_migration(runtime, *context) : std::unexpected(context.error());
+}
+
+Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options) {
+  return open(options, std::nullopt);
+}
+
+Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options,
+                                                   const std::optional<KeeperUse>& keeper) {
+  const auto context = ClientContext::load();
+  if (!context) {
+    return std::unexpected(context.error());
+  }
+  struct Resources {
+    std::optional<KeeperPool> pool;
+    SystemRuntime runtime;
+  };
+  const auto own = std::make_shared<Resources>();
+  KeeperPool* pool = keeper ? &own->pool.emplace(*keeper, context->paths.state_dir) : nullptr;
+  return make_inspector(own->runtime, *context, options, pool, own);
+}
+
+void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {
+  const auto config = examine_configuration(options.patience, tell);
+  const auto paths = examine_state(options.patience, tell);
+  examine_clock_source(tell);
+  if (config) {
+    examine_ssh(*config, tell);
+    std::optional<HostMemory> memory;
+    if (paths) {
+      memory = memory_of_servers(paths->state_dir, *config);
+      if (const auto news = memory->news()) {
+        tell({.grade = Grade::warn, .check = "group", .text = *news});
+      }
+    }
+    SystemRuntime runtime;
+    examine_servers(runtime, *config, memory, options, tell);
+  }
+  tell_tolerance(options, tell);
+}
+
+}  // namespace dexlock

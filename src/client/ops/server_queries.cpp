@@ -1,0 +1,317 @@
+#include "client/ops/server_queries.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "lock/invariant.hpp"
+#include "lock/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+// A server is not reconnected more often than this.
+constexpr milliseconds kReconnectPause{3'000};
+// After the event loop has stood still, it gets this long to read what has arrived meanwhile.
+constexpr milliseconds kCatchUpTime{50};
+// If a check is this late, the process was paused or busy.
+constexpr milliseconds kLateCheck{150};
+// No event reports a link's progress or a pause of this process. While a server is awaited, both
+// are therefore sampled a few times within the limit.
+constexpr int kSamplesPerLimit = 8;
+constexpr milliseconds kLongestSampleGap{1'000};
+
+ClusterOptions as_passive(ClusterOptions options) {
+  options.forms_group = false;
+  options.passive = true;
+  return options;
+}
+
+template <class... Kinds>
+const Fault* fault_in_answer(const std::variant<Kinds...>& answer) {
+  return std::get_if<Fault>(&answer);
+}
+const Fault* fault_in_answer(const Result<Group>& /*answer*/) { return nullptr; }
+
+}  // namespace
+
+ServerQueries::ServerQueries(Runtime& runtime, ClusterOptions options, const QueryLimits& limits)
+    : limits_(limits),
+      cluster_(runtime, as_passive(std::move(options)),
+               {.on_ready = [] {},
+                .on_fatal = [](const Error&) {},
+                .on_change = [this](std::size_t index) { on_change(index); }}),
+      queues_(cluster_.size()),
+      timer_(runtime, [this] { check(); }) {}
+
+ServerQueries::~ServerQueries() {
+  for (std::size_t index = 0; index < size(); ++index) {
+    if (server(index).connected && queues_[index].asked == 0) {
+      server(index).link->keep();
+    }
+  }
+}
+
+void ServerQueries::start_connecting(bool follows_group) {
+  // The handshake may predate the current epoch. A dashboard may also predate the group itself.
+  const bool may_have_joined =
+      follows_group || (cluster_.group() && cluster_.group()->epoch.value > 1);
+  for (std::size_t index = 0; index < size(); ++index) {
+    const Cluster::Connection& one = server(index);
+    const bool is_due = steady_now() - one.opened >= kReconnectPause;
+    if (queues_[index].outdated ||
+        (one.connected ? may_have_joined && !assembly().votes(index) && is_due
+                       : !one.opening && (!one.down || is_due))) {
+      queues_[index] = {.heard = steady_now()};
+      cluster_.connect(index);
+    }
+  }
+}
+
+bool ServerQueries::move_to(const Group& group) {
+  if (group.addresses.empty() || !cluster_.move_to(group)) {
+    return false;
+  }
+  queues_.assign(size(), {.heard = steady_now()});
+  return true;
+}
+
+void ServerQueries::on_change(std::size_t index) {
+  Queue& queue = queues_[index];
+  queue.heard = steady_now();
+  if (!server(index).connected) {
+    queue.asked = 0;
+    queue.waiting.clear();
+  } else if (server(index).opening && queue.asked > 0) {
+    drop(index, "reconnecting");  // The new connection would lose the answers.
+  }
+  check_soon();
+}
+
+void ServerQueries::drop(std::size_t index, const std::string& why) {
+  cluster_.give_up(index, Error{Errc::no_quorum, server(index).shown + ": " + why});
+}
+
+template <class Handler>
+auto ServerQueries::on_answer(std::size_t index, Handler handler) {
+  return [this, index, handler = std::move(handler)](const auto& answer) {
+    if (canceled_) {
+      return;
+    }
+    const Fault* fault = fault_in_answer(answer);
+    Queue& queue = queues_[index];
+    --queue.asked;
+    queue.heard = steady_now();
+    queue.answered = true;
+    queue.faulted = queue.faulted || fault != nullptr;
+    queue.outdated = queue.outdated || (fault != nullptr && fault->kind == FaultKind::not_member);
+    handler(answer);
+    send_waiting(index);
+    check_soon();
+  };
+}
+
+void ServerQueries::ask(std::size_t index, Question question,
+                        std::function<void(const Told&)> handler) {
+  enqueue(index, [this, index, question = std::move(question), handler = std::move(handler)] {
+    server(index).link->ask(question, on_answer(index, handler));
+  });
+}
+
+void ServerQueries::change_group(std::size_t index, GroupStep step,
+                                 std::function<void(const Result<Group>&)> handler) {
+  enqueue(index, [this, index, step = std::move(step), handler = std::move(handler)] {
+    server(index).link->change_group(step, on_answer(index, handler));
+  });
+}
+
+void ServerQueries::read(std::size_t index, const std::string& name,
+                         std::function<void(const Reply&)> handler) {
+  enqueue(index, [this, index, name, handler = std::move(handler)] {
+    server(index).link->request(place(index), name, Read{}, on_answer(index, handler));
+  });
+}
+
+void ServerQueries::enqueue(std::size_t index, Runtime::Task send) {
+  if (!server(index).connected || canceled_) {
+    return;
+  }
+  Queue& queue = queues_[index];
+  if (queue.asked == 0) {
+    queue.heard = steady_now();
+  }
+  queue.waiting.push_back(std::move(send));
+  send_waiting(index);
+}
+
+void ServerQueries::send_waiting(std::size_t index) {
+  Queue& queue = queues_[index];
+  while (!queue.waiting.empty() && queue.asked < kAskedAtOnce) {
+    const Runtime::Task send = std::move(queue.waiting.front());
+    queue.waiting.pop_front();
+    ++queue.asked;
+    send();
+  }
+}
+
+void ServerQueries::wait(Condition condition, Runtime::Task then) {
+  condition_ = std::move(condition);
+  then_ = std::move(then);
+  wait_started_ = steady_now();
+  next_check_ = SteadyTime::max();
+  check_soon();
+}
+
+void ServerQueries::cancel() {
+  canceled_ = true;
+  condition_ = nullptr;
+  then_ = nullptr;
+  timer_.cancel();
+}
+
+bool ServerQueries::has_reached(SteadyTime time) {
+  if (steady_now() >= time) {
+    return true;
+  }
+  next_check_ = std::min(next_check_, time);
+  return false;
+}
+
+bool ServerQueries::is_unresponsive_for(std::size_t index, SteadyTime::duration length) {
+  return has_reached(queues_[index].heard + length);
+}
+
+SteadyTime::duration ServerQueries::grace_since(SteadyTime start) const {
+  return std::max<SteadyTime::duration>(*limits_.grace, 2 * (steady_now() - start));
+}
+
+ServerQueries::Condition ServerQueries::all_connected(bool follows_group) {
+  return [this, follows_group, start = steady_now(),
+          grace = std::optional<SteadyTime::duration>()]() mutable {
+    if (limits_.grace && !grace &&
+        (voters() >= majority(size()) || (follows_group && assembly().moved_to()))) {
+      grace = grace_since(start);
+    }
+    for (std::size_t index = 0; index < size(); ++index) {
+      if (server(index).opening && (!grace || !is_unresponsive_for(index, *grace))) {
+        return has_reached(start + limits_.connect);
+      }
+    }
+    return true;
+  };
+}
+
+ServerQueries::Condition ServerQueries::all_answered() {
+  return [this, start = steady_now(), grace = std::optional<SteadyTime::duration>()]() mutable {
+    if (limits_.grace && majority_has_answered()) {
+      grace = grace.value_or(grace_since(start));
+      for (std::size_t index = 0; index < size(); ++index) {
+        if (awaits_answer(index) && is_unresponsive_for(index, *grace)) {
+          drop(index, "no answer yet (a majority has already answered)");
+        }
+      }
+    }
+    if (std::ranges::any_of(queues_, [](const Queue& queue) { return queue.asked > 0; })) {
+      return false;
+    }
+    for (Queue& queue : queues_) {
+      queue.answered = false;
+      queue.faulted = false;
+    }
+    return true;
+  };
+}
+
+bool ServerQueries::majority_has_answered() const {
+  std::size_t answered = 0;
+  for (std::size_t index = 0; index < size(); ++index) {
+    const Queue& queue = queues_[index];
+    answered += voter(index) && queue.answered && !queue.faulted && queue.asked == 0 ? 1U : 0U;
+  }
+  return answered >= majority(size());
+}
+
+// The check is posted, so that a wait never ends inside a link's handler.
+void ServerQueries::check_soon() {
+  if (condition_ && !std::exchange(check_posted_, true)) {
+    runtime().post(alive_.only([this] {
+      check_posted_ = false;
+      check();
+    }));
+  }
+}
+
+void ServerQueries::check() {
+  if (!condition_) {
+    return;
+  }
+  note_progress();
+  next_check_ = SteadyTime::max();
+  if (condition_()) {
+    condition_ = nullptr;
+    timer_.cancel();
+    std::exchange(then_, nullptr)();
+    return;
+  }
+  for (std::size_t index = 0; index < size(); ++index) {
+    enforce_limit(index);
+  }
+  timer_.set(next_check_);
+}
+
+void ServerQueries::note_progress() {
+  const SteadyTime now = steady_now();
+  const bool was_paused = now - kLateCheck > next_check_;
+  for (std::size_t index = 0; index < size(); ++index) {
+    Queue& queue = queues_[index];
+    const std::uint64_t progress = server(index).link->progress();
+    if (std::exchange(queue.progress, progress) < progress) {
+      queue.heard = now;
+    } else if (was_paused) {
+      queue.heard = std::min(queue.heard + (now - next_check_) + kCatchUpTime, now);
+    }
+  }
+}
+
+void ServerQueries::enforce_limit(std::size_t index) {
+  const Cluster::Connection& one = server(index);
+  if (!one.opening && !awaits_answer(index)) {
+    return;
+  }
+  const milliseconds limit = one.opening ? std::max(limits_.answer, limits_.login) : limits_.answer;
+  if (is_unresponsive_for(index, limit) && has_reached(wait_started_ + kCatchUpTime)) {
+    drop(index, fmt::format("{} within {:g} s{}",
+                            one.opening ? "no handshake from a lock server" : "no answer",
+                            std::chrono::duration<double>(limit).count(),
+                            one.opening ? one.link->instead_of_greeting() : ""));
+    return;
+  }
+  const milliseconds gap = std::min(limit, limits_.grace.value_or(limit)) / kSamplesPerLimit;
+  next_check_ =
+      std::min(next_check_, steady_now() + std::clamp(gap, kCatchUpTime, kLongestSampleGap));
+}
+
+bool ServerQueries::voter(std::size_t index) const {
+  return server(index).connected && assembly().votes(index) &&
+         assembly().fatal_problem() == nullptr;
+}
+
+std::size_t ServerQueries::voters() const {
+  std::size_t count = 0;
+  for (std::size_t index = 0; index < size(); ++index) {
+    count += voter(index) ? 1U : 0U;
+  }
+  return count;
+}
+
+Where ServerQueries::place(std::size_t index) const {
+  const ServerIdentity& identity = server(index).greeting->identity;
+  INVARIANT(identity.proposed.has_value());
+  return {identity.proposed->id, identity.incarnation, identity.proposed->epoch};
+}
+
+}  // namespace dexlock

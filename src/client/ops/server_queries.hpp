@@ -1,0 +1,129 @@
+// Sends any number of questions to individual servers, each at its own pace. A server is given up
+// when it has been unresponsive for too long, rather than when one request is late. The questions
+// use a passive Cluster of their own, so they never delay a heartbeat or form a group.
+//
+// Invariants:  at most kAskedAtOnce questions are in flight to one server;
+//              time in which this process was paused does not count against a server;
+//              no handler is called after its server was given up, or after the destructor.
+// Threads:     the event loop's.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/engine/cluster.hpp"
+#include "system/alive.hpp"
+
+namespace dexlock {
+
+inline constexpr std::size_t kAskedAtOnce = 64;
+
+struct QueryLimits {
+  std::chrono::milliseconds answer;   // This applies to a handshake, and to the next answer.
+  std::chrono::milliseconds connect;  // A wait for the connections ends after this long.
+  std::chrono::milliseconds login{};  // This applies to a handshake if it is longer than `answer`.
+  // If this is set, a majority is enough: once a majority of voters has responded, no wait lasts
+  // for a server that has been unresponsive for this long, or for twice as long as the majority
+  // took.
+  std::optional<std::chrono::milliseconds> grace{};
+};
+
+class ServerQueries {
+ public:
+  using Condition = std::function<bool()>;
+
+  ServerQueries(Runtime& runtime, ClusterOptions options, const QueryLimits& limits);
+  // Returns the idle connections to the pool, if there is one.
+  ~ServerQueries();
+  ServerQueries(const ServerQueries&) = delete;
+  ServerQueries& operator=(const ServerQueries&) = delete;
+
+  // Connects to each server that is not connected, unless it has just failed. With `follows_group`,
+  // a server without a vote is reconnected too, because it may have joined the group since.
+  void start_connecting(bool follows_group);
+  // Replaces the list with the members of `group`. Returns false if their addresses are unusable.
+  [[nodiscard]] bool move_to(const Group& group);
+
+  // The handler is never called if the server is not connected, or is given up.
+  void ask(std::size_t index, Question question, std::function<void(const Told&)> handler);
+  void change_group(std::size_t index, GroupStep step,
+                    std::function<void(const Result<Group>&)> handler);
+  // Requires that the server votes.
+  void read(std::size_t index, const std::string& name, std::function<void(const Reply&)> handler);
+
+  // Calls `then` from the event loop once `condition` holds. It may destroy this object. There is
+  // one wait at a time, and servers are given up only during a wait. The condition is evaluated
+  // after answers and connection changes. It must use the next two functions to depend on time.
+  void wait(Condition condition, Runtime::Task then);
+  // If these return false, the condition is evaluated again when their result is due to change.
+  [[nodiscard]] bool has_reached(SteadyTime time);
+  [[nodiscard]] bool is_unresponsive_for(std::size_t index, SteadyTime::duration length);
+  // This condition holds when every server has connected or failed, within the limits.
+  [[nodiscard]] Condition all_connected(bool follows_group);
+  // This condition holds when every question has been answered or given up.
+  [[nodiscard]] Condition all_answered();
+  // Ends the wait without calling it back. No handler is called and nothing is sent afterwards.
+  void cancel();
+
+  void set_limits(const QueryLimits& limits) { limits_ = limits; }
+  [[nodiscard]] const QueryLimits& limits() const { return limits_; }
+  [[nodiscard]] Runtime& runtime() const { return cluster_.runtime(); }
+  [[nodiscard]] SteadyTime steady_now() const { return runtime().steady_now(); }
+  [[nodiscard]] const Cluster& cluster() const { return cluster_; }
+  [[nodiscard]] const Config& config() const { return cluster_.config(); }
+  [[nodiscard]] const Assembly& assembly() const { return cluster_.assembly(); }
+  [[nodiscard]] std::size_t size() const { return cluster_.size(); }
+  [[nodiscard]] const Cluster::Connection& server(std::size_t index) const {
+    return cluster_.connection(index);
+  }
+  [[nodiscard]] bool awaits_answer(std::size_t index) const { return queues_.at(index).asked > 0; }
+  // Returns true if the server is connected and an active member of the group.
+  [[nodiscard]] bool voter(std::size_t index) const;
+  [[nodiscard]] std::size_t voters() const;
+  // Returns the group and epoch in which the server votes. Requires that it does.
+  [[nodiscard]] Where place(std::size_t index) const;
+
+ private:
+  struct Queue {
+    std::deque<Runtime::Task> waiting = {};  // Each sends one question.
+    std::size_t asked = 0;                   // These questions are in flight.
+    SteadyTime heard = {};  // This is the latest sign of life, or the start of the wait for one.
+    std::uint64_t progress = 0;  // This is the link's progress at the previous check.
+    bool outdated = false;       // The server has refused the epoch that its handshake named.
+    bool answered = false;       // These two are reset when all_answered() holds.
+    bool faulted = false;
+  };
+
+  void on_change(std::size_t index);
+  void drop(std::size_t index, const std::string& why);
+  void enqueue(std::size_t index, Runtime::Task send);
+  void send_waiting(std::size_t index);
+  template <class Handler>
+  [[nodiscard]] auto on_answer(std::size_t index, Handler handler);
+  [[nodiscard]] SteadyTime::duration grace_since(SteadyTime start) const;
+  [[nodiscard]] bool majority_has_answered() const;
+  void check_soon();
+  void check();
+  void note_progress();
+  void enforce_limit(std::size_t index);
+
+  QueryLimits limits_;
+  Cluster cluster_;
+  std::vector<Queue> queues_;
+  Condition condition_;
+  Runtime::Task then_;
+  SteadyTime wait_started_;
+  SteadyTime next_check_ = SteadyTime::max();
+  Timer timer_;
+  bool check_posted_ = false;
+  bool canceled_ = false;
+  Alive alive_;
+};
+
+}  // namespace dexlock
