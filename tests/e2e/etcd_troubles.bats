@@ -14,6 +14,7 @@ within() {
   timeout --kill-after=5 "$@"
 }
 
+# bats test_tags=long
 @test "with all members dead the lease is lost in time, and a command says so" {
   within 100 dex-lock run --timeout 5 x -- sh -c 'touch "$0/held"; sleep 1d' "$BATS_TEST_TMPDIR" 3>&- &
   holder=$!
@@ -150,6 +151,7 @@ restore_snapshot() {
   run -0 on_host other within 60 get-lock y
 }
 
+# bats test_tags=long
 @test "the record of a held lock that was removed lets nobody in" {
   dex-lock run --timeout 10 x -- sh -c 'touch "$0/held"; exec sleep 1d' "$BATS_TEST_TMPDIR" 3>&- &
   holder=$!
@@ -266,6 +268,7 @@ with_tls() {
   [[ $stderr == *"is protected by a passphrase"*"openssl pkey -in $PWD/client.locked -out $PWD/client.locked.plain"* ]]
 }
 
+# bats test_tags=long
 @test "who holds a lock goes on with a certificate that was renewed meanwhile" {
   with_tls
   # shellcheck disable=SC2016  # the job's shell is to expand it

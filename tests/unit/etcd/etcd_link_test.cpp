@@ -1,6 +1,7 @@
 // The link to etcd over one that does what it is told to do wrong.
 #include "client/link/etcd/etcd_link.hpp"
 
+#include "etcd/etcd_group.hpp"
 #include "etcd/etcd_sight.hpp"
 #include "unit/etcd_link_place.hpp"
 
@@ -90,6 +91,34 @@ TEST_F(EtcdLinkTest, LeavesAnEndpointThatFailsAndStaysWithOneThatDoesNot) {
   EXPECT_TRUE(std::holds_alternative<Answer>(ask("x", Read{})));
   ASSERT_EQ(etcd_.asked.size(), 1U);
   EXPECT_NE(etcd_.asked[0].endpoint, 0U);
+}
+
+TEST_F(EtcdLinkTest, GivesUpAtItsDeadlineIfNoEndpointResponds) {
+  open();
+  const FencingToken token = take("x");
+  etcd_.troubles = {{0, Kind::unknown}, {1, Kind::unknown}, {2, Kind::unknown}};
+  for (const Request& request : {Request(Read{}), Request(Heartbeat{token, 1, Ballot{}})}) {
+    const SteadyTime start = runtime_.steady_now();
+    const Fault fault = std::get<Fault>(ask("x", request));
+    EXPECT_EQ(fault.kind, FaultKind::unreachable);
+    EXPECT_EQ(fault.text, "etcd://a:1: no endpoint responds (told so)");
+    EXPECT_EQ(runtime_.steady_now() - start, std::chrono::milliseconds(4500));
+  }
+  open();
+  ASSERT_TRUE(down_);
+  EXPECT_EQ(down_->code, Errc::no_quorum);
+  EXPECT_TRUE(down_->text.contains("no endpoint responds")) << down_->text;
+}
+
+TEST_F(EtcdLinkTest, RefusesKeysThatWereCreatedInAnotherCluster) {
+  open();
+  EtcdGroup group = parse_etcd_group(etcd_.keys.at("/p/group").value).value();
+  group.cluster = "0123456789abcdef";
+  etcd_.put("/p/group", etcd_group_text(group));
+  open();
+  ASSERT_TRUE(down_);
+  EXPECT_EQ(down_->code, Errc::bad_config);
+  EXPECT_TRUE(down_->text.contains("were created in cluster 0123456789abcdef")) << down_->text;
 }
 
 TEST_F(EtcdLinkTest, RefusesAnEtcdThatIsTooOld) {
