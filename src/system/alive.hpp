@@ -24,15 +24,6 @@ class Alive {
       }
     };
   }
-  // For a timer: nor if that was cancelled.
-  template <class Function>
-  [[nodiscard]] auto on_time(Function function) const {
-    return only([function = std::move(function)](const auto& error) mutable {
-      if (!error) {
-        function();
-      }
-    });
-  }
   // From here on what was given out before finds nobody there any more.
   void forget() { *std::exchange(here_, std::make_shared<bool>(true)) = false; }
   // For who calls something that may be its own end.

@@ -22,10 +22,5 @@ namespace dexlock {
                                                      const Config& config, std::size_t server,
                                                      Link::Handlers handlers,
                                                      const ServerLinkUse& use);
-// This overload is for Inspection, which has no runtime. It is defined with SystemRuntime.
-[[nodiscard]] std::unique_ptr<Link> make_server_link(boost::asio::io_context& loop,
-                                                     const Config& config, std::size_t server,
-                                                     Link::Handlers handlers,
-                                                     const ServerLinkUse& use);
 
 }  // namespace dexlock

@@ -10,31 +10,7 @@
 
 namespace dexlock {
 
-namespace {
-
-struct RuntimeOfLoop final : boost::asio::io_context::service {
-  static inline boost::asio::io_context::id id;
-  explicit RuntimeOfLoop(boost::asio::io_context& loop) : service(loop), runtime(loop) {}
-  SystemRuntime runtime;
-};
-
-}  // namespace
-
-std::unique_ptr<Link> make_server_link(boost::asio::io_context& loop, const Config& config,
-                                       std::size_t server, Link::Handlers handlers,
-                                       const ServerLinkUse& use) {
-  return boost::asio::use_service<RuntimeOfLoop>(loop).runtime.make_link(config, server,
-                                                                         std::move(handlers), use);
-}
-
-SystemRuntime::SystemRuntime(boost::asio::io_context& loop)
-    : loop_(loop), keep_running_(loop_.get_executor()), timer_(loop_) {}
-
-SystemRuntime::SystemRuntime()
-    : own_loop_(std::in_place, 1),
-      loop_(*own_loop_),
-      keep_running_(loop_.get_executor()),
-      timer_(loop_) {}
+SystemRuntime::SystemRuntime() : loop_(1), keep_running_(loop_.get_executor()), timer_(loop_) {}
 
 Instant SystemRuntime::now() const { return dexlock::now(); }
 

@@ -8,7 +8,6 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <optional>
 
 #include "client/engine/runtime.hpp"
 
@@ -18,8 +17,6 @@ class SystemRuntime final : public Runtime {
  public:
   // Throws std::runtime_error if the process has run out of file descriptors.
   SystemRuntime();
-  // Uses an existing loop, which must outlive the runtime.
-  explicit SystemRuntime(boost::asio::io_context& loop);
 
   Instant now() const override;
   SteadyTime steady_now() const override;
@@ -48,8 +45,7 @@ class SystemRuntime final : public Runtime {
  private:
   void wake_at(SteadyTime time) override;
 
-  std::optional<boost::asio::io_context> own_loop_;
-  boost::asio::io_context& loop_;
+  boost::asio::io_context loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_running_;
   boost::asio::steady_timer timer_;
 };
