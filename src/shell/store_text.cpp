@@ -21,7 +21,7 @@ constexpr std::string_view kCommand =
 static_assert(kCommand.starts_with(kBefore));
 
 // As one word of a POSIX shell, whatever bytes it holds.
-std::string quoted(std::string_view text) {
+std::string shell_word(std::string_view text) {
   std::string word = "'";
   for (const char c : text) {
     if (c == '\'') {
@@ -48,7 +48,7 @@ std::string group_lesson() {
 }
 
 std::string store_payload(const StoreStart& start) {
-  std::string text = "root=" + quoted(start.root) + "\nconnection=" + quoted(start.unique);
+  std::string text = "root=" + shell_word(start.root) + "\nconnection=" + shell_word(start.unique);
   text += start.native ? "\nnative=1" : "\nnative=0";
   text += start.unsynced ? "\nunsynced=1" : "\nunsynced=0";
   text += start.looks ? "\nlooks=1" : "\nlooks=0";
@@ -56,7 +56,7 @@ std::string store_payload(const StoreStart& start) {
   for (const std::string& directory : start.misread) {
     misread += directory + '\n';
   }
-  text += "\nolder_root=" + quoted(start.literal) + "\nmisread=" + quoted(misread) + '\n';
+  text += "\nolder_root=" + shell_word(start.literal) + "\nmisread=" + shell_word(misread) + '\n';
   text += store_program();
   return std::to_string(text.size()) + "\n" + text;
 }
