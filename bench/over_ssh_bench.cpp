@@ -18,7 +18,7 @@
 #include "bench/timed_commands.hpp"
 #include "client/config/client_context.hpp"
 #include "client/engine/lock_driver.hpp"
-#include "store/machine.hpp"
+#include "client/runtime/system_runtime.hpp"
 #include "transport/line_process.hpp"
 
 namespace dexlock::bench {
@@ -79,24 +79,24 @@ class Answering {
 // A lock held over connections that stay open.
 class WarmLock {
  public:
-  WarmLock(boost::asio::io_context& loop, const ClientContext& context)
-      : loop_(loop),
-        cluster_(loop, context.cluster_options(),
+  WarmLock(SystemRuntime& runtime, const ClientContext& context)
+      : loop_(runtime.loop()),
+        cluster_(runtime, cluster_options(context),
                  {.on_ready = [this] { ready_ = true; },
                   .on_fatal = [](const Error& error) { throw std::runtime_error(error.text); },
                   .on_change = [](std::size_t) {}}) {
     cluster_.open();
-    run_until(loop, [this] { return ready_ && cluster_.settled(); });
+    run_until(loop_, [this] { return ready_ && cluster_.settled(); });
     LockDriverOptions options;
     options.name = "bench-renew";
-    options.claim.client.text = random_hex(12);
+    options.claim.client = runtime.new_client_id();
     options.terms.lease = kPatience;
     options.who = "bench";
     LockDriver::Handlers handlers;
     handlers.on_event = [this](const Event& event) { on_event(event); };
-    driver_ = std::make_unique<LockDriver>(loop, cluster_, std::move(options), std::move(handlers));
+    driver_ = std::make_unique<LockDriver>(cluster_, std::move(options), std::move(handlers));
     driver_->acquire(Patience::once);
-    run_until(loop, [this] { return granted_; });
+    run_until(loop_, [this] { return granted_; });
   }
 
   Milliseconds renew() {
@@ -143,7 +143,8 @@ Milliseconds ask_all(boost::asio::io_context& loop,
 
 void measure_renewal(const std::string& ssh_config, const std::filesystem::path& directory,
                      int rounds) {
-  boost::asio::io_context loop;
+  SystemRuntime runtime;
+  boost::asio::io_context& loop = runtime.loop();
   auto context = ClientContext::load();
   if (!context) {
     throw std::runtime_error(context.error().text);
@@ -161,7 +162,7 @@ void measure_renewal(const std::string& ssh_config, const std::filesystem::path&
   echo.push_back(std::make_unique<Answering>(
       loop, std::vector<std::string>{"ssh", "-T", "-F", ssh_config, kHosts.front(),
                                      "while read -r x y; do echo; done"}));
-  WarmLock lock(loop, *context);
+  WarmLock lock(runtime, *context);
   lock.renew();
   ask_all(loop, echo, "a b");
   Series renewed, moved, echoed;

@@ -375,3 +375,52 @@ END
   run -0 python3 "$PLACE/program"
   [ "$output" = "held True" ]
 }
+
+connections_accepted() {
+  curl -sS --max-time "$PATIENCE" --unix-socket "$PLACE/pages" http://localhost/metrics | grep '^dexlock_.*connections_total'
+}
+
+@test "a hundred reads of a value open no connection" {
+  serve a --listen "unix:$PLACE/a.sock" --metrics "unix:$PLACE/pages"
+  configured "unix:$PLACE/a.sock"
+  begin one
+  ask one '"id":1,"do":"acquire","name":"x"'
+  told one '"held"'
+  ask one '"id":2,"do":"store_value","lock":1,"value":"v"'
+  told one '"stored"'
+  ask one '"id":3,"do":"release","lock":1'
+  told one '"released"'
+  before=$(connections_accepted)
+  for id in {101..200}; do
+    ask one "\"id\":$id,\"do\":\"read_value\",\"name\":\"x\""
+  done
+  eventually has_events one '"value":"v"' 100
+  [ "$(connections_accepted)" = "$before" ]
+}
+
+# has_events NAME PATTERN COUNT
+has_events() {
+  [ "$(grep -cE -e "$2" "$PLACE/$1.out")" -eq "$3" ]
+}
+
+# The servers are stopped, so every request is still in progress when the threads are listed.
+@test "requests for several locks and for values start no thread" {
+  three_sockets
+  begin one
+  ask one '"id":1,"do":"acquire","name":"x","timeout_ms":600000'
+  told one '"held"'
+  before=$(ls "/proc/${PID[one]}/task")
+  kill -STOP "${PID[a]}" "${PID[b]}" "${PID[c]}"
+  ask one '"id":2,"do":"acquire","name":"p","also":["q","r"]'
+  ask one '"id":3,"do":"acquire","any":["s","t","u"]'
+  ask one '"id":4,"do":"store_value","lock":1,"value":"v"'
+  ask one '"id":5,"do":"read_value","name":"x"'
+  ask one '"id":6,"do":"remaining","lock":1'
+  told one '"remaining","id":6'
+  during=$(ls "/proc/${PID[one]}/task")
+  kill -CONT "${PID[a]}" "${PID[b]}" "${PID[c]}"
+  [ "$during" = "$before" ]
+  for reply in '"held","id":2' '"held","id":3' '"stored","id":4' '"value","id":5'; do
+    told one "$reply"
+  done
+}

@@ -201,3 +201,24 @@ W
     [ "$(wc -l <<<"$stderr")" -eq 1 ]
   done
 }
+
+threads_of() {
+  local tasks=(/proc/"${PID[$1]}"/task/*)
+  echo "${#tasks[@]}"
+}
+
+@test "waiting for any of 30 locks takes as many threads as waiting for one lock" {
+  three_sockets
+  local name names=(lock{1..30}) also=()
+  for name in "${names[@]:1}"; do also+=(--also "$name"); done
+  beside holder dex-lock run lock1 "${also[@]}" -- stay holder
+  eventually test -s holder.told
+  beside one dex-lock run lock1 -- true
+  eventually waits_for lock1 1
+  beside many dex-lock run --any "${names[@]}" -- true
+  eventually waits_for lock1 2
+  for name in "${names[@]:1}"; do
+    eventually waits_for "$name" 1
+  done
+  [ "$(threads_of many)" -eq "$(threads_of one)" ]
+}

@@ -31,11 +31,15 @@ class SlowLine {
         late_(late),
         greeting_late_(greeting_late),
         listener_(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
+    ::unlink(path_.c_str());  // An earlier line may have used the path.
     const sockaddr_un address = address_of(path_);
     EXPECT_EQ(::bind(listener_.get(), plain(address), sizeof address), 0);
     EXPECT_EQ(::listen(listener_.get(), 8), 0);
     thread_ = std::jthread([this](const std::stop_token& over) { go(over); });
   }
+
+  // Returns the number of connections that have been accepted.
+  [[nodiscard]] int connections() const { return connections_; }
 
   // From now on the server knows this verb no more than an earlier version would.
   void spoil_verb(const char* verb) { spoiled_ = verb; }
@@ -56,6 +60,7 @@ class SlowLine {
     while (!over.stop_requested()) {
       pollfd call{.fd = listener_.get(), .events = POLLIN, .revents = 0};
       if (::poll(&call, 1, 20) == 1) {
+        ++connections_;
         lines.emplace_back([this, client = UniqueFd(::accept(listener_.get(), nullptr, nullptr))](
                                const std::stop_token& end) { pass(client, end); });
       }
@@ -100,6 +105,7 @@ class SlowLine {
   std::chrono::milliseconds late_;
   std::chrono::milliseconds greeting_late_;
   std::atomic<const char*> spoiled_ = nullptr;
+  std::atomic<int> connections_ = 0;
   UniqueFd listener_;
   std::jthread thread_;  // the last: it uses the others
 };

@@ -1,4 +1,6 @@
 // Leases on several locks: all of a set, which are held and lost as one, or any one of a pool.
+#include "client/api/held_set.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -87,12 +89,17 @@ class HeldSet final : public BlockingLease {
 
 }  // namespace
 
+LeasePointer lease_of_set(std::shared_ptr<EngineHandle> engine, LeaseSet set,
+                          const std::string& first) {
+  return std::make_unique<HeldSet>(std::move(engine), std::move(set), first);
+}
+
 void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::string> names,
                                     std::stop_token stop, Completion<LeasePointer> done) const {
   const auto on_set = [handle = engine, first = options.name,
                        done = std::move(done)](Result<LeaseSet> set) {
     if (set) {
-      done(std::make_unique<HeldSet>(handle, std::move(*set), first));
+      done(lease_of_set(handle, std::move(*set), first));
     } else {
       done(std::unexpected(set.error()));
     }

@@ -16,17 +16,17 @@ TEST(OwnerStateTest, ForgetsANameThatHasHeldNothingForAnHour) {
   const auto owner = [&](const std::string& name) {
     return OwnerState(scratch.path(), "lock", "env-1-2-0-" + name);
   };
-  owner("idle").forget();
-  Saved held = OwnerState::blank();
+  owner("idle").forget(ClientId{"c1"});
+  Saved held{.client = ClientId{"c2"}};
   held.maybe_listed = true;
   ASSERT_TRUE(owner("working").save(held));
   for (const auto& file : std::filesystem::directory_iterator(scratch.path() / "owners/lock")) {
     std::filesystem::last_write_time(
         file, std::filesystem::file_time_type::clock::now() - std::chrono::hours(2));
   }
-  owner("released").forget();
+  owner("released").forget(ClientId{"c1"});
 
-  static_cast<void>(owner("next").load());
+  owner("next").remove_stale();
   EXPECT_FALSE(owner("idle").is_known());
   EXPECT_TRUE(owner("working").is_known());
   EXPECT_TRUE(owner("released").is_known());

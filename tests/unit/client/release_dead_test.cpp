@@ -7,9 +7,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/engine/record_reader.hpp"
+#include "client/engine/engine_handle.hpp"
 #include "client/host/process_proof.hpp"
-#include "client/ops/lock_operation.hpp"
+#include "client/ops/read_record.hpp"
+#include "client/runtime/system_runtime.hpp"
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 
@@ -51,35 +52,22 @@ struct ReleaseDeadTest : testing::Test {
   static Record after_release(FencingToken token) {
     const auto context = ClientContext::load();
     EXPECT_TRUE(context);
-    OneShotCall call(*context, "job");
-    std::optional<RecordReader> reader;
-    std::optional<DeadRelease> dead;
-    Record record;
-    bool released = false;
-    const bool finished = call.run(
-        kPatience, {.on_ready =
-                        [&] {
-                          reader.emplace(call.loop(), call.cluster(), "job",
-                                         [&](const std::optional<Record>& read) {
-                                           record = read.value_or(Record{});
-                                           if (released || record.holders.empty()) {
-                                             call.finish();
-                                             return;
-                                           }
-                                           dead.emplace(call.loop(), call.cluster(), "job",
-                                                        std::nullopt, [&](bool gone) {
-                                                          EXPECT_TRUE(gone);
-                                                          released = true;
-                                                          reader->read();
-                                                        });
-                                           dead->release_dead(record.holders.front().client, token);
-                                         });
-                          reader->read();
-                        },
-                    .on_event = [](const Event&) {},
-                    .on_change = [] {}});
-    EXPECT_TRUE(finished && released);
-    return record;
+    SystemRuntime runtime;
+    DrivenEngine driven(runtime, *context, {.may_block = true});
+    const auto read = [&] {
+      return driven
+          .run<Record>([](Engine& engine, auto done) {
+            return start_read(engine, "job", kPatience, std::move(done));
+          })
+          .value();
+    };
+    const ClientId holder = read().holders.at(0).client;
+    std::optional<bool> gone;
+    DeadRelease dead(driven.engine().cluster(), "job", std::nullopt, [&](bool is) { gone = is; });
+    dead.release_dead(holder, token);
+    runtime.run_until([&] { return gone.has_value(); });
+    EXPECT_EQ(gone, true);
+    return read();
   }
 };
 

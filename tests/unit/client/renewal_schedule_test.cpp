@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "client/config/client_context.hpp"
-#include "client/host/client_id.hpp"
+#include "client/runtime/system_runtime.hpp"
 #include "served_place.hpp"
 #include "slow_line.hpp"
 
@@ -29,13 +29,13 @@ class RenewalScheduleTest : public testing::Test {
 
   // Their leases last for the whole test, and all are due at one moment.
   void hold(std::size_t count, std::size_t pending_max) {
-    ClusterOptions options = ClientContext::load()->cluster_options();
+    ClusterOptions options = cluster_options(*ClientContext::load());
     options.pending_max = pending_max;
     options.request_limit = 60s;
-    cluster_.emplace(loop_, options, Cluster::Handlers{[] {}, [](const Error&) {}, [](auto) {}});
+    cluster_.emplace(runtime_, options, Cluster::Handlers{[] {}, [](const Error&) {}, [](auto) {}});
     cluster_->open();
     ASSERT_TRUE(comes([&] { return cluster_->group() && cluster_->settled(); }));
-    schedule_.emplace(loop_, *cluster_);
+    schedule_.emplace(*cluster_);
     for (std::size_t number = 0; number < count; ++number) {
       drive(held_.emplace_back(), "job" + std::to_string(number)).acquire(Patience::wait);
       ASSERT_TRUE(comes([&] { return held_.back().driver->session().belief().has_value(); }));
@@ -54,15 +54,16 @@ class RenewalScheduleTest : public testing::Test {
       }
     };
     return held.driver.emplace(
-        loop_, *cluster_,
-        LockDriverOptions{.name = name, .claim = {draw_client_id()}, .terms = {1h, 0s, 1min, 1000}},
+        *cluster_,
+        LockDriverOptions{
+            .name = name, .claim = {runtime_.new_client_id()}, .terms = {1h, 0s, 1min, 1000}},
         LockDriver::Handlers{.on_event = on_event});
   }
 
   bool comes(const std::function<bool()>& wanted) {
     const auto until = std::chrono::steady_clock::now() + 60s;
     while (!wanted() && std::chrono::steady_clock::now() < until) {
-      loop_.run_one_for(100ms);
+      runtime_.loop().run_one_for(100ms);
     }
     return wanted();
   }
@@ -86,7 +87,7 @@ class RenewalScheduleTest : public testing::Test {
   std::atomic<int> single_beats_ = 0;
   ServedPlace place_{
       3, [this](const std::string& line) { single_beats_ += line.contains("verb=beat ") ? 1 : 0; }};
-  boost::asio::io_context loop_{1};
+  SystemRuntime runtime_;
   std::optional<Cluster> cluster_;
   std::optional<RenewalSchedule> schedule_;
   std::deque<Held> held_;

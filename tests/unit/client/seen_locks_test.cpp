@@ -4,12 +4,14 @@
 
 #include <thread>
 
-#include "client/api/lease_context.hpp"
+#include "client/ops/lease_preparation.hpp"
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 
 namespace dexlock {
 namespace {
+
+const std::filesystem::path kNowhere = "/nowhere";
 
 SeenLock free_lock(std::uint64_t token) {
   return SeenLock{.group = "g", .token = {.group = "g", .token = {token}}};
@@ -23,12 +25,12 @@ SeenLock held_lock() {
 
 TEST(SeenLocks, WritesALockThatIsTakenAgainAndAgainOnlyNowAndThen) {
   SeenLocks locks;
-  EXPECT_EQ(locks.note("a", free_lock(1)), SeenLocks::Due::all);
-  EXPECT_EQ(locks.note("a", free_lock(2)), SeenLocks::Due::nothing);
-  const auto seen = locks.find("a", HostMemory("/nowhere", "", {}, {}, {}, ""));
+  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::all);
+  EXPECT_EQ(locks.note("a", free_lock(2), {}), SeenLocks::Due::nothing);
+  const auto seen = locks.find("a", HostMemory(kNowhere, ""), {});
   ASSERT_TRUE(seen);
   EXPECT_EQ(seen->token.token, FencingToken{2});
-  EXPECT_EQ(locks.note("b", free_lock(1)), SeenLocks::Due::all);
+  EXPECT_EQ(locks.note("b", free_lock(1), {}), SeenLocks::Due::all);
 }
 
 TEST(SeenLocks, WritesTheTokenEachSecondAndTheRestEachMinute) {
@@ -86,7 +88,7 @@ TEST(SeenLocks, ReadsOfHoldersThatChangeAllTheTimeTenInASecond) {
   SeenLocks locks;
   const SeenLocks::Clock::time_point began;
   const auto found_at = [&](int ms) {
-    return locks.find("a", HostMemory("/nowhere", ""), began + std::chrono::milliseconds(ms));
+    return locks.find("a", HostMemory(kNowhere, ""), began + std::chrono::milliseconds(ms));
   };
   SeenLock seen = held_lock();
   EXPECT_EQ(locks.note("a", seen, began), SeenLocks::Due::all);
@@ -99,9 +101,9 @@ TEST(SeenLocks, ReadsOfHoldersThatChangeAllTheTimeTenInASecond) {
 
 TEST(SeenLocks, WritesWhatIsSeenOfHoldersAtOnce) {
   SeenLocks locks;
-  EXPECT_EQ(locks.note("a", free_lock(1)), SeenLocks::Due::all);
-  EXPECT_EQ(locks.note("a", held_lock()), SeenLocks::Due::all);
-  EXPECT_EQ(locks.note("a", held_lock()), SeenLocks::Due::all);
+  EXPECT_EQ(locks.note("a", free_lock(1), {}), SeenLocks::Due::all);
+  EXPECT_EQ(locks.note("a", held_lock(), {}), SeenLocks::Due::all);
+  EXPECT_EQ(locks.note("a", held_lock(), {}), SeenLocks::Due::all);
 }
 
 }  // namespace

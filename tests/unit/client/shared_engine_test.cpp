@@ -1,4 +1,6 @@
 // Leases of one process on one set of connections, on a real store.
+#include "client/api/shared_engine.hpp"
+
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -8,13 +10,13 @@
 #include <iterator>
 #include <latch>
 #include <mutex>
-#include <set>
+#include <thread>
 #include <vector>
 
-#include "client/api/shared_engine.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/election.hpp"
 #include "dexlock/lease.hpp"
+#include "dexlock/value.hpp"
 #include "store_place.hpp"
 
 namespace dexlock {
@@ -39,17 +41,17 @@ std::unique_ptr<Lease> held(const std::string& name, milliseconds timeout = 30s)
 
 const auto kAtOnce = [](const std::function<void()>& call) { call(); };
 
-struct ConnectionsTest : testing::Test {
+struct SharedEngineTest : testing::Test {
   StorePlace place;
 
-  static std::shared_ptr<Connections> connections() {
+  static std::shared_ptr<SharedEngine> connections() {
     const auto context = ClientContext::load();
     EXPECT_TRUE(context) << context.error().text;
-    return Connections::of(*context);
+    return SharedEngine::of(*context);
   }
 };
 
-TEST_F(ConnectionsTest, ServeAllLeasesOfAProcess) {
+TEST_F(SharedEngineTest, ServesAllLeasesOfAProcess) {
   const auto first = held("first");
   const std::size_t with_one = threads();
   std::vector<std::unique_ptr<Lease>> more;
@@ -64,11 +66,11 @@ TEST_F(ConnectionsTest, ServeAllLeasesOfAProcess) {
   const auto until = std::chrono::steady_clock::now() + 2s;
   while (std::chrono::steady_clock::now() < until) {
     ASSERT_TRUE(std::ranges::all_of(more, [](const auto& lease) { return lease->holds(); }));
-    std::this_thread::yield();
+    std::this_thread::sleep_for(1ms);
   }
 }
 
-TEST_F(ConnectionsTest, AreClosedWithTheLastLease) {
+TEST_F(SharedEngineTest, IsClosedWithTheLastLease) {
   const std::size_t before = threads();
   auto one = held("one");
   auto two = held("two");
@@ -83,8 +85,8 @@ TEST_F(ConnectionsTest, AreClosedWithTheLastLease) {
   EXPECT_EQ(threads(), before);
 }
 
-TEST_F(ConnectionsTest, StayWhileAClientLives) {
-  std::weak_ptr<Connections> watched;
+TEST_F(SharedEngineTest, StaysWhileAClientLives) {
+  std::weak_ptr<SharedEngine> watched;
   {
     const auto client = Client::connect();
     ASSERT_TRUE(client) << client.error().text;
@@ -95,7 +97,7 @@ TEST_F(ConnectionsTest, StayWhileAClientLives) {
   EXPECT_TRUE(watched.expired());
 }
 
-TEST_F(ConnectionsTest, AreOthersForOtherServers) {
+TEST_F(SharedEngineTest, IsSeparateForOtherServers) {
   const auto here = connections();
   const auto lease = held("job");
   const StorePlace elsewhere;
@@ -104,7 +106,7 @@ TEST_F(ConnectionsTest, AreOthersForOtherServers) {
 }
 
 // One store under two names must not be used; that may be put right under a program that runs.
-TEST_F(ConnectionsTest, AreMadeAnewAfterTheirServersWereRefused) {
+TEST_F(SharedEngineTest, IsReplacedAfterItsServersWereRefused) {
   const ScratchDirectory scratch;
   const auto one = scratch.path() / "one";
   const auto two = scratch.path() / "two";
@@ -121,7 +123,7 @@ TEST_F(ConnectionsTest, AreMadeAnewAfterTheirServersWereRefused) {
   EXPECT_NE(connections(), before);
 }
 
-TEST_F(ConnectionsTest, RememberWhatAServerCouldNotDoForALimitedNumberOfLocks) {
+TEST_F(SharedEngineTest, RemembersWhatAServerCouldNotDoForALimitedNumberOfLocks) {
   constexpr int kLocks = 3000;
   const auto name = [](int number) { return "lock" + std::to_string(number); };
   const auto lease = held("job");
@@ -134,27 +136,27 @@ TEST_F(ConnectionsTest, RememberWhatAServerCouldNotDoForALimitedNumberOfLocks) {
       // Later it may be forgotten: such a server is greeted anew after a second.
       const auto on_reply = [&, i](std::size_t, AttemptId, const Reply& reply) {
         if (const auto& fault = std::get<Fault>(reply); fault.kind != FaultKind::unreachable) {
-          EXPECT_EQ(all->cluster().view(0, name(i)).fault, fault.text);
+          EXPECT_EQ(all->engine().cluster().view(0, name(i)).fault, fault.text);
           ++told;
         }
         answered.count_down();
       };
-      all->cluster().request(std::make_shared<Cluster::Asker>(name(i), on_reply),
-                             {.request = Read{}});
+      all->engine().cluster().request(std::make_shared<Cluster::Asker>(name(i), on_reply),
+                                      {.request = Read{}});
     }
   });
   answered.wait();
   int kept = 0;
   all->call([&] {
     for (int i = 0; i < kLocks; ++i) {
-      kept += all->cluster().view(0, name(i)).fault.empty() ? 0 : 1;
+      kept += all->engine().cluster().view(0, name(i)).fault.empty() ? 0 : 1;
     }
   });
   EXPECT_GT(told, 0);
   EXPECT_LE(kept, kLocks / 2);
 }
 
-TEST_F(ConnectionsTest, OfAForkedChildAreItsOwn) {
+TEST_F(SharedEngineTest, IsNotSharedWithAForkedChild) {
   const auto lease = held("job");
   ASSERT_TRUE(lease);
   const pid_t child = ::fork();
@@ -174,7 +176,22 @@ TEST_F(ConnectionsTest, OfAForkedChildAreItsOwn) {
   EXPECT_TRUE(lease->holds());
 }
 
-TEST_F(ConnectionsTest, ServeManyThatAskAtOnceWithoutAThreadForEach) {
+// The child has a copy of the shared engine, but not the thread that runs it.
+TEST_F(SharedEngineTest, IsNotWaitedForByABlockingReadInAForkedChild) {
+  const auto lease = held("job");
+  ASSERT_TRUE(lease->set_value("stored", kPatience));
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(static_cast<unsigned>(kPatience.count()));
+    const auto value = read_value("job", kPatience);
+    ::_exit(value && *value && (*value)->text == "stored" ? 0 : 1);
+  }
+  int status = -1;
+  ASSERT_EQ(::waitpid(child, &status, 0), child);
+  EXPECT_EQ(status, 0);
+}
+
+TEST_F(SharedEngineTest, ServesManyThatAskAtOnceWithoutAThreadForEach) {
   constexpr std::ptrdiff_t kMany = 300;
   const auto client = Client::connect();
   const auto first = held("first");
@@ -207,7 +224,7 @@ TEST_F(ConnectionsTest, ServeManyThatAskAtOnceWithoutAThreadForEach) {
 }
 
 // On the thread that serves all leases nothing may wait, and a lease may still be let go.
-TEST_F(ConnectionsTest, LetALeaseBeDestroyedWhereItIsHandedOut) {
+TEST_F(SharedEngineTest, LetsALeaseBeDestroyedWhereItIsHandedOut) {
   const auto other = held("other");
   std::promise<std::pair<Errc, Errc>> codes;
   Lease::async_acquire({.name = "job"}, kAtOnce, [&](Result<std::unique_ptr<Lease>> lease) {
@@ -223,7 +240,7 @@ TEST_F(ConnectionsTest, LetALeaseBeDestroyedWhereItIsHandedOut) {
   EXPECT_TRUE(other->holds());
 }
 
-TEST_F(ConnectionsTest, TellWhoAskedAndWasStoppedBeforehand) {
+TEST_F(SharedEngineTest, FailsARequestThatWasStoppedBeforehand) {
   std::stop_source stop;
   stop.request_stop();
   const auto lease = Lease::acquire({.name = "job"}, stop.get_token());
@@ -232,7 +249,7 @@ TEST_F(ConnectionsTest, TellWhoAskedAndWasStoppedBeforehand) {
   EXPECT_TRUE(held("job"));
 }
 
-TEST_F(ConnectionsTest, ThatEndWhereTheLibraryCallsAreWaitedForByWhoEndsTheProgram) {
+TEST_F(SharedEngineTest, CanBeWaitedForAfterItEndedInACallback) {
   auto lease = held("x");
   ASSERT_TRUE(lease);
   EXPECT_FALSE(Lease::wait_for_background(0ms));

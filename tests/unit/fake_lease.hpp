@@ -1,0 +1,130 @@
+// Stand-ins for the tests of operations on several locks: a lease that the test can make lose its
+// lock, and a runtime without servers whose clock jumps to the next timer.
+#pragma once
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/engine/runtime.hpp"
+#include "client/ops/async_lease.hpp"
+
+namespace dexlock {
+
+class FakeLease final : public AsyncLease {
+ public:
+  using Milliseconds = std::chrono::milliseconds;
+  using OnRelease = std::function<void(Milliseconds limit, Completion<void> done)>;
+
+  FakeLease(const LeaseOptions& options, std::uint64_t token, OnRelease on_release)
+      : name_(options.name),
+        token_(token),
+        on_lost_(options.on_lost),
+        on_release_(std::move(on_release)) {}
+
+  void lose(const std::string& why) {
+    why_ = why;
+    on_lost_(why);
+  }
+
+  std::uint64_t token() const override { return token_; }
+  std::map<std::string, std::uint64_t> tokens() const override { return {{name_, token_}}; }
+  std::chrono::nanoseconds elapsed() const override { return Milliseconds(token_); }
+  std::chrono::nanoseconds remaining() const override { return Milliseconds(10) - elapsed(); }
+  bool holds() const override { return why_.empty(); }
+  std::string loss() const override { return why_; }
+  std::optional<Predecessor> previous() const override { return std::nullopt; }
+  void abandon() override { ADD_FAILURE() << "unexpected call of abandon()"; }
+
+  void start_release(Milliseconds limit, Completion<void> done) override {
+    on_release_(limit, std::move(done));
+  }
+  void start_set_value(std::string text, Milliseconds limit, Completion<void> done) override {
+    EXPECT_EQ(limit, Milliseconds(1000));
+    value = name_ + '=' + text;
+    done({});
+  }
+
+  // Sets and pools do not use the rest. In particular, they must never block.
+  std::stop_token lost_token() const override {
+    ADD_FAILURE() << "unexpected call of lost_token()";
+    return {};
+  }
+  int loss_fd() const override {
+    ADD_FAILURE() << "unexpected call of loss_fd()";
+    return -1;
+  }
+  Result<void> set_value(std::string, Milliseconds) override { return unexpected_call(); }
+  Result<void> fenced(Milliseconds) override { return unexpected_call(); }
+  Result<void> release(Milliseconds) override { return unexpected_call(); }
+  void start_fenced(Milliseconds, Completion<void> done) override { done(unexpected_call()); }
+  void start_answer(std::string, Milliseconds, Completion<void> done) override {
+    done(unexpected_call());
+  }
+
+  std::string value;
+
+ private:
+  static Result<void> unexpected_call() {
+    ADD_FAILURE() << "unexpected call of a lease function";
+    return {};
+  }
+
+  std::string name_;
+  std::uint64_t token_;
+  std::function<void(const std::string&)> on_lost_;
+  OnRelease on_release_;
+  std::string why_;
+};
+
+class JumpingRuntime final : public Runtime {
+ public:
+  SteadyTime steady_now() const override { return now_; }
+  Instant now() const override { return {now_.time_since_epoch(), now_.time_since_epoch()}; }
+  std::chrono::system_clock::time_point wall_now() const override { return {}; }
+  void random_bytes(std::span<std::byte> bytes) override { std::ranges::fill(bytes, std::byte{1}); }
+  void post(Task task) override { tasks_.push_back(std::move(task)); }
+  bool is_running() const override { return false; }
+  HostState& host_state() override { return system_host_state(); }
+  void run_file_task(FileTask) override { ADD_FAILURE() << "unexpected file task"; }
+  void run_latest_file_task(const std::string&, FileTask task) override { run_file_task(task); }
+  std::unique_ptr<Link> make_link(const Config&, std::size_t, Link::Handlers,
+                                  const ServerLinkUse&) override {
+    return nullptr;
+  }
+
+  // Returns false if nothing is left to run.
+  bool run_until(const std::function<bool()>& done) override {
+    while (!done()) {
+      if (!tasks_.empty()) {
+        const Task task = std::move(tasks_.front());
+        tasks_.pop_front();
+        task();
+      } else if (wake_ != SteadyTime::max()) {
+        now_ = std::max(now_, std::exchange(wake_, SteadyTime::max()));
+        run_due_timers();
+      } else {
+        return false;
+      }
+    }
+    return true;
+  }
+  void run_all() {
+    run_until([] { return false; });
+  }
+
+ private:
+  void wake_at(SteadyTime time) override { wake_ = time; }
+
+  std::deque<Task> tasks_;
+  SteadyTime now_;
+  SteadyTime wake_ = SteadyTime::max();
+};
+
+}  // namespace dexlock
