@@ -11,7 +11,7 @@
 
 #include "conformance/acceptor_homes.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::etcd_race_test {
 namespace {
 
 class EtcdRaces : public ::testing::Test {
@@ -272,4 +272,4 @@ TEST_F(EtcdRaces, EvictNobodyWhoseSignOfLifeWasAcknowledged) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::etcd_race_test

@@ -7,7 +7,7 @@
 
 #include "conformance/acceptor_homes.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::etcd_watch_test {
 namespace {
 
 class EtcdWatches : public ::testing::Test {
@@ -144,4 +144,4 @@ TEST_F(EtcdWatches, HeartbeatsOfManyLocksAreOneWrite) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::etcd_watch_test

@@ -7,7 +7,7 @@
 
 #include "wire/durable_text.hpp"
 
-namespace dexlock {
+namespace dexlock::etcd_acceptor_test {
 namespace {
 
 constexpr std::uint64_t kCluster = 7;
@@ -702,4 +702,4 @@ TEST_F(EtcdAcceptorTest, AnswersFromACallThatWasMadeLater) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::etcd_acceptor_test

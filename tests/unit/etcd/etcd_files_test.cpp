@@ -4,7 +4,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::etcd_files_test {
 namespace {
 
 TEST(EtcdUserFile, IsReadHoweverItIsSaved) {
@@ -24,4 +24,4 @@ TEST(EtcdUserFile, IsReadHoweverItIsSaved) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::etcd_files_test

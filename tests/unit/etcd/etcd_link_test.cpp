@@ -5,7 +5,7 @@
 #include "etcd/etcd_sight.hpp"
 #include "unit/etcd_link_place.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::etcd_link_test {
 namespace {
 
 TEST_F(EtcdLinkTest, GoesOnWithAnEndpointThatAnswers) {
@@ -485,4 +485,4 @@ TEST_F(EtcdLinkTest, MayBeEndedByAnyReply) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::etcd_link_test

@@ -4,7 +4,7 @@
 #include "etcd/etcd_sight.hpp"
 #include "unit/etcd_link_place.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::etcd_watcher_test {
 namespace {
 
 class EtcdLinkWatches : public EtcdLinkTest {
@@ -229,4 +229,4 @@ TEST_F(EtcdLinkWatches, FollowsToAnotherEndpointWhenItsOwnDoesNotAnswer) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::etcd_watcher_test

@@ -9,14 +9,15 @@ namespace dexlock {
 namespace {
 
 using std::chrono::milliseconds;
-using Kind = EtcdTrouble::Kind;
 
 constexpr milliseconds kEtcdCallLimit{1200};                      // then another endpoint is asked
 constexpr milliseconds kEtcdPause{100};                           // before one is asked again
 constexpr std::int64_t kEtcdRevisionMax = std::int64_t{1} << 62;  // hostile beyond that
 
 // Another endpoint may do it.
-bool is_of_endpoint(Kind kind) { return kind == Kind::untrusted || kind == Kind::refused; }
+bool is_of_endpoint(EtcdTrouble::Kind kind) {
+  return kind == EtcdTrouble::Kind::untrusted || kind == EtcdTrouble::Kind::refused;
+}
 
 }  // namespace
 

@@ -71,6 +71,7 @@ class EtcdCalls {
   [[nodiscard]] std::uint64_t cluster() const { return cluster_; }
 
  private:
+  using Kind = EtcdTrouble::Kind;
   // What has come of one try, if it is not done.
   using Tried = std::function<void(std::optional<EtcdTrouble>)>;
   struct Call {
