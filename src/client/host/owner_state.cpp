@@ -49,7 +49,7 @@ Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
   std::error_code ignored;
   fs::create_directories(turn_file_.parent_path(), ignored);
   const Instant began = now();
-  constexpr timespec kPause{.tv_sec = 0, .tv_nsec = 5'000'000};
+  constexpr timespec kTurnPause{.tv_sec = 0, .tv_nsec = 5'000'000};
   while (true) {
     if (!is_in_place()) {
       const int fd = ::open(turn_file_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -73,7 +73,7 @@ Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
           Errc::store_busy,
           "another call by the same owner is still in progress; try again when it has finished");
     }
-    ::nanosleep(&kPause, nullptr);
+    ::nanosleep(&kTurnPause, nullptr);
   }
 }
 
