@@ -3,7 +3,7 @@
 #   json EXPRESSION     stdin is one JSON value, d in the Python EXPRESSION, whose value is printed
 
 json() {
-  python3 -c '
+  python3 -S -c '
 import json, sys
 d = json.load(sys.stdin)
 value = eval(sys.argv[1])

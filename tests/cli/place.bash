@@ -160,7 +160,7 @@ tries_until_held() {
 
 # Takes what every writer of the store takes before it writes.
 freeze_store() {
-  beside freezer python3 -c '
+  beside freezer python3 -S -c '
 import fcntl, sys, time
 turn = open(sys.argv[1], "r+b")
 fcntl.lockf(turn, fcntl.LOCK_EX)

@@ -107,7 +107,7 @@ guard_of() {
 }
 
 settings_of() {
-  dex-lock failover status "$2" --json | python3 -c '
+  dex-lock failover status "$2" --json | python3 -S -c '
 import json, sys
 for host in json.load(sys.stdin)["packages"][0]["hosts"]:
     if host["name"] == sys.argv[1]:
@@ -115,7 +115,7 @@ for host in json.load(sys.stdin)["packages"][0]["hosts"]:
 }
 
 state_of() {
-  dex-lock failover status "$2" --json | python3 -c '
+  dex-lock failover status "$2" --json | python3 -S -c '
 import json, sys
 for package in json.load(sys.stdin)["packages"]:
     for host in package["hosts"]:

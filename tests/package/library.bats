@@ -42,7 +42,7 @@ teardown() {
 }
 
 # The project has a mind of its own: an earlier standard, a unity build, its fmt, warnings that are errors.
-@test "a project that has it from git gets the library, and keeps its own settings" {
+configure_project_with_git_copy() {
   mkdir repository
   tar -C "$TOP" --exclude=./.git --exclude=./build -cf - . | tar -C repository -xf -
   git -C repository init --quiet --initial-branch=main
@@ -52,12 +52,23 @@ teardown() {
   cmake -S "$EXAMPLES" -B built -G Ninja -DDEXLOCK_GIT="file://$PLACE/repository" \
     -DCMAKE_PROJECT_dex-lock-examples_INCLUDE="$PLACE/own.cmake" -DCMAKE_CXX_STANDARD=20 -DCMAKE_UNITY_BUILD=ON \
     -DCMAKE_CXX_FLAGS="-O0 -Wall -Wextra -Wpedantic -Wconversion -Werror"
+}
+
+@test "a project that has it from git gets the library, and keeps its own settings" {
+  configure_project_with_git_copy
   run -1 grep -E '^(DEXLOCK_[^G]|BUILD_|CCACHE|CLI11|CMAKE_INSTALL_[A-Z]+DIR|CMAKE_BUILD_TYPE:[A-Z]+=.)' built/CMakeCache.txt
   [ ! -e built/compile_commands.json ]
   run -0 ninja -C built -t inputs all
   [[ $output == *libdexlock.a* ]]
   run -1 grep -E '/(apps|tests)/|dexlock_(cli|server|sim)\.|plugin' <<<"$output"
+  # Only the transport has different code in such a build, because TLS is not a plugin there.
+  cmake --build built --parallel 1 --target dexlock_transport
+}
 
+# This compiles the whole library a second time.
+# bats test_tags=long
+@test "a project that has it from git links and runs" {
+  configure_project_with_git_copy
   cmake --build built --parallel 2 --target cron_job
   run -0 built/cron_job
   [ "$output" = "making the report, token 1" ]
