@@ -14,8 +14,11 @@ function(gtest_program name directory seconds)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/*_test.cpp)
   add_executable(${program} ${sources})
   target_link_libraries(${program} PRIVATE dexlock_test_settings ${libraries} GTest::gtest_main)
-  target_precompile_headers(${program} REUSE_FROM dexlock_test_headers)
-  set_target_properties(${program} PROPERTIES UNITY_BUILD OFF)
+  # The linker prefers a test's copy of an inline function, so programs that mostly compute stay optimized.
+  if(NOT name MATCHES "^(sim|worlds)$")
+    target_compile_options(${program} PRIVATE -O0)
+    target_precompile_headers(${program} REUSE_FROM dexlock_test_headers)
+  endif()
   if(DEXLOCK_SANITIZE)
     # A program with sanitizers takes longer to start than most tests take to run, so the tests share one process.
     add_test(NAME ${label}.${name} COMMAND ${program})
@@ -36,12 +39,12 @@ function(unit_tests_of layer)
   add_dependencies(unit_tests ${layer}_tests)
 endfunction()
 
-# All test programs share one precompiled header, so they must all be compiled with the same options.
 add_library(dexlock_test_settings INTERFACE)
 target_link_libraries(dexlock_test_settings INTERFACE dexlock_settings GTest::gmock ${DEXLOCK_FMT})
 target_include_directories(dexlock_test_settings INTERFACE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/unit)
-# Without optimization, a test compiles in half the time and makes the same checks.
-target_compile_options(dexlock_test_settings INTERFACE -O0 ${DEXLOCK_UNFUZZED})
+target_compile_options(dexlock_test_settings INTERFACE ${DEXLOCK_UNFUZZED})
+
+# The test programs share one precompiled header. Without optimization, they compile in half the time.
 set(headers <gmock/gmock.h> <gtest/gtest.h>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   list(PREPEND headers ${DEXLOCK_STD_HEADERS} ${DEXLOCK_WORLD_HEADERS})
@@ -49,6 +52,7 @@ endif()
 file(CONFIGURE OUTPUT empty.cpp CONTENT "int main() {}\n")
 add_executable(dexlock_test_headers EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/empty.cpp)
 target_link_libraries(dexlock_test_headers PRIVATE dexlock_test_settings)
+target_compile_options(dexlock_test_headers PRIVATE -O0)
 target_precompile_headers(dexlock_test_headers PRIVATE ${headers})
 
 if(DEXLOCK_UNIT_TESTS)
@@ -66,7 +70,9 @@ if(DEXLOCK_UNIT_TESTS)
 
   # owner_test starts this program.
   add_executable(owner_probe unit/client/owner_probe.cpp)
-  target_link_libraries(owner_probe PRIVATE dexlock_client)
+  target_link_libraries(owner_probe PRIVATE dexlock_test_settings dexlock_client)
+  target_compile_options(owner_probe PRIVATE -O0)
+  target_precompile_headers(owner_probe REUSE_FROM dexlock_test_headers)
   add_dependencies(client_tests owner_probe)
   set_source_files_properties(unit/client/owner_test.cpp PROPERTIES
     COMPILE_DEFINITIONS OWNER_PROBE="$<TARGET_FILE:owner_probe>")
@@ -81,6 +87,7 @@ if(TARGET dexlock_etcd_plugin)
   add_dependencies(conformance_tests dexlock_etcd_plugin)
 endif()
 
+# Only these files get the path, so that ccache can reuse all others in another checkout.
 set_source_files_properties(unit/core/timing_test.cpp unit/failover/released_test.cpp
   unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp PROPERTIES
   COMPILE_DEFINITIONS DEXLOCK_SOURCES="${PROJECT_SOURCE_DIR}")
@@ -137,16 +144,8 @@ set_tests_properties(e2e.job_table_local e2e.job_table_native e2e.job_table_ssh 
   e2e.released_jobs PROPERTIES TIMEOUT 5400)
 bats_tests(failover 1200)
 bats_tests(compat 1200)
-# Their hosts and their many logins are more than one processor's work.
-set_tests_properties(
-  failover.agents failover.nginx failover.sshd_hosts failover.systemd_hosts compat.calls compat.monitors e2e.keeper
-  PROPERTIES PROCESSORS 2)
 # They build everything once more, and say so unless DEXLOCK_LONG is set; but `library` builds the library alone.
 bats_tests(package 5400)
-set_tests_properties(package.library PROPERTIES PROCESSORS 2)
-# The longest begin first, beside all that waits.
-set_tests_properties(
-  package.library failover.faults e2e.reconfigure e2e.lost_majority compat.calls compat.monitors PROPERTIES COST 1000)
 
 # The commands on hosts of their own, under faults; needs root and says so. Two cores' worth of work.
 set(chaos ${CMAKE_CURRENT_SOURCE_DIR}/chaos)
@@ -193,3 +192,18 @@ set_tests_properties(lint.musl PROPERTIES TIMEOUT 1800 PROCESSORS 2 SKIP_RETURN_
 add_test(NAME lint.tidy
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/tidy ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 set_tests_properties(lint.tidy PROPERTIES LABELS lint TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77)
+
+# Scheduling. A typical test of the commands mostly waits, and uses a third of a processor. ./test therefore gives
+# CTest several slots for each processor, and a test that computes all the time takes two of them.
+set_tests_properties(cli.library package.library model.lease sim.run sim.run_etcd sim.planted sim.exhaust
+  failover.systemd_hosts e2e.keeper PROPERTIES PROCESSORS 2)
+# A new build tree has no record of how long each test takes. The longest must start first, or the run ends with one
+# test on an idle machine. They alternate between tests that wait and tests that compute.
+set(cost 1000)
+foreach(test failover.faults sim.exhaust e2e.etcd_troubles compat.calls e2e.reconfigure sim.planted compat.monitors
+        failover.agents failover.sshd_hosts cli.library cli.run_tree e2e.etcd failover.dashboard cli.run_lost
+        model.lease e2e.job_table chaos.short failover.failover package.library failover.systemd_hosts chaos.packages
+        cli.run_status chaos.native cli.queue chaos.planted lint.tidy)
+  set_tests_properties(${test} PROPERTIES COST ${cost})
+  math(EXPR cost "${cost} - 1")
+endforeach()

@@ -5,7 +5,7 @@
 
 #include "conformance/acceptor_homes.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::acceptor_test {
 namespace {
 
 class AcceptorHome : public ::testing::TestWithParam<Home> {
@@ -185,4 +185,4 @@ TEST(Acceptors, RefuseToAnswerForAnotherGroup) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::acceptor_test

@@ -21,7 +21,7 @@
 #include "wire/greeting_line.hpp"
 #include "wire/where.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::files_flips_test {
 namespace {
 
 class FilesFlipsTest : public ::testing::Test {
@@ -137,4 +137,4 @@ TEST_F(FilesFlipsTest, ARecordThatAReleasedClientRewroteIsNotDamaged) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::files_flips_test

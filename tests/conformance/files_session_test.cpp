@@ -7,7 +7,7 @@
 #include "conformance/shell_store_fixture.hpp"
 #include "lock/lock_name.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::files_session_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -216,4 +216,4 @@ TEST_F(FilesSessionEpochs, LoadsThousandsOfLocks) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::files_session_test

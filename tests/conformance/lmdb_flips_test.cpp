@@ -15,7 +15,7 @@
 #include "unit/stored_files.hpp"
 #include "wire/durable_text.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::lmdb_flips_test {
 namespace {
 
 class LmdbFlipsTest : public ::testing::Test {
@@ -168,4 +168,4 @@ TEST_F(LmdbFlipsTest, AnswersCorrectlyOrRefusesAfterACleanStop) { flip_throughou
 TEST_F(LmdbFlipsTest, AnswersCorrectlyOrRefusesAfterAKill) { flip_throughout(true); }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::lmdb_flips_test

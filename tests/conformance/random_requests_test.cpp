@@ -11,7 +11,7 @@
 #include "lock/random.hpp"
 #include "register/promise_ceiling.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::random_requests_test {
 namespace {
 
 constexpr int kSteps = 80;
@@ -326,4 +326,4 @@ TEST_P(RandomRequests, AreAnsweredAsThePureFunctionDoes) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::random_requests_test

@@ -3,7 +3,7 @@
 
 #include "conformance/shell_store_fixture.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::shell_store_damage_test {
 namespace {
 
 using ::testing::EndsWith;
@@ -314,4 +314,4 @@ TEST_P(ShellStoreDamage, NeverAnswersForASealedOrMissingStore) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::shell_store_damage_test

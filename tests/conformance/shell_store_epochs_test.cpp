@@ -6,7 +6,7 @@
 
 #include "conformance/shell_store_fixture.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::shell_store_epochs_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -261,4 +261,4 @@ TEST_P(ShellStoreEpochStops, AFullDiskLeavesTheOldEpochOrHasTheNewOne) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::shell_store_epochs_test

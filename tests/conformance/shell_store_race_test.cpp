@@ -8,7 +8,7 @@
 
 #include "conformance/shell_store_fixture.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::shell_store_race_test {
 namespace {
 
 using ::testing::MatchesRegex;
@@ -263,4 +263,4 @@ TEST_P(ShellStoreRaces, NoAcknowledgedUpdateIsLostWhenShellsAreKilled) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::shell_store_race_test

@@ -3,7 +3,7 @@
 
 #include "conformance/shell_store_fixture.hpp"
 
-namespace dexlock::testing {
+namespace dexlock::testing::shell_store_test {
 namespace {
 
 using ::testing::EndsWith;
@@ -318,4 +318,4 @@ TEST(ShellBootstrap, PayloadSaysItsSizeAndQuotes) {
 }
 
 }  // namespace
-}  // namespace dexlock::testing
+}  // namespace dexlock::testing::shell_store_test

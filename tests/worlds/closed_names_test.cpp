@@ -12,7 +12,7 @@
 #include "register/acceptor.hpp"
 #include "register/choose.hpp"
 
-namespace dexlock {
+namespace dexlock::closed_names_test {
 namespace {
 
 constexpr std::size_t kServers = 3;
@@ -224,4 +224,4 @@ TEST(ClosedNames, EachPartOfTheRuleThatIsLeftOutIsMissed) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::closed_names_test

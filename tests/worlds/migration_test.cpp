@@ -10,7 +10,7 @@
 
 #include "lock/record_text.hpp"
 
-namespace dexlock {
+namespace dexlock::migration_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -294,4 +294,4 @@ TEST(Migration, AnotherOnesHoldIsNotTouched) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::migration_test

@@ -9,7 +9,7 @@
 #include "lock/random.hpp"
 #include "unit/cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -381,4 +381,4 @@ TEST(SessionRandom, SeesTokensRepeatWhenServersLoseTheirDisks) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::agent_request_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -60,4 +60,4 @@ TEST(AgentRequest, KeepsTheIdOfOneThatIsWrong) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::agent_request_test

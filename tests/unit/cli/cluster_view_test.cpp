@@ -5,7 +5,7 @@
 
 #include "cli/failover/failover_text.hpp"
 
-namespace dexlock {
+namespace dexlock::cluster_view_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -103,4 +103,4 @@ TEST(ClusterViewTest, ShowsWhyAPackageWaits) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::cluster_view_test

@@ -6,7 +6,7 @@
 #include "cli/dashboard/dashboard_request.hpp"
 #include "server/metrics_writer.hpp"
 
-namespace dexlock {
+namespace dexlock::dashboard_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -96,4 +96,4 @@ TEST(MetricsWriter, LabelsAreEscaped) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::dashboard_test

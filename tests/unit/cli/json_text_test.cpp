@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::json_text_test {
 namespace {
 
 TEST(JsonText, EscapesWhatMustBe) {
@@ -27,4 +27,4 @@ TEST(JsonText, OfAnObjectHasItsMembersInOrder) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::json_text_test

@@ -11,7 +11,7 @@
 
 #include "system/unique_fd.hpp"
 
-namespace dexlock {
+namespace dexlock::log_writer_test {
 namespace {
 
 constexpr int kPatienceMs = 60'000;
@@ -84,4 +84,4 @@ TEST(LogWriter, WhoDoesNotReadHoldsNobodyUpAndIsToldWhatIsMissing) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::log_writer_test

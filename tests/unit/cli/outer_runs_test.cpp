@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace dexlock {
+namespace dexlock::outer_runs_test {
 namespace {
 
 class OuterRuns : public ::testing::Test {
@@ -44,4 +44,4 @@ TEST_F(OuterRuns, WhatIsInTheBackgroundMayOutliveThem) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::outer_runs_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::resource_place_test {
 namespace {
 
 void expect_on(const std::string& resource, const std::string& host, const std::string& path) {
@@ -53,4 +53,4 @@ TEST(ResourcePlaceTest, WhatIsNeitherIsRefused) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::resource_place_test

@@ -4,7 +4,7 @@
 
 #include <tuple>
 
-namespace dexlock {
+namespace dexlock::run_options_test {
 namespace {
 
 RunOptions options_of(const std::vector<std::string>& words) {
@@ -41,4 +41,4 @@ TEST(RunOptions, WithoutDashesAllBehindTheNameIsTheCommand) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::run_options_test

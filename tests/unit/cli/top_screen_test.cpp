@@ -5,7 +5,7 @@
 
 #include "cli/text/shown_text.hpp"
 
-namespace dexlock {
+namespace dexlock::top_screen_test {
 namespace {
 
 using testing::AllOf;
@@ -88,4 +88,4 @@ TEST(ShownText, OfTimesAndSizes) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::top_screen_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::wanted_news_test {
 namespace {
 
 TEST(WantedNews, OneThatReplacesIsNotHiddenByALaterQuestion) {
@@ -19,4 +19,4 @@ TEST(WantedNews, OneThatReplacesIsNotHiddenByALaterQuestion) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::wanted_news_test

@@ -4,7 +4,7 @@
 
 #include "lock/random.hpp"
 
-namespace dexlock {
+namespace dexlock::clock_rate_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -79,4 +79,4 @@ TEST(ClockRate, IsNotKnownWithoutTwoTimesOrOfAClockThatJumps) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::clock_rate_test

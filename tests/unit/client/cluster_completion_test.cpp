@@ -17,7 +17,7 @@
 #include "system/alive.hpp"
 #include "transport/line_process.hpp"
 
-namespace dexlock {
+namespace dexlock::cluster_completion_test {
 namespace {
 
 // The operations may not include the links, so these agreements between them are checked here. A
@@ -117,4 +117,4 @@ TEST(ClusterCompletion, StartsTheNextAttemptOnlyWhenThePreviousOneHasEnded) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::cluster_completion_test

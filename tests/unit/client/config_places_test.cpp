@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
-namespace dexlock {
+namespace dexlock::config_places_test {
 namespace {
 
 TEST(ConfigPlaces, FollowTheEnvironment) {
@@ -38,4 +38,4 @@ TEST(ConfigPlaces, TheInstallationIsTheOneOfTheRunningProgram) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::config_places_test

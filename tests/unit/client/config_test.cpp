@@ -6,7 +6,7 @@
 #include "scratch_directory.hpp"
 #include "system/config_file.hpp"
 
-namespace dexlock {
+namespace dexlock::config_test {
 namespace {
 
 class ConfigTest : public testing::Test {
@@ -352,4 +352,4 @@ TEST_F(ConfigTest, NoBytesWhateverCrashIt) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::config_test

@@ -19,7 +19,7 @@
 #include "served_place.hpp"
 #include "slow_line.hpp"
 
-namespace dexlock {
+namespace dexlock::connected_calls_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -154,4 +154,4 @@ TEST_F(ConnectedCallsTest, AbandoningASetLeavesAllItsLocksHeld) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::connected_calls_test

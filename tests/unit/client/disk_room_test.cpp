@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::disk_room_test {
 namespace {
 
 TEST(DiskRoom, IsJudgedByBytesAndInodes) {
@@ -21,4 +21,4 @@ TEST(DiskRoom, ThatIsNotKnownIsNoSuccess) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::disk_room_test

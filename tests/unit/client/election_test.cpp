@@ -9,7 +9,7 @@
 #include "dexlock/value.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::election_test {
 namespace {
 
 using std::chrono::seconds;
@@ -88,4 +88,4 @@ TEST(ElectionTest, RefusesACandidateBeforeItLeads) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::election_test

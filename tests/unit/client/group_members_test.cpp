@@ -4,7 +4,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::group_members_test {
 namespace {
 
 using Addresses = std::vector<std::string>;
@@ -50,4 +50,4 @@ TEST_F(GroupMembersTest, WithoutAPlaceNothingIsKnown) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::group_members_test

@@ -7,7 +7,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::home_directory_test {
 namespace {
 
 class HomeDirectoryTest : public testing::Test {
@@ -61,4 +61,4 @@ TEST_F(HomeDirectoryTest, OwnOneMustBelongToThisUser) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::home_directory_test

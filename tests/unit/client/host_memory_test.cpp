@@ -9,7 +9,7 @@
 #include "client/config/remembered_servers.hpp"
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::host_memory_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -132,4 +132,4 @@ TEST(MemoryOfServers, KnowsOfOlderVersionsThatTheyUsedTheUsualDirectory) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::host_memory_test

@@ -29,7 +29,7 @@ extern "C" int renameat2(int from_dir, const char* from, int to_dir, const char*
   return static_cast<int>(::syscall(SYS_renameat2, from_dir, from, to_dir, to, flags));
 }
 
-namespace dexlock {
+namespace dexlock::hung_disk_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -87,4 +87,4 @@ TEST_F(HungDiskTest, AProgramEndsAllTheSame) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::hung_disk_test

@@ -8,7 +8,7 @@
 #include "served_place.hpp"
 #include "slow_line.hpp"
 
-namespace dexlock {
+namespace dexlock::inspector_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -77,4 +77,4 @@ TEST(InspectorTest, ALiveLookWaitsLongerForALoginThanForAnAnswer) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::inspector_test

@@ -5,7 +5,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::known_tokens_test {
 namespace {
 
 struct KnownTokensTest : testing::Test {
@@ -46,4 +46,4 @@ TEST_F(KnownTokensTest, AreNoneInATornPlace) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::known_tokens_test

@@ -8,7 +8,7 @@
 
 #include "fake_lease.hpp"
 
-namespace dexlock {
+namespace dexlock::lease_pool_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -186,4 +186,4 @@ TEST(LeaseAcquireAny, RefusesAnEmptyOrInvalidPool) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lease_pool_test

@@ -9,7 +9,7 @@
 #include "fake_lease.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::lease_set_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -106,4 +106,4 @@ TEST_F(LeaseSetTest, ReleasesAllWhateverBecomesOfOne) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lease_set_test

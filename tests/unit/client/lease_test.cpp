@@ -10,7 +10,7 @@
 #include "dexlock/value.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::lease_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -194,4 +194,4 @@ TEST_F(LeaseTest, ThatIsAwaitedNoLongerSaysSo) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lease_test

@@ -7,7 +7,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::local_paths_test {
 namespace {
 
 using std::filesystem::path;
@@ -216,4 +216,4 @@ TEST(StandardLocalPlaces, FollowUserAndEnvironment) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::local_paths_test

@@ -8,7 +8,7 @@
 #include "client/api/call_engine.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::lock_operation_test {
 namespace {
 
 // Ends when it finds that the server is down.
@@ -70,4 +70,4 @@ TEST_F(LockOperationTest, AnOperationThatIsDestroyedNeverCompletes) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lock_operation_test

@@ -9,7 +9,7 @@
 #include "scratch_directory.hpp"
 #include "server/line_server.hpp"
 
-namespace dexlock {
+namespace dexlock::native_session_test {
 namespace {
 
 class NativeSessionTest : public ::testing::Test {
@@ -125,4 +125,4 @@ TEST_F(NativeSessionTest, SaysThatAllIsLoadedOnlyOfWhatIsThere) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::native_session_test

@@ -12,7 +12,7 @@
 #include "store_place.hpp"
 #include "system/own_helpers.hpp"
 
-namespace dexlock {
+namespace dexlock::of_this_process_test {
 namespace {
 
 constexpr unsigned kHangs = 60;  // seconds; then SIGALRM ends a child
@@ -68,4 +68,4 @@ TEST(OfThisProcess, LetsAForkedChildTakeALockWhateverTheParentIsDoing) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::of_this_process_test

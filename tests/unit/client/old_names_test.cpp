@@ -3,7 +3,7 @@
 
 #include "dexlock/inspection.hpp"
 
-namespace dexlock {
+namespace dexlock::old_names_test {
 
 // As the linker finds them for a program that was built then.
 std::size_t then_reachable(const ServersStatus&) __asm__("_ZNK7dexlock12ServersSight9reachableEv");
@@ -46,4 +46,4 @@ TEST(OldNames, AProgramThatWasLinkedWithThemFindsItsFunctions) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::old_names_test

@@ -8,7 +8,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::owner_state_test {
 namespace {
 
 TEST(OwnerStateTest, ForgetsANameThatHasHeldNothingForAnHour) {
@@ -33,4 +33,4 @@ TEST(OwnerStateTest, ForgetsANameThatHasHeldNothingForAnHour) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::owner_state_test

@@ -18,7 +18,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::owner_test {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -345,4 +345,4 @@ TEST_F(OwnerTest, RefusesNamesThatAreNone) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::owner_test

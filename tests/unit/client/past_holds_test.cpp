@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::past_holds_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -67,4 +67,4 @@ TEST(PastHolds, AreAtMostTwenty) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::past_holds_test

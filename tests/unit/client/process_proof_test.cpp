@@ -10,7 +10,7 @@
 
 #include "system/namespace_number.hpp"
 
-namespace dexlock {
+namespace dexlock::process_proof_test {
 namespace {
 
 // A process of this test's that waits to be killed.
@@ -145,4 +145,4 @@ TEST(ProcessProof, OfAnotherTimeNamespaceIsNone) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::process_proof_test

@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-namespace dexlock {
+namespace dexlock::program_role_test {
 namespace {
 
 Program seen(std::string executable, std::vector<std::string> arguments = {}) {
@@ -105,4 +105,4 @@ TEST(ProgramRole, AShellForOneCommandEndsWithIt) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::program_role_test

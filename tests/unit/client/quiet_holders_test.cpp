@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace dexlock {
+namespace dexlock::quiet_holders_test {
 namespace {
 
 std::optional<State> shown(Beats beats) {
@@ -46,4 +46,4 @@ TEST(ShowLife, NeedsEveryHolderOfASemaphore) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::quiet_holders_test

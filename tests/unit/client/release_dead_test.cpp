@@ -14,7 +14,7 @@
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::release_dead_test {
 namespace {
 
 using std::chrono::seconds;
@@ -85,4 +85,4 @@ TEST_F(ReleaseDeadTest, FreesTheLockOfAProcessThatIsProvenGone) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::release_dead_test

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::remote_path_test {
 namespace {
 
 constexpr std::string_view kMark = "\xef\xbb\xbf";
@@ -75,4 +75,4 @@ TEST(MisreadPaths, HaveTheLiteralOneOfEverySpelling) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::remote_path_test

@@ -12,7 +12,7 @@
 #include "served_place.hpp"
 #include "slow_line.hpp"
 
-namespace dexlock {
+namespace dexlock::renewal_schedule_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -137,4 +137,4 @@ TEST_F(RenewalScheduleTest, AServerOfAnEarlierVersionGetsSingleHeartbeats) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::renewal_schedule_test

@@ -8,7 +8,7 @@
 #include "wire/durable_text.hpp"
 #include "wire/sealed_text.hpp"
 
-namespace dexlock {
+namespace dexlock::sealed_merge_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -120,4 +120,4 @@ TEST(SealedFilesReader, ReportsEachUnreadableLockOnItsOwn) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::sealed_merge_test

@@ -8,7 +8,7 @@
 #include "dexlock/lease.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::seen_locks_test {
 namespace {
 
 const std::filesystem::path kNowhere = "/nowhere";
@@ -107,4 +107,4 @@ TEST(SeenLocks, WritesWhatIsSeenOfHoldersAtOnce) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::seen_locks_test

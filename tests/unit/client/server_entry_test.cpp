@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace dexlock {
+namespace dexlock::server_entry_test {
 namespace {
 
 ServerEntry entry(std::string_view text) {
@@ -196,4 +196,4 @@ TEST(ServerEntry, KnowsTheSamePlaceInAnotherSpelling) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::server_entry_test

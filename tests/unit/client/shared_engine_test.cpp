@@ -19,7 +19,7 @@
 #include "dexlock/value.hpp"
 #include "store_place.hpp"
 
-namespace dexlock {
+namespace dexlock::shared_engine_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -262,4 +262,4 @@ TEST_F(SharedEngineTest, CanBeWaitedForAfterItEndedInACallback) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::shared_engine_test

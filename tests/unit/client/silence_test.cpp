@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::silence_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -88,4 +88,4 @@ TEST(SilenceTest, WhatCallsRememberBesidesIsKept) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::silence_test

@@ -7,7 +7,7 @@
 
 #include "client/runtime/system_runtime.hpp"
 
-namespace dexlock {
+namespace dexlock::timer_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -58,4 +58,4 @@ TEST(Timer, ThatKeepsExpiringDoesNotStarvePostedTasks) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::timer_test

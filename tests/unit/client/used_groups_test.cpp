@@ -13,7 +13,7 @@
 #include "scratch_directory.hpp"
 #include "store/files/shell_acceptor.hpp"
 
-namespace dexlock {
+namespace dexlock::used_groups_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -91,4 +91,4 @@ TEST_F(UsedGroupsTest, ALockCountsAsUsedUntilItMovesAndAgainWhenItReturns) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::used_groups_test

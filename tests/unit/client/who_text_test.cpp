@@ -6,7 +6,7 @@
 #include "lock/escape.hpp"
 #include "lock/record.hpp"
 
-namespace dexlock {
+namespace dexlock::who_text_test {
 namespace {
 
 TEST(WhoText, NamesUserShortHostPidAndCommand) {
@@ -64,4 +64,4 @@ TEST(WhoHere, KnowsUserAndHost) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::who_text_test

@@ -4,7 +4,7 @@
 
 #include "register/successor.hpp"
 
-namespace dexlock {
+namespace dexlock::abandonment_test {
 namespace {
 
 const Group kPresent{.id = "g", .epoch = Epoch{1}, .members = {"aa", "bb", "cc"}};
@@ -33,4 +33,4 @@ TEST(Abandonment, HostsWithOtherNamesForTheServersAgreeOnTheReplacement) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::abandonment_test

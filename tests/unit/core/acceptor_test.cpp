@@ -4,7 +4,7 @@
 
 #include "lock/random.hpp"
 
-namespace dexlock {
+namespace dexlock::acceptor_test {
 namespace {
 
 constexpr Ballot ballot(std::uint32_t round, std::uint32_t who = 1) {
@@ -452,4 +452,4 @@ TEST_F(FastVote, IsNeverReplacedByAnAcceptAtItsBallot) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::acceptor_test

@@ -4,7 +4,7 @@
 
 #include "lock/record_text.hpp"
 
-namespace dexlock {
+namespace dexlock::agreement_test {
 namespace {
 
 DoneJob job(const std::string& key, std::uint64_t token) {
@@ -130,4 +130,4 @@ TEST(Pleas, AndDoneJobsKeepWhatLaterVersionsAdd) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::agreement_test

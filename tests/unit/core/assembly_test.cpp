@@ -5,7 +5,7 @@
 
 #include <map>
 
-namespace dexlock {
+namespace dexlock::assembly_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -647,4 +647,4 @@ TEST_F(NextEpochTest, OneThatHasLeftAnotherGroupLeadsNobodyThere) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::assembly_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::ballot_test {
 namespace {
 
 constexpr Ballot ballot(std::uint32_t round, ProposerId proposer, std::uint32_t fast = 0) {
@@ -56,4 +56,4 @@ TEST(Ballot, RefusesTextsThatAreNoneOfItsOwn) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::ballot_test

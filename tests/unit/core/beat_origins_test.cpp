@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::beat_origins_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -63,4 +63,4 @@ TEST(BeatOrigins, TheLongestSilenceCountsForASemaphore) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::beat_origins_test

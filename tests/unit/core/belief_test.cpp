@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::belief_test {
 namespace {
 
 using std::chrono::seconds;
@@ -48,4 +48,4 @@ TEST(Belief, IsNotStretchedByASlewedClock) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::belief_test

@@ -8,7 +8,7 @@
 #include "wire/durable_text.hpp"
 #include "wire/reply_line.hpp"
 
-namespace dexlock {
+namespace dexlock::brief_beats_test {
 namespace {
 
 // Numbers and ids of which one begins with another, and whose texts are in another order.
@@ -86,4 +86,4 @@ TEST(BriefBeats, WhatIsNoListIsRefused) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::brief_beats_test

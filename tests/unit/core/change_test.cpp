@@ -4,7 +4,7 @@
 
 #include "lock/record_text.hpp"
 
-namespace dexlock {
+namespace dexlock::change_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -574,4 +574,4 @@ TEST_F(Fencing, WhoDoesNotFenceOverwrites) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::change_test

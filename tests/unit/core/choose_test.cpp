@@ -6,7 +6,7 @@
 
 #include "lock/quorum.hpp"
 
-namespace dexlock {
+namespace dexlock::choose_test {
 namespace {
 
 Ballot ballot(std::uint32_t round, std::uint32_t fast = 0) {
@@ -145,4 +145,4 @@ TEST(ChooseDeathTest, RefusesLessThanAMajority) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::choose_test

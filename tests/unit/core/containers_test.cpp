@@ -9,7 +9,7 @@
 #include "lock/random.hpp"
 #include "register/beats.hpp"
 
-namespace dexlock {
+namespace dexlock::containers_test {
 namespace {
 
 TEST(Beats, AreAMap) {
@@ -51,4 +51,4 @@ TEST(Boxed, IsCopiedAndComparedByItsValue) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::containers_test

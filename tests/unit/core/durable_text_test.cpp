@@ -6,7 +6,7 @@
 
 #include "wire_samples.hpp"
 
-namespace dexlock {
+namespace dexlock::durable_text_test {
 namespace {
 
 constexpr int kRuns = 500;
@@ -238,4 +238,4 @@ TEST(TicketsText, LeavesOutJuniorsAndNeverASeniorBeforeAJunior) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::durable_text_test

@@ -4,7 +4,7 @@
 
 #include "lock/random.hpp"
 
-namespace dexlock {
+namespace dexlock::escape_test {
 namespace {
 
 TEST(Escape, LeavesPlainTextAsItIs) {
@@ -52,4 +52,4 @@ TEST(Escape, IsOneToOneOnWhateverItReads) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::escape_test

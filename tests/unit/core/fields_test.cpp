@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::fields_test {
 namespace {
 
 TEST(Fields, ANumberHasOneTextAndNeverWraps) {
@@ -22,4 +22,4 @@ TEST(Fields, TheLongestNumbersFindRoom) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::fields_test

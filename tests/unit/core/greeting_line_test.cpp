@@ -4,7 +4,7 @@
 
 #include "wire_samples.hpp"
 
-namespace dexlock {
+namespace dexlock::greeting_line_test {
 namespace {
 
 const std::string kBlank =
@@ -210,4 +210,4 @@ TEST(GreetingLine, TruncatedOrDamagedIsRefusedOrMeansWhatItSays) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::greeting_line_test

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-namespace dexlock {
+namespace dexlock::lock_name_test {
 namespace {
 
 std::string refusal(std::string_view text) {
@@ -75,4 +75,4 @@ TEST(LockName, ComparesAsText) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lock_name_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::lock_view_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -94,4 +94,4 @@ TEST_F(LockViewTest, AnAnswerThatWasOvertakenReplacesNothing) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lock_view_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::observer_test {
 namespace {
 
 using std::chrono::seconds;
@@ -174,4 +174,4 @@ TEST_F(ObserverTest, StaysAWholeWitnessUnderOneBootOnly) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::observer_test

@@ -10,7 +10,7 @@
 #include "lock/record_text.hpp"
 #include "lock/replacement.hpp"
 
-namespace dexlock {
+namespace dexlock::older_keys_test {
 namespace {
 
 std::string step_key(std::uint64_t step) { return "step-" + std::to_string(step); }
@@ -109,4 +109,4 @@ TEST(OlderKeys, FitTheLargestRecordThatReleasedVersionsAccept) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::older_keys_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::parse_cache_test {
 namespace {
 
 int texts_parsed = 0;
@@ -25,4 +25,4 @@ TEST(ParseCache, GivesWhatItsParserGivesAndGrowsUntilTextsThatComeBackAreKept) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::parse_cache_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::place_in_line_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -149,4 +149,4 @@ TEST_F(PlaceInLineTest, ANewerValueWithoutTheGrantGivesTheTicketBack) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::place_in_line_test

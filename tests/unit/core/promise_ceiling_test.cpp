@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::promise_ceiling_test {
 namespace {
 
 const BootId kBoot{"b"};
@@ -153,4 +153,4 @@ TEST_F(PromiseCeilingTest, TheLastRoundHasNoneAboveIt) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::promise_ceiling_test

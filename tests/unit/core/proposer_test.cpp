@@ -5,7 +5,7 @@
 #include "lock/quorum.hpp"
 #include "register/acceptor.hpp"
 
-namespace dexlock {
+namespace dexlock::proposer_test {
 namespace {
 
 using std::chrono::seconds;
@@ -540,4 +540,4 @@ TEST_F(FastProposer, CountsNoVoteThatDoesNotListIt) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::proposer_test

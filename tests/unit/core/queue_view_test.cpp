@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::queue_view_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -128,4 +128,4 @@ TEST(QueueView, AGrantThatWasNeverChosenUsesNothingUp) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::queue_view_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::quorum_test {
 namespace {
 
 // The slow second version: do any two sets of these sizes (and a third) share a server?
@@ -40,4 +40,4 @@ TEST(Quorum, HasTheSizesOfTheProtocol) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::quorum_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::quoted_text_test {
 namespace {
 
 TEST(QuotedText, ShowsPlainTextAsItIs) { EXPECT_EQ(quoted_text("web 1"), "\"web 1\""); }
@@ -25,4 +25,4 @@ TEST(QuotedText, ShortensOnlyWhatIsTooLong) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::quoted_text_test

@@ -4,7 +4,7 @@
 
 #include "register/acceptor.hpp"
 
-namespace dexlock {
+namespace dexlock::reading_test {
 namespace {
 
 struct ReadingTest : testing::Test {
@@ -143,4 +143,4 @@ TEST_F(ReadingTest, FailsWhenAnotherWasFaster) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::reading_test

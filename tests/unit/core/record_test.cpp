@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::record_test {
 namespace {
 
 Holder holder(std::uint64_t token, const std::string& client, Mode mode, std::uint32_t weight = 1) {
@@ -72,4 +72,4 @@ TEST(Record, TokensOfALaterEpochAreGreater) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::record_test

@@ -7,7 +7,7 @@
 
 #include "lock/random.hpp"
 
-namespace dexlock {
+namespace dexlock::record_text_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -200,4 +200,4 @@ TEST(RecordText, APlainGrantCanBeReadBackUnlessAFieldIsBeyondItsLimit) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::record_text_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::release_evidence_test {
 namespace {
 
 class ReleaseEvidenceTest : public testing::Test {
@@ -61,4 +61,4 @@ TEST_F(ReleaseEvidenceTest, AnotherClientMayHaveCompletedARemovalThatOneServerAc
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::release_evidence_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::renewals_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -71,4 +71,4 @@ TEST_F(RenewalsTest, TellsWhenServersNeedTheRecordAnewAndWhenTooFewAnswer) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::renewals_test

@@ -7,7 +7,7 @@
 #include "lock/agreement.hpp"
 #include "lock/record_text.hpp"
 
-namespace dexlock {
+namespace dexlock::replacement_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -78,4 +78,4 @@ TEST(Replacement, StopsNoHolderUntilTheFreezeIsOver) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::replacement_test

@@ -7,7 +7,7 @@
 #include "wire/sealed_text.hpp"
 #include "wire_samples.hpp"
 
-namespace dexlock {
+namespace dexlock::reply_line_test {
 namespace {
 
 constexpr int kRuns = 500;
@@ -411,4 +411,4 @@ TEST(KeysInLines, CarryEveryNameOnceInOrder) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::reply_line_test

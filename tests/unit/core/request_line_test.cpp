@@ -6,7 +6,7 @@
 #include "wire/sealed_text.hpp"
 #include "wire_samples.hpp"
 
-namespace dexlock {
+namespace dexlock::request_line_test {
 namespace {
 
 constexpr int kRuns = 500;
@@ -499,4 +499,4 @@ TEST(RequestLine, HasRoomForTheLargestRequests) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::request_line_test

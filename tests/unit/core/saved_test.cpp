@@ -7,7 +7,7 @@
 #include "lock/random.hpp"
 #include "lock/record_text.hpp"
 
-namespace dexlock {
+namespace dexlock::saved_test {
 namespace {
 
 Record held() {
@@ -143,4 +143,4 @@ TEST(Saved, NeverCrashesOnNoise) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::saved_test

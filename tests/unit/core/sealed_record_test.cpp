@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::sealed_record_test {
 namespace {
 
 constexpr Epoch kNext{2};
@@ -88,4 +88,4 @@ TEST(CarriedOver, NoMoreTicketsThanAServerTells) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::sealed_record_test

@@ -4,7 +4,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_absence_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -233,4 +233,4 @@ INSTANTIATE_TEST_SUITE_P(Release, Absence, testing::Bool(),
                          [](const auto& one) { return one.param ? "Strict" : "ByKeptPromise"; });
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_absence_test

@@ -5,7 +5,7 @@
 #include "cluster.hpp"
 #include "lock/agreement.hpp"
 
-namespace dexlock {
+namespace dexlock::session_agree_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -186,4 +186,4 @@ TEST_F(SessionAgreeTest, AWaiterMakesWayForWhoeverIsNewer) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_agree_test

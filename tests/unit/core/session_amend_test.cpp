@@ -3,7 +3,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_amend_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -318,4 +318,4 @@ TEST_F(SessionAmendTest, WithoutAMajorityItIsToldAndNothingIsClaimed) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_amend_test

@@ -3,7 +3,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_brief_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -66,4 +66,4 @@ TEST_F(SessionBriefTest, ItWantsWholeAnswersWhileSomebodyWaits) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_brief_test

@@ -4,7 +4,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_epoch_test {
 namespace {
 
 using std::chrono::seconds;
@@ -268,4 +268,4 @@ TEST_F(SessionEpochTest, WhatWasSavedInAnEarlierEpochCounts) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_epoch_test

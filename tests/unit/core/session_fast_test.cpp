@@ -3,7 +3,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_fast_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -325,4 +325,4 @@ TEST_F(SessionFastTest, AServerThatVotedForARivalIsNoAlarm) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_fast_test

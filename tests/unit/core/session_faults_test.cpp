@@ -7,7 +7,7 @@
 #include "register/assembly.hpp"
 #include "session/session.hpp"
 
-namespace dexlock {
+namespace dexlock::session_faults_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -653,4 +653,4 @@ TEST_F(SessionFaults, DeadHoldersMakeRoomForThoseWhoWouldShareWithThem) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_faults_test

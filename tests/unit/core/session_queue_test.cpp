@@ -4,7 +4,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_queue_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -808,4 +808,4 @@ TEST_F(OnceInLine, OneWhoGaveUpCostsItsTurnOnce) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_queue_test

@@ -3,7 +3,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_set_back_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -114,4 +114,4 @@ TEST_F(SessionSetBackTest, InheritsNothingFromWhoDoesNotKnow) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_set_back_test

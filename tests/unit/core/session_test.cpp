@@ -5,7 +5,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -630,4 +630,4 @@ TEST_F(SessionTest, IsSilentAboutRepliesItDidNotAskFor) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_test

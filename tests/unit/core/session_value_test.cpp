@@ -3,7 +3,7 @@
 
 #include "cluster.hpp"
 
-namespace dexlock {
+namespace dexlock::session_value_test {
 namespace {
 
 using std::chrono::seconds;
@@ -106,4 +106,4 @@ TEST_F(SessionValueTest, SaysThatTheRecordHasNoRoomAndGoesOnHolding) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::session_value_test

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace dexlock {
+namespace dexlock::short_text_test {
 namespace {
 
 using Four = ShortText<4>;
@@ -26,4 +26,4 @@ TEST(ShortText, IsEmptyWhereATextHasNoRoom) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::short_text_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::successor_test {
 namespace {
 
 Group next_group() {
@@ -50,4 +50,4 @@ TEST(Successor, AddressesThatNoRecordHoldsAreDeclined) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::successor_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::ticket_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -117,4 +117,4 @@ TEST(Ticket, RefusesTextsThatAreNoneOfItsOwn) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::ticket_test

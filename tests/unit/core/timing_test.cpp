@@ -9,7 +9,7 @@
 
 #include "lock/record_text.hpp"
 
-namespace dexlock {
+namespace dexlock::timing_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -198,4 +198,4 @@ TEST(Timing, TheTableInTheDocumentationIsTheOneComputedHere) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::timing_test

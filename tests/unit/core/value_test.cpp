@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::value_test {
 namespace {
 
 TEST(Value, IsAFreeRecordWhereThereIsNone) {
@@ -25,4 +25,4 @@ TEST(Value, IsEditedAlone) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::value_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::agent_metadata_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -71,4 +71,4 @@ TEST(AgentMetadata, UnknownAndMissingParameters) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::agent_metadata_test

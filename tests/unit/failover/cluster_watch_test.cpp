@@ -9,7 +9,7 @@
 #include "failover/control_change.hpp"
 #include "served_place.hpp"
 
-namespace dexlock {
+namespace dexlock::cluster_watch_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -67,4 +67,4 @@ TEST(ClusterWatchTest, HearsWhatOtherHostsSayOfThisPackageAndOfThoseItDependsOn)
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::cluster_watch_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::guard_message_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -38,4 +38,4 @@ TEST(GuardMessage, AStepHasThePartsThatEarlierVersionsKnow) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::guard_message_test

@@ -7,7 +7,7 @@
 #include "scratch_directory.hpp"
 #include "system/boot_time.hpp"
 
-namespace dexlock {
+namespace dexlock::job_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -63,4 +63,4 @@ TEST_F(JobTest, IsKilledWhenItsTimeIsOver) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::job_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::look_plan_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -127,4 +127,4 @@ TEST(LookPlan, AScriptThatSaysUpBeforeAStartIsDoubted) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::look_plan_test

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::outlook_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -82,4 +82,4 @@ TEST(Outlook, TheLastWordStandsUntilANewSupervisorHasLooked) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::outlook_test

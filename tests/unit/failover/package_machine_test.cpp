@@ -6,7 +6,7 @@
 #include <deque>
 #include <random>
 
-namespace dexlock {
+namespace dexlock::package_machine_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -341,4 +341,4 @@ TEST(PackageMachine, WhateverHappensItStartsOnlyWithTheLockAndReleasesOnlyWhatIs
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::package_machine_test

@@ -4,7 +4,7 @@
 
 #include "package/is_host.hpp"
 
-namespace dexlock {
+namespace dexlock::package_settings_test {
 namespace {
 
 PackageSettings parsed(std::string_view text) {
@@ -49,4 +49,4 @@ TEST(PackageSettings, AgentsOfOneTypeHaveNamesOfTheirOwnAndTheFirstKeepsThatOfEa
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::package_settings_test

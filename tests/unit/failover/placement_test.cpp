@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-namespace dexlock {
+namespace dexlock::placement_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -81,4 +81,4 @@ TEST(Placement, APackageWithoutASupervisorGoesOnForThoseThatDependOnIt) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::placement_test

@@ -20,7 +20,7 @@
 #include "wire/reply_line.hpp"
 #include "wire/request_line.hpp"
 
-namespace dexlock {
+namespace dexlock::released_test {
 namespace {
 
 using Text = std::optional<std::string>;
@@ -97,4 +97,4 @@ TEST(Released, TheTraceOfAGuardIsRead) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::released_test

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-namespace dexlock {
+namespace dexlock::stops_due_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -53,4 +53,4 @@ TEST(StopsDue, WhatWasLearnedOfAPartStaysWithIt) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::stops_due_test

@@ -11,7 +11,7 @@
 #include "failover/package_settings.hpp"
 #include "failover/unit_facts.hpp"
 
-namespace dexlock {
+namespace dexlock::unit_review_test {
 namespace {
 
 using testing::ElementsAre;
@@ -118,4 +118,4 @@ TEST(UnitReview, RefusesATemplate) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::unit_review_test

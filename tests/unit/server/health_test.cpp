@@ -9,7 +9,7 @@
 #include "transport/certificate_expiry.hpp"
 #include "wire/self_report.hpp"
 
-namespace dexlock {
+namespace dexlock::health_test {
 namespace {
 
 TEST(CertificateExpiry, WarnsFourWeeksAheadAndFailsAfterwards) {
@@ -57,4 +57,4 @@ TEST(Liveness, FailsOnlyWhileTheEventLoopDoesNotAnswer) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::health_test

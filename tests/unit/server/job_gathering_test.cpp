@@ -14,7 +14,7 @@
 #include <optional>
 #include <vector>
 
-namespace dexlock {
+namespace dexlock::job_gathering_test {
 namespace {
 
 namespace asio = boost::asio;
@@ -89,4 +89,4 @@ TEST_F(JobGatheringTest, TakesNoTurnAfterItsEnd) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::job_gathering_test

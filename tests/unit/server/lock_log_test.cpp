@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::lock_log_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -77,4 +77,4 @@ TEST(LockLog, NamesTheLockOfARequestThatHasOne) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::lock_log_test

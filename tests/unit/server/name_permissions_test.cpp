@@ -4,7 +4,7 @@
 
 #include "lock/lock_name.hpp"
 
-namespace dexlock {
+namespace dexlock::name_permissions_test {
 namespace {
 
 TEST(NamePermissions, PermitWhatBeginsWithAPrefix) {
@@ -59,4 +59,4 @@ TEST(NamePermissions, NameAFileThatCannotBeRead) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::name_permissions_test

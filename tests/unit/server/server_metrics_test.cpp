@@ -7,7 +7,7 @@
 #include <set>
 #include <sstream>
 
-namespace dexlock {
+namespace dexlock::server_metrics_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -71,4 +71,4 @@ TEST(ServerMetrics, IsTheTextFormatOfPrometheus) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::server_metrics_test

@@ -7,7 +7,7 @@
 #include "scratch_directory.hpp"
 #include "store/lmdb/embedded_store.hpp"
 
-namespace dexlock {
+namespace dexlock::store_turns_test {
 namespace {
 
 using AllSaid = std::map<ConnectionId, Said>;
@@ -144,4 +144,4 @@ TEST_F(StoreTurnsTest, NewsOfOneTurnHaveALimit) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::store_turns_test

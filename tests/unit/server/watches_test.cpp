@@ -4,7 +4,7 @@
 
 #include "lock/change.hpp"
 
-namespace dexlock {
+namespace dexlock::watches_test {
 namespace {
 
 constexpr std::uint64_t kOne = 1;
@@ -104,4 +104,4 @@ TEST(Watches, OneConnectionTakesNoMoreThanItsShare) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::watches_test

@@ -12,7 +12,7 @@
 #include "store/lmdb/sealed_store.hpp"
 #include "stored_files.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::checked_table_test {
 namespace {
 
 class CheckedTableTest : public EmbeddedStoreTest {
@@ -168,4 +168,4 @@ TEST_F(CheckedTableTest, ThePageCheckAcceptsEveryFileThatLmdbWrites) {
 }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::checked_table_test

@@ -12,7 +12,7 @@
 
 #include "embedded_store_fixture.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::crash_image_test {
 namespace {
 
 constexpr std::size_t kSector = 512;  // what a disk writes whole or not at all
@@ -174,12 +174,6 @@ TEST_F(EmbeddedStoreTest, KeepsWhatItToldInAKeptTurnInEveryCrashOfTheMachine) {
 
 }  // namespace
 
-void disk_was_synced(int fd) {
-  if (DiskRecord::recording != nullptr) {
-    DiskRecord::recording->on_sync(fd);
-  }
-}
-
 extern "C" ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
   const ssize_t wrote = ::syscall(SYS_pwrite64, fd, bytes, size, offset);
   if (DiskRecord::recording != nullptr && wrote > 0) {
@@ -203,4 +197,10 @@ extern "C" ssize_t writev(int fd, const iovec* parts, int count) {
   return wrote;
 }
 
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::crash_image_test
+
+void dexlock::embedded_store_fixture::disk_was_synced(int fd) {
+  if (auto* recording = crash_image_test::DiskRecord::recording) {
+    recording->on_sync(fd);
+  }
+}

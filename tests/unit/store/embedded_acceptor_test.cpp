@@ -7,7 +7,7 @@
 #include "store/lmdb/kept_record.hpp"
 #include "wire/durable_text.hpp"
 
-namespace dexlock {
+namespace dexlock::embedded_acceptor_test {
 namespace {
 
 using namespace embedded_store_fixture;
@@ -355,4 +355,4 @@ TEST_F(EmbeddedAcceptorTest, TellsHowLongAHolderIsSilentWhoeverTookItsHeartbeats
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::embedded_acceptor_test

@@ -8,7 +8,7 @@
 #include "store/lmdb/embedded_acceptor.hpp"
 #include "wire/sealed_text.hpp"
 
-namespace dexlock {
+namespace dexlock::embedded_epochs_test {
 namespace {
 
 using namespace embedded_store_fixture;
@@ -409,4 +409,4 @@ TEST_F(EmbeddedEpochsTest, FollowAStoreOfTheFirstRelease) {
 
 }  // namespace
 
-}  // namespace dexlock
+}  // namespace dexlock::embedded_epochs_test

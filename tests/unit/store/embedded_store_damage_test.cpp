@@ -4,7 +4,7 @@
 
 #include "embedded_store_fixture.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::embedded_store_damage_test {
 namespace {
 
 void expect_gone(EmbeddedStore& store) {
@@ -434,4 +434,4 @@ TEST_F(EmbeddedStoreTest, FindsDamagedPages) {
 }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::embedded_store_damage_test

@@ -4,7 +4,7 @@
 
 #include "embedded_store_fixture.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::embedded_store_processes_test {
 namespace {
 
 TEST_F(EmbeddedStoreTest, IsOpenedOncePerProcess) {
@@ -342,4 +342,4 @@ TEST_F(EmbeddedStoreTest, DoesNotGrowForReadersThatWereKilled) {
 }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::embedded_store_processes_test

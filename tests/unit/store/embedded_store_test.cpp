@@ -44,7 +44,7 @@ extern "C" int sync_file_range(int fd, off_t offset, off_t bytes, unsigned flags
   return static_cast<int>(::syscall(SYS_sync_file_range, fd, offset, bytes, flags));
 }
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::embedded_store_test {
 namespace {
 
 TEST_F(EmbeddedStoreTest, IsCreatedOnceAndKeepsItsIds) {
@@ -193,4 +193,4 @@ TEST_F(EmbeddedStoreTest, MakesLaterTablesAccessibleToThoseWhoMayUseTheStore) {
 }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::embedded_store_test

@@ -7,7 +7,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::hold_file_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -169,4 +169,4 @@ TEST_F(HoldFileTest, ThatCannotBeKeptIsNoTrouble) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::hold_file_test

@@ -4,7 +4,7 @@
 
 #include "wire/durable_text.hpp"
 
-namespace dexlock {
+namespace dexlock::kept_record_test {
 namespace {
 
 const std::string kAbsent = durable_text(absent_record(Epoch{1}));
@@ -35,4 +35,4 @@ TEST(KeptRecord, IsRefusedIfItIsDamaged) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::kept_record_test

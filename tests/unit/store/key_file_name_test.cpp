@@ -4,7 +4,7 @@
 
 #include "store/files/shell_acceptor.hpp"
 
-namespace dexlock {
+namespace dexlock::key_file_name_test {
 namespace {
 
 TEST(KeyFileName, OfAShortNameLeadsBackToIt) {
@@ -29,4 +29,4 @@ TEST(KeyFileName, ThatNoNameHasIsNone) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::key_file_name_test

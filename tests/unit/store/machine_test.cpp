@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-namespace dexlock {
+namespace dexlock::machine_test {
 namespace {
 
 bool is_hex(std::string_view text) {
@@ -59,4 +59,4 @@ TEST(Machine, DrawsIdsThatDiffer) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::machine_test

@@ -4,7 +4,7 @@
 #include "embedded_store_fixture.hpp"
 #include "stored_files.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::redo_log_damage_test {
 namespace {
 
 class RedoLogDamageTest : public EmbeddedStoreTest {
@@ -131,4 +131,4 @@ TEST_F(RedoLogDamageTest, ReplacesTheVolatileTableIfOnlyAHeartbeatIsLost) {
 }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::redo_log_damage_test

@@ -6,7 +6,7 @@
 
 #include "wire/durable_text.hpp"
 
-namespace dexlock {
+namespace dexlock::shell_acceptor_test {
 namespace {
 
 constexpr std::string_view kFree = "1;p=1.2.5.7.0;f=1.0.0.0.0;a=1.2.5.7.0;s=closed;v=1;n=2;o=op";
@@ -91,4 +91,4 @@ TEST(ShellAcceptor, RefusesAHeartbeatOfNoToken) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::shell_acceptor_test

@@ -4,7 +4,7 @@
 
 #include "embedded_store_fixture.hpp"
 
-namespace dexlock::embedded_store_fixture {
+namespace dexlock::embedded_store_fixture::write_batch_test {
 namespace {
 
 Result<Store> try_keep(const fs::path& path) {
@@ -477,4 +477,4 @@ TEST_F(EmbeddedStoreTest, KeptTurnsCountEachKeyOnceForTheRoomThatTheyNeed) {
 }
 
 }  // namespace
-}  // namespace dexlock::embedded_store_fixture
+}  // namespace dexlock::embedded_store_fixture::write_batch_test

@@ -8,7 +8,7 @@
 
 #include "scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::config_file_test {
 namespace {
 
 std::string refusal(const std::filesystem::path& file) {
@@ -151,4 +151,4 @@ TEST(ConfigValue, IsTheLineWithoutQuotesAndComment) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::config_file_test

@@ -4,7 +4,7 @@
 
 #include <limits>
 
-namespace dexlock {
+namespace dexlock::duration_text_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -126,4 +126,4 @@ TEST(DurationText, IsWhatPeopleWouldSay) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::duration_text_test

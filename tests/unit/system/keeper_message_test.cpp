@@ -11,7 +11,7 @@
 #include <csignal>
 #include <cstring>
 
-namespace dexlock {
+namespace dexlock::keeper_message_test {
 namespace {
 
 struct Ends {
@@ -149,4 +149,4 @@ TEST(KeeperMessage, TooManyDescriptorsAreClosed) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::keeper_message_test

@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-namespace dexlock {
+namespace dexlock::pause_meter_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -49,4 +49,4 @@ TEST(PauseMeter, KeepsAMoreSpecificReason) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::pause_meter_test

@@ -4,7 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-namespace dexlock {
+namespace dexlock::process_stat_test {
 namespace {
 
 constexpr std::string_view kRest =
@@ -79,4 +79,4 @@ TEST(ProcessStat, ShowsWhoForkedWithoutExec) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::process_stat_test

@@ -4,7 +4,7 @@
 #include <signal.h>
 #include <string.h>
 
-namespace dexlock {
+namespace dexlock::signal_names_test {
 namespace {
 
 TEST(SignalNames, AreThoseOfTheSystem) {
@@ -23,4 +23,4 @@ TEST(SignalNames, AreReadWithSigAsWell) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::signal_names_test

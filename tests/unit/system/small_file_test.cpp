@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <fstream>
 
-namespace dexlock {
+namespace dexlock::small_file_test {
 namespace {
 
 class SmallFile : public ::testing::Test {
@@ -50,4 +50,4 @@ TEST_F(SmallFile, ThatIsNotThereIsAnErrno) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::small_file_test

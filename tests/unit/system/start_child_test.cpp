@@ -12,7 +12,7 @@
 #include "system/environment.hpp"
 #include "system/unique_fd.hpp"
 
-namespace dexlock {
+namespace dexlock::start_child_test {
 namespace {
 
 // Its status, as a shell has it.
@@ -100,4 +100,4 @@ TEST(StartChild, ADirectoryThatIsNoGroupIsRefused) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::start_child_test

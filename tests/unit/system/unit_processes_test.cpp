@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::unit_processes_test {
 namespace {
 
 TEST(UnitProcesses, AGroupIsThatOfAUnitBelowSlicesOnly) {
@@ -24,4 +24,4 @@ TEST(UnitProcesses, AGroupIsThatOfAUnitBelowSlicesOnly) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::unit_processes_test

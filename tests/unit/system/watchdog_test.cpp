@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::watchdog_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -25,4 +25,4 @@ TEST(Watchdog, IsFedOnlyWhileItRunsOutBeforeOthersMayStart) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::watchdog_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace dexlock {
+namespace dexlock::greeting_test {
 namespace {
 
 TEST(Greeting, IsFoundAtOnce) {
@@ -106,4 +106,4 @@ TEST(Greeting, IsDecidedOnce) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::greeting_test

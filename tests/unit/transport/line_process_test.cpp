@@ -17,7 +17,7 @@
 #include <fstream>
 #include <sstream>
 
-namespace dexlock {
+namespace dexlock::line_process_test {
 namespace {
 
 using std::chrono::seconds;
@@ -621,4 +621,4 @@ TEST(LineProcess, WithHalfALineNothingIsDetached) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::line_process_test

@@ -9,7 +9,7 @@
 #include "system/unique_fd.hpp"
 #include "transport/socket_ring.hpp"
 
-namespace dexlock {
+namespace dexlock::line_socket_test {
 namespace {
 
 enum class By { reactor, ring };
@@ -181,4 +181,4 @@ INSTANTIATE_TEST_SUITE_P(By, LineSocketTest, ::testing::Values(By::reactor, By::
                          });
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::line_socket_test

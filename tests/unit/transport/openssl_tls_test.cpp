@@ -10,7 +10,7 @@
 
 #include "unit/scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::openssl_tls_test {
 namespace {
 
 class OpensslTlsTest : public ::testing::Test {
@@ -226,4 +226,4 @@ TEST_F(OpensslTlsTest, FilesThatCannotBeUsedAreNamed) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::openssl_tls_test

@@ -6,7 +6,7 @@
 
 #include "unit/scratch_directory.hpp"
 
-namespace dexlock {
+namespace dexlock::pem_file_test {
 namespace {
 
 constexpr std::string_view kCertificate = "-----BEGIN CERTIFICATE-----\nMII=\n";
@@ -70,4 +70,4 @@ TEST(PemFile, NamesTheFirstOfThreeFilesThatCannotBeUsed) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::pem_file_test

@@ -20,7 +20,7 @@
 #include "system/unique_fd.hpp"
 #include "transport/line_socket.hpp"
 
-namespace dexlock {
+namespace dexlock::socket_ring_test {
 namespace {
 
 using Protocol = boost::asio::generic::stream_protocol;
@@ -231,4 +231,4 @@ TEST(SocketRingRefusedTest, LeavesTheSocketsToTheReactor) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::socket_ring_test

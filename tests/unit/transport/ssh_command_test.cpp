@@ -7,7 +7,7 @@
 #include <csignal>
 #include <cstdlib>
 
-namespace dexlock {
+namespace dexlock::ssh_command_test {
 namespace {
 
 using std::chrono::seconds;
@@ -275,4 +275,4 @@ TEST(ExplainSshEnd, PassesNothingOnThatATerminalObeys) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::ssh_command_test

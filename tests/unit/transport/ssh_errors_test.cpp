@@ -23,7 +23,7 @@
 #include "transport/line_process.hpp"
 #include "transport/ssh_command.hpp"
 
-namespace dexlock {
+namespace dexlock::ssh_errors_test {
 namespace {
 
 using std::chrono::seconds;
@@ -380,4 +380,4 @@ TEST_F(SshErrors, TellAMissingProgram) {
 }
 
 }  // namespace
-}  // namespace dexlock
+}  // namespace dexlock::ssh_errors_test
