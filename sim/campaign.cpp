@@ -1,8 +1,9 @@
 #include "sim/campaign.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 
-#include "sim/forming/forming_world.hpp"
+#include "sim/world/forming_world.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {
@@ -12,18 +13,26 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 
 }  // namespace
 
+bool has_world_for(Plant plant) {
+  const bool changes_members = plant >= Plant::loaded_from_one && plant <= Plant::following_renews;
+  return !changes_members && !is_etcd_plant(plant);
+}
+
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
   if (is_forming_seed(seed, limits)) {
     FormingWorld world(draw_forming_mix(seed, limits), seed, limits.plant, tracing);
     return world.run();
+  }
+  if (limits.etcd || !has_world_for(limits.plant)) {
+    throw std::runtime_error("etcd and membership changes are not simulated yet");
   }
   World world(draw_mix(seed, limits), seed, limits.plant, tracing);
   return world.run();
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
-  return is_forming_seed(seed, limits) ? forming_scenario_text(draw_forming_mix(seed, limits))
-                                       : mix_text(draw_mix(seed, limits));
+  return mix_text(is_forming_seed(seed, limits) ? draw_forming_mix(seed, limits)
+                                                : draw_mix(seed, limits));
 }
 
 bool Campaign::run(std::uint64_t seed) {

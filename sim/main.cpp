@@ -146,7 +146,8 @@ int planted(const Options& options) {
     }
     const Stopwatch watch;
     PlantTrial trial;
-    for (std::uint64_t seed = options.seed; !trial.caught && watch.seconds() < longest; ++seed) {
+    for (std::uint64_t seed = options.seed;
+         has_world_for(error.plant) && !trial.caught && watch.seconds() < longest; ++seed) {
       Options told = options;
       told.plant = error.name;
       note_seed(told, seed);

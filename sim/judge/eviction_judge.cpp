@@ -11,7 +11,11 @@ namespace dexlock::sim {
 
 void EvictionJudge::on_beat_sent(FencingToken token, std::uint32_t beat, std::size_t servers,
                                  Nanoseconds now) {
-  beats_[token].try_emplace(beat, Beat{.started = now, .asked = servers});
+  // A heartbeat that has waited for a connection was started before any with a higher number.
+  auto& of_token = beats_[token];
+  const auto later = of_token.upper_bound(beat);
+  const Nanoseconds started = later == of_token.end() ? now : later->second.started;
+  of_token.try_emplace(beat, Beat{.started = started, .asked = servers});
 }
 
 void EvictionJudge::on_beat_acknowledged(std::size_t server, FencingToken token, std::uint32_t beat,
@@ -27,8 +31,33 @@ void EvictionJudge::on_beat_acknowledged(std::size_t server, FencingToken token,
   }
 }
 
-void EvictionJudge::on_evict_sent(const Ballot& ballot, FencingToken victim, Nanoseconds observed) {
-  sent_.try_emplace(ballot, Eviction{victim, observed});
+void EvictionJudge::on_vote(const Record& value) {
+  for (const Holder& holder : value.holders) {
+    const Terms& terms = holder.terms;
+    const ObservationTimes own{
+        terms.lease + terms.stop,
+        (holder.ticket ? std::min(terms.claim, terms.lease) : terms.lease) + terms.stop};
+    ObservationTimes& least = required_.try_emplace(holder.token, own).first->second;
+    least = {std::min(least.claimed, own.claimed), std::min(least.unclaimed, own.unclaimed)};
+  }
+}
+
+// The evidence of an eviction exists once its heartbeat has been sent and its boot IDs have been
+// shown. It must also be at least as old as the victim's terms require.
+void EvictionJudge::on_evict_sent(const Prepare& prepare, Nanoseconds now) {
+  Nanoseconds observed{};
+  for (const BootId& boot : prepare.boots) {
+    observed = std::max(observed, boots_.try_emplace(boot, now).first->second);
+  }
+  const auto& beats = beats_[prepare.victim];
+  if (const auto later = beats.upper_bound(prepare.beat); later != beats.begin()) {
+    observed = std::max(observed, std::prev(later)->second.started);
+  }
+  if (const auto at = required_.find(prepare.victim); trusts_clocks_ && at != required_.end()) {
+    observed =
+        std::min(observed, now - (prepare.beat == 0 ? at->second.unclaimed : at->second.claimed));
+  }
+  sent_.try_emplace(prepare.ballot, Eviction{prepare.victim, observed});
 }
 
 void EvictionJudge::on_base(const Ballot& ballot, const Record& base) {

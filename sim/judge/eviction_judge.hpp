@@ -9,24 +9,27 @@
 #include <map>
 #include <vector>
 
+#include "lease/observer.hpp"
 #include "lock/record.hpp"
-#include "register/ballot.hpp"
+#include "register/message.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {
 
 class EvictionJudge {
  public:
-  explicit EvictionJudge(Findings& findings) : findings_(findings) {}
+  // Without `trusts_clocks`, the length of an observation is not checked.
+  EvictionJudge(bool trusts_clocks, Findings& findings)
+      : trusts_clocks_(trusts_clocks), findings_(findings) {}
 
   // To all of so many servers.
   void on_beat_sent(FencingToken token, std::uint32_t beat, std::size_t servers, Nanoseconds now);
   void on_beat_acknowledged(std::size_t server, FencingToken token, std::uint32_t beat,
                             Nanoseconds now);
 
-  // An eviction leaves under `ballot`, on evidence complete since `observed`.
-  void on_evict_sent(const Ballot& ballot, FencingToken victim, Nanoseconds observed);
-
+  void on_boot_shown(const BootId& boot, Nanoseconds now) { boots_.try_emplace(boot, now); }
+  void on_vote(const Record& value);
+  void on_evict_sent(const Prepare& prepare, Nanoseconds now);
   // The value at `ballot` is built on `base`, on the only server. If that does not list the victim
   // any more, nobody is evicted; and there its heartbeats may be forgotten with it.
   void on_base(const Ballot& ballot, const Record& base);
@@ -49,7 +52,11 @@ class EvictionJudge {
 
   void check(FencingToken token, const Beat& beat, Nanoseconds observed, Nanoseconds now);
 
+  bool trusts_clocks_;
   Findings& findings_;
+  std::map<BootId, Nanoseconds> boots_;  // A client first received each at this time.
+  // These are the shortest observations that any grant with the token requires.
+  std::map<FencingToken, ObservationTimes> required_;
   std::map<FencingToken, std::map<std::uint32_t, Beat>> beats_;
   std::map<Ballot, Eviction> sent_;
   std::map<FencingToken, Nanoseconds> chosen_;  // earliest observation of a chosen eviction

@@ -11,8 +11,8 @@ std::string text_of(const Hold& hold) {
 
 }  // namespace
 
-HoldJudge::HoldJudge(std::size_t actors, std::uint32_t capacity, bool exclusion, Findings& findings)
-    : capacity_(capacity), exclusion_(exclusion), findings_(findings), last_of_actor_(actors) {}
+HoldJudge::HoldJudge(std::uint32_t capacity, bool exclusion, Findings& findings)
+    : capacity_(capacity), exclusion_(exclusion), findings_(findings) {}
 
 void HoldJudge::check_beside(const Hold& mine, const std::vector<Hold>& others, Nanoseconds now) {
   std::uint64_t permits = mine.weight;

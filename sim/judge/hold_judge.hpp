@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,7 +27,7 @@ struct Hold {
 class HoldJudge {
  public:
   // `exclusion`: false where the clocks are so wrong that only tokens must be right.
-  HoldJudge(std::size_t actors, std::uint32_t capacity, bool exclusion, Findings& findings);
+  HoldJudge(std::uint32_t capacity, bool exclusion, Findings& findings);
 
   // Work (or belief) begins or goes on at `actor`; all others that hold now are in `others`.
   void check_beside(const Hold& mine, const std::vector<Hold>& others, Nanoseconds now);
@@ -42,7 +43,7 @@ class HoldJudge {
   std::uint32_t capacity_;
   bool exclusion_;
   Findings& findings_;
-  std::vector<FencingToken> last_of_actor_;
+  std::map<std::size_t, FencingToken> last_of_actor_;
   FencingToken highest_told_;
   FencingToken highest_exclusive_;
   std::uint64_t overlaps_ = 0;

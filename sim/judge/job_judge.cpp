@@ -19,6 +19,12 @@ void JobJudge::on_begun(const std::string& key, Nanoseconds now) {
   }
 }
 
+void JobJudge::on_found_done(const std::string& key, Nanoseconds now) {
+  if (std::ranges::find(done_, key) == done_.end()) {
+    findings_.add(now, "jobs", key + " is reported as done, but no chosen record says so");
+  }
+}
+
 void JobJudge::on_chosen(const Record& value, Nanoseconds now) {
   for (const DoneJob& job : value.done | std::views::reverse) {
     if (!worked_.contains({job.key, job.token})) {

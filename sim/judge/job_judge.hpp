@@ -24,6 +24,8 @@ class JobJudge {
   [[nodiscard]] std::string draw(Random& random);
 
   void on_begun(const std::string& key, Nanoseconds now);
+  // A client was told that the job is already done.
+  void on_found_done(const std::string& key, Nanoseconds now);
   void on_ended_well(const std::string& key, FencingToken token) { worked_.emplace(key, token); }
 
   // `value` was chosen.

@@ -52,6 +52,11 @@ class RegisterJudge {
   }
 
   void on_granted(const ClientId& client, FencingToken token, Nanoseconds now);
+  // Returns the grant with this token that a chosen value lists, or null.
+  [[nodiscard]] const Holder* grant_of(FencingToken token) const {
+    const auto at = granted_.find(token);
+    return at == granted_.end() ? nullptr : &at->second;
+  }
   void on_releasing(const ClientId& client, Nanoseconds now);
   void on_released(const ClientId& client, Nanoseconds now);
 

@@ -20,9 +20,7 @@ constexpr std::uint64_t kRemovedOneIn = 8;
 void let_calls_be_late(Scenario& scenario) {
   scenario.slow_message = 350'000;
   scenario.slow_max = Nanoseconds(scenario.lease) * 2;
-  scenario.attempt_limit = Nanoseconds(scenario.lease) * 2;
   scenario.call_limit = Nanoseconds(scenario.lease) * 2;
-  scenario.poll_max = Nanoseconds(scenario.lease) / 20;
 }
 
 // Heartbeats and evictions that are, and little else.
@@ -89,8 +87,6 @@ void draw_etcd(Scenario& scenario, std::uint64_t seed, Plant plant) {
   scenario.call_limit =
       between(random, scenario.delay_max * 10 + scenario.commit_max, milliseconds(1200));
   scenario.election_max = between(random, milliseconds(10), Nanoseconds(scenario.lease));
-  scenario.attempt_limit =
-      std::max(scenario.attempt_limit, (scenario.delay_max * 4 + scenario.commit_max) * 4);
   if (random.below(kLateOneIn) == 0 && !scenario.calm) {
     let_calls_be_late(scenario);
   }

@@ -13,11 +13,12 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-constexpr std::array<std::size_t, 8> kServerCounts{3, 3, 3, 3, 5, 5, 1, 7};
-constexpr std::array<std::size_t, 8> kClientCounts{2, 3, 3, 5, 5, 5, 8, 20};
-constexpr std::array<milliseconds, 6> kLeases{milliseconds(1000),  milliseconds(3000),
-                                              milliseconds(5000),  milliseconds(10000),
-                                              milliseconds(30000), milliseconds(30000)};
+constexpr std::array<std::size_t, 10> kServerCounts{3, 3, 3, 3, 3, 3, 5, 5, 1, 7};
+constexpr std::array<std::size_t, 10> kClientCounts{2, 2, 3, 3, 3, 3, 4, 4, 5, 8};
+constexpr std::uint32_t kCrowdShare = 15'000;
+constexpr std::size_t kCrowd = 20;
+constexpr std::array<std::int64_t, 8> kLeaseMilliseconds{1000, 1000, 2000,  3000,
+                                                         5000, 5000, 10000, 30000};
 
 bool coin(Random& random) { return happens(random, 500'000); }
 
@@ -27,11 +28,11 @@ std::uint32_t chance(Random& random, std::uint32_t most) {
 
 // Either never, or on average once in a few leases up to once in many.
 Nanoseconds every(Random& random, Nanoseconds lease) {
-  return coin(random) ? Nanoseconds(0) : between(random, lease / 2, lease * 20);
+  return coin(random) ? Nanoseconds(0) : between(random, lease / 4, lease * 6);
 }
 
 void draw_behaviour(Scenario& scenario, Random& random) {
-  scenario.lease = kLeases[random.below(kLeases.size())];
+  scenario.lease = milliseconds(kLeaseMilliseconds[random.below(kLeaseMilliseconds.size())]);
   scenario.stop =
       coin(random)
           ? milliseconds(0)
@@ -42,13 +43,37 @@ void draw_behaviour(Scenario& scenario, Random& random) {
   scenario.once_share = std::array<std::uint32_t, 3>{0, 500'000, 1'000'000}[random.below(3)];
   scenario.work_to_the_limit = coin(random);
   scenario.sticky_promises = !happens(random, 200'000);
-  scenario.queues = coin(random);
-  scenario.hold_max = between(random, milliseconds(1), Nanoseconds(scenario.lease) * 4);
-  scenario.think_max = between(random, milliseconds(1), Nanoseconds(scenario.lease) * 8);
+  scenario.queues = happens(random, 700'000);
+  // Short holds spend the events on contention, and long ones on renewals and evictions.
+  const Nanoseconds longest = Nanoseconds(scenario.lease) * (coin(random) ? 1 : 10) / 4;
+  scenario.hold_max = between(random, milliseconds(1), longest);
+  scenario.think_max = between(random, milliseconds(1), 2 * longest);
   scenario.patience_max = coin(random) ? seconds(100'000) : Nanoseconds(scenario.lease) * 3;
-  scenario.poll_max = between(random, milliseconds(200), seconds(2));
-  scenario.attempt_limit =
-      between(random, Nanoseconds(scenario.lease) / 20, Nanoseconds(scenario.lease) / 3);
+}
+
+// A run with an injected bug has none of these.
+void draw_extras(Scenario& scenario, Random& random) {
+  scenario.fast_ballots = coin(random);
+  scenario.unsynced_promises = coin(random);
+  scenario.package_share = happens(random, 200'000) ? 600'000 : 0;
+  if (happens(random, 150'000)) {
+    // An engine renews eight or more leases in one request.
+    scenario.locks =
+        scenario.clients <= 3 && happens(random, 300'000) ? 9 : between(random, 2U, 3U);
+  }
+  scenario.freezes = happens(random, 100'000);
+  scenario.marks = happens(random, 300'000);
+  scenario.try_share = chance(random, 600'000);
+  scenario.store_share = chance(random, 1'000'000);
+  scenario.neighbor_share = chance(random, 1'000'000);
+  scenario.container_share = chance(random, 1'000'000);
+  scenario.alias_share = chance(random, 1'000'000);
+  scenario.text = happens(random, 50'000);
+  scenario.ordered = scenario.text || happens(random, 300'000);
+  scenario.hang_every = every(random, scenario.lease);
+  scenario.reset_every = every(random, scenario.lease);
+  scenario.wipe_every = happens(random, 100'000) ? 8 * scenario.lease : milliseconds(0);
+  scenario.stall = chance(random, 5'000);
 }
 
 void draw_network(Scenario& scenario, Random& random) {
@@ -62,8 +87,6 @@ void draw_network(Scenario& scenario, Random& random) {
   scenario.lose_reply = chance(random, worst);
   scenario.repeat = chance(random, 200'000);
   scenario.told_unreachable = chance(random, 1'000'000);
-  // An attempt is two round trips, each way up to twice the link's delay.
-  scenario.attempt_limit = std::max(scenario.attempt_limit, 10 * scenario.delay_max);
   scenario.cut_every = every(random, scenario.lease);
   scenario.cut_max = Nanoseconds(scenario.lease) * 3;
 }
@@ -84,12 +107,15 @@ void draw_hosts(Scenario& scenario, Random& random) {
   scenario.reboot_every = every(random, Nanoseconds(scenario.lease) * 3);
   scenario.lose_file = chance(random, 50'000);
   scenario.tear_file = chance(random, 50'000);
-  scenario.clocks = static_cast<ClockFaults>(random.below(3));
+  scenario.clocks =
+      std::array{ClockFaults::drift, ClockFaults::suspend, ClockFaults::slew}[random.below(3)];
   scenario.suspend_every =
       scenario.clocks == ClockFaults::suspend ? every(random, scenario.lease) : Nanoseconds(0);
 }
 
 void without_faults(Scenario& scenario) {
+  scenario.stall = 0;
+  scenario.hang_every = scenario.reset_every = scenario.wipe_every = Nanoseconds(0);
   scenario.slow_message = scenario.lose_request = scenario.lose_reply = scenario.repeat = 0;
   scenario.write_error = scenario.crash_in_write = scenario.kill_in_output = scenario.lose_file =
       scenario.tear_file = 0;
@@ -132,15 +158,17 @@ void need_brief_holds(Scenario& scenario) {
   const std::size_t clients = std::clamp<std::size_t>(2 * scenario.clients, 4, 16);
   need_queue(scenario);
   calm_down(scenario);
-  scenario.brief = scenario.pushes = true;
+  scenario.brief = scenario.ordered = true;
+  scenario.exit_share = 1'000'000;
+  scenario.locks = 1;
+  scenario.freezes = false;
+  scenario.neighbor_share = scenario.store_share = 0;
   scenario.modes = ModeKind::exclusive;
   scenario.capacity = 1;
   scenario.package_share = 0;
   scenario.clients = clients;
   scenario.lease = seconds(30);
   scenario.lease_times_max = 1;
-  scenario.poll_max = milliseconds(500);
-  scenario.attempt_limit = seconds(5);
   scenario.hold_max = scenario.work_to_the_limit ? Nanoseconds(1000) : 4 * scenario.delay_max;
   scenario.think_max = 4 * scenario.delay_max;
   scenario.faulty = seconds(10);
@@ -151,7 +179,7 @@ void need_absences(Scenario& scenario) {
   need_brief_holds(scenario);
   scenario.absences = true;
   scenario.servers = std::max<std::size_t>(scenario.servers, 3);
-  scenario.process_restart_every = scenario.down_max = seconds(2);
+  scenario.process_restart_every = scenario.down_max = 40 * scenario.delay_max;
 }
 
 // Waiters that come at one moment draw the same number, and the ticket of the junior may be the
@@ -167,6 +195,7 @@ void need_ties(Scenario& scenario) {
 
 void need_jobs(Scenario& scenario) {
   scenario.jobs = true;
+  scenario.locks = 1;
   scenario.clients = std::min<std::size_t>(scenario.clients, 5);
   scenario.modes = ModeKind::exclusive;
   scenario.capacity = 1;
@@ -187,7 +216,6 @@ void need_late_heirs(Scenario& scenario) {
   scenario.work_through_pause = 1'000'000;
   scenario.cut_every = Nanoseconds(scenario.lease) / 4;
   scenario.cut_max = Nanoseconds(scenario.lease);
-  scenario.poll_max = Nanoseconds(scenario.lease) / 20;
   scenario.hold_max = Nanoseconds(scenario.lease) / 2;
   scenario.think_max = Nanoseconds(scenario.lease) / 20;
 }
@@ -197,14 +225,13 @@ void need_late_heirs(Scenario& scenario) {
 void need_own_fences(Scenario& scenario) {
   without_faults(scenario);
   scenario.stop = milliseconds(0);
-  scenario.once_share = 1'000'000;
+  scenario.once_share = 0;
+  scenario.store_share = 1'000'000;
   scenario.queues = false;
   scenario.lease_times_max = 1;
   scenario.work_to_the_limit = true;
   scenario.lose_request = 350'000;
   scenario.lose_reply = 100'000;
-  scenario.attempt_limit = Nanoseconds(scenario.lease) / 3;
-  scenario.poll_max = Nanoseconds(scenario.lease) / 5;
   scenario.pause_every = Nanoseconds(scenario.lease);
   scenario.pause_max = Nanoseconds(scenario.lease) * 2;
   scenario.hold_max = Nanoseconds(scenario.lease) * 8;
@@ -214,7 +241,6 @@ void need_own_fences(Scenario& scenario) {
 void need_slow_messages(Scenario& scenario) {
   scenario.slow_message = 150'000;
   scenario.slow_max = Nanoseconds(scenario.lease) * 3;
-  scenario.attempt_limit = Nanoseconds(scenario.lease) / 3;
 }
 
 // Heartbeats and evictions that are under way for as long as an observation takes.
@@ -224,8 +250,6 @@ void need_late_heartbeats(Scenario& scenario) {
   scenario.once_share = 0;
   scenario.slow_message = 350'000;
   scenario.slow_max = Nanoseconds(scenario.lease) * 2;
-  scenario.attempt_limit = Nanoseconds(scenario.lease) * 2;
-  scenario.poll_max = Nanoseconds(scenario.lease) / 20;
   scenario.pause_every = Nanoseconds(0);
   scenario.cut_every = scenario.machine_crash_every = scenario.process_restart_every =
       scenario.full_every = Nanoseconds(0);
@@ -343,6 +367,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
       need_own_fences(scenario);
       break;
     case Plant::claim_never_claimed:
+      scenario.lease = seconds(10);
       need_slow_messages(scenario);
       need_silent_holders(scenario);
       need_queue(scenario);
@@ -462,11 +487,12 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   Random random(seed * 0x9E3779B97F4A7C15U + 1);
   Scenario scenario;
   scenario.servers = kServerCounts[random.below(kServerCounts.size())];
-  scenario.clients = kClientCounts[random.below(kClientCounts.size())];
+  scenario.clients =
+      happens(random, kCrowdShare) ? kCrowd : kClientCounts[random.below(kClientCounts.size())];
   draw_behaviour(scenario, random);
   draw_network(scenario, random);
   draw_hosts(scenario, random);
-  scenario.faulty = Nanoseconds(scenario.lease) * between(random, 10U, 50U);
+  scenario.faulty = Nanoseconds(scenario.lease) * between(random, 10U, 50U) + seconds(10);
   scenario.tear_record = coin(random) ? 0 : 1'000'000;
   if (limits.servers != 0) {
     scenario.servers = limits.servers;
@@ -479,21 +505,10 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
     scenario.suspend_every = Nanoseconds(scenario.lease) * 3;
   }
   scenario.only_judge = limits.only_judge;
-  // Drawn apart, so that all else stays what it is with a seed.
-  constexpr std::uint64_t kPushesEvery = 4;
-  scenario.pushes = scenario.queues && Random(seed).below(kPushesEvery) == 0;
-  Random fast(seed + 1);
-  scenario.fast_ballots = coin(fast) && limits.plant == Plant::none;
-  Random unsynced(seed + 2);
-  scenario.unsynced_promises = coin(unsynced) && limits.plant == Plant::none;
-  Random packages(seed + 3);
-  constexpr std::uint64_t kPackagesEvery = 4;
-  if (limits.plant == Plant::none && packages.below(kPackagesEvery) == 0) {
-    scenario.package_share = 600'000;
-  }
-  Random epochs(seed + 4);
-  if (coin(epochs) && !limits.one_epoch && limits.plant == Plant::none) {
-    scenario.reconfigure_every = between(epochs, scenario.lease, 8 * Nanoseconds(scenario.lease));
+  if (limits.plant == Plant::none) {
+    draw_extras(scenario, random);
+  } else {
+    scenario.events_max *= 2;
   }
   constexpr std::uint64_t kCalmEvery = 16;
   const bool calm = seed % kCalmEvery == 0 && limits.plant == Plant::none;
@@ -537,13 +552,19 @@ void calm_down(Scenario& scenario) {
   without_faults(scenario);
 }
 
+bool has_judged_queue(const Scenario& scenario) {
+  return scenario.calm && scenario.queues && scenario.modes == ModeKind::exclusive &&
+         scenario.once_share == 0;
+}
+
 Nanoseconds decision_lag(const Scenario& scenario) {
   const Terms longest{.lease = scenario.lease * scenario.lease_times_max};
   return renewal_period(longest) + scenario.delay_max * 8;
 }
 
 std::optional<Nanoseconds> longest_idle(const Scenario& scenario) {
-  return scenario.brief ? std::optional(Nanoseconds(scenario.lease) / 6) : std::nullopt;
+  return scenario.brief ? std::optional(Nanoseconds(claim_lease(scenario.lease)) / 2)
+                        : std::nullopt;
 }
 
 std::string mix_text(const Scenario& scenario) {
@@ -564,16 +585,22 @@ std::string mix_text(const Scenario& scenario) {
          field("sticky", scenario.sticky_promises ? 1 : 0) +
          field("fast", scenario.fast_ballots ? 1 : 0) +
          field("unsynced", scenario.unsynced_promises ? 1 : 0) +
-         field("queues", scenario.queues ? 1 : 0) + field("pushes", scenario.pushes ? 1 : 0) +
+         field("queues", scenario.queues ? 1 : 0) + field("ordered", scenario.ordered ? 1 : 0) +
          field("brief", scenario.brief ? 1 : 0) + field("jobs", scenario.jobs ? 1 : 0) +
          span("hold", scenario.hold_max) + span("think", scenario.think_max) +
-         span("patience", scenario.patience_max) + span("poll", scenario.poll_max) +
-         span("attempt", scenario.attempt_limit) + span("delay_min", scenario.delay_min) +
-         span("delay_max", scenario.delay_max) + field("slow", scenario.slow_message) +
-         span("slow_max", scenario.slow_max) + field("lose_request", scenario.lose_request) +
-         field("lose_reply", scenario.lose_reply) + field("repeat", scenario.repeat) +
-         field("told", scenario.told_unreachable) + span("cut", scenario.cut_every) +
-         span("machine_crash", scenario.machine_crash_every) +
+         span("patience", scenario.patience_max) + field("locks", scenario.locks) +
+         field("freezes", scenario.freezes ? 1 : 0) + field("marks", scenario.marks ? 1 : 0) +
+         field("try", scenario.try_share) + field("store", scenario.store_share) +
+         field("neighbors", scenario.neighbor_share) +
+         field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
+         span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
+         span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +
+         field("forming", scenario.forming ? 1 : 0) + field("shifted", scenario.shifted) +
+         span("delay_min", scenario.delay_min) + span("delay_max", scenario.delay_max) +
+         field("slow", scenario.slow_message) + span("slow_max", scenario.slow_max) +
+         field("lose_request", scenario.lose_request) + field("lose_reply", scenario.lose_reply) +
+         field("repeat", scenario.repeat) + field("told", scenario.told_unreachable) +
+         span("cut", scenario.cut_every) + span("machine_crash", scenario.machine_crash_every) +
          span("restart", scenario.process_restart_every) +
          field("write_error", scenario.write_error) +
          field("crash_in_write", scenario.crash_in_write) +

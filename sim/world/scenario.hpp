@@ -18,6 +18,7 @@
 namespace dexlock::sim {
 
 enum class ClockFaults {
+  exact,     // Scripted tests use this.
   drift,     // every clock within the bound
   suspend,   // also: hosts sleep; the raw clock stands still, the boot clock goes on
   slew,      // also: the boot clock runs up to a tenth too fast or slow
@@ -26,18 +27,17 @@ enum class ClockFaults {
 
 enum class ModeKind { exclusive, shared_too, semaphore };
 
-// At most so many servers has a group when its members change.
-inline constexpr std::size_t kServersLater = 5;
-
 // Chances are in parts per million; an `every` of zero means never.
 struct Scenario {
   std::size_t servers = 3;
   std::size_t clients = 5;
   Nanoseconds faulty{};  // so long; then everything heals and progress is demanded
 
+  std::uint64_t events_max = 3000;  // The faults also stop after about this many events.
+
   ModeKind modes = ModeKind::exclusive;
   std::uint32_t capacity = 1;
-  std::chrono::milliseconds lease{};
+  std::chrono::milliseconds lease{1000};
   std::chrono::milliseconds stop{};
   std::uint32_t lease_times_max = 1;  // some clients ask for a lease so many times longer
   std::uint32_t once_share = 0;       // clients that make one-shot calls
@@ -46,17 +46,28 @@ struct Scenario {
   bool sticky_promises = true;        // without: the order of the queue is strict
   bool fast_ballots = false;
   bool unsynced_promises = false;  // servers leave them so, up to the ceiling
-  bool queues = false;             // waiters have tickets, and the lock is handed over
-  bool pushes = false;             // servers tell of changes
-  bool jobs = false;               // clients come for jobs that are done once, and replace others
+  bool queues = false;  // All servers are native. Otherwise at least one is an SSH server.
+
+  bool jobs = false;              // clients come for jobs that are done once, and replace others
+  std::size_t locks = 1;          // With more, users also acquire sets and pools.
+  bool freezes = false;           // An operator freezes and unfreezes the lock.
+  bool marks = false;             // Holders leave marks by which their host can prove them dead.
+  std::uint32_t try_share = 0;    // These requests try only once.
+  std::uint32_t store_share = 0;  // These holders store a value.
+  std::uint32_t exit_share = 300'000;  // These programs exit after a release.
+  std::uint32_t neighbor_share = 0;    // These hosts have two users, often in one process.
+  std::uint32_t container_share = 0;   // These hosts keep no state.
+  std::uint32_t alias_share = 0;       // A host has its own name for these servers.
+  bool expects_refusals = false;       // Users may get configuration errors and broken locks.
   Nanoseconds hold_max{};
   Nanoseconds think_max{};
   Nanoseconds patience_max{};
-  Nanoseconds poll_max{};
-  Nanoseconds attempt_limit{};
 
-  Nanoseconds delay_min{};
-  Nanoseconds delay_max{};
+  Nanoseconds delay_min = std::chrono::microseconds(100);
+  Nanoseconds delay_max = std::chrono::microseconds(500);
+  Nanoseconds login_max = std::chrono::milliseconds(50);  // An SSH login takes up to this long.
+  bool ordered = false;  // No single message is lost, repeated or reordered, as over TCP.
+  bool text = false;     // All messages travel as lines of the wire protocol, and so in order.
   std::uint32_t slow_message = 0;
   Nanoseconds slow_max{};
   std::uint32_t lose_request = 0;
@@ -73,11 +84,15 @@ struct Scenario {
   std::uint32_t crash_in_write = 0;
   std::uint32_t tear_record = 0;  // of crashes in a write: the record is damaged
   Nanoseconds full_every{};
+  Nanoseconds hang_every{};
+  Nanoseconds reset_every{};
+  Nanoseconds wipe_every{};
 
   Nanoseconds reconfigure_every{};  // another epoch follows, of as many servers or others
 
   Nanoseconds kill_every{};
   std::uint32_t kill_in_output = 0;
+  std::uint32_t stall = 0;          // A process pauses between two tasks of its event loop.
   std::uint32_t orphaned_work = 0;  // a killed client's work goes on until the guard stops it
   Nanoseconds pause_every{};
   Nanoseconds pause_max{};
@@ -94,6 +109,9 @@ struct Scenario {
   bool brief = false;
   bool absences = false;  // of a brief world: its first server is restarted again and again
 
+  bool forming = false;     // The run starts without a group.
+  std::size_t shifted = 0;  // Then every second host's list is shifted by this many servers.
+
   // The only server is an etcd cluster of so many members; 0: it is none.
   std::size_t members = 0;
   Nanoseconds call_limit{};     // then another member is asked
@@ -104,12 +122,6 @@ struct Scenario {
   std::chrono::seconds idle{};  // then a record that nobody uses goes by itself
 
   std::string only_judge;  // the findings of all others are passed over
-
-  // Where messages go.
-  [[nodiscard]] std::size_t places() const {
-    const std::size_t later = reconfigure_every.count() != 0 ? kServersLater : 0;
-    return members != 0 ? members : std::max(servers, later);
-  }
 };
 
 struct MixLimits {
@@ -117,8 +129,8 @@ struct MixLimits {
   std::size_t clients = 0;
   bool etcd = false;  // an etcd cluster instead
   bool unbounded_clocks = false;
-  bool calm = false;           // no faults at all
-  bool one_epoch = false;      // the group keeps its members
+  bool calm = false;  // no faults at all
+
   bool only_forming = false;   // every seed forms groups
   bool only_brief = false;     // in every world many want the lock for a moment
   bool only_absences = false;  // and one server is away again and again
@@ -133,6 +145,8 @@ struct MixLimits {
 // Takes all faults out.
 void calm_down(Scenario& scenario);
 
+// Returns true if the order of the queue must be perfect.
+[[nodiscard]] bool has_judged_queue(const Scenario& scenario);
 // How old the view of the queue may be by which somebody decides: a holder renews its own with its
 // lease.
 [[nodiscard]] Nanoseconds decision_lag(const Scenario& scenario);

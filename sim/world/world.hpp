@@ -1,92 +1,66 @@
-// One simulated run: a cluster, its clients, the faults that its scenario asks for, then a healed
-// world in which everybody must get the lock once more within a bound.
+// One random run: the servers and users of a scenario, its faults, and then a phase without faults
+// in which every user must be served within a time limit. A subclass can replace each part.
 //
 // Threads: none.      Never does: I/O, read a real clock. The same seed gives the same run.
 #pragma once
 
 #include <cstdint>
-#include <deque>
-#include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "sim/base/run_report.hpp"
-#include "sim/world/actor.hpp"
-#include "sim/world/etcd_cluster.hpp"
-#include "sim/world/fake_server.hpp"
-#include "sim/world/network.hpp"
-#include "sim/world/sim_context.hpp"
+#include "sim/runtime/simulation.hpp"
+#include "sim/users/package_board.hpp"
+#include "sim/users/user.hpp"
 
 namespace dexlock::sim {
 
 class World {
  public:
-  World(const Scenario& scenario, std::uint64_t seed, Plant plant, bool tracing);
+  World(const Scenario& scenario, std::uint64_t seed, Plant plant, bool tracing)
+      : sim_(scenario, plant, seed, tracing), packages_(sim_.findings) {}
+  World(const World&) = delete;
+  World& operator=(const World&) = delete;
+  virtual ~World() = default;
 
   [[nodiscard]] RunReport run();
 
+ protected:
+  // Adds the scenario's servers as one group.
+  virtual void add_servers();
+  // Adds a host and its users for each client of the scenario.
+  virtual void add_users();
+  // Returns the list of servers for the next host.
+  [[nodiscard]] virtual std::vector<std::string> list_for_host();
+  virtual void plan_server_faults();
+  virtual void on_healed() {}
+  // Returns true if the run may end. It is called only after the faults have stopped.
+  [[nodiscard]] virtual bool is_settled() const;
+  // Returns how long that may take.
+  [[nodiscard]] virtual Nanoseconds progress_bound() const;
+  // Returns the number of message targets that cuts can affect.
+  [[nodiscard]] virtual std::size_t places() const { return sim_.servers.size(); }
+
+  // Calls `strike` at random intervals around `mean` until the faults stop. Zero means never.
+  void repeat(Nanoseconds mean, Action strike);
+  [[nodiscard]] ServerType draw_server_kind();
+  [[nodiscard]] Server& any_server();
+  [[nodiscard]] Host& any_host() { return *sim_.hosts[sim_.random.below(sim_.hosts.size())]; }
+  [[nodiscard]] User& any_user() { return *users_[sim_.random.below(users_.size())]; }
+
+  Simulation sim_;
+  PackageBoard packages_;
+  std::vector<std::unique_ptr<User>> users_;
+  std::vector<Server*> members_;  // These are the servers that the run starts with.
+
  private:
-  enum class FaultKind : std::uint32_t {
-    cut,
-    machine_crash,
-    process_restart,
-    full,
-    kill,
-    pause,
-    reboot,
-    suspend,
-    slew,
-    restore,
-    remove,
-    reconfigure,
-    count
-  };
-
-  void handle(const SimEvent& event);
-  void check_standstill();
-  void deliver(std::uint32_t slot);
-  void serve(const Packet& packet);
-  void plant_tickets(std::vector<Ticket>& shown) const;
-  void push(const FakeServer& server, const Packet& packet, const Reply& reply, Nanoseconds took);
-
-  void plan(FaultKind kind);
-  [[nodiscard]] Nanoseconds every(FaultKind kind) const;
-  void strike(FaultKind kind);
+  void add_users_to(Host& host, const std::vector<std::string>& names);
+  void plan_client_faults();
   void cut_somewhere();
-  void crash_server(bool machine);
-  void fill_disk();
-  void strike_server(FaultKind kind);
-  void strike_etcd(FaultKind kind);
-  void pause_somebody();
-  [[nodiscard]] FakeServer& any_server();  // of this epoch, or the one before
-  [[nodiscard]] FakeServer& any_member(std::size_t epoch);
-  void reconfigure();
-  void decide_epoch();
-  void go_on_with_epoch();
-  [[nodiscard]] bool epoch_is_complete() const;
-  bool bring_epoch_on();
-  [[nodiscard]] bool load(std::size_t member);
-  void repair_later(Nanoseconds longest, std::function<void()> repair);
-  void heal();
-  [[nodiscard]] bool all_satisfied() const;
-  [[nodiscard]] Nanoseconds progress_bound() const;
-  [[nodiscard]] std::string stuck_text() const;
-  [[nodiscard]] std::string everybody_text() const;
-  [[nodiscard]] Actor& any_actor();
-
-  Scenario scenario_;
-  SimContext context_;
-  Network network_;
-  // By epoch; null: it has not begun there. Or none but
-  std::deque<std::vector<std::unique_ptr<FakeServer>>> servers_;
-  std::unique_ptr<EtcdCluster> etcd_;
-  std::map<const FakeServer*, std::map<std::uint32_t, Packet>> watches_;  // by actor
-  std::vector<std::unique_ptr<Actor>> actors_;
-  std::vector<std::function<void()>> repairs_;  // empty once done
-  Nanoseconds moment_{};                        // of the latest event
-  std::uint32_t at_this_moment_ = 0;            // events so far
+  void interrupt_server(bool machine);
+  void run_faulty_phase();
+  void run_healed_phase();
 };
 
 }  // namespace dexlock::sim

@@ -1,216 +1,120 @@
-// What goes wrong in a simulated world, when, for how long, and how it is repaired.
-#include <algorithm>
+// The faults of a random run: when they strike, and how they are repaired.
 #include <utility>
 
-#include "sim/base/draw.hpp"
+#include "sim/server/server.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {
 
-Nanoseconds World::every(FaultKind kind) const {
-  switch (kind) {
-    case FaultKind::cut:
-      return scenario_.cut_every;
-    case FaultKind::machine_crash:
-      return scenario_.machine_crash_every;
-    case FaultKind::process_restart:
-      return scenario_.process_restart_every;
-    case FaultKind::full:
-      return scenario_.full_every;
-    case FaultKind::kill:
-      return scenario_.kill_every;
-    case FaultKind::pause:
-      return scenario_.pause_every;
-    case FaultKind::reboot:
-      return scenario_.reboot_every;
-    case FaultKind::suspend:
-      return scenario_.suspend_every;
-    case FaultKind::slew:
-      return scenario_.clocks == ClockFaults::slew || scenario_.clocks == ClockFaults::unbounded
-                 ? Nanoseconds(scenario_.lease)
-                 : Nanoseconds(0);
-    case FaultKind::restore:
-      return scenario_.restore_every;
-    case FaultKind::remove:
-      return scenario_.remove_every;
-    case FaultKind::reconfigure:
-      return scenario_.reconfigure_every;
-    case FaultKind::count:
-      break;
+void World::repeat(Nanoseconds mean, Action strike) {
+  if (mean.count() == 0) {
+    return;
   }
-  return Nanoseconds(0);
+  sim_.after(between(sim_.random, Nanoseconds(1000), 2 * mean),
+             [this, mean, strike = std::move(strike)] {
+               if (!sim_.healed) {
+                 strike();
+                 repeat(mean, strike);
+               }
+             });
 }
 
-void World::plan(FaultKind kind) {
-  const Nanoseconds mean = every(kind);
-  if (mean.count() > 0) {
-    context_.schedule.add(context_.now() + between(context_.random, Nanoseconds(1000), 2 * mean),
-                          EventKind::fault, static_cast<std::uint32_t>(kind));
-  }
+Server& World::any_server() {
+  return *sim_.servers[sim_.scenario.absences ? 0 : sim_.random.below(sim_.servers.size())];
 }
 
-void World::repair_later(Nanoseconds longest, std::function<void()> repair) {
-  repairs_.push_back(std::move(repair));
-  const auto which = static_cast<std::uint32_t>(repairs_.size() - 1);
-  context_.schedule.add(
-      context_.now() + between(context_.random, std::chrono::milliseconds(1), longest),
-      EventKind::repair, which);
-}
-
-void World::strike(FaultKind kind) {
-  switch (kind) {
-    case FaultKind::cut:
-      cut_somewhere();
-      break;
-    case FaultKind::machine_crash:
-    case FaultKind::process_restart:
-    case FaultKind::full:
-    case FaultKind::restore:
-    case FaultKind::remove:
-      etcd_ ? strike_etcd(kind) : strike_server(kind);
-      break;
-    case FaultKind::kill:
-      any_actor().kill();
-      break;
-    case FaultKind::pause:
-      pause_somebody();
-      break;
-    case FaultKind::reboot:
-      any_actor().reboot();
-      break;
-    case FaultKind::suspend: {
-      Actor& actor = any_actor();
-      actor.suspend();
-      repair_later(scenario_.pause_max, [&actor] { actor.wake_up(); });
-      break;
+void World::plan_server_faults() {
+  const Scenario& scenario = sim_.scenario;
+  repeat(scenario.machine_crash_every, [this] { interrupt_server(true); });
+  repeat(scenario.process_restart_every, [this] { interrupt_server(false); });
+  repeat(scenario.full_every, [this] {
+    Server& server = any_server();
+    server.set_full(true);
+    sim_.repair_later(sim_.scenario.down_max, [&server] { server.set_full(false); });
+  });
+  repeat(scenario.hang_every, [this] {
+    Server& server = any_server();
+    sim_.counts.add(Seen::hangs);
+    server.set_hung(true);
+    sim_.repair_later(2 * sim_.scenario.down_max, [&server] { server.set_hung(false); });
+  });
+  repeat(scenario.reset_every, [this] {
+    sim_.counts.add(Seen::resets);
+    any_server().reset_connections();
+  });
+  repeat(scenario.wipe_every, [this] {
+    if (Server& server = any_server(); sim_.scenario.forming || server.is_dispensable()) {
+      server.wipe();
     }
-    case FaultKind::slew:
-      any_actor().slew();
-      break;
-    case FaultKind::reconfigure:
-      reconfigure();
-      break;
-    case FaultKind::count:
-      break;
+  });
+}
+
+void World::interrupt_server(bool machine) {
+  Server& server = any_server();
+  if (server.is_up()) {
+    machine ? server.crash() : server.stop();
+    sim_.repair_later(sim_.scenario.down_max, [&server] { server.start(); });
   }
 }
 
-void World::strike_server(FaultKind kind) {
-  if (kind == FaultKind::full) {
-    fill_disk();
-  } else {
-    crash_server(kind == FaultKind::machine_crash);
+void World::plan_client_faults() {
+  const Scenario& scenario = sim_.scenario;
+  repeat(scenario.cut_every, [this] { cut_somewhere(); });
+  repeat(scenario.kill_every, [this] { any_user().kill(); });
+  repeat(scenario.reboot_every, [this] { any_host().reboot(); });
+  repeat(scenario.pause_every, [this] {
+    if (User& user = any_user(); !user.is_paused()) {
+      user.pause(happens(sim_.random, sim_.scenario.work_through_pause));
+      sim_.repair_later(sim_.scenario.pause_max, [&user] { user.resume(); });
+    }
+  });
+  repeat(scenario.suspend_every, [this] {
+    Host& host = any_host();
+    host.suspend();
+    sim_.repair_later(sim_.scenario.pause_max, [&host] { host.resume(); });
+  });
+  if (scenario.clocks == ClockFaults::slew || scenario.clocks == ClockFaults::unbounded) {
+    repeat(scenario.lease, [this] { any_host().slew(); });
   }
 }
 
-void World::strike_etcd(FaultKind kind) {
-  if (kind == FaultKind::machine_crash) {
-    etcd_->crash_member();
-  } else if (kind == FaultKind::process_restart) {
-    etcd_->change_leader();
-  } else if (kind == FaultKind::full) {
-    etcd_->raise_alarm();
-  } else if (kind == FaultKind::remove) {
-    etcd_->remove_record();
-  } else if (!context_.ends_at) {
-    etcd_->restore();
-  }
-}
-
-// One client from some servers, one server from some clients, or a random half of all links; both
-// ways or one.
+// Cuts one host from some servers, one server from some hosts, or a random share of all routes. The
+// cut affects one direction or both.
 void World::cut_somewhere() {
-  context_.counts.add(Seen::cuts);
-  const std::uint64_t shape = context_.random.below(3);
-  const std::size_t actor = context_.random.below(scenario_.clients);
-  const std::size_t server = context_.random.below(scenario_.places());
-  const std::uint64_t ways = context_.random.below(3);
-  const std::uint32_t share = between(context_.random, 300'000U, 1'000'000U);
+  sim_.counts.add(Seen::cuts);
+  const std::uint64_t shape = sim_.random.below(3);
+  const std::size_t host = sim_.random.below(sim_.hosts.size());
+  const std::size_t place = sim_.random.below(places());
+  const std::uint64_t ways = sim_.random.below(3);
+  const std::uint32_t share = between(sim_.random, 300'000U, 1'000'000U);
   struct Cut {
-    std::size_t actor;
-    std::size_t server;
+    std::size_t host;
+    std::size_t place;
+    Direction direction;
   };
   std::vector<Cut> cuts;
-  for (std::size_t a = 0; a < scenario_.clients; ++a) {
-    for (std::size_t s = 0; s < scenario_.places(); ++s) {
-      const bool meant = shape == 0 ? a == actor : shape == 1 ? s == server : true;
-      if (meant && happens(context_.random, shape == 2 ? share / 2 : share)) {
-        cuts.push_back(Cut{a, s});
+  for (std::size_t from = 0; from < sim_.hosts.size(); ++from) {
+    for (std::size_t to = 0; to < places(); ++to) {
+      const bool is_meant = shape == 0 ? from == host : shape != 1 || to == place;
+      if (!is_meant || !happens(sim_.random, shape == 2 ? share / 2 : share)) {
+        continue;
       }
-    }
-  }
-  const auto apply_all = [this, cuts, ways](bool is_cut) {
-    for (const Cut& each : cuts) {
       if (ways != 0) {
-        network_.cut(each.actor, each.server, true, is_cut);
+        cuts.push_back({from, to, Direction::to_server});
       }
       if (ways != 1) {
-        network_.cut(each.actor, each.server, false, is_cut);
-      }
-    }
-  };
-  apply_all(true);
-  repair_later(scenario_.cut_max, [apply_all] { apply_all(false); });
-}
-
-void World::crash_server(bool machine) {
-  FakeServer& server = scenario_.absences ? *servers_.front().front() : any_server();
-  if (!server.up()) {
-    return;
-  }
-  context_.counts.add(machine ? Seen::machine_crashes : Seen::process_restarts);
-  if (context_.log.tracing()) {
-    context_.log.line(context_.now(), server.name() + (machine ? " loses power" : " is restarted"));
-  }
-  if (machine) {
-    server.crash();
-  }
-  server.set_up(false);
-  repair_later(scenario_.down_max, [&server] { server.set_up(true); });
-}
-
-void World::fill_disk() {
-  FakeServer& server = any_server();
-  server.set_full(true);
-  repair_later(scenario_.down_max, [&server] { server.set_full(false); });
-}
-
-void World::pause_somebody() {
-  Actor& actor = any_actor();
-  if (actor.paused()) {
-    return;
-  }
-  actor.pause(happens(context_.random, scenario_.work_through_pause));
-  repair_later(scenario_.pause_max, [&actor] { actor.go_on(); });
-}
-
-void World::heal() {
-  if (context_.log.tracing()) {
-    context_.log.line(context_.now(), "everything heals");
-  }
-  context_.healed = true;
-  network_.heal();
-  for (auto& repair : repairs_) {
-    if (auto now = std::exchange(repair, nullptr)) {
-      now();
-    }
-  }
-  for (auto& members : servers_) {
-    for (auto& server : members) {
-      if (server) {
-        server->set_up(true);
-        server->set_full(false);
+        cuts.push_back({from, to, Direction::to_client});
       }
     }
   }
-  while (!epoch_is_complete() && bring_epoch_on()) {
+  for (const Cut& cut : cuts) {
+    sim_.network.cut(cut.host, cut.place, cut.direction);
   }
-  if (etcd_) {
-    etcd_->heal();
-  }
-  for (Actor* actor : context_.actors) {
-    actor->heal();
-  }
+  sim_.repair_later(sim_.scenario.cut_max, [this, cuts] {
+    for (const Cut& cut : cuts) {
+      sim_.network.mend(cut.host, cut.place, cut.direction);
+    }
+  });
 }
 
 }  // namespace dexlock::sim

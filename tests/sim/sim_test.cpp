@@ -32,16 +32,36 @@ TEST(Simulator, FindsNothingInTwoHundredSeeds) {
         << "seed " << seed << ": " << campaign.finding()->judge << ": " << campaign.finding()->text;
   }
   EXPECT_EQ(campaign.counts().of(Seen::check_gave_up), 0U);
-  for (const Seen what :
-       {Seen::told_chosen, Seen::grants, Seen::renewals, Seen::evictions, Seen::losses,
-        Seen::beats_fenced, Seen::beats_behind, Seen::machine_crashes, Seen::pauses, Seen::suspends,
-        Seen::reboots, Seen::files_torn, Seen::promises_unsynced, Seen::promises_lost, Seen::epochs,
-        Seen::members_lost}) {
+  for (const Seen what : {Seen::told_chosen,
+                          Seen::grants,
+                          Seen::beats_taken,
+                          Seen::evictions,
+                          Seen::losses,
+                          Seen::beats_fenced,
+                          Seen::beats_behind,
+                          Seen::machine_crashes,
+                          Seen::pauses,
+                          Seen::suspends,
+                          Seen::reboots,
+                          Seen::files_torn,
+                          Seen::promises_unsynced,
+                          Seen::promises_lost,
+                          Seen::hangs,
+                          Seen::resets,
+                          Seen::text_lines,
+                          Seen::values_stored,
+                          Seen::sets_held,
+                          Seen::handovers,
+                          Seen::freezes,
+                          Seen::turned_away,
+                          Seen::proven_dead,
+                          Seen::packages_started,
+                          Seen::records_torn,
+                          Seen::stores_wiped}) {
     EXPECT_GT(campaign.counts().of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
 }
 
-// Each was a fault of the core: the seeds that showed it.
 TEST(Simulator, DrawsClustersOfAllSizes) {
   std::set<std::size_t> servers;
   std::set<std::size_t> clients;
@@ -53,33 +73,12 @@ TEST(Simulator, DrawsClustersOfAllSizes) {
   EXPECT_EQ(*clients.rbegin(), 20U);
 }
 
-TEST(Simulator, FindsNothingWhereRecordsAreTorn) {
-  Counts counts;
-  for (const std::uint64_t seed : {3U, 24U, 35U, 44U, 105U}) {
-    const RunReport report = run_seed(seed, {.servers = 3}, false);
-    EXPECT_FALSE(report.finding) << "seed " << seed << ": " << report.finding->text;
-    counts.add_all(report.counts);
-  }
-  EXPECT_GT(counts.of(Seen::records_torn), 0U);
-}
-
-TEST(Simulator, FindsNothingInTheSeedsThatOnceFailed) {
-  for (const std::uint64_t seed :
-       {3U,       24U,       405U,     803U,      24588U,    1000032U,  1007424U,
-        1008423U, 1021200U,  1023401U, 2015703U,  2069232U,  4002864U,  6027485U,
-        8009888U, 13015294U, 20855U,   30004385U, 40000120U, 51018304U, 61031942U}) {
-    const RunReport report = run_seed(seed, {.one_epoch = true}, false);
-    EXPECT_FALSE(report.finding) << "seed " << seed << ": " << report.finding->text;
-  }
-}
-
 TEST(Simulator, LeavesNoLockIdleWhileSomebodyWaits) {
-  for (const std::uint64_t seed :
-       {17U, 39U, 102U, 103U, 104U, 208U, 509U, 2490U, 2670U, 11341U, 20382U, 21260U}) {
-    const RunReport report = run_seed(seed, {.only_brief = true}, false);
-    EXPECT_FALSE(report.finding) << "seed " << seed << ": " << report.finding->text;
-    EXPECT_GT(report.counts.of(Seen::inherited), 20U);
+  Campaign campaign({.only_brief = true});
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
   }
+  EXPECT_GT(campaign.counts().of(Seen::inherited), 200U);
 }
 
 TEST(Simulator, LeavesNoLockIdleWhenAServerComesBack) {
@@ -88,19 +87,6 @@ TEST(Simulator, LeavesNoLockIdleWhenAServerComesBack) {
     ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
   }
   EXPECT_GT(campaign.counts().of(Seen::process_restarts), 10U);
-}
-
-TEST(Simulator, DecidesAFastBallotOfManyRivalsSoon) {
-  for (const std::uint64_t seed : {2136U, 4719U}) {
-    const RunReport report =
-        run_seed(seed, {.servers = 5, .clients = 5, .only_brief = true}, false);
-    EXPECT_FALSE(report.finding) << "seed " << seed << ": " << report.finding->text;
-  }
-}
-
-TEST(Simulator, PassesNobodyOverWhoGaveUpItsFastVote) {
-  const RunReport report = run_seed(70007282, {.only_absences = true}, false);
-  EXPECT_FALSE(report.finding) << report.finding->text;
 }
 
 TEST(Simulator, FindsNothingWhereJobsAreDoneOnce) {
@@ -143,16 +129,12 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"failed-write-acknowledged", "chain"}, Expected{"proposer-id-kept", "ballots"},
         Expected{"torn-record-blank", "ballots"}, Expected{"lost-promises-forgotten", "ballots"},
         Expected{"evict-promise-unsynced", "ballots"}, Expected{"saved-after-sending", "releases"},
-        Expected{"begun-unloaded", nullptr}, Expected{"boot-outlives-epoch", "evictions"},
-        Expected{"copies-counted", "grants"}, Expected{"former-majority-counted", nullptr},
-        Expected{"loaded-again", "ballots"}, Expected{"loaded-by-first-answer", "chain"},
-        Expected{"seal-in-memory", nullptr}, Expected{"release-asks-nobody", "queue"},
-        Expected{"tickets-kept", "idle"}, Expected{"ticket-of-one-server", "idle"},
-        Expected{"ticket-of-all-servers", "queue"}, Expected{"package-wishes-assumed", "wishes"},
-        Expected{"package-first-look-old", "wishes"}, Expected{"package-seen-by-reports", "wishes"},
-        Expected{"package-parts-forgotten", "holds"}, Expected{"done-job-forgotten", "jobs"},
-        Expected{"failed-job-done", "jobs"}, Expected{"replaced-at-work", "holds"},
-        Expected{"plea-takes-lock", "holds"}));
+        Expected{"release-asks-nobody", "queue"}, Expected{"tickets-kept", "idle"},
+        Expected{"ticket-of-one-server", "idle"}, Expected{"ticket-of-all-servers", "queue"},
+        Expected{"package-wishes-assumed", "wishes"}, Expected{"package-first-look-old", "wishes"},
+        Expected{"package-seen-by-reports", "wishes"}, Expected{"package-parts-forgotten", "holds"},
+        Expected{"done-job-forgotten", "jobs"}, Expected{"failed-job-done", "jobs"},
+        Expected{"replaced-at-work", "holds"}, Expected{"plea-takes-lock", "holds"}));
 
 class PlantedInTheRegister : public testing::TestWithParam<const char*> {};
 

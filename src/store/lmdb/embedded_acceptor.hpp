@@ -40,6 +40,9 @@
 
 namespace dexlock {
 
+// One reply to ReadSealed has at most this many lines.
+inline constexpr std::size_t kSealedPartsMax = 32;
+
 class EmbeddedAcceptor {
  public:
   // A value that was accepted and is durable now, after the one that was there.

@@ -20,8 +20,6 @@ namespace {
 constexpr std::string_view kProposed = "group";
 constexpr std::string_view kActive = "active";
 constexpr std::string_view kLoaded = "loaded";  // with all that the epoch begins with
-// Of what was sealed, told at once.
-constexpr std::size_t kSealedPartsMax = 32;
 
 Result<Group> read_group(std::string_view text) {
   auto group = parse_group(text);

@@ -1,0 +1,255 @@
+#include "sim/net/planted_link.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/runtime/process.hpp"
+#include "sim/runtime/simulation.hpp"
+#include "sim/server/server.hpp"
+#include "store/files/shell_acceptor.hpp"
+#include "system/alive.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+class PlantedLink final : public ForwardingLink {
+ public:
+  PlantedLink(Process& process, const Config& config, const LinkFactory& make_inner,
+              Handlers handlers)
+      : ForwardingLink(make_inner, std::move(handlers)),
+        process_(process),
+        sim_(process.sim()),
+        listed_(shown_names(config)) {
+    process_.planted_links.push_back(this);
+  }
+  ~PlantedLink() override { std::erase(process_.planted_links, this); }
+
+  void close() override {
+    alive_.forget();
+    pending_.clear();
+    ForwardingLink::close();
+  }
+
+  void request(const Where& where, const std::string& name, const Request& original,
+               ReplyHandler handler) override {
+    Request request = original;
+    if (auto* beat = std::get_if<Heartbeat>(&request)) {
+      if (acknowledges_itself(*beat, handler)) {
+        return;
+      }
+      repeat_number(*beat);
+    } else if (auto* accept = std::get_if<Accept>(&request)) {
+      spoil(*accept);
+      use_heirs_ballot(where, name, *accept);
+    }
+    const std::uint64_t id = ++last_id_;
+    pending_[id] = {request, sim_.now(), process_.now(), std::move(handler)};
+    ForwardingLink::request(where, name, request, [this, id, where, name](Reply&& reply) {
+      remember_token(where, name, reply);
+      on_reply(id, std::move(reply));
+    });
+  }
+
+  void watch(const Where& where, const std::string& name, const ClientId& client,
+             AnswerHandler handler) override {
+    ForwardingLink::watch(where, name, client, [this, handler = std::move(handler)](Answer news) {
+      inspect(news);
+      handler(news);
+    });
+  }
+
+  void change_group(const GroupStep& step, GroupHandler handler) override {
+    ForwardingLink::change_group(step, std::move(handler));
+    if (sim_.planted(Plant::group_activated_unseen) && step.kind == GroupStep::Kind::propose) {
+      ForwardingLink::change_group({step.server, GroupStep::Kind::activate, step.group},
+                                   [](const Result<Group>&) {});
+    }
+  }
+
+ private:
+  struct Pending {
+    Request request;
+    Nanoseconds sent{};
+    Instant sent_by_client;
+    ReplyHandler handler;
+  };
+
+  // The host lists three of four servers, and the fourth is hidden from it.
+  void on_greeting(const LinkGreeting& greeting) override {
+    LinkGreeting shown = greeting;
+    if (sim_.planted(Plant::majority_off_by_one) && shown.identity.proposed) {
+      for (const auto& server : sim_.servers) {
+        if (std::ranges::find(listed_, server->address()) == listed_.end()) {
+          std::erase(shown.identity.proposed->members, server->store().identity.incarnation);
+        }
+      }
+    }
+    ForwardingLink::on_greeting(shown);
+  }
+
+  [[nodiscard]] bool is_own(const Holder& holder) const {
+    return holder.who.starts_with(process_.host().name() + '.');
+  }
+
+  void spoil(Accept& accept) const {
+    const bool is_listed =
+        std::ranges::any_of(accept.value->holders, [&](const Holder& one) { return is_own(one); });
+    const Record& value = *accept.value;
+    // An accept without a next ballot repairs a server, with a value that is already chosen.
+    if (sim_.planted(Plant::done_job_forgotten) && is_listed && accept.next) {
+      accept.value.edit().done.clear();
+    } else if ((sim_.planted(Plant::plea_takes_lock) && value.newer &&
+                value.newer->token == latest_token(value, Epoch{1}) && !is_listed) ||
+               (sim_.planted(Plant::released_by_name) && !is_listed)) {
+      accept.value.edit().holders.clear();
+    } else if (sim_.planted(Plant::holder_forgotten)) {
+      std::erase_if(accept.value.edit().holders, [&](const Holder& one) { return !is_own(one); });
+    } else if (sim_.planted(Plant::token_not_raised) && is_listed && value.count > 1 &&
+               value.holders.back().token == make_token(Epoch{1}, value.count)) {
+      Record& changed = accept.value.edit();
+      --changed.count;
+      --changed.holders.back().token.value;
+    }
+  }
+
+  void use_heirs_ballot(const Where& where, const std::string& name, const Accept& accept) {
+    if (!sim_.planted(Plant::heirs_ballot_used) || !accept.next ||
+        accept.next->proposer == accept.ballot.proposer) {
+      return;
+    }
+    Record taken_back = accept.value;
+    taken_back.holders.clear();
+    taken_back.op = OpId{"forged"};
+    process_.post(alive_.only([this, where, name, taken_back, ballot = *accept.next] {
+      ForwardingLink::request(where, name, Accept{ballot, taken_back, std::nullopt, false},
+                              [](Reply&&) {});
+    }));
+  }
+
+  // The number comes from a file that is only written every few seconds.
+  void repeat_number(Heartbeat& beat) const {
+    constexpr std::uint32_t kNumbersPerFile = 64;
+    if (sim_.planted(Plant::number_from_old_file)) {
+      beat.beat = beat.beat / kNumbersPerFile + 1;
+    }
+  }
+
+  // The client sends a heartbeat when it has confirmed its record or learned of an inherited lock.
+  // If that heartbeat succeeds without leaving, the lease counts from that event.
+  bool acknowledges_itself(const Heartbeat& beat, ReplyHandler& handler) {
+    const Holder* holder = latest_ ? latest_->value->find(beat.token) : nullptr;
+    const bool is_first_of_token = std::exchange(beating_, beat.token) != beat.token;
+    const bool is_first_of_ballot = std::exchange(beating_at_, beat.granted) != beat.granted;
+    const bool has_inherited = holder != nullptr && holder->ticket && is_first_of_token;
+    const bool has_confirmed = holder != nullptr && is_first_of_ballot && !is_first_of_token;
+    if (!(sim_.planted(Plant::inherited_from_learning) && has_inherited) &&
+        !(sim_.planted(Plant::confirm_counts_as_renewal) && has_confirmed)) {
+      return false;
+    }
+    process_.post(alive_.only([handler = std::move(handler), state = *latest_] {
+      handler(Answer{Verdict::beating, state});
+    }));
+    return true;
+  }
+
+  void remember_token(const Where& where, const std::string& name, const Reply& reply) const {
+    const auto* answer = std::get_if<Answer>(&reply);
+    if (answer != nullptr && sim_.planted(Plant::token_of_one_server)) {
+      process_.host().context().memory.remember_token(
+          key_file_name(name),
+          {.group = where.group, .token = make_token(where.epoch, answer->state.value->count)});
+    }
+  }
+
+  void inspect(Answer& answer) {
+    latest_ = answer.state;
+    if (sim_.planted(Plant::claim_never_claimed) && answer.state.value &&
+        answer.verdict != Verdict::promise) {
+      for (Holder& holder : answer.state.value.edit().holders) {
+        if (holder.ticket && !is_own(holder)) {
+          holder.terms.lease = holder.terms.claim;
+        }
+      }
+    }
+  }
+
+  void on_reply(std::uint64_t id, Reply&& reply) {
+    auto at = pending_.find(id);
+    if (at == pending_.end()) {
+      return;
+    }
+    bool is_fast_vote = false;
+    bool shows_new_beat = false;
+    if (auto* answer = std::get_if<Answer>(&reply)) {
+      is_fast_vote = answer->verdict == Verdict::accepted && answer->state.accepted.fast != 0;
+      shows_new_beat = !latest_ || !(latest_->beats == answer->state.beats);
+      inspect(*answer);
+    }
+    if (sim_.planted(Plant::stale_reply_counted)) {
+      at = newest_like(at);
+    }
+    const Pending asked = std::move(at->second);
+    pending_.erase(at);
+    if (sim_.planted(Plant::ack_counted_twice) ||
+        (sim_.planted(Plant::fast_majority) && is_fast_vote)) {
+      answer_for_another(asked, reply);
+    }
+    Process& process = process_;  // The handler may destroy this link.
+    if (sim_.planted(Plant::observed_from_sending) && shows_new_beat &&
+        std::holds_alternative<Read>(asked.request)) {
+      process.false_reading = asked.sent_by_client;
+    }
+    asked.handler(std::move(reply));
+    process.false_reading.reset();
+  }
+
+  // Returns the latest proposal of the same kind that has no reply yet.
+  std::map<std::uint64_t, Pending>::iterator newest_like(
+      std::map<std::uint64_t, Pending>::iterator at) {
+    const Request& request = at->second.request;
+    if (std::holds_alternative<Prepare>(request) || std::holds_alternative<Accept>(request)) {
+      for (auto later = std::next(at); later != pending_.end(); ++later) {
+        at = later->second.request.index() == request.index() ? later : at;
+      }
+    }
+    return at;
+  }
+
+  void answer_for_another(const Pending& asked, const Reply& reply) {
+    for (Link* link : process_.planted_links) {
+      auto& other = static_cast<PlantedLink&>(*link);  // NOLINT(*-static-cast-downcast)
+      const auto same = std::ranges::find_if(other.pending_, [&](const auto& one) {
+        return one.second.sent == asked.sent && one.second.request.index() == asked.request.index();
+      });
+      if (&other != this && same != other.pending_.end()) {
+        process_.post(other.alive_.only(
+            [handler = std::move(same->second.handler), reply] { handler(Reply(reply)); }));
+        other.pending_.erase(same);
+        return;
+      }
+    }
+  }
+
+  Process& process_;
+  Simulation& sim_;
+  std::vector<std::string> listed_;
+  std::uint64_t last_id_ = 0;
+  std::map<std::uint64_t, Pending> pending_;
+  std::optional<State> latest_;
+  FencingToken beating_;
+  Ballot beating_at_;
+  Alive alive_;
+};
+
+}  // namespace
+
+std::unique_ptr<Link> make_planted_link(Process& process, const Config& config,
+                                        const LinkFactory& make_inner, Link::Handlers handlers) {
+  return std::make_unique<PlantedLink>(process, config, make_inner, std::move(handlers));
+}
+
+}  // namespace dexlock::sim

@@ -1,0 +1,190 @@
+#include "sim/users/lease_holder.hpp"
+
+#include <utility>
+
+#include "client/host/who_text.hpp"
+
+namespace dexlock::sim {
+
+void LeaseHolder::request(LeaseRequest asked) {
+  INVARIANT(process_ && !lease_ && !is_requesting_);
+  ++requests_;
+  is_requesting_ = true;
+  withdrawal_ = {};
+  note("asks");
+  note_request();
+  sim_.checkers.lock(asked.names.front()).idle.on_asks(number_, sim_.now());
+
+  const LeaseSource source = process_->lease_source();
+  LeaseOptions& options = asked.options;
+  options.name = asked.names.front();
+  options.timeout = terms_.lease;
+  options.stop_timeout = terms_.stop;
+  options.sharing = sharing_;
+  options.fifo = !sim_.scenario.sticky_promises && sim_.scenario.queues &&
+                 !sim_.planted(Plant::release_asks_nobody);
+  options.command = std::to_string(sim_.next_number());
+  options.on_lost = while_current([this](const std::string& why) {
+    note("has lost the lock: " + why);
+    sim_.counts.add(Seen::losses);
+    on_lost(why);
+  });
+  who_ = with_command(source.context->who, options.command);
+  if (sim_.planted(Plant::lease_from_reply) &&
+      std::exchange(hooked_process_, process_->number()) != process_->number()) {
+    process_->after_each_task.emplace_back([this] { track_lease(); });
+  }
+
+  auto done = [this, &process = *process_](Result<LeasePointer> outcome) {
+    if (process.alive()) {
+      on_outcome(std::move(outcome));
+      rearm();
+    } else if (outcome) {
+      (*outcome)->abandon();
+    }
+  };
+  if (asked.shape == Shape::one) {
+    source.start_acquire(std::move(options), std::move(asked.job), withdrawal_.get_token(), done);
+  } else if (asked.shape == Shape::all) {
+    source.start_acquire_all(std::move(options), asked.names, withdrawal_.get_token(), done);
+  } else {
+    source.start_acquire_any(std::move(options), asked.names, withdrawal_.get_token(), done);
+  }
+}
+
+void LeaseHolder::on_outcome(Result<LeasePointer> outcome) {
+  is_requesting_ = false;
+  if (!outcome) {
+    check_error(outcome.error());
+    sim_.checkers.lock(names_.front()).idle.on_gives_up(number_, sim_.now());
+    withdrawal_.stop_requested() ? on_released() : on_refused(outcome.error());
+    return;
+  }
+  lease_ = std::move(*outcome);
+  clients_.clear();
+  known_start_ = Nanoseconds::min();
+  for (const auto& [name, token] : lease_->tokens()) {
+    LockCheckers& lock = sim_.checkers.lock(name);
+    lock.idle.on_has(number_, sim_.now());
+    if (const auto client = lock.on_granted(who_, FencingToken{token})) {
+      clients_.emplace_back(name, *client);
+    }
+    if (lease_->holds()) {  // Otherwise the process was paused before it could report the grant.
+      check_grant(name, token);
+    }
+  }
+  track_lease();
+  work_.limit = work_limit();
+  check_holds();
+  withdrawal_.stop_requested() ? release() : on_granted();
+}
+
+void LeaseHolder::release(bool job_done) {
+  if (is_requesting_) {
+    note("gives up");
+    withdrawal_.request_stop();
+    return;
+  }
+  if (!lease_) {
+    on_released();
+    return;
+  }
+  if (std::exchange(is_releasing_, true)) {
+    return;
+  }
+  note(job_done ? "releases, and its job is done" : "releases");
+  for (const auto& [name, client] : clients_) {
+    sim_.checkers.lock(name).idle.on_gives_up(number_, sim_.now());
+    sim_.checkers.lock(name).on_releasing(client);
+  }
+  if (job_done) {
+    lease_->note_job_done();
+  }
+  lease_->start_release(2 * terms_.lease, while_current([this, job_done](const Result<void>& done) {
+                          on_release_outcome(done, job_done);
+                        }));
+}
+
+void LeaseHolder::on_release_outcome(const Result<void>& outcome, bool job_done) {
+  if (outcome) {
+    note("has released");
+    sim_.counts.add(Seen::releases);
+    for (const auto& [name, client] : clients_) {
+      sim_.checkers.lock(name).on_released(client);
+    }
+  } else if (outcome.error().code == Errc::lease_lost && !job_done &&
+             sim_.scenario.clocks != ClockFaults::unbounded && !sim_.scenario.expects_refusals) {
+    sim_.findings.add(sim_.now(), "releases",
+                      name_ + " got a false alarm: " + outcome.error().text);
+  } else {
+    check_error(outcome.error());
+  }
+  drop_lease();
+  on_released();
+}
+
+void LeaseHolder::store_value() {
+  const std::string text = "v" + std::to_string(sim_.next_number());
+  lease_->start_set_value(text, terms_.lease, while_current([this, text](const Result<void>& done) {
+                            if (!done || !lease_ || !lease_->holds() ||
+                                sim_.scenario.clocks == ClockFaults::unbounded) {
+                              return;
+                            }
+                            sim_.counts.add(Seen::values_stored);
+                            if (sim_.checkers.lock(clients_.front().first).newest().data != text) {
+                              sim_.findings.add(sim_.now(), "values",
+                                                name_ + " was told that " + text + " is stored");
+                            }
+                          }));
+}
+
+// This runs on the event loop, where the destructor of a lease does not block.
+void LeaseHolder::drop_lease() {
+  ++requests_;
+  is_releasing_ = false;
+  if (lease_) {
+    lease_->abandon();
+    lease_.reset();
+  }
+}
+
+void LeaseHolder::on_killed() {
+  withdrawal_.request_stop();
+  is_requesting_ = false;
+  drop_lease();
+  on_process_lost();
+}
+
+void LeaseHolder::track_lease() {
+  if (!lease_) {
+    return;
+  }
+  const Instant present = host_.now();
+  const Nanoseconds elapsed = lease_->elapsed();
+  const Instant start{present.boot - elapsed, present.raw - elapsed};
+  if (!sim_.planted(Plant::lease_from_reply)) {
+    work_.start = start;
+  } else if (start.boot > known_start_ + std::chrono::milliseconds(1)) {
+    known_start_ = start.boot;
+    work_.start = present;
+  }
+}
+
+User::Tokens LeaseHolder::believed() const {
+  return lease_ && process_ && process_->alive() && lease_->holds() ? lease_->tokens() : Tokens();
+}
+
+Nanoseconds LeaseHolder::true_moment(Nanoseconds since_start) const {
+  return host_.clock().when_holder_counts(work_.start, since_start, sim_.now());
+}
+
+bool LeaseHolder::must_stop() const {
+  return elapsed_for_holder(work_.start, host_.now()) >= ladder().signal_at;
+}
+
+Nanoseconds LeaseHolder::stop_end() const {
+  const Nanoseconds last = true_moment(work_.limit);
+  return sim_.scenario.work_to_the_limit ? last : between(sim_.random, sim_.now(), last);
+}
+
+}  // namespace dexlock::sim

@@ -1,0 +1,85 @@
+// A user that holds leases from the shipped library, and stops its work as `dex-lock run` does. A
+// subclass decides what the work is, and when to request and release the lock.
+//
+// Threads: none.
+#pragma once
+
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "lease/timing.hpp"
+#include "sim/users/user.hpp"
+
+namespace dexlock::sim {
+
+class LeaseHolder : public User {
+ public:
+  using User::User;
+
+ protected:
+  enum class Shape { one, all, any };
+  struct LeaseRequest {
+    Shape shape = Shape::one;
+    std::vector<std::string> names;
+    LeaseOptions options{};  // request() adds the name, the terms and the mode.
+    JobOptions job{};
+  };
+
+  // The lease is in `lease_`. It may have too little time left to be of use.
+  virtual void on_granted() = 0;
+  virtual void on_refused(const Error& error) = 0;
+  virtual void on_lost(const std::string& why) = 0;
+  // The release, or the withdrawal of the request, is over. It may not have been confirmed.
+  virtual void on_released() = 0;
+  virtual void on_process_lost() = 0;
+  [[nodiscard]] virtual Nanoseconds work_limit() const = 0;
+
+  // Requires a process, and that nothing is held or requested.
+  void request(LeaseRequest asked);
+  // Releases the lease or withdraws the request.
+  void release(bool job_done = false);
+  void store_value();
+
+  // Returns `function`, which does nothing once the process or the present request has ended.
+  template <class Function>
+  [[nodiscard]] auto while_current(Function function) {
+    return [this, function, &process = *process_, request = requests_](auto&&... arguments) {
+      if (process.alive() && request == requests_) {
+        function(std::forward<decltype(arguments)>(arguments)...);
+        rearm();
+      }
+    };
+  }
+
+  [[nodiscard]] StopLadder ladder() const { return stop_ladder(terms_); }
+  // Returns the true time at which the lease will be this old, unless it is renewed.
+  [[nodiscard]] Nanoseconds true_moment(Nanoseconds since_start) const;
+  // Returns true once the lease is so old that the work has to be asked to stop.
+  [[nodiscard]] bool must_stop() const;
+  // Draws the time at which work that is asked to stop now will have ended.
+  [[nodiscard]] Nanoseconds stop_end() const;
+
+  void track_lease() override;
+
+  LeasePointer lease_;
+
+ private:
+  Tokens believed() const override;
+  void on_killed() final;
+  void on_outcome(Result<LeasePointer> outcome);
+  void on_release_outcome(const Result<void>& outcome, bool job_done);
+  void drop_lease();
+
+  std::uint64_t requests_ = 0;
+  std::string who_;
+  std::stop_source withdrawal_;
+  bool is_requesting_ = false;
+  bool is_releasing_ = false;
+  std::vector<std::pair<std::string, ClientId>> clients_;
+  Nanoseconds known_start_{};
+  std::uint64_t hooked_process_ = 0;
+};
+
+}  // namespace dexlock::sim

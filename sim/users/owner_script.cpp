@@ -1,0 +1,188 @@
+#include "sim/users/owner_script.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "store/files/shell_acceptor.hpp"
+
+namespace dexlock::sim {
+
+OwnerScript::OwnerScript(Host& host, const std::string& name) : User(host) {
+  use_locks({name});
+  options_.name = name;
+  options_.timeout = terms_.lease;
+  options_.stop_timeout = terms_.stop;
+  options_.sharing = sharing_;
+  options_.step = std::chrono::floor<std::chrono::milliseconds>(
+      between(sim_.random, terms_.lease / 12, terms_.lease / 3));
+  options_.delay = chance(100'000) ? options_.step / 2 : std::chrono::milliseconds(0);
+  began_ = host_.now().boot;
+  next_call_ = within(sim_.scenario.think_max);
+}
+
+std::string OwnerScript::state_text() const {
+  constexpr std::array kCommands{"get-lock", "release-lock", "handover", "init-lock"};
+  return std::string(process_ ? "in " : "about to call ") +
+         kCommands[static_cast<std::size_t>(command_)];
+}
+
+std::optional<Nanoseconds> OwnerScript::own_timer() const {
+  return satisfied_ || process_ ? std::nullopt : std::optional(next_call_);
+}
+
+User::Tokens OwnerScript::believed() const {
+  const bool holds = loaded_ && loaded_->token.value != 0 &&
+                     Belief(loaded_->start, loaded_->lease).holds(host_.now());
+  return holds ? Tokens{{options_.name, loaded_->token.value}} : Tokens();
+}
+
+void OwnerScript::on_own_timer() {
+  if (command_ == Command::get && work_.on && sim_.now() >= hold_until_) {
+    command_ = sim_.fault(200'000) && !has_judged_queue(sim_.scenario) ? Command::handover
+               : sim_.fault(50'000)                                    ? Command::init
+                                                                       : Command::release;
+  }
+  if (command_ != Command::get) {
+    end_work();
+  }
+  sim_.counts.add(Seen::calls);
+  adopt(host_.spawn());
+  note(state_text());
+  process_->run([this, &process = *process_] { run_command(process); });
+}
+
+void OwnerScript::damage_files(const OwnerState& state) {
+  if (sim_.fault(sim_.scenario.lose_file)) {
+    host_.files.lose(chance(700'000) ? "owners" : "seen");
+  }
+  if (sim_.fault(sim_.scenario.tear_file)) {
+    auto whole = state.load();
+    host_.files.tear(chance(700'000) ? "owners" : "seen");
+    if (whole && !state.load() && sim_.planted(Plant::torn_file_believed)) {
+      whole->start = host_.now();
+      static_cast<void>(state.save(*whole));
+    }
+  }
+}
+
+void OwnerScript::run_command(Process& process) {
+  const ClientContext& context = host_.context();
+  OwnedLock lock{.name = options_.name,
+                 .owner = {.key = name_, .shown = name_, .command = {}, .began = began_},
+                 .who = {},
+                 .state = OwnerState(context.paths.state(), key_file_name(options_.name), name_)};
+  damage_files(lock.state);
+  const std::optional<Saved> saved = lock.state.load();
+  // The checkers recognize the owner by this text, even if its client ID is never saved.
+  lock.who = name_ + ' ' + (saved ? std::string(saved->client.text) : process.name());
+  if (command_ == Command::get) {
+    // The saved lease counts as held, because get-lock reports it if no server answers.
+    loaded_ = saved;
+    if (believed().empty()) {
+      note_request();
+    }
+    check_holds();
+    loaded_.reset();
+  } else if (saved) {
+    sim_.checkers.lock(lock.name).on_releasing(saved->client);
+  }
+
+  Remarks remarks;
+  DrivenEngine engine(process, context, Process::call_options());
+  if (command_ == Command::get) {
+    const auto outcome = engine.run<GetOutcome>([&](Engine& on, auto done) {
+      return start_get_lock(on, lock, options_, remarks, std::move(done));
+    });
+    if (process.alive()) {
+      on_got(outcome, lock);
+    }
+  } else if (command_ == Command::handover) {
+    const auto outcome = engine.run<ChangeOutcome>([&](Engine& on, auto done) {
+      return start_handover(on, lock, std::nullopt, std::move(done));
+    });
+    if (process.alive()) {
+      sim_.counts.add(Seen::handovers, outcome && outcome->done ? 1 : 0);
+      command_ = Command::release;
+      end_call(kAtOnce);
+    }
+  } else {
+    const auto start = command_ == Command::init ? start_init_lock : start_release_lock;
+    const auto outcome = engine.run<void>(
+        [&](Engine& on, auto done) { return start(on, lock, remarks, std::move(done)); });
+    if (process.alive() && outcome) {
+      on_released(lock);
+    } else if (process.alive()) {
+      check_error(outcome.error());
+      end_call(options_.step);
+    }
+  }
+}
+
+void OwnerScript::on_got(const Result<GetOutcome>& outcome, const OwnedLock& lock) {
+  if (!outcome || !outcome->held) {
+    outcome ? note("does not hold the lock: " + outcome->reason) : check_error(outcome.error());
+    sim_.counts.add(Seen::losses, work_.on ? 1 : 0);
+    end_work();
+    give_up_sometimes();
+    end_call(options_.step);
+    return;
+  }
+  if (std::exchange(token_, outcome->token) != outcome->token) {
+    sim_.checkers.lock(lock.name).on_granted(lock.saved.client, FencingToken{token_});
+    check_grant(lock.name, token_);
+    hold_until_ = within(sim_.healed ? options_.step : sim_.scenario.hold_max);
+  }
+  served_ = served_ || sim_.healed;
+  work_.start = host_.now();
+  work_.limit = outcome->left;
+  begin_work({{lock.name, token_}});
+  end_call(std::clamp<Nanoseconds>(hold_until_ - sim_.now(), kAtOnce, options_.step));
+}
+
+void OwnerScript::on_released(const OwnedLock& lock) {
+  note("has released");
+  LockCheckers& checkers = sim_.checkers.lock(lock.name);
+  if (command_ == Command::release) {
+    sim_.counts.add(Seen::releases);
+    checkers.on_released(lock.saved.client);
+    for (const Holder& holder : checkers.newest().holders) {
+      if (holder.who == lock.who) {
+        checkers.on_released(holder.client);
+      }
+    }
+  }
+  command_ = Command::get;
+  satisfied_ = served_;
+  end_call(sim_.healed ? options_.step : within(sim_.scenario.think_max) - sim_.now());
+}
+
+// A script that has had enough calls release-lock without knowing whether it holds anything.
+void OwnerScript::give_up_sometimes() {
+  if (command_ == Command::get && sim_.fault(100'000)) {
+    command_ = Command::release;
+  }
+}
+
+void OwnerScript::end_call(Nanoseconds pause) {
+  exit_process();
+  next_call_ = sim_.now() + pause;
+  rearm();
+}
+
+void OwnerScript::on_killed() {
+  give_up_sometimes();
+  next_call_ = sim_.now() + options_.step;
+}
+
+void OwnerScript::on_rebooted() {
+  command_ = Command::get;
+  began_ = host_.now().boot;
+  next_call_ = sim_.now() + options_.step;
+}
+
+void OwnerScript::on_healed() {
+  hold_until_ = std::min(hold_until_, sim_.now());
+  next_call_ = std::min<Nanoseconds>(next_call_, sim_.now() + options_.step);
+}
+
+}  // namespace dexlock::sim
