@@ -264,6 +264,23 @@ denied_more_than() {
   exports a "reload_failed 0"
 }
 
+@test "a connected program can read a lock as soon as it is given permission" {
+  make_certificates
+  echo "web1 web/" >permissions
+  start_tls --permissions permissions
+  mkfifo requests
+  beside agent sh -c 'exec dex-lock agent <requests'
+  exec {to}<>requests
+  echo '{"id":1,"do":"read_value","name":"db/job","limit_ms":1000}' >&"$to"
+  eventually grep -q '"id":1,"error":"not_permitted"' agent.out
+  echo "web1 web/ db/" >permissions
+  kill -HUP "${PID[a]}"
+  eventually logged 1 reloaded
+  echo '{"id":2,"do":"read_value","name":"db/job"}' >&"$to"
+  eventually grep -q '"id":2' agent.out
+  grep '"event":"value","id":2' agent.out
+}
+
 @test "the documented alert rules fire when they should, and only then" {
   rules=$TOP/examples/prometheus/alerts.yml
   # shellcheck disable=SC2016

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "client/api/shared_engine.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/link/keeper_pool.hpp"
 #include "client/ops/blocking_engine.hpp"
@@ -13,16 +12,18 @@
 
 namespace dexlock {
 
-struct CallEngine::Own {
+struct CallEngine::Resources {
   SystemRuntime runtime;
   std::optional<KeeperPool> pool;
 };
 
+Result<ClientContext> context_for_lock(const std::string& name) {
+  const auto parsed = LockName::parse(name);
+  return parsed ? ClientContext::load_for(name) : std::unexpected(parsed.error());
+}
+
 Result<CallEngine> CallEngine::open(const std::string& name, const Options& options) {
-  if (const auto parsed = LockName::parse(name); !parsed) {
-    return std::unexpected(parsed.error());
-  }
-  auto context = ClientContext::load_for(name);
+  auto context = context_for_lock(name);
   if (!context) {
     return std::unexpected(context.error());
   }
@@ -30,21 +31,17 @@ Result<CallEngine> CallEngine::open(const std::string& name, const Options& opti
 }
 
 CallEngine::CallEngine(ClientContext context, std::string name, const Options& options)
-    : name_(std::move(name)), remarks_(options.remarks) {
-  if (const auto shared = options.needs_own_thread ? nullptr : SharedEngine::find(context);
-      shared && !shared->in_callback()) {
-    handle_ = shared;
-    if (auto news = remarks_ != nullptr ? context.memory.members().news() : std::nullopt) {
-      remarks_->warnings.push_back(std::move(*news));
-    }
-    return;
-  }
-  own_ = std::make_shared<Own>();
-  EngineOptions own = blocking_call_options(options.forms_group, remarks_);
+    : name_(std::move(name)), remarks_(options.remarks), own_(std::make_shared<Resources>()) {
+  EngineOptions blocking = blocking_call_options(options.forms_group, remarks_);
   if (options.keeper) {
-    own.pool = &own_->pool.emplace(*options.keeper, context.paths.state_dir);
+    blocking.pool = &own_->pool.emplace(*options.keeper, context.paths.state_dir);
   }
-  handle_ = std::make_shared<DrivenEngine>(own_->runtime, std::move(context), std::move(own));
+  handle_ = std::make_unique<DrivenEngine>(own_->runtime, std::move(context), std::move(blocking));
+}
+
+Result<AmendOutcome> CallEngine::amend(const Amendment& amendment) {
+  return run<AmendOutcome>(
+      [&](Engine& on, auto done) { return start_amend(on, name_, amendment, std::move(done)); });
 }
 
 CallEngine::~CallEngine() {
@@ -52,15 +49,10 @@ CallEngine::~CallEngine() {
     return;
   }
   Cluster& cluster = engine().cluster();
-  const auto add_notes = [&] {
+  if (remarks_ != nullptr) {
     std::ranges::move(describe_servers(cluster, name_), std::back_inserter(remarks_->notes));
-  };
-  if (remarks_ != nullptr && own_) {
-    add_notes();
-  } else if (remarks_ != nullptr) {
-    handle_->call(add_notes);
   }
-  if (!own_ || !own_->pool) {
+  if (!own_->pool) {
     return;
   }
   if (remarks_ != nullptr && !own_->pool->note().empty()) {

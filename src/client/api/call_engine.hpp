@@ -1,7 +1,5 @@
-// Chooses the engine for one blocking call. The call uses this process's shared connections if there
-// are any. Otherwise it runs an engine of its own on the calling thread, and starts no event loop
-// in the background. So does a call from a library callback, which must not wait for the shared
-// loop.
+// The engine of one blocking call. It runs on the calling thread and starts no background loop, so
+// the call also works inside a library callback and after fork().
 //
 // Threads: one.
 #pragma once
@@ -16,17 +14,17 @@
 
 namespace dexlock {
 
+// Checks the name of a lock, and loads the configuration for it.
+[[nodiscard]] Result<ClientContext> context_for_lock(const std::string& name);
+
 class CallEngine {
  public:
   struct Options {
     bool forms_group = true;
-    // The call saves state or calls the caller back, both of which belong on the calling thread.
-    bool needs_own_thread = false;
     std::optional<KeeperUse> keeper = {};  // It lends its SSH connections to the call.
     Remarks* remarks = nullptr;            // It receives warnings, and notes about the servers.
   };
 
-  // Checks the name of the lock, and loads the configuration.
   [[nodiscard]] static Result<CallEngine> open(const std::string& name, const Options& options);
   CallEngine(ClientContext context, std::string name, const Options& options);
   CallEngine(CallEngine&&) noexcept = default;
@@ -40,19 +38,16 @@ class CallEngine {
     return handle_->run<T>(start);
   }
   // Runs the operation that changes the lock's record.
-  [[nodiscard]] Result<AmendOutcome> amend(const Amendment& amendment) {
-    return run<AmendOutcome>(
-        [&](Engine& on, auto done) { return start_amend(on, name_, amendment, std::move(done)); });
-  }
+  [[nodiscard]] Result<AmendOutcome> amend(const Amendment& amendment);
   [[nodiscard]] Engine& engine() { return handle_->engine(); }
 
  private:
-  struct Own;
+  struct Resources;
 
   std::string name_;
   Remarks* remarks_;
-  std::shared_ptr<Own> own_;
-  std::shared_ptr<EngineHandle> handle_;
+  std::shared_ptr<Resources> own_;
+  std::unique_ptr<DrivenEngine> handle_;
 };
 
 }  // namespace dexlock

@@ -1,6 +1,7 @@
 // The holder's side of a lease on one lock. Its counterpart on the event loop is LeaseLoop.
 #include <algorithm>
 #include <atomic>
+#include <map>
 #include <utility>
 
 #include "client/api/blocking_lease.hpp"
@@ -207,29 +208,34 @@ void LeaseSource::start_acquire(LeaseOptions options, JobOptions job, const std:
                         std::move(done));
 }
 
-AcquireOne LeaseSource::acquirer() const {
-  return [source = *this](LeaseOptions options, std::stop_token stop,
-                          Completion<LeasePointer> done) {
-    // The file task moves all its captures into the continuation. If it kept the engine alive, the
-    // file thread could end up destroying it.
-    source.engine->engine().with_files([own = source, options = std::move(options),
-                                        stop = std::move(stop), done = std::move(done)]() mutable {
-      Result<LeasePreparation> prepared;
-      if (const auto admitted = own.context->client.admit(options.name); admitted) {
-        prepared = prepare_lease(own.engine->engine(), *own.context, options);
-      } else {
-        prepared = std::unexpected(admitted.error());
-      }
-      return Runtime::Task([own = std::move(own), options = std::exchange(options, {}), stop,
-                            prepared = std::move(prepared), done = std::exchange(done, nullptr)] {
-        if (prepared) {
-          request_and_hand_over(std::make_unique<HeldLock>(own, *prepared, options, JobOptions()),
-                                stop, done);
-        } else {
-          done(std::unexpected(prepared.error()));
-        }
+AcquireOne LeaseSource::acquirer(const std::vector<std::string>& names) const {
+  const auto known = std::make_shared<std::map<std::string, Result<LeasePreparation>>>();
+  for (const std::string& name : names) {
+    if (const auto admitted = context->client.admit(name); admitted) {
+      known->emplace(name, prepare_lease(engine->engine(), *context, {.name = name}));
+    } else {
+      known->emplace(name, std::unexpected(admitted.error()));
+    }
+  }
+  return [source = *this, known](LeaseOptions options, const std::stop_token& stop,
+                                 Completion<LeasePointer> done) {
+    Engine& on = source.engine->engine();
+    auto prepared = known->at(options.name);
+    if (!prepared) {
+      on.runtime().post([done, error = prepared.error()] { done(std::unexpected(error)); });
+      return;
+    }
+    prepared->client = on.runtime().new_client_id();
+    if (options.work) {  // Until this mark exists, waiters rely on the lease alone.
+      on.with_files([state = source.context->client.paths.state(), client = prepared->client,
+                     work = *options.work] {
+        state.host().mark_holder(state.path(), client, work);
+        return Runtime::Task();
       });
-    });
+    }
+    request_and_hand_over(
+        std::make_unique<HeldLock>(source, std::move(*prepared), std::move(options), JobOptions()),
+        stop, std::move(done));
   };
 }
 

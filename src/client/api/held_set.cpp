@@ -96,18 +96,19 @@ LeasePointer lease_of_set(std::shared_ptr<EngineHandle> engine, LeaseSet set,
 
 void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::string> names,
                                     std::stop_token stop, Completion<LeasePointer> done) const {
-  const auto on_set = [handle = engine, first = options.name,
+  // The members keep the engine alive.
+  const auto on_set = [handle = std::weak_ptr(engine), first = options.name,
                        done = std::move(done)](Result<LeaseSet> set) {
     if (set) {
-      done(lease_of_set(handle, std::move(*set), first));
+      done(lease_of_set(handle.lock(), std::move(*set), first));
     } else {
       done(std::unexpected(set.error()));
     }
   };
   start_detached<LeaseSet>(
       engine,
-      [options = std::move(options), names = std::move(names), acquire_one = acquirer(),
-       stop = std::move(stop)](Engine& on, Completion<LeaseSet> finished) {
+      [options = std::move(options), names, acquire_one = acquirer(names), stop = std::move(stop)](
+          Engine& on, Completion<LeaseSet> finished) {
         return start_lease_set(on.runtime(), options, names, acquire_one, stop,
                                std::move(finished));
       },
@@ -123,8 +124,8 @@ void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::strin
   }
   start_detached<LeasePointer>(
       engine,
-      [options = std::move(options), names = std::move(names), acquire_one = acquirer(),
-       stop = std::move(stop)](Engine& on, Completion<LeasePointer> finished) {
+      [options = std::move(options), names, acquire_one = acquirer(names), stop = std::move(stop)](
+          Engine& on, Completion<LeasePointer> finished) {
         return start_lease_pool(on.runtime(), options, names, acquire_one, stop,
                                 std::move(finished));
       },

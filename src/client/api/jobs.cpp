@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <future>
 #include <optional>
 #include <utility>
 
 #include "client/api/call_engine.hpp"
+#include "client/api/shared_engine.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/check_line.hpp"
 #include "client/ops/closed_text.hpp"
@@ -43,13 +45,44 @@ Result<Record> changed(const Result<AmendOutcome>& outcome) {
   return std::get<Amended>(*outcome).record;
 }
 
-Result<Record> read_record(const std::string& name, milliseconds limit) {
-  auto call = CallEngine::open(name, {.forms_group = false});
-  if (!call) {
-    return std::unexpected(call.error());
+// The shared loop counts as stalled if it does not run a task within this time.
+constexpr milliseconds kStallLimit{250};
+
+// Returns nothing if the loop stalls. One of the program's callbacks may be waiting for a mutex that
+// the caller holds, so waiting any longer could deadlock.
+std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& shared,
+                                        const std::string& name, milliseconds limit) {
+  const auto promised = std::make_shared<std::promise<Result<Record>>>();
+  auto record = promised->get_future();
+  start_detached<Record>(
+      shared,
+      [name, limit](Engine& engine, Completion<Record> done) {
+        return start_read(engine, name, limit, std::move(done));
+      },
+      [promised](Result<Record> result) { promised->set_value(std::move(result)); });
+  while (record.wait_for(kStallLimit) != std::future_status::ready) {
+    if (!shared->responds_within(kStallLimit)) {
+      return std::nullopt;
+    }
   }
-  return call->run<Record>(
-      [&](Engine& engine, auto done) { return start_read(engine, name, limit, std::move(done)); });
+  return record.get();
+}
+
+// Uses the connections of the process if it has any.
+Result<Record> read_record(const std::string& name, milliseconds limit) {
+  auto context = context_for_lock(name);
+  if (!context) {
+    return std::unexpected(context.error());
+  }
+  if (const auto shared = SharedEngine::find(*context); shared && !shared->in_callback()) {
+    if (auto record = read_over(shared, name, limit)) {
+      return std::move(*record);
+    }
+  }
+  return CallEngine(std::move(*context), name, {.forms_group = false})
+      .run<Record>([&](Engine& engine, auto done) {
+        return start_read(engine, name, limit, std::move(done));
+      });
 }
 
 Result<void> change_record(const std::string& name, RecordChange change) {

@@ -16,12 +16,12 @@
 
 namespace dexlock {
 
-// The caller has validated all options and names.
+// The caller has validated all options and names. Every function reads host state on the calling
+// thread, so that no request waits behind a hung write on the file thread.
 struct LeaseSource {
   std::shared_ptr<EngineHandle> engine;
   std::shared_ptr<const LeaseContext> context;
 
-  // These two read host state on the calling thread.
   [[nodiscard]] Result<LeasePointer> acquire(LeaseOptions options, JobOptions job,
                                              const std::stop_token& stop) const;
   void start_acquire(LeaseOptions options, JobOptions job, const std::stop_token& stop,
@@ -33,8 +33,8 @@ struct LeaseSource {
   void start_acquire_any(LeaseOptions options, std::vector<std::string> names, std::stop_token stop,
                          Completion<LeasePointer> done) const;
 
-  // Returns a function that the event loop may call, because it reads host state in a file task.
-  [[nodiscard]] AcquireOne acquirer() const;
+  // Returns a function with which the event loop can request any of `names`, any number of times.
+  [[nodiscard]] AcquireOne acquirer(const std::vector<std::string>& names) const;
 };
 
 }  // namespace dexlock

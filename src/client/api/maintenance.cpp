@@ -61,8 +61,7 @@ Result<ChangeOutcome> hold_lock(const HoldOptions& options, Remarks& remarks) {
                 "the note must not start with \"moving here\" or \"moving away\", because these "
                 "phrases are reserved for dex-lock migrate");
   }
-  auto call = CallEngine::open(
-      options.name, {.needs_own_thread = options.on_wait != nullptr, .remarks = &remarks});
+  auto call = CallEngine::open(options.name, {.remarks = &remarks});
   if (!call) {
     return std::unexpected(call.error());
   }

@@ -47,9 +47,7 @@ Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
 
 CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& keeper,
                       Remarks& remarks) {
-  return {call.context,
-          call.lock.name,
-          {.needs_own_thread = true, .keeper = keeper, .remarks = &remarks}};
+  return {call.context, call.lock.name, {.keeper = keeper, .remarks = &remarks}};
 }
 
 }  // namespace

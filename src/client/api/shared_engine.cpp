@@ -116,6 +116,13 @@ SharedEngine::~SharedEngine() {
 
 Engine& SharedEngine::engine() { return core_->engine; }
 
+bool SharedEngine::responds_within(std::chrono::milliseconds limit) {
+  const auto ran = std::make_shared<std::promise<void>>();
+  const auto response = ran->get_future();
+  core_->runtime.post([ran] { ran->set_value(); });
+  return response.wait_for(limit) == std::future_status::ready;
+}
+
 void SharedEngine::wait(const std::function<void(Runtime::Task done)>& start) {
   const auto done = std::make_shared<std::promise<void>>();
   const auto finished = done->get_future();

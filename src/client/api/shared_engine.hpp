@@ -28,6 +28,8 @@ class SharedEngine final : public EngineHandle {
 
   Engine& engine() override;
   void wait(const std::function<void(Runtime::Task done)>& start) override;
+  // Returns true if the event loop runs a task within `limit`.
+  [[nodiscard]] bool responds_within(std::chrono::milliseconds limit);
 
  private:
   struct Core;

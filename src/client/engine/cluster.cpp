@@ -162,7 +162,6 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
     view.fault = fault->second.text;
     if (fault->second.kind == FaultKind::denied) {
       view.down = Error{Errc::not_permitted, view.fault};
-      view.failed_at = runtime_.steady_now();
     }
   }
   return view;

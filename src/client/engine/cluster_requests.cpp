@@ -234,8 +234,13 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
       server.faults.erase(server.faults.begin());
     }
     server.faults[name] = *fault;
-  } else if (!pending.reads) {
-    server.faults.erase(name);
+    if (fault->kind == FaultKind::denied) {
+      server.failed_at = runtime_.steady_now();
+    }
+  } else if (const auto known = server.faults.find(name);
+             known != server.faults.end() &&
+             (!pending.reads || known->second.kind == FaultKind::denied)) {
+    server.faults.erase(known);
   }
   tell(index, pending.attempt, reply);
 }

@@ -4,8 +4,8 @@
 //
 // Invariants:  the host has saved the group before any user hears that it is known;
 //              a user is not called after leave().
-// Threads:     the event loop's, except where noted. The constructor reads host state, so it runs on
-//              the thread that creates the engine.
+// Threads:     the event loop's, except where noted. The constructor reads host state, so it runs
+//              on the thread that creates the engine.
 #pragma once
 
 #include <atomic>

@@ -77,10 +77,14 @@ void start_detached(std::shared_ptr<EngineHandle> handle, Start start, Completio
   posting->engine().runtime().post(
       [handle = std::move(handle), start = std::move(start), done = std::move(done)] {
         const auto operation = std::make_shared<OperationHandle>();
-        *operation = start(handle->engine(), [handle, operation, done](Result<T> outcome) {
-          operation->reset();
-          done(std::move(outcome));
-        });
+        // The reference goes before a caller is woken. Otherwise the event loop could drop the last
+        // one, and would still be shutting down when the caller exits.
+        *operation =
+            start(handle->engine(), [kept = handle, operation, done](Result<T> outcome) mutable {
+              operation->reset();
+              kept.reset();
+              done(std::move(outcome));
+            });
       });
 }
 

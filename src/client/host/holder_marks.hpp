@@ -2,7 +2,8 @@
 // the control group that all of its work is in. With that, waiters on the same host need not wait
 // until the lease of a killed holder runs out, as flock(2) users expect.
 //
-// Invariants:  a mark is there before its client can be granted anything;
+// Invariants:  a mark is written before its client asks for a single lock, and alongside the
+//              request for one of several;
 //              what is missing, unreadable, of another boot or hidden proves nothing.
 // Threads:     any.
 #pragma once

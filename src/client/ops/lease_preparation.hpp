@@ -1,5 +1,5 @@
 // What a lease needs from this host before it starts. The event loop must not access files, so a
-// lease is prepared on the caller's thread or in a file task.
+// lease is prepared on the caller's thread.
 //
 // Threads: any.
 #pragma once

@@ -1,5 +1,5 @@
-// Acquires several locks, either all of them or none. If one is lost while the client is waiting for
-// another, the client releases the rest and starts again.
+// Acquires several locks, either all of them or none. If one is lost while the client is waiting
+// for another, the client releases the rest and starts again.
 //
 // Threads: the event loop's. Any thread may request the stop.
 #pragma once

@@ -82,6 +82,20 @@ TEST_F(ConnectedCallsTest, ABlockingReadWorksInACallback) {
   EXPECT_TRUE(lease->set_value("the shared loop still runs", kPatience));
 }
 
+TEST_F(ConnectedCallsTest, AReadCompletesWhileACallbackWaitsForTheReader) {
+  const auto lease = hold_with_value();
+  std::latch in_callback(1), has_read(1), callback_ended(1);
+  Lease::async_acquire({.name = "other"}, kAtOnce, [&](const auto&) {
+    in_callback.count_down();
+    has_read.wait();
+    callback_ended.count_down();
+  });
+  in_callback.wait();
+  EXPECT_EQ(value_of_job(), "stored");
+  has_read.count_down();
+  callback_ended.wait();
+}
+
 TEST_F(ConnectedCallsTest, TheFirstReadAfterAnOutageOfAllServersSucceeds) {
   const auto lease = hold_with_value();
   lines.clear();

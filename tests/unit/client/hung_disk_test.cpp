@@ -80,6 +80,13 @@ TEST_F(HungDiskTest, WhoWaitsIsToldInTimeThatItIsNotToBeHad) {
   EXPECT_TRUE((*lease)->release(kPatience));
 }
 
+TEST_F(HungDiskTest, SeveralLocksAreAcquiredWhileAWriteHangs) {
+  const auto first = Lease::try_acquire({.name = "a"});
+  ASSERT_TRUE(is_stuck());
+  EXPECT_TRUE(Lease::acquire_all({.name = "b"}, {"c", "d"}));
+  EXPECT_TRUE(Lease::acquire_any({}, {"a", "e"}));
+}
+
 TEST_F(HungDiskTest, AProgramEndsAllTheSame) {
   ASSERT_TRUE(Lease::try_acquire({.name = "a"}));
   ASSERT_TRUE(is_stuck());
