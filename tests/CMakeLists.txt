@@ -80,6 +80,7 @@ endif()
 # Building the simulator with sanitizers or for another processor would take longer than everything else.
 if(NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   gtest_program(sim sim 300 sim)
+  gtest_program(engine sim/engine 120 sim)
 endif()
 gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)

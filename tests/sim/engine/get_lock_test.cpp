@@ -1,0 +1,221 @@
+// The timing rules of get-lock, release-lock and handover.
+#include "client/ops/owner_operations.hpp"
+#include "engine_fixture.hpp"
+
+namespace dexlock::sim::get_lock_test {
+namespace {
+
+using std::chrono::milliseconds;
+
+struct Script {
+  Host& host;
+  std::string owner = "me";
+  Nanoseconds began = host.now().boot;
+
+  [[nodiscard]] OwnedLock lock() const {
+    return {.name = "job",
+            .owner = {.key = owner, .shown = owner, .command = {}, .began = began},
+            .who = owner,
+            .state = OwnerState(host.context().paths.state(), "job", owner)};
+  }
+};
+
+OneShotOptions terms(milliseconds timeout, milliseconds stop_timeout = 0s, milliseconds step = 1s) {
+  OneShotOptions options;
+  options.name = "job";
+  options.timeout = timeout;
+  options.stop_timeout = stop_timeout;
+  options.step = step;
+  return options;
+}
+
+class GetLockRules : public EngineTest {
+ protected:
+  Result<GetOutcome> get(const Script& script, const OneShotOptions& options = terms(30s)) {
+    OwnedLock lock = script.lock();
+    return command<GetOutcome>(script.host, [&](Engine& engine, auto done) {
+      return start_get_lock(engine, lock, options, remarks, std::move(done));
+    });
+  }
+  bool holds(const Script& script, const OneShotOptions& options = terms(30s)) {
+    const auto outcome = get(script, options);
+    return outcome && outcome->held;
+  }
+  Result<void> release(const Script& script) {
+    OwnedLock lock = script.lock();
+    return command<void>(script.host, [&](Engine& engine, auto done) {
+      return start_release_lock(engine, lock, remarks, std::move(done));
+    });
+  }
+  Result<ChangeOutcome> hand_over(const Script& script) {
+    OwnedLock lock = script.lock();
+    return command<ChangeOutcome>(script.host, [&](Engine& engine, auto done) {
+      return start_handover(engine, lock, std::nullopt, std::move(done));
+    });
+  }
+  // Calls get-lock four times a second, and returns how long it took to get the lock.
+  Nanoseconds time_to_get(const Script& script, const OneShotOptions& options = terms(30s)) {
+    const Nanoseconds began = sim.now();
+    while (!holds(script, options) && sim.now() < began + 2min) {
+      advance(250ms);
+    }
+    return sim.now() - began;
+  }
+
+  Script me{add_host(servers)};
+  Script other{add_host(servers), "other"};
+  Remarks remarks;
+};
+
+TEST_F(GetLockRules, ASilentHolderKeepsTheLockForItsTimeoutAndStopTimeout) {
+  ASSERT_TRUE(holds(me, terms(5s, 3s)));
+  EXPECT_THAT(time_to_get(other), IsBetween(8s, 8500ms));
+  EXPECT_FALSE(holds(me));
+  EXPECT_TRUE(holds(other));
+}
+
+TEST_F(GetLockRules, AHolderThatRenewsKeepsTheLockFromAWaiterWithASmallerTimeout) {
+  for (int second = 0; second < 10; ++second) {
+    ASSERT_EQ(get(me, terms(3s)).value().token, 1U);
+    ASSERT_FALSE(holds(other, terms(100ms, 0s, 10s)));
+    advance(1s);
+  }
+  ASSERT_TRUE(holds(me, terms(3s)));
+  EXPECT_THAT(time_to_get(other, terms(100ms, 0s, 10s)), IsBetween(3s, 3500ms));
+}
+
+TEST_F(GetLockRules, ARenewalWithALargerTimeoutDoesNotMakeTheLeaseLonger) {
+  ASSERT_TRUE(holds(me, terms(5s)));
+  EXPECT_THAT(get(me, terms(60s, 30s)).value().left, IsBetween(4s, 5s));
+  EXPECT_THAT(time_to_get(other), IsBetween(5s, 5500ms));
+  EXPECT_FALSE(holds(me, terms(60s)));
+}
+
+TEST_F(GetLockRules, ARenewalWithASmallerTimeoutDoesNotMakeTheLeaseShorter) {
+  ASSERT_TRUE(holds(me, terms(10s)));
+  EXPECT_THAT(get(me, terms(200ms, 0s, 100ms)).value().left, IsBetween(9s, 10s));
+  EXPECT_THAT(time_to_get(other), IsBetween(10s, 10500ms));
+}
+
+TEST_F(GetLockRules, WhatAnotherHostHasObservedDoesNotCount) {
+  ASSERT_TRUE(holds(me, terms(5s)));
+  ASSERT_FALSE(holds(other));
+  advance(1h);
+  EXPECT_THAT(time_to_get(Script{add_host(servers)}), IsBetween(5s, 5500ms));
+}
+
+TEST_F(GetLockRules, ALapsedLeaseIsReportedWithoutAServerAndTheNextCallMayAcquireAgain) {
+  ASSERT_TRUE(holds(me));
+  advance(31s);
+  const GetOutcome lapsed = get(me).value();
+  EXPECT_FALSE(lapsed.held);
+  EXPECT_THAT(lapsed.reason, HasSubstr("lost: TIMEOUT (30 s) expired"));
+  EXPECT_EQ(command_took, 0s);
+  EXPECT_EQ(get(me).value().token, 2U);
+}
+
+TEST_F(GetLockRules, AProgramThatStartedAfterItsOwnersLeaseAcquiresImmediately) {
+  ASSERT_TRUE(holds(me));
+  advance(31s);
+  EXPECT_EQ(get(Script{me.host}).value().token, 2U);
+  EXPECT_TRUE(remarks.warnings.empty());
+}
+
+TEST_F(GetLockRules, AGrantThatArrivesWithTooLittleTimeLeftIsNotUsed) {
+  ASSERT_TRUE(holds(me, terms(4s)));
+  advance(1s);
+  // The renewal is confirmed in time, but the process is then paused for most of the lease.
+  OwnedLock lock = me.lock();
+  const OneShotOptions options = terms(4s);
+  const auto outcome = command<GetOutcome>(me.host, [&](Engine& engine, auto done) {
+    auto& process = static_cast<Process&>(engine.runtime());
+    process.after_each_task.emplace_back(
+        [&, before = lock.state.load()->start, slept = false]() mutable {
+          if (lock.state.load()->start.boot > before.boot && !std::exchange(slept, true)) {
+            process.pause();
+            sim.after(3s, [&process] { process.resume(); });
+          }
+        });
+    return start_get_lock(engine, lock, options, remarks, std::move(done));
+  });
+  EXPECT_FALSE(outcome.value().held);
+  EXPECT_THAT(outcome->reason, HasSubstr("too little of the lease is left"));
+  EXPECT_EQ(lock.state.load()->token.value, 0U);
+}
+
+TEST_F(GetLockRules, WithoutAMajorityALeaseCountsWhileTwoStepsAreLeft) {
+  ASSERT_TRUE(holds(me, terms(12s)));
+  servers[0]->stop();
+  servers[1]->stop();
+  advance(9s);
+  EXPECT_THAT(get(me, terms(12s)).value().left, IsBetween(2s, 3s));
+  advance(1100ms);
+  EXPECT_THAT(get(me, terms(12s)).error().text, HasSubstr("lost: the lease cannot be renewed"));
+  EXPECT_FALSE(holds(me, terms(12s, 0s, 1ms))) << "a later call must not take the loss back";
+}
+
+TEST_F(GetLockRules, ARenewalThatHangsLeavesTheCallerTimeToStop) {
+  ASSERT_TRUE(holds(me, terms(12s)));
+  hang(3);
+  EXPECT_THAT(get(me, terms(12s)).value().left, IsBetween(6900ms, 7s));
+  EXPECT_THAT(get(me, terms(12s)).value().left, IsBetween(2s, 2100ms));
+  advance(500ms);
+  EXPECT_EQ(get(me, terms(12s)).error().code, Errc::no_quorum);
+  EXPECT_THAT(command_took, IsBetween(700ms, 800ms));
+}
+
+TEST_F(GetLockRules, ADelayPostponesAnAcquireButNotARenewalOrARefusal) {
+  OneShotOptions options = terms(30s);
+  options.delay = 3s;
+  ASSERT_TRUE(holds(me, options));
+  EXPECT_THAT(command_took, IsBetween(3s, 3100ms));
+  ASSERT_TRUE(holds(me, options));
+  EXPECT_THAT(command_took, IsBetween(0s, 100ms));
+  EXPECT_FALSE(holds(other, options));
+  EXPECT_THAT(command_took, IsBetween(0s, 100ms));
+}
+
+TEST_F(GetLockRules, AClientThatComesDuringTheDelayGoesFirst) {
+  OneShotOptions options = terms(30s);
+  options.delay = 3s;
+  Process& rival = new_client();
+  sim.after(1s, [&] { request(rival, {.name = "job"}); });
+  EXPECT_THAT(get(me, options).value().reason, HasSubstr("held by " + rival.name()));
+}
+
+TEST_F(GetLockRules, NothingIsSentIfTheStateCannotBeSaved) {
+  ASSERT_TRUE(holds(me));
+  ASSERT_TRUE(release(me));
+  me.host.files.is_full = true;
+  EXPECT_FALSE(get(me));
+  advance(1s);
+  EXPECT_EQ(get(other).value().token, 2U);
+}
+
+TEST_F(GetLockRules, AnUnconfirmedReleaseFailsButEndsTheLease) {
+  ASSERT_TRUE(holds(me, terms(600s)));
+  hang(2);
+  EXPECT_EQ(release(me).error().code, Errc::no_quorum);
+  EXPECT_THAT(command_took, IsBetween(5s, 5100ms));
+  EXPECT_FALSE(holds(me, terms(600s)));
+  hang(1);
+  EXPECT_TRUE(release(me));
+  EXPECT_TRUE(holds(other));
+}
+
+TEST_F(GetLockRules, AHandoverWithoutAMajorityKeepsTheLock) {
+  ASSERT_TRUE(holds(me, terms(600s)));
+  LeaseRequest& waiter = request(new_client(), {.name = "job"});
+  advance(1s);
+  hang(2);
+  EXPECT_THAT(hand_over(me).error().text, HasSubstr("this owner still holds it"));
+  hang(0);
+  EXPECT_EQ(get(me, terms(600s)).value().token, 1U);
+  servers[2]->stop();
+  advance(5s);
+  EXPECT_TRUE(hand_over(me).value().done);
+  EXPECT_TRUE(await(waiter).lease);
+}
+
+}  // namespace
+}  // namespace dexlock::sim::get_lock_test
