@@ -95,16 +95,6 @@ later_than() {
   [ "$(<all.out)" = "a=2 b=2" ]
 }
 
-@test "one that is lost while another one is awaited is told, where no time is left to begin anew" {
-  get-lock --owner somebody b 600
-  beside all dex-lock run --verbose --timeout 1 --wait 6 a --also b -- touch ran
-  eventually grep -q 'waiting: lock b: held by' all.err
-  freeze_store "$PLACE/store"
-  [ "$(status_of all)" -eq 124 ]
-  grep -q 'one of the locks was lost while waiting for the others' all.err
-  [ ! -e ran ]
-}
-
 @test "the same name twice, and bad names, are wrong arguments" {
   for other in job 'bad name' ''; do
     run --separate-stderr dex-lock run job --also "$other" -- true

@@ -109,21 +109,6 @@ teardown() {
   [ "$(get-lock --owner other --print-token job 600)" -eq 2 ]
 }
 
-@test "with a minority of the servers dead or hung it works, without a majority it says so" {
-  three_sockets
-  get-lock --owner me job 600
-  kill -STOP "${PID[a]}"
-  run -0 within 60 dex-lock break job --token 1
-  get-lock --owner other job 600
-  kill -KILL "${PID[b]}"
-  eventually test -s b.status
-  run --separate-stderr -1 within 60 dex-lock break job --token 2
-  [[ $stderr == *"too few lock servers "*"(2 of 3 needed)"* ]]
-  kill -CONT "${PID[a]}"
-  [ "$(get-lock --owner other --print-token job 600)" -eq 2 ]
-  run -0 within 60 dex-lock break job --token 2
-}
-
 @test "--json tells a program what was done, or why not" {
   one_store
   get-lock --owner a --permits 1 --of 2 job

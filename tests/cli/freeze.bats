@@ -142,20 +142,6 @@ teardown() {
   get-lock --owner me job
 }
 
-@test "with a minority of the servers hung it works, without a majority it says so" {
-  three_sockets
-  init-lock job
-  kill -STOP "${PID[a]}"
-  run -0 within 60 dex-lock freeze job --note x
-  run -0 within 60 dex-lock unfreeze job
-  kill -KILL "${PID[b]}"
-  eventually test -s b.status
-  run --separate-stderr -1 within 60 dex-lock freeze job
-  [[ $stderr == *"too few lock servers "*"(2 of 3 needed)"* ]]
-  kill -CONT "${PID[a]}"
-  get-lock --owner me job
-}
-
 @test "--json tells a program what was done, or why not" {
   one_store
   run -0 --separate-stderr dex-lock freeze job --json

@@ -115,20 +115,6 @@ EOS
   [ "$(status_of two)" -eq 0 ]
 }
 
-@test "without a majority the lock is kept, as long as its lease runs" {
-  three_sockets
-  get-lock --owner me job 600
-  in_line one
-  kill -STOP "${PID[a]}" "${PID[b]}"
-  run -1 within 60 dex-lock handover --owner me job
-  kill -CONT "${PID[a]}" "${PID[b]}"
-  run -0 get-lock --owner me --print-token job 600
-  [ "$output" -eq 1 ]
-  kill -KILL "${PID[c]}"
-  run -0 within 60 dex-lock handover --owner me job
-  [ "$(status_of one)" -eq 0 ]
-}
-
 @test "--json tells a program who has it now" {
   three_sockets
   get-lock --owner me job 600

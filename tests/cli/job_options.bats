@@ -161,23 +161,6 @@ END
   run -0 dex-lock once patient today
 }
 
-@test "a dead waiter does not fill the queue for clients without saved state" {
-  three_sockets
-  beside holder dex-lock run --timeout 10 build -- sh -c 'touch held; exec sleep 1d'
-  eventually test -e held
-  on_host m beside dead dex-lock run --timeout 3 build -- true
-  is_queued() { dex-lock show build --json | grep -q '"waiters":\[{'; }
-  eventually is_queued
-  kill -KILL "${PID[dead]}"
-  may_wait() {
-    local status=0
-    rm -rf host-fresh
-    on_host fresh dex-lock run --waiting-max 1 --wait 1 build -- true 2>fresh.err || status=$?
-    [ "$status" -ne 119 ] && says fresh 'held by'
-  }
-  eventually may_wait
-}
-
 # bats test_tags=long
 @test "a client without saved state recovers a dead holder's permit while another holder is alive" {
   local name

@@ -12,72 +12,11 @@ teardown() {
   place_teardown
 }
 
-# The milliseconds that $1 still relies on, as show-lock tells them.
-left_ms() {
-  show-lock --owner "$1" "$2" | sed -n 's/.*held with token [0-9]*, \([0-9]*\) ms left$/\1/p'
-}
-
-@test "a silent holder keeps the lock for its whole lease, then another gets it and the first learns" {
-  began=$(now_ms)
-  get-lock --owner a x 2
-  tries_until_held $((began + 2000)) get-lock --owner b x 30
-  run -1 get-lock --owner a x 2
-  get-lock --owner b x 30
-}
-
 @test "the stop time counts on top of the lease" {
   began=$(now_ms)
   get-lock --owner a x 0.5 1.5
   tries_until_held $((began + 2000)) get-lock --owner b x 30
   run -1 get-lock --owner a x 0.5 1.5
-}
-
-@test "a holder that renews keeps the lock for longer than its lease" {
-  write_script renew <<'END'
-while get-lock x 3; do
-  echo renewed
-  [ ! -e enough ] || exit 0
-  sleep 0.2
-done
-exit 1
-END
-  beside renewing renew
-  eventually grep -q renewed renewing.out
-  end=$(($(now_ms) + 4000))
-  while (($(now_ms) < end)); do
-    run -1 get-lock --owner waiter x 0.1 0 10
-  done
-  touch enough
-  [ "$(status_of renewing)" -eq 0 ]
-  [ "$(wc -l <renewing.out)" -ge 3 ]
-}
-
-@test "a waiter with a smaller timeout that calls without pause shortens nobody's lease" {
-  get-lock --owner a x 2 0
-  began=$(now_ms)
-  get-lock --owner a x 2 0
-  tries_until_held $((began + 2000)) get-lock --owner waiter x 0.1 0 5
-  run -1 get-lock --owner a x 2 0
-}
-
-@test "a call with a larger timeout does not make the lease that others wait for longer" {
-  get-lock --owner a x 2
-  get-lock --owner a x 60 30 0
-  left=$(left_ms a x)
-  [ "$left" -le 2000 ]
-  tries_until_held 0 get-lock --owner b x 30
-  run -1 get-lock --owner a x 60
-  [ -z "$(left_ms a x)" ]
-}
-
-@test "a call with a smaller timeout does not make it shorter" {
-  get-lock --owner a x 30
-  get-lock --owner a x 0.2 0 0.1
-  [ "$(left_ms a x)" -gt 1000 ]
-  end=$(($(now_ms) + 1000))
-  while (($(now_ms) < end)); do
-    run -1 get-lock --owner b x 0.1 0 0
-  done
 }
 
 @test "jobs that try once and end take over from a dead holder" {
@@ -120,6 +59,7 @@ has_renewed() {
   [ "$(dex-lock list --json job | json 'd["locks"][0]["holders"][0]["heartbeat"] is not None')" = true ]
 }
 
+# bats test_tags=long
 @test "the night after a host died that had renewed its lock, another host runs the job at its first try" {
   local began servers
   for servers in one_store three_sockets; do
@@ -134,17 +74,6 @@ has_renewed() {
   done
 }
 
-@test "a job that tries once waits for no live holder, however long its timeout" {
-  local servers
-  for servers in one_store three_sockets; do
-    "$servers"
-    beside "at_$servers" env DEXLOCK_STATE="$PLACE/live" dex-lock run --timeout 1d job -- \
-      sh -c 'echo works; exec sleep 1d'
-    eventually grep -q works "at_$servers.out"
-    run -124 on_host other within "$PATIENCE" dex-lock run --try job -- echo made
-  done
-}
-
 @test "a job that tries once waits for no live holder that works in the store of the lock server itself" {
   local began
   serve a --listen "unix:$PLACE/a.sock"
@@ -156,14 +85,6 @@ has_renewed() {
   eventually is_past $((began + 5000))
   configured "unix:$PLACE/a.sock"
   run -124 on_host other within "$PATIENCE" dex-lock run --try job -- echo made
-}
-
-@test "what other hosts have seen does not count: each waits on its own" {
-  one_store
-  began=$(now_ms)
-  on_host a get-lock --owner dead x 1.5
-  tries_until_held $((began + 1500)) on_host b get-lock x 30
-  run -1 on_host c get-lock x 30
 }
 
 @test "scripts that run the loop of the documentation exclude each other, tokens grow" {

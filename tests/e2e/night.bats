@@ -29,6 +29,7 @@ with_native_stores() {
   is_taken_over
 }
 
+# bats test_tags=long
 @test "native stores over ssh: a dead holder is followed at the first try, a living one is left alone" {
   with_native_stores
   works 3

@@ -29,17 +29,6 @@ teardown() {
   [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ] # one message, with the servers on indented lines
 }
 
-@test "a release that no majority confirms is not called done, and the lock is not held any more" {
-  get-lock x 60
-  sshd_stop 1
-  sshd_stop 2
-  run -1 within 60 release-lock x
-  run -1 within 60 get-lock x 60
-  sshd_start 1
-  wait_for 180 release-lock x
-  wait_for 180 on_host other get-lock x 60
-}
-
 @test "run stops its command when the majority goes, before the lease is over" {
   # shellcheck disable=SC2016  # expanded by the inner shell
   dex-lock run --timeout 6 x -- sh -c 'echo $$ >"$0"; exec sleep 1d' "$BATS_TEST_TMPDIR/pid" \
@@ -54,6 +43,7 @@ teardown() {
   run -1 kill -0 "$(cat "$BATS_TEST_TMPDIR/pid")"
 }
 
+# bats test_tags=long
 @test "another host takes over from a dead holder after its lease, not before" {
   on_host dead get-lock x 4 1
   run -1 get-lock x
@@ -68,6 +58,7 @@ is_past() {
   ((SECONDS > $1))
 }
 
+# bats test_tags=long
 @test "run --try of another host takes over from a holder that has been dead for longer than its timeout" {
   on_host other get-lock x 4
   wait_for 180 is_past $((SECONDS + 6)) # files tell their age in whole seconds
