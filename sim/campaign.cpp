@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
 #include "sim/world/world.hpp"
 
@@ -19,6 +20,9 @@ bool has_world_for(Plant plant) {
 }
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (const auto feature = feature_of_seed(seed, limits)) {
+    return run_feature(*feature, seed, limits, tracing);
+  }
   if (is_forming_seed(seed, limits)) {
     FormingWorld world(draw_forming_mix(seed, limits), seed, limits.plant, tracing);
     return world.run();
@@ -31,6 +35,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (const auto feature = feature_of_seed(seed, limits)) {
+    return feature_text(*feature, seed, limits);
+  }
   return mix_text(is_forming_seed(seed, limits) ? draw_forming_mix(seed, limits)
                                                 : draw_mix(seed, limits));
 }

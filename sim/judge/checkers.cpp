@@ -152,7 +152,10 @@ const Record& LockCheckers::newest() const {
   const Record* found = &kNeverUsed;
   for (const RegisterCheckers* group : groups) {
     const Record& record = group->registers.newest();
-    found = record.count >= found->count ? &record : found;
+    // After a migration into a later epoch, the new group may count fewer grants than the old one.
+    if (record.gate.state != GateState::moved && record.count >= found->count) {
+      found = &record;
+    }
   }
   return *found;
 }

@@ -13,7 +13,8 @@ std::string JobJudge::draw(Random& random) {
 }
 
 void JobJudge::on_begun(const std::string& key, Nanoseconds now) {
-  const auto known = done_ | std::views::reverse | std::views::take(kDoneJobsMax);
+  constexpr std::size_t kKeysPromised = 256;  // The manual says that these are never dropped.
+  const auto known = done_ | std::views::reverse | std::views::take(kKeysPromised);
   if (std::ranges::find(known, key) != known.end()) {
     findings_.add(now, "jobs", key + " is done, and begun again");
   }

@@ -1,0 +1,72 @@
+#include "sim/world/migration_world.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "sim/server/server.hpp"
+#include "sim/users/lease_user.hpp"
+#include "sim/users/migrator.hpp"
+
+namespace dexlock::sim {
+
+void prepare_migration(Scenario& scenario, Random& random) {
+  scenario.servers = std::min<std::size_t>(scenario.servers, 3);
+  scenario.clients = std::min<std::size_t>(scenario.clients, 3);
+  scenario.locks = between(random, 1U, 2U);
+  scenario.jobs = scenario.modes == ModeKind::exclusive && happens(random, 500'000);
+  scenario.store_share = 500'000;
+  scenario.freezes = false;
+  scenario.expects_refusals = true;  // The old servers refuse names that they do not know.
+  scenario.exit_share = 1'000'000;   // Only a new process reads the new list of servers.
+  // Raising the epoch needs every server.
+  scenario.wipe_every = Nanoseconds(0);
+  scenario.tear_record = 0;
+}
+
+void MigrationWorld::add_servers() {
+  std::vector<Server*> new_servers;
+  for (std::vector<Server*>* group : {&members_, &new_servers}) {
+    while (group->size() < sim_.scenario.servers) {
+      group->push_back(&sim_.add_server(draw_server_kind()));
+    }
+  }
+  old_group_ = sim_.form_group(members_).id;
+  new_group_ = sim_.form_group(new_servers).id;
+  new_list_ = addresses_of(new_servers);
+}
+
+void MigrationWorld::add_users() {
+  MigrationPlan plan{.old_group = old_group_,
+                     .new_group = new_group_,
+                     .new_servers = new_list_,
+                     .switch_clients = [this](const std::string& name) { switch_clients(name); }};
+  while (plan.names.size() < sim_.scenario.locks) {
+    plan.names.push_back(kLockName + std::to_string(plan.names.size()));
+  }
+  while (users_.size() < sim_.scenario.clients) {
+    const std::string& name = plan.names[sim_.random.below(plan.names.size())];
+    Host& host = sim_.add_host(list_for_host());
+    host.keeps_state = !happens(sim_.random, sim_.scenario.container_share);
+    hosts_of_lock_[name].push_back(&host);
+    users_.push_back(std::make_unique<LeaseUser>(host, std::vector{name}));
+  }
+  users_.push_back(std::make_unique<Migrator>(sim_.add_host(list_for_host()), std::move(plan)));
+}
+
+// A new host uses the new servers at once, and the other hosts follow one by one. A process that is
+// already running keeps its old list.
+void MigrationWorld::switch_clients(const std::string& name) {
+  sim_.trace([&] { return "the clients of " + name + " begin to use the new servers"; });
+  users_.push_back(std::make_unique<LeaseUser>(sim_.add_host(new_list_), std::vector{name}));
+  users_.back()->start();
+  for (Host* host : hosts_of_lock_[name]) {
+    sim_.after(between(sim_.random, Nanoseconds(1), 2 * sim_.scenario.lease),
+               [this, host] { host->configure(new_list_); });
+  }
+}
+
+// The users may have to wait for the migration, which has to wait for the users before them.
+Nanoseconds MigrationWorld::progress_bound() const { return 3 * World::progress_bound(); }
+
+}  // namespace dexlock::sim
