@@ -180,8 +180,8 @@ The takeover time allows for the clocks of the holder and the waiter to run fast
   out << R"( parts per million. The last column shows the takeover time that is needed if the
 holder's clock can be off by 10%.
 
-The formulas are in `src/lease/timing.hpp`. The test `tests/unit/core/timing_test.cpp` generates this
-page from them, and fails if the page is out of date.
+The formulas are in `src/lease/timing.hpp`. The test `tests/unit/core/timing_test.cpp` generates
+this page from them, and fails if the page is out of date.
 )";
   return out.str();
 }
