@@ -177,6 +177,8 @@ add_test(NAME sim.run_etcd COMMAND dex-lock-sim run --servers etcd --seed 1 --se
 add_test(NAME sim.planted COMMAND dex-lock-sim planted)
 add_test(NAME sim.exhaust COMMAND dex-lock-sim exhaust --set ci)
 set_tests_properties(sim.run sim.run_etcd sim.planted sim.exhaust PROPERTIES LABELS sim TIMEOUT 1500)
+add_test(NAME sim.restored_faults_apply COMMAND ${PROJECT_SOURCE_DIR}/sim/restored-faults/run --check)
+set_tests_properties(sim.restored_faults_apply PROPERTIES LABELS sim TIMEOUT 60)
 # The four that take longest say that they are skipped, unless DEXLOCK_LONG is set.
 foreach(case register-retry ceiling-far ceiling-evict files)
   add_test(NAME sim.exhaust.${case}
