@@ -33,10 +33,9 @@ SessionOutput Session::hand_over(std::optional<ClientId> successor, Instant now)
   INVARIANT(std::holds_alternative<Nothing>(task_));
   INVARIANT(proposer_.idle());
   SessionOutput output;
-  if (lapse(output, now)) {
+  if (lapse(output, now) || !belief()) {  // Without a belief, Lost has already been reported.
     return output;
   }
-  INVARIANT(belief().has_value());
   task_ = HandingOver{std::move(successor), draw_op()};
   conflicts_ = 0;
   start_hand_over(output, now);

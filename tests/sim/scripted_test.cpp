@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "client/ops/owner_operations.hpp"
 #include "wire/sealed_text.hpp"
 
 namespace dexlock::sim {
@@ -73,6 +74,32 @@ TEST_F(Scripted, ALinkFailsWhenOneTransferExceedsItsQueue) {
     advance(1s);
     EXPECT_EQ(failure.has_value(), type == ServerType::ssh);
   }
+}
+
+TEST_F(Scripted, AHandoverReportsALeaseThatExpiredWhileItsRepliesWereWaiting) {
+  Process& process = start_process(start_group(3));
+  Host& host = process.host();
+  OwnedLock lock{.name = "a",
+                 .owner = {},
+                 .who = "owner",
+                 .state = OwnerState(host.context().paths.state(), "a", "owner")};
+  const OneShotOptions options;
+  Remarks remarks;
+  DrivenEngine engine(process, host.context(), Process::call_options());
+  const auto got = engine.run<GetOutcome>([&](Engine& on, auto done) {
+    return start_get_lock(on, lock, options, remarks, std::move(done));
+  });
+  ASSERT_TRUE(got && got->held);
+
+  // The host sleeps as soon as the handover has asked for the queue.
+  sim.after(50us, [&] { host.suspend(); });
+  sim.after(2 * options.timeout, [&] { host.resume(); });
+  const auto handed = engine.run<ChangeOutcome>([&](Engine& on, auto done) {
+    return start_handover(on, lock, std::nullopt, std::move(done));
+  });
+  ASSERT_TRUE(handed);
+  EXPECT_FALSE(handed->done);
+  EXPECT_TRUE(handed->reason.starts_with("lost: ")) << handed->reason;
 }
 
 TEST_F(Scripted, AnEngineRenewsManyLeasesInOneRequest) {
