@@ -41,7 +41,7 @@ class Schedule {
   // Requires that the event has not run yet.
   void cancel(Slot slot) { tasks_[slot] = nullptr; }
 
-  // Runs the next event. If none is due by `limit`, time advances to `limit` and this returns false.
+  // Runs the next event. If none is due by `limit`, advances to that time and returns false.
   bool run_next(Nanoseconds limit) {
     while (!events_.empty() && events_.top().at <= limit) {
       const Entry next = events_.top();

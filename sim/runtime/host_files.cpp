@@ -35,10 +35,11 @@ Result<void> HostFiles::replace(const Path& file, std::string_view text, Lifetim
   File written{std::string(text), lifetime == Lifetime::permanent, sim_.now()};
   if (sim_.planted(Plant::saved_after_sending) && writer != nullptr && writer->is_running() &&
       is_below(file.native(), "owners")) {
-    writer->post([this, &process = *writer, file, written] {
-      if (process.alive()) {
-        files_[file.native()] = written;
+    writer->after_each_task.emplace_back([this, file, late = std::optional(written)]() mutable {
+      if (late && may_write()) {
+        files_[file.native()] = *late;
       }
+      late.reset();
     });
     return {};
   }

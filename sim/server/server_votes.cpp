@@ -114,8 +114,8 @@ Step Server::apply_planted(StoredLock& lock, const Request& request) {
   if (unfenced) {
     durable.fence = zero_ballot(Epoch{1});
   }
-  const bool rash =
-      sim_.planted(Plant::fast_in_spite_of_promise) && std::holds_alternative<Fast>(asked);
+  const bool rash = sim_.planted(Plant::fast_in_spite_of_promise) &&
+                    std::holds_alternative<Fast>(asked) && durable.fence <= durable.accepted;
   if (rash) {
     durable.promised = durable.accepted;
   }

@@ -8,7 +8,6 @@ namespace dexlock::sim {
 
 void LeaseHolder::request(LeaseRequest asked) {
   INVARIANT(process_ && !lease_ && !is_requesting_);
-  ++requests_;
   is_requesting_ = true;
   withdrawal_ = {};
   note("asks");
@@ -55,6 +54,7 @@ void LeaseHolder::request(LeaseRequest asked) {
 void LeaseHolder::on_outcome(Result<LeasePointer> outcome) {
   is_requesting_ = false;
   if (!outcome) {
+    ++requests_;
     check_error(outcome.error());
     sim_.checkers.lock(names_.front()).idle.on_gives_up(number_, sim_.now());
     withdrawal_.stop_requested() ? on_released() : on_refused(outcome.error());
@@ -124,14 +124,15 @@ void LeaseHolder::on_release_outcome(const Result<void>& outcome, bool job_done)
 }
 
 void LeaseHolder::store_value() {
-  const std::string text = "v" + std::to_string(sim_.next_number());
+  // The values rise, also as texts.
+  const std::string text = std::to_string(1'000'000'000 + sim_.next_number());
   lease_->start_set_value(text, terms_.lease, while_current([this, text](const Result<void>& done) {
                             if (!done || !lease_ || !lease_->holds() ||
                                 sim_.scenario.clocks == ClockFaults::unbounded) {
                               return;
                             }
                             sim_.counts.add(Seen::values_stored);
-                            if (sim_.checkers.lock(clients_.front().first).newest().data != text) {
+                            if (sim_.checkers.lock(clients_.front().first).newest().data < text) {
                               sim_.findings.add(sim_.now(), "values",
                                                 name_ + " was told that " + text + " is stored");
                             }

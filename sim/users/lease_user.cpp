@@ -45,7 +45,7 @@ void LeaseUser::on_own_timer() {
   } else if (must_stop()) {
     begin_stopping();
   } else if (store_at_ && sim_.now() >= *store_at_) {
-    store_at_.reset();
+    store_at_ = within(terms_.lease / 2);
     store_value();
   }
 }

@@ -158,7 +158,7 @@ void OwnerScript::on_released(const OwnedLock& lock) {
 
 // A script that has had enough calls release-lock without knowing whether it holds anything.
 void OwnerScript::give_up_sometimes() {
-  if (command_ == Command::get && sim_.fault(100'000)) {
+  if (command_ == Command::get && sim_.fault(process_ ? 100'000 : 500'000)) {
     command_ = Command::release;
   }
 }

@@ -56,7 +56,7 @@ TEST_P(PlantedInForming, ErrorIsCaughtByTheJudgeOfItsRule) {
   ASSERT_TRUE(plant);
   PlantTrial trial;
   for (std::uint64_t seed = 1; seed <= 300 && !trial.caught; ++seed) {
-    try_plant(*plant, seed, trial);
+    try_plant(*plant, seed, trial, judge);
   }
   ASSERT_TRUE(trial.caught);
   EXPECT_EQ(trial.caught->judge, judge);
