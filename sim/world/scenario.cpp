@@ -74,6 +74,10 @@ void draw_extras(Scenario& scenario, Random& random) {
   scenario.reset_every = every(random, scenario.lease);
   scenario.wipe_every = happens(random, 100'000) ? 8 * scenario.lease : milliseconds(0);
   scenario.stall = chance(random, 5'000);
+  if (happens(random, 150'000)) {
+    scenario.far_delay =
+        between(random, Nanoseconds(0), std::min<Nanoseconds>(scenario.lease / 6, seconds(1)));
+  }
 }
 
 void draw_network(Scenario& scenario, Random& random) {
@@ -115,6 +119,7 @@ void draw_hosts(Scenario& scenario, Random& random) {
 
 void without_faults(Scenario& scenario) {
   scenario.stall = 0;
+  scenario.far_delay = Nanoseconds(0);
   scenario.hang_every = scenario.reset_every = scenario.wipe_every = Nanoseconds(0);
   scenario.slow_message = scenario.lose_request = scenario.lose_reply = scenario.repeat = 0;
   scenario.write_error = scenario.crash_in_write = scenario.kill_in_output = scenario.lose_file =
@@ -153,7 +158,7 @@ void need_queue(Scenario& scenario) {
   scenario.patience_max = seconds(100'000);
 }
 
-// Whoever is handed the lock and has gone keeps it from all others for a third of the lease.
+// Whoever is handed the lock and has gone keeps it from all others for a handover lease.
 void need_brief_holds(Scenario& scenario) {
   const std::size_t clients = std::clamp<std::size_t>(2 * scenario.clients, 4, 16);
   need_queue(scenario);
@@ -169,6 +174,9 @@ void need_brief_holds(Scenario& scenario) {
   scenario.clients = clients;
   scenario.lease = seconds(30);
   scenario.lease_times_max = 1;
+  // The idle limit is half of a handover lease, and has to cover many round trips.
+  scenario.delay_min /= 4;
+  scenario.delay_max /= 4;
   scenario.hold_max = scenario.work_to_the_limit ? Nanoseconds(1000) : 4 * scenario.delay_max;
   scenario.think_max = 4 * scenario.delay_max;
   scenario.faulty = seconds(10);
@@ -220,22 +228,58 @@ void need_late_heirs(Scenario& scenario) {
   scenario.think_max = Nanoseconds(scenario.lease) / 20;
 }
 
-// Locks won by evicting, whose fence stays on a server that the value did not reach: the first
-// heartbeats find it there, and little else arrives.
-void need_own_fences(Scenario& scenario) {
+// Two programs hold the lock for long, and work until the last permitted moment. The only faults
+// are cuts that last longer than a lease.
+void need_cut_off_holders(Scenario& scenario) {
   without_faults(scenario);
+  scenario.lease = seconds(1);
   scenario.stop = milliseconds(0);
-  scenario.once_share = 0;
-  scenario.store_share = 1'000'000;
-  scenario.queues = false;
   scenario.lease_times_max = 1;
+  scenario.clients = 2;
+  scenario.once_share = 0;
   scenario.work_to_the_limit = true;
-  scenario.lose_request = 350'000;
-  scenario.lose_reply = 100'000;
-  scenario.pause_every = Nanoseconds(scenario.lease);
-  scenario.pause_max = Nanoseconds(scenario.lease) * 2;
-  scenario.hold_max = Nanoseconds(scenario.lease) * 8;
-  scenario.think_max = Nanoseconds(scenario.lease) / 4;
+  scenario.delay_min = milliseconds(1);
+  scenario.delay_max = milliseconds(3);
+  scenario.patience_max = seconds(100'000);
+  scenario.hold_max = seconds(6);
+  scenario.think_max = milliseconds(100);
+  scenario.cut_every = milliseconds(700);
+  scenario.cut_max = seconds(3);
+  scenario.faulty = seconds(100);
+}
+
+void need_paused_scripts(Scenario& scenario) {
+  need_cut_off_holders(scenario);
+  scenario.cut_every = Nanoseconds(0);
+  scenario.once_share = 700'000;
+  scenario.pause_every = seconds(2);
+  scenario.pause_max = seconds(4);
+}
+
+void need_orphaned_work(Scenario& scenario) {
+  need_cut_off_holders(scenario);
+  scenario.kill_every = seconds(1);
+  scenario.orphaned_work = 1'000'000;
+}
+
+// A proposal waits for a slow server while another server crashes and comes back.
+void need_rivals_across_crashes(Scenario& scenario) {
+  without_faults(scenario);
+  scenario.clients = 3;
+  scenario.once_share = 0;
+  scenario.modes = ModeKind::shared_too;
+  scenario.queues = true;
+  scenario.sticky_promises = false;
+  scenario.delay_min = scenario.delay_max = milliseconds(1);
+  scenario.hold_max = scenario.think_max = milliseconds(400);
+  scenario.exit_share = 1'000'000;
+  scenario.lose_request = 250'000;
+  scenario.slow_message = 150'000;
+  scenario.slow_max = seconds(2);
+  scenario.faulty = seconds(100);
+  scenario.machine_crash_every = milliseconds(200);
+  scenario.down_max = milliseconds(5);
+  scenario.told_unreachable = 1'000'000;
 }
 
 void need_slow_messages(Scenario& scenario) {
@@ -243,20 +287,11 @@ void need_slow_messages(Scenario& scenario) {
   scenario.slow_max = Nanoseconds(scenario.lease) * 3;
 }
 
-// Heartbeats and evictions that are under way for as long as an observation takes.
+// Heartbeats wait behind a cut, and arrive while an eviction is under way.
 void need_late_heartbeats(Scenario& scenario) {
-  scenario.stop = milliseconds(0);
-  scenario.lease_times_max = 1;
-  scenario.once_share = 0;
-  scenario.slow_message = 350'000;
-  scenario.slow_max = Nanoseconds(scenario.lease) * 2;
-  scenario.pause_every = Nanoseconds(0);
-  scenario.cut_every = scenario.machine_crash_every = scenario.process_restart_every =
-      scenario.full_every = Nanoseconds(0);
-  scenario.lose_request = scenario.lose_reply = scenario.write_error = 0;
-  scenario.kill_every = Nanoseconds(scenario.lease);
-  scenario.hold_max = Nanoseconds(scenario.lease) * 8;
-  scenario.think_max = Nanoseconds(scenario.lease) / 4;
+  need_cut_off_holders(scenario);
+  scenario.ordered = true;
+  scenario.far_delay = milliseconds(150);
 }
 
 // Several who find the lock free at once, and messages that are lost in between.
@@ -293,7 +328,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
       break;
     case Plant::lost_promises_forgotten:
     case Plant::lost_promises_accepted_below:
-      need_server_crashes(scenario);
+      need_rivals_across_crashes(scenario);
       scenario.unsynced_promises = true;
       break;
     case Plant::evict_promise_unsynced:
@@ -303,9 +338,14 @@ void prepare_for(Plant plant, Scenario& scenario) {
       break;
     case Plant::fence_in_memory:
     case Plant::boot_kept:
-    case Plant::evict_any_boot:
       need_server_crashes(scenario);
       need_silent_holders(scenario);
+      break;
+    case Plant::evict_any_boot:
+      need_cut_off_holders(scenario);
+      scenario.machine_crash_every = milliseconds(300);
+      scenario.down_max = milliseconds(10);
+      scenario.told_unreachable = 1'000'000;
       break;
     case Plant::fence_missing:
     case Plant::fence_not_checked:
@@ -322,27 +362,40 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.write_error = 200'000;
       break;
     case Plant::stale_reply_counted:
+      without_faults(scenario);
+      scenario.clients = 5;
+      scenario.once_share = 0;
+      scenario.hold_max = scenario.think_max = scenario.delay_max;
+      scenario.slow_message = 400'000;
+      scenario.slow_max = 20 * scenario.delay_max;
+      break;
     case Plant::observed_from_sending:
     case Plant::belief_until_released:
-      need_slow_messages(scenario);
-      need_silent_holders(scenario);
+    case Plant::lease_from_reply:
+      need_orphaned_work(scenario);
+      scenario.far_delay = milliseconds(80);
+      scenario.think_max = seconds(3);
       break;
     case Plant::clock_stops_in_suspend:
       scenario.clocks = ClockFaults::suspend;
       scenario.suspend_every = Nanoseconds(scenario.lease);
       break;
     case Plant::saved_after_sending:
+      without_faults(scenario);
+      need_one_shot_calls(scenario);
+      scenario.hold_max = milliseconds(1);
+      break;
     case Plant::number_from_old_file:
       need_one_shot_calls(scenario);
       break;
     case Plant::torn_file_believed:
-      need_one_shot_calls(scenario);
+      need_paused_scripts(scenario);
       scenario.tear_file = 300'000;
       break;
     case Plant::file_of_earlier_boot:
     case Plant::sightings_of_earlier_boot:
-      need_one_shot_calls(scenario);
-      scenario.reboot_every = Nanoseconds(scenario.lease) / 2;
+      need_paused_scripts(scenario);
+      scenario.reboot_every = Nanoseconds(scenario.lease);
       break;
     case Plant::proposer_id_kept:
     case Plant::token_of_one_server:
@@ -356,15 +409,12 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::inherited_from_learning:
       need_late_heirs(scenario);
       break;
-    case Plant::lease_from_reply:
-      need_slow_messages(scenario);
-      need_silent_holders(scenario);
-      scenario.stop = milliseconds(0);
-      scenario.lease_times_max = 1;
-      scenario.work_to_the_limit = true;
-      break;
+
     case Plant::confirm_counts_as_renewal:
-      need_own_fences(scenario);
+      need_orphaned_work(scenario);
+      scenario.cut_every = Nanoseconds(0);
+      scenario.store_share = 1'000'000;
+      scenario.hold_max = seconds(2);
       break;
     case Plant::claim_never_claimed:
       scenario.lease = seconds(10);
@@ -403,6 +453,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::package_first_look_old:
     case Plant::package_seen_by_reports:
     case Plant::package_parts_forgotten:
+      scenario.kill_every = Nanoseconds(scenario.lease);
       scenario.package_share = 1'000'000;
       break;
     case Plant::done_job_forgotten:
@@ -503,6 +554,18 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   if (limits.unbounded_clocks) {
     scenario.clocks = ClockFaults::unbounded;
     scenario.suspend_every = Nanoseconds(scenario.lease) * 3;
+    if (coin(random)) {
+      need_silent_holders(scenario);
+      scenario.stop = milliseconds(0);
+      scenario.lease_times_max = 1;
+      scenario.kill_every = Nanoseconds(scenario.lease);
+      scenario.orphaned_work = scenario.work_through_pause = 1'000'000;
+      scenario.suspend_every = Nanoseconds(scenario.lease) / 2;
+      scenario.pause_max = 5 * scenario.lease;
+      scenario.once_share = 0;
+      scenario.events_max *= 2;
+      scenario.work_to_the_limit = true;
+    }
   }
   scenario.only_judge = limits.only_judge;
   if (limits.plant == Plant::none) {
@@ -595,12 +658,13 @@ std::string mix_text(const Scenario& scenario) {
          field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
          span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
          span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +
-         field("forming", scenario.forming ? 1 : 0) + field("shifted", scenario.shifted) +
-         span("delay_min", scenario.delay_min) + span("delay_max", scenario.delay_max) +
-         field("slow", scenario.slow_message) + span("slow_max", scenario.slow_max) +
-         field("lose_request", scenario.lose_request) + field("lose_reply", scenario.lose_reply) +
-         field("repeat", scenario.repeat) + field("told", scenario.told_unreachable) +
-         span("cut", scenario.cut_every) + span("machine_crash", scenario.machine_crash_every) +
+         span("far", scenario.far_delay) + field("forming", scenario.forming ? 1 : 0) +
+         field("shifted", scenario.shifted) + span("delay_min", scenario.delay_min) +
+         span("delay_max", scenario.delay_max) + field("slow", scenario.slow_message) +
+         span("slow_max", scenario.slow_max) + field("lose_request", scenario.lose_request) +
+         field("lose_reply", scenario.lose_reply) + field("repeat", scenario.repeat) +
+         field("told", scenario.told_unreachable) + span("cut", scenario.cut_every) +
+         span("machine_crash", scenario.machine_crash_every) +
          span("restart", scenario.process_restart_every) +
          field("write_error", scenario.write_error) +
          field("crash_in_write", scenario.crash_in_write) +

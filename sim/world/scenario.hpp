@@ -65,6 +65,7 @@ struct Scenario {
 
   Nanoseconds delay_min = std::chrono::microseconds(100);
   Nanoseconds delay_max = std::chrono::microseconds(500);
+  Nanoseconds far_delay{};  // Messages to and from the first host take this much longer.
   Nanoseconds login_max = std::chrono::milliseconds(50);  // An SSH login takes up to this long.
   bool ordered = false;  // No single message is lost, repeated or reordered, as over TCP.
   bool text = false;     // All messages travel as lines of the wire protocol, and so in order.

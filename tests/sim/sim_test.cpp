@@ -114,12 +114,10 @@ TEST_P(Planted, ErrorIsCaughtByTheJudgeOfItsRule) {
   ASSERT_TRUE(plant);
   PlantTrial trial;
   for (std::uint64_t seed = 1; seed <= 300 && !trial.caught; ++seed) {
-    try_plant(*plant, seed, trial);
+    try_plant(*plant, seed, trial, judge);
   }
   ASSERT_TRUE(trial.caught);
-  if (judge != nullptr) {  // else several have a rule that it breaks
-    EXPECT_EQ(trial.caught->judge, judge);
-  }
+  EXPECT_EQ(trial.caught->judge, judge);
 }
 
 INSTANTIATE_TEST_SUITE_P(
