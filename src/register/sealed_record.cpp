@@ -30,10 +30,12 @@ SealedRecord carried_over(const std::vector<SealedRecord>& sealed, std::size_t s
                     .tickets = merge_tickets(std::move(tickets))};
   next.tickets.resize(std::min(next.tickets.size(), kTicketsPerReplyMax));
   const State& newest = *std::ranges::max_element(states, {}, &State::accepted);
-  if (newest.value) {
+  // A lock whose only votes are fast ones that cannot be chosen has never been written. It stays
+  // absent, because servers refuse to load the empty record.
+  if (Record value = newest.value ? choose(states, servers) : Record{}; value != Record{}) {
     next.durable.accepted = newest.accepted;
     next.durable.fence = std::ranges::max_element(states, {}, &State::fence)->fence;
-    next.durable.value = choose(states, servers);
+    next.durable.value = std::move(value);
     next.durable.open = false;
     next.durable.copied = true;
   }

@@ -73,6 +73,13 @@ TEST(CarriedOver, AFastVoteThatCannotBeChosenDoesNot) {
   EXPECT_EQ(next.durable.value, free);
 }
 
+TEST(CarriedOver, ANewLockWhoseFastVoteCannotBeChosenStaysAbsent) {
+  Ballot first = zero_ballot(Epoch{1});
+  first.fast = 1;
+  const SealedRecord next = carried_over({sealed(first, held_by("a", 1)), absent()}, 3, kNext);
+  EXPECT_EQ(next.durable, absent_record(kNext));
+}
+
 TEST(CarriedOver, NoMoreTicketsThanAServerTells) {
   std::vector<SealedRecord> read{absent(), absent()};
   for (std::uint32_t i = 0; i < 2 * kTicketsPerReplyMax; ++i) {
