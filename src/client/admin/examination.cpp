@@ -5,7 +5,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,7 +19,6 @@
 #include "client/host/host_memory.hpp"
 #include "etcd/etcd_version.hpp"
 #include "lease/timing.hpp"
-#include "lock/quorum.hpp"
 
 namespace dexlock {
 namespace {
@@ -288,10 +286,7 @@ class ServersExamination {
   }
 
   void tell_locks() {
-    std::vector<bool> voted(queries_.size());
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      voted[server] = queries_.voter(server);
-    }
+    const std::vector<std::size_t> voters = queries_.voters();
     // A server that is behind on a lock catches up when that lock is next used.
     std::vector<std::size_t> behind(queries_.size());
     const auto scans = scan_locks(
@@ -303,10 +298,8 @@ class ServersExamination {
             behind[one.server] += std::ranges::any_of(shown, newer) ? 1U : 0U;
           }
         });
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (voted[server]) {
-        tell_locks_of(server, scans[server], behind[server]);
-      }
+    for (const std::size_t server : voters) {
+      tell_locks_of(server, scans[server], behind[server]);
     }
   }
 

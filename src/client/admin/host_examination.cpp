@@ -4,16 +4,14 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <array>
 #include <cstdlib>
-#include <cstring>
 #include <future>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include "client/admin/disk_room.hpp"
-#include "client/config/lock_scope.hpp"
+#include "client/config/config.hpp"
 #include "lease/timing.hpp"
 #include "system/quiet_thread.hpp"
 #include "system/small_file.hpp"
@@ -35,11 +33,19 @@ std::optional<Answer> within(milliseconds limit, std::function<Answer()> what) {
   return answer.get();
 }
 
-Diagnosis hanging(std::string check, std::string_view what) {
-  return {.grade = Grade::fail,
-          .check = std::move(check),
-          .text = fmt::format("timed out while accessing {}", what),
-          .remedy = "check the disk that it is stored on, and the kernel log"};
+// Reports a failed check and returns nothing if `access` fails or hangs. `what` names its object.
+template <class T>
+std::optional<T> checked(const std::string& check, std::string_view what, milliseconds limit,
+                         const TellDiagnosis& tell, std::function<Result<T>()> access) {
+  auto result = within(limit, std::move(access));
+  if (result && *result) {
+    return std::move(**result);
+  }
+  tell({.grade = Grade::fail,
+        .check = check,
+        .text = result ? result->error().text : fmt::format("timed out while accessing {}", what),
+        .remedy = result ? "" : "check the disk that it is stored on, and the kernel log"});
+  return std::nullopt;
 }
 
 struct Room {
@@ -99,16 +105,12 @@ std::string seconds(Nanoseconds time) {
 
 std::optional<Config> examine_configuration(milliseconds limit, const TellDiagnosis& tell) {
   const std::string check = "configuration";
-  auto loaded = within<Result<Config>>(limit, [] { return load_config(standard_config_places()); });
+  const auto loaded = checked<Config>(check, "the configuration", limit, tell,
+                                      [] { return load_config(standard_config_places()); });
   if (!loaded) {
-    tell(hanging(check, "the configuration"));
     return std::nullopt;
   }
-  if (!*loaded) {
-    tell({.grade = Grade::fail, .check = check, .text = loaded->error().text});
-    return std::nullopt;
-  }
-  const Config& config = **loaded;
+  const Config& config = *loaded;
   if (config.embedded_default) {
     tell({.check = check, .text = "none found; lock scope: " + lock_scope_text(config)});
   } else {
@@ -124,19 +126,14 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
 
 std::optional<LocalPaths> examine_state(milliseconds limit, const TellDiagnosis& tell) {
   const std::string check = "state";
-  const auto paths = within<Result<LocalPaths>>(limit, [] { return local_paths(); });
+  auto paths = checked<LocalPaths>(check, "this user's state directory", limit, tell, local_paths);
   if (!paths) {
-    tell(hanging(check, "this user's state directory"));
     return std::nullopt;
   }
-  if (!*paths) {
-    tell({.grade = Grade::fail, .check = check, .text = paths->error().text});
-    return std::nullopt;
-  }
-  const std::filesystem::path directory = (*paths)->state_dir;
-  const auto room = within<Room>(limit, [directory] { return try_to_write(directory); });
+  const std::filesystem::path directory = paths->state_dir;
+  const auto room = checked<Room>(check, directory.native(), limit, tell,
+                                  [directory] { return try_to_write(directory); });
   if (!room) {
-    tell(hanging(check, directory.native()));
     return std::nullopt;
   }
   if (room->trouble) {
@@ -147,15 +144,11 @@ std::optional<LocalPaths> examine_state(milliseconds limit, const TellDiagnosis&
   found.check = check;
   found.text = directory.native() + " is writable, " + found.text;
   tell(found);
-  return **paths;
+  return paths;
 }
 
 void examine_ssh(const Config& config, const TellDiagnosis& tell) {
-  bool needed = false;
-  for (const ServerEntry& entry : config.servers) {
-    needed = needed || entry.kind == ServerEntry::Kind::ssh;
-  }
-  if (!needed) {
+  if (!has_server(config, ServerEntry::Kind::ssh)) {
     return;
   }
   const char* given = std::getenv("DEXLOCK_SSH");

@@ -13,6 +13,7 @@
 #include "dexlock/inspection.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
+#include "lock/try.hpp"
 #include "store/files/shell_acceptor.hpp"
 
 namespace dexlock {
@@ -82,34 +83,27 @@ class ClusterInspector final : public Inspector {
   }
 
   Result<OneLockStatus> lock(const std::string& name) override {
-    if (const auto parsed = LockName::parse(name); !parsed) {
-      return std::unexpected(parsed.error());
-    }
+    TRY(LockName::parse(name));
     queries_.connect();
     return read_one(name);
   }
 
   Result<HistoryStatus> history(const std::string& name) override {
-    if (const auto parsed = LockName::parse(name); !parsed) {
-      return std::unexpected(parsed.error());
-    }
+    TRY(LockName::parse(name));
     queries_.connect();
     HistoryStatus sight;
     std::vector<std::vector<PastHold>> kept;
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (queries_.voter(server)) {
-        queries_.ask(server, ListHolds{queries_.place(server), name},
-                     [&, server](const Told& told) {
-                       if (const auto* past = std::get_if<PastHolds>(&told)) {
-                         kept.push_back(past->holds);
-                       } else if (const auto* fault = std::get_if<Fault>(&told)) {
-                         sight.troubles.push_back(fault->kind == FaultKind::refused
-                                                      ? queries_.server(server).shown +
-                                                            ": this server does not keep a history"
-                                                      : fault->text);
-                       }
-                     });
-      }
+    for (const std::size_t server : queries_.voters()) {
+      queries_.ask(server, ListHolds{queries_.place(server), name}, [&, server](const Told& told) {
+        if (const auto* past = std::get_if<PastHolds>(&told)) {
+          kept.push_back(past->holds);
+        } else if (const auto* fault = std::get_if<Fault>(&told)) {
+          sight.troubles.push_back(fault->kind == FaultKind::refused
+                                       ? queries_.server(server).shown +
+                                             ": this server does not keep a history"
+                                       : fault->text);
+        }
+      });
     }
     queries_.settle();
     OneLockStatus one = read_one(name);

@@ -43,10 +43,7 @@ class LockScan {
     const auto matches = [&pattern](const std::string& name) {
       return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
     };
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (!queries_.voter(server)) {
-        continue;
-      }
+    for (const std::size_t server : queries_.voters()) {
       queries_.ask(server, ListKeys{queries_.place(server)}, [&, server](const Told& told) {
         if (const auto* keys = std::get_if<Keys>(&told)) {
           std::ranges::copy_if(keys->names, std::back_inserter(names_[server]), matches);

@@ -3,11 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "client/host/who_text.hpp"
-#include "client/ops/held_text.hpp"
+#include "client/ops/record_description.hpp"
 #include "lease/beat_number.hpp"
 #include "lease/timing.hpp"
 #include "lock/quorum.hpp"
@@ -18,18 +17,6 @@ namespace dexlock {
 namespace {
 
 using std::chrono::milliseconds;
-
-Sharing sharing_of(const Claim& claim) {
-  switch (claim.mode) {
-    case Mode::exclusive:
-      return {};
-    case Mode::shared:
-      return {.mode = Sharing::Mode::shared};
-    case Mode::semaphore:
-      return {.mode = Sharing::Mode::permits, .permits = claim.weight, .of = claim.capacity};
-  }
-  std::unreachable();
-}
 
 struct ShortHostName {
   const std::string text = [] {
@@ -96,19 +83,6 @@ HolderStatus holder_sight(const Record& record, const Holder& holder,
   return sight;
 }
 
-std::string closed_text(const Gate& gate) {
-  const std::string note = gate.note.empty() ? "" : ": " + gate.note;
-  switch (gate.state) {
-    case GateState::open:
-      return "";
-    case GateState::hold:
-      return "on hold" + note;
-    case GateState::moved:
-      return "moved" + note;
-  }
-  std::unreachable();
-}
-
 }  // namespace
 
 std::string_view end_word(EndKind how) {
@@ -142,7 +116,7 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
   const State& newest = newest_of(shown);
   const Record record = record_of(newest);
   sight.last_token = latest_token(record, Epoch{newest.promised.epoch}).value;
-  sight.closed = closed_text(record.gate);
+  sight.closed = record.gate.state == GateState::open ? "" : gate_text(record.gate);
   for (const Holder& holder : record.holders) {
     sight.holders.push_back(holder_sight(record, holder, shown, servers, silence, now));
   }

@@ -3,9 +3,7 @@
 // Threads: pure functions, but for the name of this host.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -1,20 +1,291 @@
 #include "client/admin/lock_survey.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
 #include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
-#include "client/admin/known_locks.hpp"
+#include "client/admin/blocking_queries.hpp"
 #include "client/admin/present_group.hpp"
-#include "client/admin/target_checks.hpp"
+#include "dexlock/error.hpp"
 #include "lease/timing.hpp"
+#include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
+#include "lock/record.hpp"
+#include "lock/record_text.hpp"
+#include "lock/try.hpp"
+#include "register/group.hpp"
+#include "register/sealed_record.hpp"
+#include "store/files/shell_acceptor.hpp"
 
 namespace dexlock {
 namespace {
+
+// Reads every lock from the servers of a group before its members change, to find out how much
+// there is to copy, which locks are held, and what cannot be read.
+struct KnownLocks {
+  std::vector<std::string> names;  // sorted
+  std::uint64_t bytes = 0;         // of one copy of all records
+  std::map<std::string, std::vector<Holder>> held;
+  Nanoseconds longest_lease{};  // This is the longest time after which any holder has stopped.
+  std::map<std::string, std::vector<std::size_t>> damaged_on;  // Maps a lock to servers.
+  std::map<std::size_t, std::string> unreadable;  // Maps a server to the reason why it failed.
+  bool has_damage = false;                        // A lock or a list of names is damaged.
+};
+
+using SurveyProgress = std::function<void(std::size_t done, std::size_t total)>;
+
+class LockSurvey {
+ public:
+  LockSurvey(BlockingQueries& queries, const SurveyProgress& on_progress)
+      : queries_(queries), on_progress_(on_progress) {}
+
+  KnownLocks run(std::span<const std::size_t> servers) {
+    for (const std::size_t server : servers) {
+      const ServerIdentity& identity = queries_.server(server).greeting->identity;
+      if (identity.active) {
+        list_names(server);
+      } else if (identity.sealed) {
+        read_sealed(server, {identity.proposed->id, *identity.sealed, ""});
+      }
+    }
+    queries_.settle();
+    for (auto& [server, reader] : readers_) {
+      for (std::size_t asked = 0; asked < kAskedAtOnce; ++asked) {
+        read_next(server);
+      }
+    }
+    queries_.settle();
+    for (const std::size_t server : servers) {
+      if (const auto& down = queries_.server(server).down) {
+        known_.unreadable.emplace(server, down->text);
+      }
+    }
+    known_.has_damage = known_.has_damage || !known_.damaged_on.empty();
+    for (auto& [name, lock] : locks_) {
+      known_.names.push_back(name);
+      known_.bytes += lock.bytes;
+      if (!lock.holders.empty()) {
+        known_.held[name] = std::move(lock.holders);
+      }
+    }
+    return std::move(known_);
+  }
+
+ private:
+  struct Lock {
+    Ballot accepted;  // This is the newest that any server has shown.
+    std::size_t bytes = 0;
+    std::vector<Holder> holders;
+  };
+  using Locks = std::map<std::string, Lock>;
+  struct Reader {
+    std::vector<Locks::iterator> locks;
+    std::size_t asked = 0;
+  };
+
+  // A server that cannot read the successor record cannot take part in deciding a change.
+  void list_names(std::size_t server) {
+    queries_.read(server, std::string(kSuccessorKey), [this, server](const Reply& reply) {
+      if (const auto* fault = std::get_if<Fault>(&reply); fault && !is_damage(*fault)) {
+        known_.unreadable.emplace(server, fault->text);
+      }
+    });
+    queries_.ask(server, ListKeys{queries_.place(server)}, [this, server](const Told& reply) {
+      const auto* keys = std::get_if<Keys>(&reply);
+      if (keys == nullptr) {
+        note_failure(server, reply);
+        return;
+      }
+      auto hint = locks_.begin();
+      for (const std::string& name : keys->names) {
+        hint = locks_.try_emplace(hint, name);
+        readers_[server].locks.push_back(hint++);
+      }
+      to_read_ += keys->names.size();
+    });
+  }
+
+  void read_next(std::size_t server) {
+    Reader& reader = readers_.at(server);
+    if (reader.asked == reader.locks.size() || known_.unreadable.contains(server)) {
+      return;
+    }
+    const auto lock = reader.locks[reader.asked++];
+    queries_.read(server, lock->first, [this, server, lock](const Reply& reply) {
+      if (const auto* answer = std::get_if<Answer>(&reply)) {
+        add(lock, answer->state.accepted, answer->state.value);
+      } else if (const auto& fault = std::get<Fault>(reply); is_damage(fault)) {
+        known_.damaged_on[lock->first].push_back(server);
+      } else {
+        known_.unreadable.emplace(server, fault.text);
+      }
+      on_progress_(++read_ * locks_.size() / to_read_, locks_.size());
+      read_next(server);
+    });
+  }
+
+  void read_sealed(std::size_t server, const ReadSealed& from) {
+    queries_.ask(server, from, [this, server, from](const Told& reply) {
+      const auto* page = std::get_if<SealedRecords>(&reply);
+      if (page == nullptr) {
+        note_failure(server, reply);
+        return;
+      }
+      for (const SealedRecord& record : page->records) {
+        const auto lock = locks_.try_emplace(record.name).first;
+        if (record.damaged) {
+          known_.damaged_on[record.name].push_back(server);
+        } else {
+          add(lock, record.durable.accepted, record.durable.value);
+        }
+      }
+      if (page->more && !page->records.empty()) {
+        read_sealed(server, {from.group, from.epoch, page->records.back().name});
+      }
+    });
+  }
+
+  void add(Locks::iterator at, const Ballot& accepted, const Value& value) {
+    for (const Holder& holder : value->holders) {
+      known_.longest_lease =
+          std::max(known_.longest_lease, observation_time(holder.terms, true, kDriftPpm));
+    }
+    Lock& lock = at->second;
+    if (lock.bytes == 0 || lock.accepted < accepted) {
+      lock = {.accepted = accepted,
+              .bytes = at->first.size() + record_text(*value).size(),
+              .holders = value->holders};
+    }
+  }
+
+  static bool is_damage(const Fault& fault) { return fault.kind == FaultKind::corrupt; }
+
+  void note_failure(std::size_t server, const Told& reply) {
+    const auto* fault = std::get_if<Fault>(&reply);
+    known_.has_damage = known_.has_damage || (fault != nullptr && is_damage(*fault));
+    known_.unreadable.emplace(
+        server, fault != nullptr ? fault->text
+                                 : queries_.server(server).shown + ": sent an unexpected reply");
+  }
+
+  BlockingQueries& queries_;
+  const SurveyProgress& on_progress_;
+  Locks locks_;
+  std::map<std::size_t, Reader> readers_;
+  std::size_t to_read_ = 0;  // copies of records
+  std::size_t read_ = 0;
+  KnownLocks known_;
+};
+
+// Reads from servers that vote, and from servers that keep the locks of an epoch that has ended.
+// The BlockingQueries must have no requests in flight.
+KnownLocks known_locks(BlockingQueries& queries, std::span<const std::size_t> servers,
+                       const SurveyProgress& on_progress) {
+  return LockSurvey(queries, on_progress).run(servers);
+}
+
+struct DiskNeed {
+  std::uint64_t bytes = 0;
+  std::uint64_t inodes = 0;
+};
+
+bool stores_plain_files(const Cluster::Connection& server) {
+  return server.greeting && server.greeting->format == "files";
+}
+
+// Returns true if any of the servers stores plain files.
+bool uses_plain_files(const BlockingQueries& servers) {
+  for (std::size_t index = 0; index < servers.size(); ++index) {
+    if (stores_plain_files(servers.server(index))) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// The old copy stays on disk, so a server that is already a member needs this much too.
+DiskNeed disk_need(const Cluster::Connection& server, const KnownLocks& locks) {
+  constexpr std::uint64_t kReserveBytes = 1'000'000;
+  const std::uint64_t count = locks.names.size();
+  if (stores_plain_files(server)) {  // A lock is a directory, a record and two empty files.
+    constexpr std::uint64_t kBlockBytes = 4096;
+    return {.bytes = kReserveBytes + locks.bytes + count * 2 * kBlockBytes,
+            .inodes = count * 4 + 16};
+  }
+  constexpr std::uint64_t kOverheadPerLock = 256;
+  return {.bytes = kReserveBytes + 2 * (locks.bytes + count * kOverheadPerLock), .inodes = 16};
+}
+
+std::string disk_shortage(const std::string& server, const ServerFacts& facts, DiskNeed need) {
+  constexpr std::uint64_t kMegabyte = 1'000'000;
+  if (facts.free_bytes && *facts.free_bytes < need.bytes) {
+    return fmt::format("{}: the locks need {} MB of disk space, and only {} MB are free", server,
+                       need.bytes / kMegabyte + 1, *facts.free_bytes / kMegabyte);
+  }
+  if (facts.free_inodes && *facts.free_inodes < need.inodes) {
+    return fmt::format("{}: the locks need {} inodes, and only {} are free", server, need.inodes,
+                       *facts.free_inodes);
+  }
+  return "";
+}
+
+Result<void> check_holders_fit(const BlockingQueries& target, const KnownLocks& locks) {
+  if (!uses_plain_files(target)) {
+    return {};
+  }
+  for (const auto& [name, holders] : locks.held) {
+    if (holders.size() > kFilesHoldersMax) {
+      return fail(
+          Errc::bad_config,
+          fmt::format("the lock {} has {} holders, but SSH servers that do not have dex-lock "
+                      "installed support at most {} per lock. Nothing was changed. Wait until the "
+                      "lock has fewer holders, or move to native servers",
+                      name, holders.size(), kFilesHoldersMax));
+    }
+  }
+  return {};
+}
+
+// Fails if a server cannot hold the locks: it has too little disk space, it is not writable, or it
+// stores plain files and a lock has more holders than those allow.
+Result<void> check_capacity(BlockingQueries& target, const KnownLocks& locks) {
+  TRY(check_holders_fit(target, locks));
+  std::vector<std::string> problems;
+  for (std::size_t index = 0; index < target.size(); ++index) {
+    const Cluster::Connection& one = target.server(index);
+    target.ask(index, AskFacts{}, [&](const Told& reply) {
+      const auto* facts = std::get_if<ServerFacts>(&reply);
+      if (auto shortage = facts ? disk_shortage(one.shown, *facts, disk_need(one, locks)) : "";
+          !shortage.empty()) {
+        problems.push_back(std::move(shortage));
+      }
+    });
+    target.ask(index, TryCommit{}, [&problems](const Told& reply) {
+      if (const auto* fault = std::get_if<Fault>(&reply); fault && fault->kind == FaultKind::full) {
+        problems.push_back(fault->text);
+      }
+    });
+  }
+  target.settle();
+  return problems.empty()
+             ? Result<void>()
+             : fail(Errc::store_full,
+                    fmt::format("some of the new lock servers cannot store the locks, so nothing "
+                                "was changed | "
+                                "{} | fix the disk, or remove the server from lock_servers",
+                                fmt::join(problems, " | ")));
+}
 
 using std::chrono::milliseconds;
 
@@ -109,9 +380,7 @@ Result<void> survey_locks(BlockingQueries& present, std::span<const std::size_t>
       plan.too_brief.push_back(name);
     }
   }
-  if (auto fits = plan.changes ? check_capacity(target, locks) : Result<void>(); !fits) {
-    return fits;
-  }
+  TRY(plan.changes ? check_capacity(target, locks) : Result<void>());
   if (options.from_minority) {
     plan.wait = wait_for_leases(locks, options);
     plan.doubtful = std::move(locks.names);

@@ -1,25 +1,92 @@
 // migrate: moves a lock to other lock servers, a step of lock/migration.hpp at a time; and closes
 // the old ones to new names, before all locks are moved.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <array>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/admin/admin.hpp"
-#include "client/admin/closed_names.hpp"
-#include "client/admin/remote_lock.hpp"
+#include "client/admin/blocking_queries.hpp"
+#include "client/config/client_context.hpp"
+#include "client/engine/engine_handle.hpp"
 #include "client/engine/quorum_status.hpp"
+#include "client/engine/runtime.hpp"
 #include "client/host/used_groups.hpp"
-#include "client/ops/closed_text.hpp"
-#include "client/ops/held_text.hpp"
-#include "client/ops/shown_holders.hpp"
+#include "client/ops/blocking_engine.hpp"
+#include "client/ops/lock_editor.hpp"
+#include "client/ops/record_description.hpp"
 #include "dexlock/maintenance.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/migration.hpp"
+#include "lock/quorum.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
+
+constexpr std::chrono::milliseconds kNamesConnectLimit{10'000};
+// A plain-file store needs several seconds to list 100,000 locks.
+constexpr std::chrono::milliseconds kNamesAnswerLimit{60'000};
+
+// From now on nobody is granted a lock there that is not among those returned: see
+// docs/internals/protocol.md. `where_to` is told to who asks for one; empty: all may be had again.
+Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const ClientContext& context,
+                                                    const std::string& where_to) {
+  if (has_server(context.config, ServerEntry::Kind::etcd)) {
+    return fail(Errc::bad_config,
+                "cannot use --all, because etcd cannot stop clients from creating locks during the "
+                "migration; stop all "
+                "clients of the cluster, then migrate each lock by name");
+  }
+  BlockingQueries queries(runtime, context.config, context.memory,
+                          {.answer = kNamesConnectLimit, .connect = kNamesConnectLimit});
+  queries.connect();
+  queries.set_limits({.answer = kNamesAnswerLimit, .connect = kNamesConnectLimit});
+  std::size_t done = 0;
+  std::map<std::string, std::size_t> known;  // by so many of those that are done
+  std::string troubles;
+  bool too_old = false;
+  for (const std::size_t server : queries.voters()) {
+    queries.ask(server, CloseToNewNames{queries.place(server), where_to}, [&](const Told& told) {
+      const auto* keys = std::get_if<Keys>(&told);
+      if (keys != nullptr) {
+        ++done;
+        for (const std::string& name : keys->names) {
+          ++known[name];
+        }
+      } else if (const auto* fault = std::get_if<Fault>(&told)) {
+        troubles += " | " + fault->text;
+        too_old = too_old || fault->kind == FaultKind::refused;
+      }
+    });
+  }
+  queries.settle();
+  const std::size_t quorum = majority(queries.size());
+  if (done < quorum) {
+    for (std::size_t server = 0; server < queries.size(); ++server) {
+      const auto& down = queries.server(server).down;
+      troubles += down ? " | " + down->text : "";
+    }
+    return fail(too_old ? Errc::bad_config : Errc::no_quorum,
+                "cannot stop clients from creating locks on the old servers: only " +
+                    std::to_string(done) + " of " + std::to_string(queries.size()) +
+                    " servers confirmed the change (" + std::to_string(quorum) + " needed)" +
+                    troubles);
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, by] : known) {
+    if (may_be_had(by, done, queries.size())) {
+      names.push_back(name);
+    }
+  }
+  return names;
+}
 
 using std::chrono::milliseconds;
 
@@ -36,9 +103,7 @@ class Side {
   void switch_to(const std::string& name) {
     name_ = name;
     group_.reset();
-    if (lock_) {
-      lock_->switch_to(name);
-    }
+    editor_.reset();
   }
 
   // Finds out which group the lock is in, unless that is known.
@@ -46,34 +111,33 @@ class Side {
     if (group_) {
       return {};
     }
-    if (const auto parsed = LockName::parse(name_); !parsed) {
-      return std::unexpected(parsed.error());
-    }
-    const bool is_new = !lock_;
+    TRY(LockName::parse(name_));
+    const bool is_new = !handle_;
     if (is_new) {
-      lock_.emplace(runtime_, context_, name_);
+      handle_.emplace(runtime_, context_, blocking_call_options(true, nullptr));
     }
-    const auto seen = lock_->view();
+    editor_.emplace(handle_->engine(), name_);
+    const auto seen =
+        handle_->result_of<std::vector<LockHolder>>([&](auto done) { editor_->view(done); });
     if (is_new) {
-      std::ranges::move(describe_servers(lock_->cluster(), name_),
-                        std::back_inserter(remarks_.notes));
+      std::ranges::move(describe_servers(cluster(), name_), std::back_inserter(remarks_.notes));
     }
     if (!seen) {
-      lock_.reset();
+      disconnect();
       return std::unexpected(seen.error());
     }
-    group_ = *lock_->cluster().group();
+    group_ = *cluster().group();
     return {};
   }
 
   using Step = std::function<Change(const Record&, const ReleaseSpec&)>;
   // The record that a majority has then.
   Result<AmendOutcome> alter(Step step, bool opens = false) {
-    if (auto connected = look(); !connected) {
-      return std::unexpected(connected.error());
-    }
-    auto outcome = lock_->amend(Alter{.change = std::move(step), .opens = opens});
-    if (outcome && lock_->cluster().group()->epoch != group_->epoch) {
+    TRY(look());
+    const Alter change{.change = std::move(step), .opens = opens};
+    auto outcome =
+        handle_->result_of<AmendOutcome>([&](auto done) { editor_->amend(change, done); });
+    if (outcome && cluster().group()->epoch != group_->epoch) {
       return fail(Errc::bad_config, "the lock servers were reconfigured during the migration (" +
                                         servers() + "); run the command again");
     }
@@ -82,39 +146,39 @@ class Side {
 
   // Until nobody holds it, or `limit`.
   Result<ChangeOutcome> drain(milliseconds limit, const LockEditor::OnWait& on_wait) {
-    if (auto connected = look(); !connected) {
-      return std::unexpected(connected.error());
-    }
-    return lock_->drain(limit, on_wait);
+    TRY(look());
+    return handle_->result_of<ChangeOutcome>(
+        [&](auto done) { editor_->drain(limit, on_wait, done); });
   }
 
   // So that its tokens are above those of an earlier epoch.
   Result<void> raise_epoch(Epoch least) {
-    lock_.reset();
-    group_.reset();
-    if (auto raised = dexlock::raise_epoch(runtime_, context_, least); !raised) {
-      return raised;
-    }
+    disconnect();
+    TRY(dexlock::raise_epoch(runtime_, context_, least));
     return look();
   }
 
   [[nodiscard]] const Group& group() const { return *group_; }
   [[nodiscard]] std::string servers() const {
-    std::string text;
-    for (const ServerEntry& entry : context_.config.servers) {
-      text += (text.empty() ? "" : " ") + entry.shown;
-    }
-    return text;
+    return fmt::format("{}", fmt::join(shown_names(context_.config), " "));
   }
 
   [[nodiscard]] const LocalPaths& paths() const { return context_.paths; }
 
  private:
+  [[nodiscard]] Cluster& cluster() { return handle_->engine().cluster(); }
+  void disconnect() {
+    editor_.reset();
+    handle_.reset();
+    group_.reset();
+  }
+
   Runtime& runtime_;
   std::string name_ = kAnyName;
   ClientContext context_;
   Remarks& remarks_;
-  std::optional<RemoteLock> lock_;
+  std::optional<DrivenEngine> handle_;
+  std::optional<LockEditor> editor_;
   std::optional<Group> group_;
 };
 
@@ -129,12 +193,8 @@ ChangeOutcome not_done(std::string reason, const Record& record) {
 }
 
 Result<Migration> migration_between(Side& from, Side& to) {
-  if (auto seen = from.look(); !seen) {
-    return std::unexpected(seen.error());
-  }
-  if (auto seen = to.look(); !seen) {
-    return std::unexpected(seen.error());
-  }
+  TRY(from.look());
+  TRY(to.look());
   if (from.group().id == to.group().id) {
     return fail(Errc::bad_argument,
                 "--from and --to refer to the same lock servers (group " + to.group().id + ")");
@@ -185,22 +245,17 @@ class MigrateCall {
  private:
   // What there is to say before anything is done; nothing: it is to be moved.
   std::optional<Result<ChangeOutcome>> look() {
-    if (auto known = meet(); !known) {
-      return std::unexpected(known.error());
-    }
-    const auto source = seen(from_);
-    if (!source) {
-      return std::unexpected(source.error());
-    }
-    auto before = done_already(*source);
+    TRY_ASSIGN(migration_, migration_between(from_, to_));
+    TRY_ASSIGN(const auto source, seen(from_));
+    auto before = done_already(source);
     if (!before || before->done) {
       return before;
     }
-    const auto may_leave = leave(*source, migration_, OpId{"look"});
+    const auto may_leave = leave(source, migration_, OpId{"look"});
     if (!may_leave.next) {
       return not_done("on the old lock servers it is " +
-                          closed_text(Closed{.declined = may_leave.declined, .record = *source}),
-                      *source);
+                          closed_text(Closed{.declined = may_leave.declined, .record = source}),
+                      source);
     }
     return std::nullopt;
   }
@@ -225,75 +280,55 @@ class MigrateCall {
 
   // The record that a majority of that side has.
   static Result<Record> seen(Side& side) {
-    const auto outcome =
-        side.alter([](const Record& base, const auto& spec) { return as_it_is(base, spec); });
-    if (!outcome) {
-      return std::unexpected(outcome.error());
-    }
-    return record_of(*outcome);
+    TRY_ASSIGN(const auto outcome, side.alter(as_it_is));
+    return record_of(outcome);
   }
 
   // `source`: of the old side, just seen.
   Result<ChangeOutcome> done_already(const Record& source) {
-    const auto target = seen(to_);
-    if (!target) {
-      return std::unexpected(target.error());
-    }
-    return ChangeOutcome{.done = has_moved(source, migration_) && !arrival_id(*target, migration_),
-                         .reason = {},
-                         .holders = shown_holders(*target)};
-  }
-
-  Result<void> meet() {
-    auto met = migration_between(from_, to_);
-    if (!met) {
-      return std::unexpected(met.error());
-    }
-    migration_ = std::move(*met);
-    return {};
+    TRY_ASSIGN(const auto target, seen(to_));
+    return ChangeOutcome{.done = has_moved(source, migration_) && !arrival_id(target, migration_),
+                         .holders = shown_holders(target)};
   }
 
   Result<ChangeOutcome> move() {
-    const auto arrived = drained(to_, "on the new lock servers", arriving());
-    if (!arrived || stopped_) {
-      return arrived ? Result<ChangeOutcome>(*stopped_) : std::unexpected(arrived.error());
+    TRY_ASSIGN(const auto arrived, drained(to_, "on the new lock servers", arriving()));
+    if (stopped_) {
+      return *stopped_;
     }
-    const auto id = arrival_id(*arrived, migration_);
+    const auto id = arrival_id(arrived, migration_);
     if (!id) {
-      return not_done("on the new lock servers it is " + gate_text(arrived->gate), *arrived);
+      return not_done("on the new lock servers it is " + gate_text(arrived.gate), arrived);
     }
     migration_.id = *id;
-    const auto left = drained(from_, "on the old lock servers",
-                              [this](const Record& base, const ReleaseSpec& spec) {
-                                return leave(base, migration_, spec.op);
-                              });
-    if (!left || stopped_) {
-      return left ? Result<ChangeOutcome>(*stopped_) : std::unexpected(left.error());
+    const auto leaving = [this](const Record& base, const ReleaseSpec& spec) {
+      return leave(base, migration_, spec.op);
+    };
+    TRY_ASSIGN(const auto left, drained(from_, "on the old lock servers", leaving));
+    if (stopped_) {
+      return *stopped_;
     }
     const bool same_epoch = from_.group().epoch == to_.group().epoch;
     const std::array<std::pair<Side*, Side::Step>, 3> steps{{
         {&to_,
          [&](const Record& base, const ReleaseSpec& spec) {
-           return inherit(base, *left, same_epoch, migration_, spec.op);
+           return inherit(base, left, same_epoch, migration_, spec.op);
          }},
         {&from_, [&](const Record& base,
-                     const ReleaseSpec& spec) { return moved(base, *left, migration_, spec.op); }},
+                     const ReleaseSpec& spec) { return moved(base, left, migration_, spec.op); }},
         {&to_, [&](const Record& base,
                    const ReleaseSpec& spec) { return open_arrived(base, migration_, spec); }},
     }};
-    ChangeOutcome done{.done = true, .reason = {}, .holders = {}};
+    ChangeOutcome done{.done = true};
     for (const auto& [side, step] : steps) {
       const bool last = &step == &steps.back().second;
-      const auto outcome = side->alter(step, last);
-      if (!outcome) {
-        return std::unexpected(outcome.error());
-      }
-      if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
+      TRY_ASSIGN(const auto outcome, side->alter(step, last));
+      if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
         return not_done("another client changed the lock in the meantime; it is now " +
                             state_of(declined->record),
                         declined->record);
       }
-      done.holders = shown_holders(record_of(*outcome));
+      done.holders = shown_holders(record_of(outcome));
     }
     return done;
   }
@@ -305,12 +340,9 @@ class MigrateCall {
   // What a majority has of a side that is on hold and held by nobody; or stopped_ says why not.
   Result<Record> drained(Side& side, const std::string& where, const Side::Step& hold) {
     for (;;) {
-      const auto outcome = side.alter(hold);
-      if (!outcome) {
-        return std::unexpected(outcome.error());
-      }
-      const Record& record = record_of(*outcome);
-      if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
+      TRY_ASSIGN(const auto outcome, side.alter(hold));
+      const Record& record = record_of(outcome);
+      if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
         stopped_ = not_done(where + " it is " + why_not(*declined), declined->record);
         return record;
       }
@@ -321,17 +353,15 @@ class MigrateCall {
         stopped_ = not_done(where + ": on hold, but still " + held_text(record), record);
         return record;
       }
-      const auto waited = side.drain(options_.wait, [&](const std::string& why) {
+      const auto on_wait = [&](const std::string& why) {
         if (options_.on_wait) {
           options_.on_wait(where + " " + why);
         }
-      });
-      if (!waited) {
-        return std::unexpected(waited.error());
-      }
-      if (!waited->done) {
-        stopped_ = *waited;
-        stopped_->reason = where + ": " + waited->reason;
+      };
+      TRY_ASSIGN(const auto waited, side.drain(options_.wait, on_wait));
+      if (!waited.done) {
+        stopped_ = waited;
+        stopped_->reason = where + ": " + waited.reason;
         return record;
       }
     }
@@ -370,35 +400,26 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
                                                  Remarks& remarks) {
   Side from(runtime, source, remarks);
   Side to(runtime, target, remarks);
-  const auto migration = migration_between(from, to);
-  if (!migration) {
-    return std::unexpected(migration.error());
-  }
-  auto names = close_to_new_names(runtime, source, where_to(*migration));
-  if (!names) {
-    return names;
-  }
+  TRY_ASSIGN(const auto migration, migration_between(from, to));
+  TRY_ASSIGN(auto names, close_to_new_names(runtime, source, where_to(migration)));
   std::size_t handled = 0;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (const auto begun = MigrateCall(options, name, from, to).begin(); !begun) {
       return fail(begun.error().code, name + ": " + begun.error().text);
     }
     if (options.on_progress) {
-      options.on_progress(++handled, names->size());
+      options.on_progress(++handled, names.size());
     }
   }
   // From here on, the new servers are the right ones for every lock.
-  if (const auto noted = note_group_moved(from.paths(), migration->from, migration->to); !noted) {
+  if (const auto noted = note_group_moved(from.paths(), migration.from, migration.to); !noted) {
     remarks.warnings.push_back(noted.error().text);
   }
   return names;
 }
 
 Result<void> give_up_migration(Runtime& runtime, const ClientContext& source) {
-  const auto names = close_to_new_names(runtime, source, "");
-  if (!names) {
-    return std::unexpected(names.error());
-  }
+  TRY(close_to_new_names(runtime, source, ""));
   const auto group = source.memory.group();
   return group ? note_group_moved(source.paths, *group, *group) : Result<void>();
 }

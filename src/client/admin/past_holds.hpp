@@ -4,7 +4,6 @@
 // Threads: pure functions.
 #pragma once
 
-#include <optional>
 #include <vector>
 
 #include "dexlock/inspection.hpp"

@@ -12,6 +12,7 @@
 #include "client/config/local_fallback.hpp"
 #include "client/host/used_groups.hpp"
 #include "lock/quorum.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -175,9 +176,7 @@ class GroupSearch {
   // Connects to the operator's list, and checks that it leads to the group of the new list.
   Result<void> start_from(const AddressList& from, const BlockingQueries& target) {
     add_list(from);
-    if (auto connected = connect(from); !connected) {
-      return connected;
-    }
+    TRY(connect(from));
     std::set<std::string> ids;
     for (std::size_t index = 0; index < servers_->size(); ++index) {
       if (const Group* group = group_at(*servers_, index)) {
@@ -198,15 +197,11 @@ class GroupSearch {
       if (tried_.contains(in_order(list))) {
         continue;
       }
-      if (auto connected = connect(list); !connected) {
-        return std::unexpected(connected.error());
-      }
+      TRY(connect(list));
       add_derived_lists();
     }
     if (const AddressList exact = exact_list(); !exact.empty() && !is_connected_to(exact)) {
-      if (auto connected = connect(exact); !connected) {
-        return std::unexpected(connected.error());
-      }
+      TRY(connect(exact));
     }
     if (!servers_) {
       return fail(Errc::bad_config,
@@ -215,18 +210,14 @@ class GroupSearch {
                               kFromExample));
     }
     return PresentGroup{.servers = std::move(servers_),
-                        .unfinished = unfinished() ? entered_ : std::nullopt,
-                        .note = {}};
+                        .unfinished = unfinished() ? entered_ : std::nullopt};
   }
 
  private:
   Result<void> connect(const AddressList& list) {
-    auto entries = parse_server_entries(list);
-    if (!entries) {
-      return std::unexpected(entries.error());
-    }
+    TRY_ASSIGN(auto entries, parse_server_entries(list));
     tried_.insert(in_order(list));
-    config_.servers = std::move(*entries);
+    config_.servers = std::move(entries);
     servers_ = std::make_unique<BlockingQueries>(runtime_, config_, std::nullopt, kPlanningLimits);
     servers_->connect();
     learn(*servers_);
@@ -259,7 +250,7 @@ class GroupSearch {
   }
   [[nodiscard]] bool is_found() const {
     return begun_ && is_connected_to(exact_list()) &&
-           servers_->voters() >= majority(begun_->members.size());
+           servers_->voters().size() >= majority(begun_->members.size());
   }
 
   Runtime& runtime_;
@@ -301,34 +292,23 @@ Result<std::optional<Group>> group_of_new_list(const BlockingQueries& target) {
 Result<PresentGroup> find_present_group(const ClientContext& context, const BlockingQueries& target,
                                         const std::optional<std::string>& from,
                                         const AddressList& usual_list) {
-  const auto latest = group_of_new_list(target);
-  if (!latest) {
-    return std::unexpected(latest.error());
-  }
+  TRY_ASSIGN(const auto latest, group_of_new_list(target));
   GroupSearch search(context.config, target);
   std::string note;
   if (from) {
-    auto entries = parse_servers("--from", *from);
-    if (!entries) {
-      return std::unexpected(entries.error());
-    }
+    TRY_ASSIGN(auto entries, parse_servers("--from", *from));
     Config named;
-    named.servers = std::move(*entries);
-    if (auto same = search.start_from(shown_names(named), target); !same) {
-      return std::unexpected(same.error());
-    }
-  } else if (*latest) {
-    search.add_list(context.memory.members().of((*latest)->id).value_or(AddressList()));
-  } else if (const auto list = list_in_use(context, usual_list, note)) {
-    search.add_list(*list);
+    named.servers = std::move(entries);
+    TRY(search.start_from(shown_names(named), target));
+  } else if (latest) {
+    search.add_list(context.memory.members().of(latest->id).value_or(AddressList()));
   } else {
-    return std::unexpected(list.error());
+    TRY_ASSIGN(const auto list, list_in_use(context, usual_list, note));
+    search.add_list(list);
   }
   search.add_derived_lists();
-  auto present = search.run();
-  if (present) {
-    present->note = std::move(note);
-  }
+  TRY_ASSIGN(auto present, search.run());
+  present.note = std::move(note);
   return present;
 }
 
@@ -365,6 +345,30 @@ std::vector<std::size_t> latest_voters(const ServerQueries& queries, const Group
     }
   }
   return by_epoch.empty() ? std::vector<std::size_t>() : by_epoch.rbegin()->second;
+}
+
+Result<void> check_stores_can_join(const BlockingQueries& target, const Group& group) {
+  std::map<std::string, std::string> address_by_id;
+  for (std::size_t index = 0; index < target.size(); ++index) {
+    const Cluster::Connection& one = target.server(index);
+    const ServerIdentity& identity = one.greeting->identity;
+    if (identity.proposed && identity.proposed->id != group.id) {
+      return fail(Errc::bad_config,
+                  one.shown +
+                      " belongs to another group or has started to join one. Remove it from "
+                      "lock_servers, or empty its store directory if no client needs its locks");
+    }
+    const auto [first, is_new] = address_by_id.emplace(identity.incarnation, one.shown);
+    if (!is_new && !identity.incarnation.empty()) {
+      return fail(Errc::bad_config,
+                  fmt::format("{} and {} are the same store, or have the same store ID because a "
+                              "directory was copied | if both addresses lead to one server, remove "
+                              "one of them from lock_servers | if you copied a store directory to "
+                              "a new server, empty that directory on the new server",
+                              first->second, one.shown));
+    }
+  }
+  return {};
 }
 
 }  // namespace dexlock

@@ -33,6 +33,9 @@ struct PresentGroup {
 // different groups.
 [[nodiscard]] Result<std::optional<Group>> group_of_new_list(const BlockingQueries& target);
 
+// Fails if a store is listed twice, or is reserved for a group other than `group`.
+[[nodiscard]] Result<void> check_stores_can_join(const BlockingQueries& target, const Group& group);
+
 // `target` is connected to every server of the new list, and `from` is the operator's --from.
 // See prepare_reconfiguration() for `usual_list`.
 [[nodiscard]] Result<PresentGroup> find_present_group(const ClientContext& context,

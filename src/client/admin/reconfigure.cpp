@@ -7,23 +7,93 @@
 #include <algorithm>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <set>
+#include <string>
 #include <utility>
+#include <variant>
 
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_survey.hpp"
 #include "client/admin/present_group.hpp"
-#include "client/admin/successor_call.hpp"
-#include "client/admin/target_checks.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/remembered_servers.hpp"
+#include "client/engine/engine_handle.hpp"
+#include "client/ops/blocking_engine.hpp"
+#include "client/ops/lock_editor.hpp"
 #include "client/ops/membership_change.hpp"
+#include "dexlock/error.hpp"
+#include "lock/lock_name.hpp"
 #include "lock/quorum.hpp"
+#include "lock/try.hpp"
 #include "register/abandonment.hpp"
+#include "register/group.hpp"
+#include "register/successor.hpp"
 
 namespace dexlock {
 namespace {
+
+Error changed_meanwhile() {
+  return Error{
+      Errc::bad_config,
+      "another client has just changed the group of lock servers, or an earlier change had to be "
+      "completed first; check the group with dex-lock status, then run the command again"};
+}
+
+// A group decides its next epoch in one record (register/successor.hpp).
+using SuccessorRule = Change (*)(const Record&, const Group&, Epoch, const OpId&);
+
+Result<Group> change_successor(Runtime& runtime, const ClientContext& present, const Group& next,
+                               SuccessorRule rule) {
+  DrivenEngine handle(runtime, present, blocking_call_options(true, nullptr));
+  LockEditor editor(handle.engine(), std::string(kSuccessorKey));
+  const Alter alter{.change = [&next, rule](const Record& base, const ReleaseSpec& spec) {
+    return rule(base, next, spec.epoch, spec.op);
+  }};
+  TRY_ASSIGN(const auto outcome,
+             handle.result_of<AmendOutcome>([&](auto done) { editor.amend(alter, done); }));
+  if (const auto* declined = std::get_if<NotAmended>(&outcome);
+      declined != nullptr && declined->declined == Declined::gate_closed) {
+    return std::unexpected(changed_meanwhile());
+  }
+  const auto* amended = std::get_if<Amended>(&outcome);
+  const auto decided = amended != nullptr ? parse_successor(amended->record.data) : std::nullopt;
+  if (!decided) {
+    return fail(Errc::bad_config,
+                amended != nullptr
+                    ? "cannot read the membership change that is recorded on the lock servers; "
+                      "upgrade dex-lock on this host"
+                    : "the addresses of the lock servers are too long; use shorter names");
+  }
+  return *decided;
+}
+
+// Returns the change that is decided: `next`, or one that another client decided earlier.
+// `present` lists the current members.
+Result<Group> propose_successor(Runtime& runtime, const ClientContext& present, const Group& next) {
+  return change_successor(runtime, present, next, decide_successor);
+}
+
+// Records `replacement` in place of the decided change (register/abandonment.hpp).
+Result<Group> propose_replacement(Runtime& runtime, const ClientContext& present,
+                                  const Group& replacement) {
+  return change_successor(runtime, present, replacement, replace_successor);
+}
+
+// Returns a change that some server has recorded. It may not have been decided.
+std::optional<Group> pending_successor(BlockingQueries& present) {
+  std::optional<Group> pending;
+  for (const std::size_t server : present.voters()) {
+    present.read(server, std::string(kSuccessorKey), [&pending](const Reply& reply) {
+      if (const auto* answer = std::get_if<Answer>(&reply); answer != nullptr && !pending) {
+        pending = parse_successor(record_of(answer->state).data);
+      }
+    });
+  }
+  present.settle();
+  return pending;
+}
 
 using std::chrono::milliseconds;
 using ChangeStage = ReconfigurationProgress::Stage;
@@ -38,12 +108,6 @@ Reconfigured result_of(const ChangeReport& report) {
           .troubles = report.troubles,
           .frozen = report.frozen,
           .lost = report.unnamed};
-}
-
-bool is_etcd(const Config& config) {
-  return std::ranges::any_of(config.servers, [](const ServerEntry& server) {
-    return server.kind == ServerEntry::Kind::etcd;
-  });
 }
 
 // `always` plans a new epoch even if the members stay the same.
@@ -75,30 +139,24 @@ class MemberChange final : public Reconfiguration {
                   "no lock servers are configured; list the servers that you want in lock_servers, "
                   "then run the command again");
     }
-    if (is_etcd(context_.config)) {
+    if (has_server(context_.config, ServerEntry::Kind::etcd)) {
       return fail(Errc::bad_config,
                   "reconfigure cannot change the members of an etcd cluster; run etcdctl member "
                   "remove ID, then etcdctl member add NAME --peer-urls=URL");
     }
     target_.connect();
-    if (auto all = all_answer(); !all) {
-      return std::unexpected(all.error());
-    }
+    TRY(all_answer());
     // Locks may be unavailable right now, so this comes before any wait for other servers.
     const auto latest = group_of_new_list(target_);
     if (latest && *latest && !all_vote_in(**latest) && complete_earlier(**latest, completed)) {
       return false;
     }
-    auto present = find_present_group(context_, target_, options_.from, request_.usual_list);
-    if (!present) {
-      return std::unexpected(present.error());
-    }
-    if (present->unfinished && complete_earlier(*present->unfinished, completed)) {
+    TRY_ASSIGN(auto present,
+               find_present_group(context_, target_, options_.from, request_.usual_list));
+    if (present.unfinished && complete_earlier(*present.unfinished, completed)) {
       return false;
     }
-    if (auto planned = make_plan(std::move(*present)); !planned) {
-      return std::unexpected(planned.error());
-    }
+    TRY(make_plan(std::move(present)));
     planned_at_ = runtime_.steady_now();
     for (const ChangeReport& earlier : completed) {
       if (earlier.pause.count() > 0) {
@@ -113,41 +171,33 @@ class MemberChange final : public Reconfiguration {
 
   Result<Reconfigured> run() override {
     if (!plan_.changes) {
-      return Reconfigured{.epoch = plan_.epoch, .locks = plan_.locks, .pause = {}, .troubles = {}};
+      return Reconfigured{.epoch = plan_.epoch, .locks = plan_.locks};
     }
     // Holders and free disk space may have changed while the operator was reading the plan.
     if (runtime_.steady_now() - planned_at_ > kPlanLifetime) {
-      if (const auto again = prepared(request_); !again) {
-        return std::unexpected(again.error());
-      }
+      TRY(prepared(request_));
     }
     return begin_next_epoch();
   }
 
  private:
   Result<Reconfigured> begin_next_epoch() {
-    if (auto made = create_stores(); !made) {
-      return std::unexpected(made.error());
-    }
+    TRY(create_stores());
     Group next = wanted();
     if (options_.from_minority) {
       next.before = survivors_;
       target_.pause(plan_.wait);
     }
-    if (auto same = all_is_as_seen(); !same) {
-      return std::unexpected(same.error());
-    }
+    TRY(all_is_as_seen());
     // Those who are left cannot decide; who typed the group's id has.
-    const auto decided =
-        options_.from_minority ? Result<Group>(next) : propose_successor(runtime_, *before_, next);
-    if (!decided) {
-      return std::unexpected(decided.error());
-    }
-    const bool is_ours = same_change(*decided, next);
+    TRY_ASSIGN(const auto decided, options_.from_minority
+                                       ? Result<Group>(next)
+                                       : propose_successor(runtime_, *before_, next));
+    const bool is_ours = same_change(decided, next);
     const auto started = runtime_.steady_now();
-    auto report = complete_change(*decided, is_ours);
+    auto report = complete_change(decided, is_ours);
     if (!report && !is_ours) {
-      return abandon_and_restart(*decided, report.error());
+      return abandon_and_restart(decided, report.error());
     }
     if (!report) {
       return fail(report.error().code,
@@ -275,12 +325,9 @@ class MemberChange final : public Reconfiguration {
     if (present.unfinished && options_.from_minority &&
         (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
       group_ = *present.unfinished;  // nobody has begun it, and nobody will
-      auto around = servers_around(group_, context_.config.servers);
-      if (!around) {
-        return std::unexpected(around.error());
-      }
+      TRY_ASSIGN(auto around, servers_around(group_, context_.config.servers));
       Config config = context_.config;
-      config.servers = std::move(*around);
+      config.servers = std::move(around);
       present.servers =
           std::make_unique<BlockingQueries>(runtime_, config, std::nullopt, kPlanningLimits);
       present.servers->connect();
@@ -302,12 +349,8 @@ class MemberChange final : public Reconfiguration {
   }
 
   Result<void> make_plan(PresentGroup present) {
-    if (auto chosen = choose_group(present); !chosen) {
-      return chosen;
-    }
-    if (auto joinable = check_stores_can_join(target_, group_); !joinable) {
-      return joinable;
-    }
+    TRY(choose_group(present));
+    TRY(check_stores_can_join(target_, group_));
     BlockingQueries& servers = *present.servers;
     before_.emplace(context_);
     before_->config.servers = servers.config().servers;
@@ -323,17 +366,13 @@ class MemberChange final : public Reconfiguration {
     survivors_ = shown(servers, left);
     plan_members(servers);
     const std::size_t needed = majority(group_.members.size());
-    if (auto may = may_go_on(votes(servers, group_), needed); !may) {
-      return may;
-    }
+    TRY(may_go_on(votes(servers, group_), needed));
     plan_.may_fail_now = left.size() - std::min(needed, left.size());
     plan_.may_fail_after = target_.size() - majority(target_.size());
     if (!present.note.empty()) {
       plan_.notes.push_back(std::move(present.note));
     }
-    if (auto surveyed = survey_locks(servers, left, group_, target_, options_, plan_); !surveyed) {
-      return surveyed;
-    }
+    TRY(survey_locks(servers, left, group_, target_, options_, plan_));
     if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
         pending && pending->members != wanted().members) {
       plan_.pause *= 2;
@@ -380,8 +419,7 @@ class MemberChange final : public Reconfiguration {
       }
       plan_.members.push_back(
           {.address = target_.server(server).shown,
-           .part = member ? PlannedMember::Part::stays : PlannedMember::Part::joins,
-           .trouble = {}});
+           .part = member ? PlannedMember::Part::stays : PlannedMember::Part::joins});
     }
     for (std::size_t server = 0; server < present.size(); ++server) {
       const Cluster::Connection& one = present.server(server);
@@ -493,8 +531,6 @@ class MemberChange final : public Reconfiguration {
     Group next{.id = group_.id,
                .epoch = options_.from_minority ? epoch_after_loss(group_.epoch)
                                                : epoch_after_change(group_.epoch),
-               .members = {},
-               .addresses = {},
                .before = shown_names(before_->config)};
     for (auto& [incarnation, address] : members) {
       next.members.push_back(std::move(incarnation));
@@ -520,11 +556,8 @@ class MemberChange final : public Reconfiguration {
 Result<std::unique_ptr<MemberChange>> prepared(const ChangeRequest& request) {
   for (std::vector<ChangeReport> completed;;) {
     auto change = std::make_unique<MemberChange>(request);
-    const auto looked = change->look(completed);
-    if (!looked) {
-      return std::unexpected(looked.error());
-    }
-    if (*looked) {
+    TRY_ASSIGN(const auto looked, change->look(completed));
+    if (looked) {
       return change;
     }
   }
@@ -537,25 +570,20 @@ Result<std::unique_ptr<Reconfiguration>> prepare_reconfiguration(
     const std::vector<std::string>& usual_list, std::shared_ptr<void> resources) {
   auto change = prepared({std::move(resources), runtime, context, options, usual_list});
   if (change && !(*change)->plan().changes && !options.from) {
-    if (auto only = check_no_second_group(context, (*change)->group()); !only) {
-      return std::unexpected(only.error());
-    }
+    TRY(check_no_second_group(context, (*change)->group()));
   }
   return change;
 }
 
 Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch least) {
   for (std::uint64_t epoch = 0; epoch < least.value;) {
-    const auto change = prepared(
-        {.resources = {}, .runtime = runtime, .context = context, .new_epoch = NewEpoch::always});
-    if (!change) {
-      return std::unexpected(change.error());
-    }
-    epoch = (*change)->plan().epoch;
+    TRY_ASSIGN(const auto change, prepared({.resources = {},
+                                            .runtime = runtime,
+                                            .context = context,
+                                            .new_epoch = NewEpoch::always}));
+    epoch = change->plan().epoch;
     if (epoch < least.value) {
-      if (const auto done = (*change)->run(); !done) {
-        return std::unexpected(done.error());
-      }
+      TRY(change->run());
     }
   }
   return {};

@@ -10,6 +10,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "lock/quorum.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -33,7 +34,7 @@ Result<Group> group_without(Runtime& runtime, const ClientContext& context,
   if (const AssemblyProblem* problem = current.assembly().fatal_problem()) {
     return fail(Errc::bad_config, problem->text);
   }
-  if (current.voters() < majority(current.size())) {
+  if (current.voters().size() < majority(current.size())) {
     return fail(Errc::no_quorum, "cannot retire " + entry.shown +
                                      ", because too few of the configured lock servers are "
                                      "available. Run dex-lock status for details");
@@ -63,9 +64,7 @@ Result<Group> apply_step(BlockingQueries& target, GroupStep::Kind kind, const Gr
 Result<Group> recorded_or_marker(BlockingQueries& target, const std::string& group) {
   const auto identity = [&target] { return target.server(0).greeting->identity; };
   if (identity().incarnation.empty()) {
-    if (auto created = apply_step(target, GroupStep::Kind::create, {}); !created) {
-      return created;
-    }
+    TRY(apply_step(target, GroupStep::Kind::create, {}));
     target.run_until([&, end = target.steady_now() + kRetireLimit] {
       return !identity().incarnation.empty() || target.server(0).down || target.has_reached(end);
     });
@@ -84,57 +83,45 @@ Result<Group> recorded_or_marker(BlockingQueries& target, const std::string& gro
 
 Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& context,
                                     const std::string& server) {
-  const auto entry = parse_server_entry(server);
-  if (!entry) {
-    return std::unexpected(entry.error());
-  }
-  if (entry->kind == ServerEntry::Kind::etcd) {
+  TRY_ASSIGN(const auto entry, parse_server_entry(server));
+  if (entry.kind == ServerEntry::Kind::etcd) {
     return fail(Errc::bad_argument,
                 "an etcd cluster cannot be retired. Revoke the clients' access to it instead");
   }
-  const auto group = group_without(runtime, context, *entry);
-  if (!group) {
-    return std::unexpected(group.error());
-  }
+  TRY_ASSIGN(const auto group, group_without(runtime, context, entry));
   Config config = context.config;
-  config.servers = {*entry};
+  config.servers = {entry};
   BlockingQueries target(runtime, std::move(config), std::nullopt,
                          {.answer = kRetireLimit, .connect = kRetireLimit});
   target.connect();
   if (!target.server(0).connected) {
     return std::unexpected(retiree_error(target));
   }
-  if (std::ranges::binary_search(group->members, target.server(0).greeting->identity.incarnation)) {
-    return still_in_group(*entry);
+  if (std::ranges::binary_search(group.members, target.server(0).greeting->identity.incarnation)) {
+    return still_in_group(entry);
   }
-  const auto recorded = recorded_or_marker(target, group->id);
-  if (!recorded) {
-    return std::unexpected(recorded.error());
-  }
-  if (recorded->id != group->id) {
-    return is_retirement_marker(*recorded)
+  TRY_ASSIGN(const auto recorded, recorded_or_marker(target, group.id));
+  if (recorded.id != group.id) {
+    return is_retirement_marker(recorded)
                ? Result<RetiredServer>(RetiredServer{})
                : fail(Errc::bad_argument,
-                      server + " belongs to another group (" + recorded->id +
+                      server + " belongs to another group (" + recorded.id +
                           "). If its locks are no longer needed, empty its store and retry");
   }
-  if (recorded->epoch > group->epoch) {
+  if (recorded.epoch > group.epoch) {
     return fail(Errc::bad_argument, server +
                                         " is involved in an unfinished reconfiguration. Run "
                                         "dex-lock reconfigure to finish it first");
   }
-  if (recorded->epoch < group->epoch) {
-    const auto entered = apply_step(target, GroupStep::Kind::enter, *group);
-    if (!entered) {
-      return std::unexpected(entered.error());
-    }
-    if (entered->id != group->id || entered->epoch != group->epoch) {
+  if (recorded.epoch < group.epoch) {
+    TRY_ASSIGN(const auto entered, apply_step(target, GroupStep::Kind::enter, group));
+    if (entered.id != group.id || entered.epoch != group.epoch) {
       return fail(
           Errc::bad_argument,
           "the lock servers were reconfigured while this command was running; run it again");
     }
   }
-  return RetiredServer{.redirects = group->epoch > Epoch{1}};
+  return RetiredServer{.redirects = group.epoch > Epoch{1}};
 }
 
 }  // namespace dexlock

@@ -179,7 +179,7 @@ ServerChecks check_servers(BlockingQueries& queries) {
     }
     queries.settle();
   }
-  ServerChecks checks{.status = servers_sight(queries), .reports = {}};
+  ServerChecks checks{.status = servers_sight(queries)};
   for (std::size_t index = 0; index < queries.size(); ++index) {
     ServerProbe& probe = probes[index];
     ServerStatus& one = checks.status.servers[index];

@@ -14,6 +14,7 @@
 #include "client/config/remembered_servers.hpp"
 #include "client/link/keeper_pool.hpp"
 #include "client/runtime/system_runtime.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -47,34 +48,25 @@ struct BothContexts {
 };
 
 Result<BothContexts> contexts_of(const MigrationOptions& options) {
-  auto from = context_of(options.from, "--from");
-  if (!from) {
-    return std::unexpected(from.error());
-  }
-  auto to = context_of(options.to, "--to");
-  if (!to) {
-    return std::unexpected(to.error());
-  }
-  return BothContexts{std::move(*from), std::move(*to)};
+  TRY_ASSIGN(auto from, context_of(options.from, "--from"));
+  TRY_ASSIGN(auto to, context_of(options.to, "--to"));
+  return BothContexts{std::move(from), std::move(to)};
 }
 
 }  // namespace
 
 Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
     const ReconfigurationOptions& options) {
-  const auto context = ClientContext::load();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
+  TRY_ASSIGN(const auto context, ClientContext::load());
   const auto runtime = std::make_shared<SystemRuntime>();
-  return prepare_reconfiguration(*runtime, *context, options, usual_list(), runtime);
+  return prepare_reconfiguration(*runtime, context, options, usual_list(), runtime);
 }
 
 Result<RetiredServer> retire_server(const std::string& server) {
-  const auto entry = parse_server_entry(server);
-  const auto context = entry ? ClientContext::load() : std::unexpected(entry.error());
+  TRY(parse_server_entry(server));
+  TRY_ASSIGN(const auto context, ClientContext::load());
   SystemRuntime runtime;
-  return context ? retire_server(runtime, *context, server) : std::unexpected(context.error());
+  return retire_server(runtime, context, server);
 }
 
 Result<ChangeOutcome> migrate_lock(const MigrationOptions& options, Remarks& remarks) {
@@ -100,16 +92,15 @@ void migrate_locks(const MigrationOptions& options, const std::vector<std::strin
 
 Result<std::vector<std::string>> begin_migration(const MigrationOptions& options,
                                                  Remarks& remarks) {
-  const auto both = contexts_of(options);
+  TRY_ASSIGN(const auto both, contexts_of(options));
   SystemRuntime runtime;
-  return both ? begin_migration(runtime, both->from, both->to, options, remarks)
-              : std::unexpected(both.error());
+  return begin_migration(runtime, both.from, both.to, options, remarks);
 }
 
 Result<void> give_up_migration(const std::optional<std::string>& from) {
-  const auto context = context_of(from, "--from");
+  TRY_ASSIGN(const auto context, context_of(from, "--from"));
   SystemRuntime runtime;
-  return context ? give_up_migration(runtime, *context) : std::unexpected(context.error());
+  return give_up_migration(runtime, context);
 }
 
 Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options) {
@@ -118,17 +109,14 @@ Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& optio
 
 Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& options,
                                                    const std::optional<KeeperUse>& keeper) {
-  const auto context = ClientContext::load();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
+  TRY_ASSIGN(const auto context, ClientContext::load());
   struct Resources {
     std::optional<KeeperPool> pool;
     SystemRuntime runtime;
   };
   const auto own = std::make_shared<Resources>();
-  KeeperPool* pool = keeper ? &own->pool.emplace(*keeper, context->paths.state_dir) : nullptr;
-  return make_inspector(own->runtime, *context, options, pool, own);
+  KeeperPool* pool = keeper ? &own->pool.emplace(*keeper, context.paths.state_dir) : nullptr;
+  return make_inspector(own->runtime, context, options, pool, own);
 }
 
 void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {

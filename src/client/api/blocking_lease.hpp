@@ -6,7 +6,6 @@
 #include <sys/eventfd.h>
 
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "client/engine/engine_handle.hpp"

@@ -9,6 +9,7 @@
 #include "client/ops/blocking_engine.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 
@@ -23,11 +24,8 @@ Result<ClientContext> context_for_lock(const std::string& name) {
 }
 
 Result<CallEngine> CallEngine::open(const std::string& name, const Options& options) {
-  auto context = context_for_lock(name);
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  return CallEngine(std::move(*context), name, options);
+  TRY_ASSIGN(auto context, context_for_lock(name));
+  return CallEngine(std::move(context), name, options);
 }
 
 CallEngine::CallEngine(ClientContext context, std::string name, const Options& options)

@@ -8,6 +8,7 @@
 #include "client/engine/record_reader.hpp"
 #include "client/ops/stored_value.hpp"
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
 #include "system/mutex.hpp"
 
 namespace dexlock {
@@ -114,31 +115,18 @@ class Observation final : public Election, private Engine::User {
 
 Result<std::unique_ptr<Lease>> Election::campaign(LeaseOptions options, std::string value,
                                                   std::stop_token stop) {
-  if (const auto fits = check_value(value); !fits) {
-    return std::unexpected(fits.error());
-  }
+  TRY(check_value(value));
   const milliseconds limit = options.timeout;  // then it is lost anyway
   options.sharing = {};
-  auto lease = Lease::acquire(std::move(options), std::move(stop));
-  if (!lease) {
-    return lease;
-  }
-  if (const auto stored = (*lease)->set_value(std::move(value), limit); !stored) {
-    return std::unexpected(stored.error());
-  }
+  TRY_ASSIGN(auto lease, Lease::acquire(std::move(options), std::move(stop)));
+  TRY(lease->set_value(std::move(value), limit));
   return lease;
 }
 
 Result<std::unique_ptr<Election>> Election::observe(std::string name, OnChange on_change) {
-  const auto parsed = LockName::parse(name);
-  if (!parsed) {
-    return std::unexpected(parsed.error());
-  }
-  auto context = ClientContext::load_for(parsed->text());
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  return std::make_unique<Observation>(*context, parsed->text(), std::move(on_change));
+  TRY_ASSIGN(const auto parsed, LockName::parse(name));
+  TRY_ASSIGN(auto context, ClientContext::load_for(parsed.text()));
+  return std::make_unique<Observation>(context, parsed.text(), std::move(on_change));
 }
 
 }  // namespace dexlock

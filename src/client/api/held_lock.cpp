@@ -6,11 +6,11 @@
 
 #include "client/api/blocking_lease.hpp"
 #include "client/api/lease_source.hpp"
-#include "client/engine/limits.hpp"
-#include "client/ops/check_line.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/ops/lease_facts.hpp"
 #include "client/ops/lease_loop.hpp"
 #include "client/ops/stored_value.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -194,11 +194,8 @@ void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token
 Result<LeasePointer> LeaseSource::acquire(LeaseOptions options, JobOptions job,
                                           const std::stop_token& stop) const {
   auto lock = prepared_here(*this, std::move(options), std::move(job));
-  const auto granted = wait_outside_callback<void>(
-      *engine, [&](auto done) { lock->start_acquire(stop, std::move(done)); });
-  if (!granted) {
-    return std::unexpected(granted.error());
-  }
+  TRY(wait_outside_callback<void>(*engine,
+                                  [&](auto done) { lock->start_acquire(stop, std::move(done)); }));
   return lock;
 }
 

@@ -10,16 +10,14 @@
 #include "client/api/call_engine.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/host/who_text.hpp"
-#include "client/ops/check_line.hpp"
-#include "client/ops/closed_text.hpp"
-#include "client/ops/held_text.hpp"
-#include "client/ops/job_text.hpp"
 #include "client/ops/read_record.hpp"
+#include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
 #include "dexlock/job.hpp"
 #include "lock/agreement.hpp"
 #include "lock/migration.hpp"
 #include "lock/older_keys.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -28,11 +26,8 @@ using std::chrono::milliseconds;
 using RecordChange = std::function<Change(const Record&, const ReleaseSpec&)>;
 
 // `outcome` of a change, if that is one that the caller has no other words for.
-Result<Record> changed(const Result<AmendOutcome>& outcome) {
-  if (!outcome) {
-    return std::unexpected(outcome.error());
-  }
-  if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
+Result<Record> changed(const AmendOutcome& outcome) {
+  if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
     switch (declined->declined) {
       case Declined::not_held:
         return fail(Errc::lease_lost, "the lock is not held with this token");
@@ -42,14 +37,14 @@ Result<Record> changed(const Result<AmendOutcome>& outcome) {
         return fail(Errc::bad_argument, why_not(*declined));
     }
   }
-  return std::get<Amended>(*outcome).record;
+  return std::get<Amended>(outcome).record;
 }
 
 // The shared loop counts as stalled if it does not run a task within this time.
 constexpr milliseconds kStallLimit{250};
 
-// Returns nothing if the loop stalls. One of the program's callbacks may be waiting for a mutex that
-// the caller holds, so waiting any longer could deadlock.
+// Returns nothing if the loop stalls. One of the program's callbacks may be waiting for a mutex
+// that the caller holds, so waiting any longer could deadlock.
 std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& shared,
                                         const std::string& name, milliseconds limit) {
   const auto promised = std::make_shared<std::promise<Result<Record>>>();
@@ -70,28 +65,23 @@ std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& sha
 
 // Uses the connections of the process if it has any.
 Result<Record> read_record(const std::string& name, milliseconds limit) {
-  auto context = context_for_lock(name);
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  if (const auto shared = SharedEngine::find(*context); shared && !shared->in_callback()) {
+  TRY_ASSIGN(auto context, context_for_lock(name));
+  if (const auto shared = SharedEngine::find(context); shared && !shared->in_callback()) {
     if (auto record = read_over(shared, name, limit)) {
       return std::move(*record);
     }
   }
-  return CallEngine(std::move(*context), name, {.forms_group = false})
+  return CallEngine(std::move(context), name, {.forms_group = false})
       .run<Record>([&](Engine& engine, auto done) {
         return start_read(engine, name, limit, std::move(done));
       });
 }
 
 Result<void> change_record(const std::string& name, RecordChange change) {
-  auto call = CallEngine::open(name, {});
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  const auto record = changed(call->amend(Alter{.change = std::move(change), .opens = true}));
-  return record ? Result<void>() : std::unexpected(record.error());
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
+  TRY_ASSIGN(const auto outcome, call.amend(Alter{.change = std::move(change), .opens = true}));
+  TRY(changed(outcome));
+  return {};
 }
 
 std::string why_closed(const std::string& name, const Record& record) {
@@ -117,38 +107,29 @@ bool has_answer(const Record& record) { return record.plea && !record.plea->answ
 }  // namespace
 
 Result<std::optional<StoredValue>> read_value(const std::string& name, milliseconds limit) {
-  const auto record = read_record(name, limit);
-  if (!record) {
-    return std::unexpected(record.error());
-  }
-  return stored_value(*record);
+  TRY_ASSIGN(const auto record, read_record(name, limit));
+  return stored_value(record);
 }
 
 Result<JobList> list_jobs(const std::string& name, const std::string& key, milliseconds limit) {
-  const auto record = read_record(name, limit);
-  if (!record) {
-    return std::unexpected(record.error());
-  }
+  TRY_ASSIGN(const auto record, read_record(name, limit));
   JobList jobs;
-  for (const DoneJob& job : record->done) {
+  for (const DoneJob& job : record.done) {
     if (key.empty() || job.key == key) {
       jobs.latest.push_back(job_of(job));
     }
   }
   if (key.empty()) {
-    jobs.older = older_keys(*record).size();
-  } else if (jobs.latest.empty() && has_older_key(*record, key)) {
+    jobs.older = older_keys(record).size();
+  } else if (jobs.latest.empty() && has_older_key(record, key)) {
     jobs.older = 1;
   }
   return jobs;
 }
 
 Result<std::vector<JobDone>> jobs_done(const std::string& name, milliseconds limit) {
-  auto jobs = list_jobs(name, "", limit);
-  if (!jobs) {
-    return std::unexpected(jobs.error());
-  }
-  return std::move(jobs->latest);
+  TRY_ASSIGN(auto jobs, list_jobs(name, "", limit));
+  return std::move(jobs.latest);
 }
 
 Result<void> forget_jobs(const std::string& name, const std::string& key) {
@@ -161,47 +142,34 @@ Result<void> forget_jobs(const std::string& name, const std::string& key) {
 
 Result<AskOutcome> ask_holder(const std::string& name, const std::string& message,
                               milliseconds limit) {
-  if (auto fine = check_line("the message", message); !fine) {
-    return std::unexpected(fine.error());
-  }
-  auto call = CallEngine::open(name, {});
-  if (!call) {
-    return std::unexpected(call.error());
-  }
+  TRY(check_line("the message", message));
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
   const auto change = [message, who = who_text(who_here(::getpid(), "ask"))](
                           const Record& base, const ReleaseSpec& as) {
     return make_plea(base, {.op = as.op, .who = who, .message = message}, as.epoch);
   };
-  const auto outcome = call->amend(Alter{.change = change, .opens = true});
-  const auto* declined = outcome ? std::get_if<NotAmended>(&*outcome) : nullptr;
+  TRY_ASSIGN(const auto outcome, call.amend(Alter{.change = change, .opens = true}));
+  const auto* declined = std::get_if<NotAmended>(&outcome);
   if (declined != nullptr && declined->declined == Declined::not_held) {
-    return AskOutcome{
-        .free = true, .holder = {}, .answer = {}, .closed = why_closed(name, declined->record)};
+    return AskOutcome{.free = true, .closed = why_closed(name, declined->record)};
   }
-  auto record = changed(outcome);
-  if (!record) {
-    return std::unexpected(record.error());
-  }
-  const Plea plea = *record->plea;
+  TRY_ASSIGN(auto record, changed(outcome));
+  const Plea plea = *record.plea;
   const auto is_final = [&plea](const Record& read) {
     return !is_asked(read, plea) || has_answer(read);
   };
-  const auto latest = call->run<Record>([&](Engine& engine, auto done) {
-    return start_polling(engine, name, *record, is_final, limit, std::move(done));
-  });
-  if (!latest) {
-    return std::unexpected(latest.error());
-  }
-  return AskOutcome{.free = !is_asked(*latest, plea),
-                    .holder = held_text(*latest),
-                    .answer = has_answer(*latest) ? latest->plea->answer : "",
-                    .closed = latest->is_free() ? why_closed(name, *latest) : ""};
+  const auto poll = [&](Engine& engine, auto done) {
+    return start_polling(engine, name, record, is_final, limit, std::move(done));
+  };
+  TRY_ASSIGN(const auto latest, call.run<Record>(poll));
+  return AskOutcome{.free = !is_asked(latest, plea),
+                    .holder = held_text(latest),
+                    .answer = has_answer(latest) ? latest.plea->answer : "",
+                    .closed = latest.is_free() ? why_closed(name, latest) : ""};
 }
 
 Result<void> answer_for(const std::string& name, std::uint64_t token, const std::string& text) {
-  if (auto fine = check_line("the answer", text); !fine) {
-    return fine;
-  }
+  TRY(check_line("the answer", text));
   return change_record(name, [=](const Record& base, const ReleaseSpec& as) {
     return answer_plea(base, FencingToken{token}, text, as.op);
   });
@@ -209,9 +177,7 @@ Result<void> answer_for(const std::string& name, std::uint64_t token, const std:
 
 Result<void> store_value_for(const std::string& name, std::uint64_t token,
                              const std::string& text) {
-  if (auto fits = check_value(text); !fits) {
-    return fits;
-  }
+  TRY(check_value(text));
   return change_record(name, [=](const Record& base, const ReleaseSpec& as) {
     const Holder* holder = base.find(FencingToken{token});
     if (holder == nullptr || holder->mode != Mode::exclusive) {

@@ -2,15 +2,22 @@
 // shared engine.
 #include "dexlock/lease.hpp"
 
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <memory>
 #include <stdexcept>
+#include <string>
 #include <utility>
 
 #include "client/api/async_calls.hpp"
 #include "client/api/blocking_lease.hpp"
-#include "client/api/lease_context.hpp"
 #include "client/api/lease_source.hpp"
 #include "client/api/shared_engine.hpp"
-#include "client/engine/limits.hpp"
+#include "client/engine/lock_driver.hpp"
+#include "client/host/who_text.hpp"
+#include "client/ops/lease_preparation.hpp"
 #include "client/ops/named_lock.hpp"
 #include "client/ops/read_record.hpp"
 #include "client/ops/stored_value.hpp"
@@ -18,10 +25,64 @@
 #include "lock/escape.hpp"
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
+#include "system/mutex.hpp"
+#include "system/of_this_process.hpp"
 #include "system/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr std::chrono::seconds kReadAgain{1};
+
+struct LatestContext {
+  Mutex mutex;
+  std::string surroundings GUARDED_BY(mutex);
+  Clock::time_point read_at GUARDED_BY(mutex);
+  std::shared_ptr<const LeaseContext> context GUARDED_BY(mutex);
+};
+
+// What leads to the files. A program may change it between two locks.
+std::string surroundings() {
+  constexpr std::size_t kUsualBytes = 256;
+  std::string all;
+  all.reserve(kUsualBytes);
+  append(all, ::geteuid());
+  for (const char* name : {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_LOCAL", "DEXLOCK_STATE",
+                           "HOME", "XDG_CONFIG_HOME"}) {
+    const char* value = std::getenv(name);
+    append(all, value != nullptr ? "\n=" : "\n", value != nullptr ? value : "");
+  }
+  return all;
+}
+
+// Returns what every lease of this process begins with: the configuration, this user's places, and
+// who asks. It is read anew once a second at most, so that a program which takes locks all the time
+// need not ask the disk each time. It fails like ClientContext::load().
+Result<std::shared_ptr<const LeaseContext>> lease_context() {
+  auto& latest = of_this_process<LatestContext>();
+  std::string present = surroundings();
+  const auto now = Clock::now();
+  {
+    const MutexLock lock(latest.mutex);
+    if (latest.context && latest.surroundings == present && now - latest.read_at < kReadAgain) {
+      return latest.context;
+    }
+  }
+  TRY_ASSIGN(auto client, ClientContext::load());
+  auto context = std::make_shared<LeaseContext>(std::move(client),
+                                                who_text(who_here(::getpid(), "")), nullptr);
+  const MutexLock lock(latest.mutex);
+  context->first_uses = latest.surroundings == present
+                            ? latest.context->first_uses
+                            : std::make_shared<std::atomic<std::size_t>>();
+  latest.surroundings = std::move(present);
+  latest.read_at = now;
+  latest.context = context;
+  return context;
+}
 
 using std::chrono::milliseconds;
 using LeaseResult = Result<std::unique_ptr<Lease>>;
@@ -72,31 +133,19 @@ Result<void> check_options(const LeaseOptions& options) {
 
 // Refuses the lock `name`, if one is given, where it would be a local lock by mistake.
 Result<LeaseSource> shared_source(const std::string* name = nullptr) {
-  auto context = lease_context();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  if (const auto admitted = name != nullptr ? (*context)->client.admit(*name) : Result<void>();
-      !admitted) {
-    return std::unexpected(admitted.error());
-  }
+  TRY_ASSIGN(auto context, lease_context());
+  TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
-    return LeaseSource{SharedEngine::of((*context)->client), *context};
+    return LeaseSource{SharedEngine::of(context->client), context};
   } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
     return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
   }
 }
 
 Result<LeaseSource> source_for_one(const LeaseOptions& options, const JobOptions& job) {
-  if (const auto name = LockName::parse(options.name); !name) {
-    return std::unexpected(name.error());
-  }
-  if (const auto fine = check_options(options); !fine) {
-    return std::unexpected(fine.error());
-  }
-  if (const auto fine = check_job(options, job); !fine) {
-    return std::unexpected(fine.error());
-  }
+  TRY(LockName::parse(options.name));
+  TRY(check_options(options));
+  TRY(check_job(options, job));
   return shared_source(&options.name);
 }
 
@@ -105,12 +154,8 @@ Result<LeaseSource> source_for_any(const LeaseOptions& options,
   if (names.empty()) {
     return fail(Errc::bad_argument, "no lock name was given");
   }
-  if (const auto fine = check_names(names); !fine) {
-    return std::unexpected(fine.error());
-  }
-  if (const auto fine = check_options(options); !fine) {
-    return std::unexpected(fine.error());
-  }
+  TRY(check_names(names));
+  TRY(check_options(options));
   return shared_source();
 }
 
@@ -150,11 +195,8 @@ LeaseResult Lease::try_acquire(LeaseOptions options) {
 }
 
 LeaseResult acquire_job(LeaseOptions lease, JobOptions job, std::stop_token stop) {
-  const auto source = source_for_one(lease, job);
-  if (!source) {
-    return std::unexpected(source.error());
-  }
-  return source->acquire(std::move(lease), std::move(job), stop);
+  TRY_ASSIGN(const auto source, source_for_one(lease, job));
+  return source.acquire(std::move(lease), std::move(job), stop);
 }
 
 LeaseResult Lease::acquire_all(LeaseOptions options, const std::vector<std::string>& also,
@@ -163,23 +205,17 @@ LeaseResult Lease::acquire_all(LeaseOptions options, const std::vector<std::stri
     return acquire(std::move(options), std::move(stop));
   }
   const auto names = with_name(also, options.name);
-  const auto source = source_for_all(options, names);
-  if (!source) {
-    return std::unexpected(source.error());
-  }
-  return wait_outside_callback<LeasePointer>(*source->engine, [&](auto done) {
-    source->start_acquire_all(std::move(options), names, stop, std::move(done));
+  TRY_ASSIGN(const auto source, source_for_all(options, names));
+  return wait_outside_callback<LeasePointer>(*source.engine, [&](auto done) {
+    source.start_acquire_all(std::move(options), names, stop, std::move(done));
   });
 }
 
 LeaseResult Lease::acquire_any(LeaseOptions options, const std::vector<std::string>& names,
                                std::stop_token stop) {
-  const auto source = source_for_any(options, names);
-  if (!source) {
-    return std::unexpected(source.error());
-  }
-  return wait_outside_callback<LeasePointer>(*source->engine, [&](auto done) {
-    source->start_acquire_any(std::move(options), names, stop, std::move(done));
+  TRY_ASSIGN(const auto source, source_for_any(options, names));
+  return wait_outside_callback<LeasePointer>(*source.engine, [&](auto done) {
+    source.start_acquire_any(std::move(options), names, stop, std::move(done));
   });
 }
 

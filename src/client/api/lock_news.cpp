@@ -6,6 +6,7 @@
 #include "client/api/shared_engine.hpp"
 #include "client/config/client_context.hpp"
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -29,9 +30,7 @@ class ConnectedNews final : public LockNews, private Engine::User {
 
   Result<void> listen(const std::set<std::string>& names) override {
     for (const std::string& name : names) {
-      if (const auto parsed = LockName::parse(name); !parsed) {
-        return std::unexpected(parsed.error());
-      }
+      TRY(LockName::parse(name));
     }
     shared_->call([&] { change(names); });
     return {};
@@ -85,11 +84,8 @@ class ConnectedNews final : public LockNews, private Engine::User {
 }  // namespace
 
 Result<std::unique_ptr<LockNews>> LockNews::open(OnNews on_news) {
-  const auto context = ClientContext::load();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  return std::make_unique<ConnectedNews>(*context, std::move(on_news));
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  return std::make_unique<ConnectedNews>(context, std::move(on_news));
 }
 
 }  // namespace dexlock

@@ -1,49 +1,43 @@
 // break, hold and lift: the calls of somebody who has no part in the lock.
 #include "dexlock/maintenance.hpp"
 
-#include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "client/api/call_engine.hpp"
-#include "client/ops/check_line.hpp"
-#include "client/ops/held_text.hpp"
-#include "client/ops/shown_holders.hpp"
+#include "client/ops/record_description.hpp"
+#include "client/ops/stored_value.hpp"
 #include "lock/migration.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
+namespace {
+
+ChangeOutcome declined_outcome(const NotAmended& declined, const std::string& remedy = "") {
+  return {.reason = why_not(declined) + remedy, .holders = shown_holders(declined.record)};
+}
+
+}  // namespace
 
 Result<std::vector<LockHolder>> lock_holders(const std::string& name, Remarks& remarks) {
-  auto call = CallEngine::open(name, {.remarks = &remarks});
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  return call->run<std::vector<LockHolder>>(
+  TRY_ASSIGN(auto call, CallEngine::open(name, {.remarks = &remarks}));
+  return call.run<std::vector<LockHolder>>(
       [&](Engine& engine, auto done) { return start_view(engine, name, std::move(done)); });
 }
 
 // A token that was broken just now, by this call or another, counts as done. So does one that is
 // gone after this call has sent its change: which of the two ended it nobody can tell.
 Result<ChangeOutcome> break_lock(const std::string& name, std::uint64_t token, Remarks& remarks) {
-  auto call = CallEngine::open(name, {.remarks = &remarks});
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  const auto outcome = call->amend(BreakHolder{FencingToken{token}});
-  if (!outcome) {
-    return std::unexpected(outcome.error());
-  }
-  const auto* declined = std::get_if<NotAmended>(&*outcome);
+  TRY_ASSIGN(auto call, CallEngine::open(name, {.remarks = &remarks}));
+  TRY_ASSIGN(const auto outcome, call.amend(BreakHolder{FencingToken{token}}));
+  const auto* declined = std::get_if<NotAmended>(&outcome);
   if (declined != nullptr && declined->declined != Declined::not_held) {
-    return ChangeOutcome{
-        .done = false, .reason = why_not(*declined), .holders = shown_holders(declined->record)};
+    return declined_outcome(*declined);
   }
-  const auto* amended = std::get_if<Amended>(&*outcome);
+  const auto* amended = std::get_if<Amended>(&outcome);
   const Record& record = amended != nullptr ? amended->record : declined->record;
   const bool was_broken = record.last && record.last->token == FencingToken{token} &&
                           record.last->how == EndKind::broken;
   ChangeOutcome shown{.done = (amended != nullptr && amended->sent) || was_broken,
-                      .reason = {},
                       .holders = shown_holders(record)};
   if (!shown.done) {
     shown.reason = "the lock is not held with token " + std::to_string(token) + "; it is " +
@@ -53,56 +47,38 @@ Result<ChangeOutcome> break_lock(const std::string& name, std::uint64_t token, R
 }
 
 Result<ChangeOutcome> hold_lock(const HoldOptions& options, Remarks& remarks) {
-  if (const auto fine = check_line("the note", options.note); !fine) {
-    return std::unexpected(fine.error());
-  }
+  TRY(check_line("the note", options.note));
   if (is_note_of_migration(options.note)) {
     return fail(Errc::bad_argument,
                 "the note must not start with \"moving here\" or \"moving away\", because these "
                 "phrases are reserved for dex-lock migrate");
   }
-  auto call = CallEngine::open(options.name, {.remarks = &remarks});
-  if (!call) {
-    return std::unexpected(call.error());
+  TRY_ASSIGN(auto call, CallEngine::open(options.name, {.remarks = &remarks}));
+  TRY_ASSIGN(const auto outcome, call.amend(PutOnHold{options.note}));
+  if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
+    return declined_outcome(*declined);
   }
-  const auto outcome = call->amend(PutOnHold{options.note});
-  if (!outcome) {
-    return std::unexpected(outcome.error());
-  }
-  if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
-    return ChangeOutcome{
-        .done = false, .reason = why_not(*declined), .holders = shown_holders(declined->record)};
-  }
-  const Record& record = std::get<Amended>(*outcome).record;
+  const Record& record = std::get<Amended>(outcome).record;
   if (options.wait && !record.is_free()) {
-    return call->run<ChangeOutcome>([&](Engine& engine, auto done) {
+    return call.run<ChangeOutcome>([&](Engine& engine, auto done) {
       return start_drain(engine, options.name, *options.wait, options.on_wait, std::move(done));
     });
   }
-  return ChangeOutcome{.done = true, .reason = {}, .holders = shown_holders(record)};
+  return ChangeOutcome{.done = true, .holders = shown_holders(record)};
 }
 
 Result<ChangeOutcome> lift_hold(const std::string& name, Remarks& remarks, bool by_force) {
-  auto call = CallEngine::open(name, {.remarks = &remarks});
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  const auto outcome = call->amend(LiftHold{by_force ? Lift::arrived : Lift::by_hand});
-  if (!outcome) {
-    return std::unexpected(outcome.error());
-  }
-  if (const auto* declined = std::get_if<NotAmended>(&*outcome)) {
+  TRY_ASSIGN(auto call, CallEngine::open(name, {.remarks = &remarks}));
+  TRY_ASSIGN(const auto outcome, call.amend(LiftHold{by_force ? Lift::arrived : Lift::by_hand}));
+  if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
     const std::string remedy =
         is_arriving(declined->record.gate)
             ? "; run dex-lock migrate to finish the move. To cancel it instead, unfreeze the lock "
               "on the old lock servers, then unfreeze it here with --force"
             : "";
-    return ChangeOutcome{.done = false,
-                         .reason = why_not(*declined) + remedy,
-                         .holders = shown_holders(declined->record)};
+    return declined_outcome(*declined, remedy);
   }
-  return ChangeOutcome{
-      .done = true, .reason = {}, .holders = shown_holders(std::get<Amended>(*outcome).record)};
+  return ChangeOutcome{.done = true, .holders = shown_holders(std::get<Amended>(outcome).record)};
 }
 
 }  // namespace dexlock

@@ -4,11 +4,17 @@
 #include <utility>
 
 #include "client/api/call_engine.hpp"
-#include "client/config/lock_scope.hpp"
+#include "client/config/client_context.hpp"
+#include "client/config/config.hpp"
+#include "client/host/owner_state.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/owner_operations.hpp"
+#include "dexlock/inspection.hpp"
+#include "lease/belief.hpp"
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
 #include "store/files/shell_acceptor.hpp"
+#include "system/clock.hpp"
 
 namespace dexlock {
 namespace {
@@ -22,27 +28,16 @@ struct OwnerCall {
 // all of `turn_limit`.
 Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
                                      std::chrono::milliseconds turn_limit) {
-  const auto name = LockName::parse(options.name);
-  if (!name) {
-    return std::unexpected(name.error());
-  }
-  auto context = ClientContext::load();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  const std::string lock_file = key_file_name(name->text());
-  auto owner = find_owner_of(lock_file, context->paths.state_dir, options.owner);
-  if (!owner) {
-    return std::unexpected(owner.error());
-  }
-  OwnerState state(context->paths.state(), lock_file, owner->key);
-  if (const auto turn = state.take_turn(turn_limit); !turn) {
-    return std::unexpected(turn.error());
-  }
+  TRY_ASSIGN(const auto name, LockName::parse(options.name));
+  TRY_ASSIGN(auto context, ClientContext::load());
+  const std::string lock_file = key_file_name(name.text());
+  TRY_ASSIGN(auto owner, find_owner_of(lock_file, context.paths.state_dir, options.owner));
+  OwnerState state(context.paths.state(), lock_file, owner.key);
+  TRY(state.take_turn(turn_limit));
   state.remove_stale();
-  std::string who = who_text(who_here(owner->pid, owner->command));
-  return OwnerCall{std::move(*context),
-                   {name->text(), std::move(*owner), std::move(who), std::move(state)}};
+  std::string who = who_text(who_here(owner.pid, owner.command));
+  return OwnerCall{std::move(context),
+                   {name.text(), std::move(owner), std::move(who), std::move(state)}};
 }
 
 CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& keeper,
@@ -53,25 +48,19 @@ CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& kee
 }  // namespace
 
 Result<std::vector<std::string>> check_configuration() {
-  auto context = ClientContext::load();
-  if (!context) {
-    return std::unexpected(context.error());
-  }
-  return std::move(context->config.warnings);
+  TRY_ASSIGN(auto context, ClientContext::load());
+  return std::move(context.config.warnings);
 }
 
 Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
-  auto call = prepare_owner_call(options, get_lock_limit(options));
-  if (!call) {
-    return std::unexpected(call.error());
-  }
+  TRY_ASSIGN(auto call, prepare_owner_call(options, get_lock_limit(options)));
   auto outcome =
-      engine_for(*call, options.keeper, remarks).run<GetOutcome>([&](Engine& engine, auto done) {
-        return start_get_lock(engine, call->lock, options, remarks, std::move(done));
+      engine_for(call, options.keeper, remarks).run<GetOutcome>([&](Engine& engine, auto done) {
+        return start_get_lock(engine, call.lock, options, remarks, std::move(done));
       });
-  if (outcome && outcome->held && call->lock.owner.ends_with_call) {
+  if (outcome && outcome->held && call.lock.owner.ends_with_call) {
     remarks.warnings.push_back(
-        "held by " + call->lock.owner.shown +
+        "held by " + call.lock.owner.shown +
         ", which exits after this call, so the lock cannot be renewed or released. " +
         kNameTheOwner);
   }
@@ -79,12 +68,9 @@ Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
 }
 
 Result<void> release_lock(const OneShotOptions& options, Remarks& remarks) {
-  auto call = prepare_owner_call(options, kShortestCall);
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  return engine_for(*call, options.keeper, remarks).run<void>([&](Engine& engine, auto done) {
-    return start_release_lock(engine, call->lock, remarks, std::move(done));
+  TRY_ASSIGN(auto call, prepare_owner_call(options, kShortestCall));
+  return engine_for(call, options.keeper, remarks).run<void>([&](Engine& engine, auto done) {
+    return start_release_lock(engine, call.lock, remarks, std::move(done));
   });
 }
 
@@ -94,22 +80,15 @@ Result<ChangeOutcome> hand_over_lock(const OneShotOptions& options,
     return fail(Errc::bad_argument,
                 "--to is empty; name a waiter, or omit --to to hand the lock to the next waiter");
   }
-  auto call = prepare_owner_call(options, kHandOverLimit);
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  return engine_for(*call, std::nullopt, remarks)
-      .run<ChangeOutcome>([&](Engine& engine, auto done) {
-        return start_handover(engine, call->lock, to, std::move(done));
-      });
+  TRY_ASSIGN(auto call, prepare_owner_call(options, kHandOverLimit));
+  return engine_for(call, std::nullopt, remarks).run<ChangeOutcome>([&](Engine& engine, auto done) {
+    return start_handover(engine, call.lock, to, std::move(done));
+  });
 }
 
 Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
-  auto call = prepare_owner_call(options, kShortestCall);
-  if (!call) {
-    return std::unexpected(call.error());
-  }
-  ClientContext& context = call->context;
+  TRY_ASSIGN(auto call, prepare_owner_call(options, kShortestCall));
+  ClientContext& context = call.context;
   remarks.warnings = context.config.warnings;
   if (auto warning = context.fallback.warning()) {
     remarks.warnings.push_back(std::move(*warning));
@@ -119,9 +98,9 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   }
   const auto former = options.new_group ? context.memory.group() : std::nullopt;
   context.begins_anew = options.new_group;
-  CallEngine own = engine_for(*call, std::nullopt, remarks);
+  CallEngine own = engine_for(call, std::nullopt, remarks);
   const auto formed = own.run<void>([&](Engine& engine, auto done) {
-    return start_init_lock(engine, call->lock, remarks, std::move(done));
+    return start_init_lock(engine, call.lock, remarks, std::move(done));
   });
   if (formed && options.new_group) {
     context.memory.forget_former();
@@ -133,6 +112,33 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
         "remove the store directory on every lock server");
   }
   return formed;
+}
+
+// What an owner of one-shot calls believes, from its state file.
+Result<std::optional<OwnHoldStatus>> own_hold(const std::string& name,
+                                              const std::optional<std::string>& owner) {
+  TRY(LockName::parse(name));
+  TRY_ASSIGN(const auto paths, local_paths());
+  const std::string lock_file = key_file_name(name);
+  const auto found = find_owner_of(lock_file, paths.state_dir, owner);
+  if (!found) {
+    return owner ? Result<std::optional<OwnHoldStatus>>(std::unexpected(found.error()))
+                 : std::nullopt;
+  }
+  constexpr std::chrono::milliseconds kTurnLimit{2'000};
+  OwnerState state(paths.state_dir, lock_file, found->key);
+  static_cast<void>(state.take_turn(kTurnLimit));  // reading is harmless without it
+  state.remove_stale();
+  const Saved saved = state.load().value_or(Saved{});
+  OwnHoldStatus sight{.owner = found->shown, .unconfirmed = saved.maybe_listed};
+  const Belief belief(saved.start, saved.lease);
+  const Instant at = now();
+  if (saved.token.value != 0 && belief.holds(at)) {
+    sight.token = saved.token.value;
+    sight.left = std::chrono::duration_cast<std::chrono::milliseconds>(belief.remaining(at));
+    sight.unconfirmed = false;
+  }
+  return sight;
 }
 
 }  // namespace dexlock

@@ -8,6 +8,8 @@
 #include "client/host/warn.hpp"
 #include "client/ops/change_completion.hpp"
 #include "client/runtime/system_runtime.hpp"
+#include "dexlock/client.hpp"
+#include "lock/try.hpp"
 #include "system/longest_wait.hpp"
 #include "system/mutex.hpp"
 #include "system/of_this_process.hpp"
@@ -128,6 +130,11 @@ void SharedEngine::wait(const std::function<void(Runtime::Task done)>& start) {
   const auto finished = done->get_future();
   start([done] { done->set_value(); });
   finished.wait();
+}
+
+Result<Client> Client::connect() {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  return Client(SharedEngine::of(context));
 }
 
 }  // namespace dexlock

@@ -4,13 +4,14 @@
 #include <filesystem>
 
 #include "client/config/client_context.hpp"
-#include "client/config/lock_scope.hpp"
+#include "client/config/config.hpp"
 #include "client/host/home_directory.hpp"
-#include "client/ops/held_text.hpp"
+#include "client/ops/record_description.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/one_shot.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/quoted_text.hpp"
+#include "lock/try.hpp"
 #include "store/files/files_store_check.hpp"
 #include "store/lmdb/embedded_store.hpp"
 #include "system/one_line.hpp"
@@ -77,33 +78,25 @@ Result<std::string> show_lock(const OneShotOptions& options) {
 }
 
 Result<std::string> show_lock(const OneShotOptions& options, const InspectorOptions& inspecting) {
-  if (const auto name = LockName::parse(options.name); !name) {
-    return std::unexpected(name.error());
-  }
+  TRY(LockName::parse(options.name));
   const auto own = own_hold(options.name, options.owner);
-  const auto inspector = Inspector::open(inspecting, options.keeper);
-  if (!inspector) {
-    return std::unexpected(inspector.error());
-  }
-  const auto seen = (*inspector)->lock(options.name);
-  if (!seen) {
-    return std::unexpected(seen.error());
-  }
-  const ServersStatus& servers = seen->servers;
+  TRY_ASSIGN(const auto inspector, Inspector::open(inspecting, options.keeper));
+  TRY_ASSIGN(const auto seen, inspector->lock(options.name));
+  const ServersStatus& servers = seen.servers;
   if (!servers.usable) {
     return fail(Errc::bad_config, servers.problems.front());
   }
-  std::string text = "lock " + options.name + summary(*seen) + '\n';
+  std::string text = "lock " + options.name + summary(seen) + '\n';
   if (own && *own) {
     text += "  " + one_line((*own)->owner) + ": " + own_text(**own);
   }
   for (std::size_t server = 0; server < servers.servers.size(); ++server) {
     const std::string named = servers.servers[server].name + ": ";
-    const LockOnServer& shown = seen->on_server[server];
+    const LockOnServer& shown = seen.on_server[server];
     text += "  " + (shown.trouble.starts_with(named) ? "" : named) +
             (shown.lock ? lock_text(*shown.lock) : one_line(shown.trouble) + '\n');
   }
-  for (const HolderStatus& holder : seen->lock.holders) {
+  for (const HolderStatus& holder : seen.lock.holders) {
     if (holder.lapsed) {
       text += fmt::format("  token {}: {}\n", holder.token, holder.lapse());
     }
@@ -125,23 +118,17 @@ std::optional<std::string> change_of_locks() {
 }
 
 Result<std::string> own_state_directory() {
-  const auto paths = local_paths();
-  if (!paths) {
-    return std::unexpected(paths.error());
-  }
-  return paths->state_dir.string();
+  TRY_ASSIGN(const auto paths, local_paths());
+  return paths.state_dir.string();
 }
 
 Result<std::string> check_lock_store(const std::string& path) {
   std::filesystem::path place = path;
   if (place.empty()) {
-    const auto context = ClientContext::load();
-    if (!context) {
-      return std::unexpected(context.error());
-    }
-    place = context->config.embedded_default
-                ? context->paths.store_dir
-                : std::filesystem::path(context->config.remote_path.path);
+    TRY_ASSIGN(const auto context, ClientContext::load());
+    place = context.config.embedded_default
+                ? context.paths.store_dir
+                : std::filesystem::path(context.config.remote_path.path);
     if (place.is_relative()) {
       const auto home = home_directory();
       place = home ? *home / place : place;
@@ -154,13 +141,8 @@ Result<std::string> check_lock_store(const std::string& path) {
   if (is_files_store(place)) {
     return check_files_store(place);
   }
-  auto store = EmbeddedStore::open({.path = place});
-  if (!store) {
-    return std::unexpected(store.error());
-  }
-  if (const auto checked = (*store)->check(); !checked) {
-    return std::unexpected(checked.error());
-  }
+  TRY_ASSIGN(auto store, EmbeddedStore::open({.path = place}));
+  TRY(store->check());
   return place.string() + ": native store, sound";
 }
 

@@ -10,6 +10,7 @@
 #include "client/config/remembered_servers.hpp"
 #include "client/host/used_groups.hpp"
 #include "client/host/warn.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -34,16 +35,10 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
 }  // namespace
 
 Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
-  auto config = load_config(places);
-  if (!config) {
-    return std::unexpected(config.error());
-  }
-  auto paths = local_paths();
-  if (!paths) {
-    return std::unexpected(paths.error());
-  }
-  HostMemory memory = memory_of_servers(paths->state(), *config);
-  ClientContext context{std::move(*config), std::move(*paths), std::move(memory)};
+  TRY_ASSIGN(auto config, load_config(places));
+  TRY_ASSIGN(auto paths, local_paths());
+  HostMemory memory = memory_of_servers(paths.state(), config);
+  ClientContext context{std::move(config), std::move(paths), std::move(memory)};
   // After reconfigure has moved the local store to servers, the default leads to those servers.
   if (context.config.embedded_default && !places.local &&
       !context.memory.members().instead_of_listed()) {
@@ -53,10 +48,8 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
 }
 
 Result<ClientContext> ClientContext::load_for(const std::string& name) {
-  auto context = load();
-  if (const auto admitted = context ? context->admit(name) : Result<void>(); !admitted) {
-    return std::unexpected(admitted.error());
-  }
+  TRY_ASSIGN(auto context, load());
+  TRY(context.admit(name));
   return context;
 }
 
@@ -84,9 +77,7 @@ Result<std::vector<std::string>> ClientContext::remember(const ReachedGroup& rea
   if (reached.formed && is_single_network_address(config)) {
     warnings.push_back(single_server_warning(config.servers.front()));
   }
-  if (const auto noted = memory.remember_group(reached.group, reached.moved); !noted) {
-    return std::unexpected(noted.error());
-  }
+  TRY(memory.remember_group(reached.group, reached.moved));
   return warnings;
 }
 

@@ -1,6 +1,7 @@
 #include "client/config/config.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -10,11 +11,13 @@
 #include <system_error>
 #include <utility>
 
-#include "client/config/misnamed_file.hpp"
+#include "client/config/config_places.hpp"
 #include "client/host/local_paths.hpp"
+#include "client/host/who_text.hpp"
 #include "etcd/etcd_sight.hpp"
 #include "lock/fields.hpp"
 #include "lock/quoted_text.hpp"
+#include "lock/try.hpp"
 #include "system/config_file.hpp"
 #include "system/duration_text.hpp"
 #include "transport/ssh_command.hpp"
@@ -49,11 +52,7 @@ Result<ConfigTexts> read_texts(const path& dir, bool required) {
        {"sshopt", &texts.sshopt},
        {"options", &texts.options}}};
   for (const auto& [name, text] : files) {
-    auto content = read_config_file(dir / name);
-    if (!content) {
-      return std::unexpected(std::move(content.error()));
-    }
-    *text = std::move(*content);
+    TRY_ASSIGN(*text, read_config_file(dir / name));
   }
   const bool is_ours = required || !texts.is_empty();
   for (const auto& [name, text] : files) {
@@ -99,20 +98,12 @@ Result<void> add_server(const path& file, std::string_view word,
 }  // namespace
 
 Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_view text) {
-  const auto lines = config_lines(file, text);
-  if (!lines) {
-    return std::unexpected(lines.error());
-  }
+  TRY_ASSIGN(const auto lines, config_lines(file, text));
   std::vector<ServerEntry> servers;
-  for (const ConfigLine& line : *lines) {
-    const auto words = config_words(file, line);
-    if (!words) {
-      return std::unexpected(words.error());
-    }
-    for (const std::string& word : *words) {
-      if (auto added = add_server(file, word, servers); !added) {
-        return std::unexpected(std::move(added.error()));
-      }
+  for (const ConfigLine& line : lines) {
+    TRY_ASSIGN(const auto words, config_words(file, line));
+    for (const std::string& word : words) {
+      TRY(add_server(file, word, servers));
     }
   }
   if (servers.empty()) {
@@ -126,17 +117,11 @@ Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_vie
 namespace {
 
 Result<std::vector<std::string>> parse_sshopt(const path& file, std::string_view text) {
-  const auto lines = config_lines(file, text);
-  if (!lines) {
-    return std::unexpected(lines.error());
-  }
+  TRY_ASSIGN(const auto lines, config_lines(file, text));
   std::vector<std::string> options;
-  for (const ConfigLine& line : *lines) {
-    auto words = config_words(file, line);
-    if (!words) {
-      return std::unexpected(words.error());
-    }
-    std::ranges::move(*words, std::back_inserter(options));
+  for (const ConfigLine& line : lines) {
+    TRY_ASSIGN(auto words, config_words(file, line));
+    std::ranges::move(words, std::back_inserter(options));
   }
   if (const auto checked = check_sshopt(options); !checked) {
     return refuse_config(file, checked.error().text);
@@ -196,38 +181,28 @@ Result<void> set_option(std::string_view key, std::string_view value, Config& co
     return {};
   }
   if (key == "etcd_idle") {
-    const auto idle = parse_idle(value);
-    if (!idle) {
-      return std::unexpected(idle.error());
-    }
-    config.etcd_idle = *idle;
+    TRY_ASSIGN(config.etcd_idle, parse_idle(value));
     return {};
   }
   return fail(Errc::bad_config, "unknown key " + quoted_text(key));
 }
 
 Result<void> parse_options(const path& file, std::string_view text, Config& config) {
-  const auto lines = config_lines(file, text);
-  if (!lines) {
-    return std::unexpected(lines.error());
-  }
+  TRY_ASSIGN(const auto lines, config_lines(file, text));
   std::vector<std::string> seen;
-  for (const ConfigLine& line : *lines) {
-    const auto words = config_words(file, line);
-    if (!words) {
-      return std::unexpected(words.error());
-    }
+  for (const ConfigLine& line : lines) {
+    TRY_ASSIGN(const auto words, config_words(file, line));
     const auto refuse_line = [&](std::string_view why) {
       return refuse_config(file, line, fmt::format("{}; {}", why, kKnownOptions));
     };
-    if (words->size() != 2) {
+    if (words.size() != 2) {
       return refuse_line("expected a key and a value");
     }
-    if (std::ranges::find(seen, words->front()) != seen.end()) {
+    if (std::ranges::find(seen, words.front()) != seen.end()) {
       return refuse_line("the key is set twice");
     }
-    seen.push_back(words->front());
-    if (const auto done = set_option(words->front(), words->back(), config); !done) {
+    seen.push_back(words.front());
+    if (const auto done = set_option(words.front(), words.back(), config); !done) {
       return refuse_line(done.error().text);
     }
   }
@@ -298,37 +273,20 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
   const path absolute_dir = std::filesystem::absolute(dir, ignored);
   config.source = dir.empty() ? kServersVariable : ignored ? dir.native() : absolute_dir.native();
   config.list = texts.of_variable ? kServersVariable : config.source + "/lock_servers";
-  auto servers = parse_servers(texts.of_variable ? path(kServersVariable) : dir / kServersFile,
-                               *texts.lock_servers);
-  if (!servers) {
-    return std::unexpected(std::move(servers.error()));
-  }
-  config.servers = std::move(*servers);
+  TRY_ASSIGN(config.servers,
+             parse_servers(texts.of_variable ? path(kServersVariable) : dir / kServersFile,
+                           *texts.lock_servers));
   if (texts.remote_path) {
-    auto remote_path = parse_remote_path_file(dir / "remote_path", *texts.remote_path);
-    if (!remote_path) {
-      return std::unexpected(std::move(remote_path.error()));
-    }
-    config.remote_path = std::move(*remote_path);
+    TRY_ASSIGN(config.remote_path, parse_remote_path_file(dir / "remote_path", *texts.remote_path));
   }
   if (texts.sshopt) {
-    auto options = parse_sshopt(dir / "sshopt", *texts.sshopt);
-    if (!options) {
-      return std::unexpected(std::move(options.error()));
-    }
-    config.ssh_options = std::move(*options);
+    TRY_ASSIGN(config.ssh_options, parse_sshopt(dir / "sshopt", *texts.sshopt));
   }
   if (texts.options) {
-    if (auto parsed = parse_options(dir / "options", *texts.options, config); !parsed) {
-      return std::unexpected(std::move(parsed.error()));
-    }
+    TRY(parse_options(dir / "options", *texts.options, config));
   }
-  if (auto shown = check_tls(dir, config); !shown) {
-    return std::unexpected(std::move(shown.error()));
-  }
-  if (auto checked = check_etcd(dir, config); !checked) {
-    return std::unexpected(std::move(checked.error()));
-  }
+  TRY(check_tls(dir, config));
+  TRY(check_etcd(dir, config));
   add_warnings(config);
   return config;
 }
@@ -341,6 +299,10 @@ std::vector<std::string> shown_names(const Config& config) {
     names.push_back(entry.shown);
   }
   return names;
+}
+
+bool has_server(const Config& config, ServerEntry::Kind kind) {
+  return std::ranges::find(config.servers, kind, &ServerEntry::kind) != config.servers.end();
 }
 
 bool is_single_network_address(const Config& config) {
@@ -360,17 +322,12 @@ std::string single_server_warning(const ServerEntry& server) {
 }
 
 Result<Config> embedded_config() {
-  const auto paths = local_paths();
-  if (!paths) {
-    return std::unexpected(paths.error());
-  }
+  TRY_ASSIGN(const auto paths, local_paths());
   Config config;
   config.embedded_default = true;
   config.servers.push_back({.kind = ServerEntry::Kind::dir,
-                            .shown = "dir:" + paths->store_dir.native(),
-                            .user_host = {},
-                            .port = {},
-                            .path = paths->store_dir.native()});
+                            .shown = "dir:" + paths.store_dir.native(),
+                            .path = paths.store_dir.native()});
   return config;
 }
 
@@ -396,12 +353,9 @@ Result<Config> explicit_config(const ConfigPlaces& places) {
                                               quoted_text(dir.native()),
                                               error ? error.message() : "not a directory"));
   }
-  auto texts = read_texts(dir, !places.servers);
-  if (!texts) {
-    return std::unexpected(texts.error());
-  }
-  take_servers(places, *texts);
-  return config_from(dir, *texts);
+  TRY_ASSIGN(auto texts, read_texts(dir, !places.servers));
+  take_servers(places, texts);
+  return config_from(dir, texts);
 }
 
 Result<Config> local_config(const ConfigPlaces& places) {
@@ -426,13 +380,10 @@ Result<Config> first_config(const ConfigPlaces& places) {
     if (dir.empty()) {
       continue;
     }
-    auto texts = read_texts(dir, false);
-    if (!texts) {
-      return std::unexpected(texts.error());
-    }
-    if (!texts->is_empty()) {
-      take_servers(places, *texts);
-      return config_from(dir, *texts);
+    TRY_ASSIGN(auto texts, read_texts(dir, false));
+    if (!texts.is_empty()) {
+      take_servers(places, texts);
+      return config_from(dir, texts);
     }
     if (const auto misplaced = misplaced_list(places, dir); misplaced && !places.servers) {
       return refuse_config(
@@ -464,6 +415,16 @@ Result<Config> load_config(const ConfigPlaces& places) {
     config->warnings.push_back(*places.misnamed);
   }
   return config;
+}
+
+std::string lock_scope_text(const Config& config) {
+  if (config.embedded_default) {
+    return fmt::format(
+        "only user {} on this machine, because no lock servers are configured ({}); to share "
+        "locks among all users of a machine, see `man dex-lock`",
+        who_here(0, "").user, config.servers.front().path);
+  }
+  return fmt::format("all clients of {} ({})", fmt::join(shown_names(config), " "), config.source);
 }
 
 }  // namespace dexlock

@@ -50,6 +50,9 @@ Result<Config> embedded_config();
 
 [[nodiscard]] std::vector<std::string> shown_names(const Config& config);
 
+// Returns true if any of the servers is of this kind.
+[[nodiscard]] bool has_server(const Config& config, ServerEntry::Kind kind);
+
 // Returns true if the list consists of one SSH, TCP or TLS server.
 [[nodiscard]] bool is_single_network_address(const Config& config);
 
@@ -59,5 +62,8 @@ std::string single_server_warning(const ServerEntry& server);
 // A list as the file lock_servers has it. `source`: for the error, what it stands in.
 Result<std::vector<ServerEntry>> parse_servers(const std::filesystem::path& source,
                                                std::string_view text);
+
+// Says whose programs the locks keep apart, in one line: the end of "lock scope: ...".
+[[nodiscard]] std::string lock_scope_text(const Config& config);
 
 }  // namespace dexlock

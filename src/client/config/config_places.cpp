@@ -1,14 +1,98 @@
 #include "client/config/config_places.hpp"
 
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
 #include <cstdlib>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
+#include <vector>
 
-#include "client/config/misnamed_variable.hpp"
 #include "client/host/home_directory.hpp"
 
 namespace dexlock {
 namespace {
+
+// Recognizes environment variables that were probably meant to be DEXLOCK_SERVERS or DEXLOCK_CONF.
+// Ignoring such a variable would select different locks than the user intended.
+constexpr std::string_view kServersName = "DEXLOCK_SERVERS";
+constexpr std::string_view kConfName = "DEXLOCK_CONF";
+
+// Likely guesses, in upper case and without separators.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kGuessedNames{{
+    {"DEXLOCKLOCKSERVERS", kServersName},
+    {"DEXLOCKSERVERLIST", kServersName},
+    {"DEXLOCKHOSTS", kServersName},
+    {"DEXLOCKENDPOINTS", kServersName},
+    {"DEXLOCKCONFIG", kConfName},
+    {"DEXLOCKCONFIGURATION", kConfName},
+    {"DEXLOCKCONFDIR", kConfName},
+    {"DEXLOCKCONFIGDIR", kConfName},
+    {"DEXLOCKCONFPATH", kConfName},
+    {"DEXLOCKCONFIGPATH", kConfName},
+}};
+
+std::string folded_name(std::string_view name) {
+  std::string folded;
+  for (const char c : name) {
+    if (c != '_' && c != '-' && c != ' ') {
+      folded += c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    }
+  }
+  return folded;
+}
+
+// Returns true if at most one letter is missing, extra, wrong, or swapped with its neighbor.
+bool is_within_one_typo(std::string_view a, std::string_view b) {
+  while (!a.empty() && !b.empty() && a.front() == b.front()) {
+    a.remove_prefix(1);
+    b.remove_prefix(1);
+  }
+  while (!a.empty() && !b.empty() && a.back() == b.back()) {
+    a.remove_suffix(1);
+    b.remove_suffix(1);
+  }
+  return (a.size() <= 1 && b.size() <= 1) ||
+         (a.size() == 2 && b.size() == 2 && a[0] == b[1] && a[1] == b[0]);
+}
+
+// Returns the variable that `name` was probably meant to be. Returns nothing for a correct name and
+// for an unrelated one.
+std::optional<std::string_view> intended_variable(std::string_view name) {
+  if (name == kServersName || name == kConfName ||
+      !(name.starts_with('D') || name.starts_with('d'))) {
+    return std::nullopt;
+  }
+  const std::string folded = folded_name(name);
+  for (const std::string_view known : {kServersName, kConfName}) {
+    if (is_within_one_typo(folded, folded_name(known))) {
+      return known;
+    }
+  }
+  const auto guessed = std::ranges::find_if(
+      kGuessedNames, [&folded](const auto& guess) { return guess.first == folded; });
+  return guessed == kGuessedNames.end() ? std::nullopt : std::optional(guessed->second);
+}
+
+// Returns a message about the first misnamed variable in the environment that is not empty.
+std::optional<std::string> misnamed_variable_text() {
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    const std::string_view setting = *entry;
+    const std::string_view name = setting.substr(0, setting.find('='));
+    const auto intended = intended_variable(name);
+    if (intended && setting.size() > name.size() + 1 &&
+        std::getenv(std::string(*intended).c_str()) == nullptr) {
+      return fmt::format("{} is set, but dex-lock does not read that variable. Rename it to {}",
+                         name, *intended);
+    }
+  }
+  return std::nullopt;
+}
 
 using std::filesystem::path;
 
@@ -28,12 +112,28 @@ path user_conf() {
   return home ? *home / ".config" / "dex-lock" : path();
 }
 
+// The same for names that a person takes for the same.
+std::string gist(std::string_view name) {
+  constexpr std::array<std::string_view, 5> kEndings{".txt", ".text", ".conf", ".cfg", ".ini"};
+  std::string out;
+  for (const char c : name) {
+    out += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  for (const std::string_view ending : kEndings) {
+    if (out.ends_with(ending)) {
+      out.resize(out.size() - ending.size());
+      break;
+    }
+  }
+  std::erase_if(out, [](char c) { return c == '_' || c == '-' || c == ' '; });
+  return out.ends_with('s') ? out.substr(0, out.size() - 1) : out;
+}
+
 }  // namespace
 
 ConfigPlaces standard_config_places() {
   const path program_dir = directory_of_program();
   ConfigPlaces places{
-      .explicit_dir = {},
       .installation_dir = program_dir.empty() ? path() : program_dir.parent_path() / "conf",
       .user_dir = user_conf(),
       .system_dir = "/etc/dex-lock",
@@ -50,6 +150,34 @@ ConfigPlaces standard_config_places() {
   }
   places.misnamed = misnamed_variable_text();
   return places;
+}
+
+std::optional<path> misnamed_file(const path& dir, std::string_view name) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator at(dir, error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string found = at->path().filename();
+    if (found != name && gist(found) == gist(name)) {
+      return at->path();
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<path> misplaced_list(const ConfigPlaces& places, const path& dir) {
+  std::vector<path> mistaken;
+  if (dir == places.installation_dir && !places.program_dir.empty()) {
+    mistaken = {places.program_dir, places.program_dir / "conf"};
+  } else if (dir.filename() == "dex-lock") {
+    mistaken = {dir.parent_path() / "dexlock", dir.parent_path() / "dex_lock"};
+  }
+  for (const path& other : mistaken) {
+    std::error_code ignored;
+    if (std::filesystem::is_regular_file(other / "lock_servers", ignored)) {
+      return other / "lock_servers";
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace dexlock

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <iterator>
 #include <set>
 #include <string>
 #include <vector>
@@ -75,13 +74,12 @@ HostMemory memory_of_servers(const StatePath& state_dir, const Config& config) {
   if (!path.literal.empty()) {
     formerly.push_back(servers_text(config, path.literal));
   }
-  std::vector<std::string> listed;
-  std::ranges::transform(config.servers, std::back_inserter(listed), &ServerEntry::shown);
+
   return {state_dir,
           servers_text(config, path.path),
           formerly,
           places_of(state_dir, config),
-          listed,
+          shown_names(config),
           config.embedded_default ? (standard_config_places().user_dir / "lock_servers").native()
                                   : config.list};
 }

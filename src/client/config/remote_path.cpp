@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lock/quoted_text.hpp"
+#include "lock/try.hpp"
 #include "system/config_file.hpp"
 
 namespace dexlock {
@@ -32,33 +33,27 @@ std::string_view path_fault(std::string_view text) {
 
 Result<RemotePath> parse_remote_path_file(const std::filesystem::path& file,
                                           std::string_view bytes) {
-  const auto lines = config_lines(file, bytes);
-  if (!lines) {
-    return std::unexpected(lines.error());
-  }
-  if (lines->size() != 1) {
+  TRY_ASSIGN(const auto lines, config_lines(file, bytes));
+  if (lines.size() != 1) {
     return refuse_config(
-        file, lines->empty() ? "is empty; put one directory path in it, or remove the file"
-                             : "has more than one line; it must contain a single directory path");
+        file, lines.empty() ? "is empty; put one directory path in it, or remove the file"
+                            : "has more than one line; it must contain a single directory path");
   }
-  const ConfigLine& line = lines->front();
-  auto value = config_value(file, line);
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  if (const auto fault = path_fault(*value); !fault.empty()) {
-    return refuse_config(file, line, fmt::format("{}: {}", quoted_text(*value), fault));
+  const ConfigLine& line = lines.front();
+  TRY_ASSIGN(auto value, config_value(file, line));
+  if (const auto fault = path_fault(value); !fault.empty()) {
+    return refuse_config(file, line, fmt::format("{}: {}", quoted_text(value), fault));
   }
   for (const std::string_view home : {"$HOME/", "${HOME}/"}) {
-    if (value->starts_with(home)) {
-      value->replace(0, home.size(), "~/");
+    if (value.starts_with(home)) {
+      value.replace(0, home.size(), "~/");
     }
   }
-  auto path = parse_remote_path(*value);
+  auto path = parse_remote_path(value);
   if (!path) {
     return refuse_config(file, line, path.error().text);
   }
-  RemotePath found{.path = *path, .literal = {}};
+  RemotePath found{.path = *path};
   const bool has_mark = bytes.starts_with(kByteOrderMark);
   if (!has_mark || line.number == 1) {  // else they see two lines, and refuse them
     const auto literal =

@@ -7,6 +7,7 @@
 
 #include "client/config/remote_path.hpp"
 #include "lock/quoted_text.hpp"
+#include "lock/try.hpp"
 #include "transport/host_port.hpp"
 
 namespace dexlock {
@@ -88,11 +89,8 @@ Result<ServerEntry> parse_dir(std::string_view entry) {
   if (!path.starts_with('/')) {
     return refuse(entry, "the path must be absolute, as in dir:/var/lib/locks");
   }
-  return ServerEntry{.kind = ServerEntry::Kind::dir,
-                     .shown = std::string(entry),
-                     .user_host = {},
-                     .port = {},
-                     .path = std::move(path)};
+  return ServerEntry{
+      .kind = ServerEntry::Kind::dir, .shown = std::string(entry), .path = std::move(path)};
 }
 
 std::string user_fault(std::string_view user) {
@@ -108,11 +106,8 @@ std::string user_fault(std::string_view user) {
 
 // `target` is [USER@]HOST[:PORT]; `entry` is quoted in errors.
 Result<ServerEntry> parse_ssh(std::string_view entry, std::string_view target, std::string path) {
-  ServerEntry out{.kind = ServerEntry::Kind::ssh,
-                  .shown = std::string(entry),
-                  .user_host = {},
-                  .port = {},
-                  .path = std::move(path)};
+  ServerEntry out{
+      .kind = ServerEntry::Kind::ssh, .shown = std::string(entry), .path = std::move(path)};
   std::string_view host_text = target;
   if (const auto at = target.rfind('@'); at != std::string_view::npos) {
     if (const auto fault = user_fault(target.substr(0, at)); !fault.empty()) {
@@ -166,11 +161,7 @@ Result<ServerEntry> parse_ssh_url(std::string_view entry) {
 }
 
 Result<ServerEntry> parse_etcd(std::string_view entry, bool tls) {
-  ServerEntry out{.kind = ServerEntry::Kind::etcd,
-                  .shown = std::string(entry),
-                  .user_host = {},
-                  .port = {},
-                  .path = {}};
+  ServerEntry out{.kind = ServerEntry::Kind::etcd, .shown = std::string(entry)};
   out.etcd_tls = tls;
   std::string_view rest = entry.substr(entry.find("://") + 3);
   while (true) {
@@ -223,9 +214,6 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
     }
     return ServerEntry{.kind = ServerEntry::Kind::socket,
                        .shown = std::string(text),
-                       .user_host = {},
-                       .port = {},
-                       .path = {},
                        .socket = std::move(*address)};
   }
   if (scheme == "etcd" || scheme == "etcds") {
@@ -243,11 +231,8 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
 Result<std::vector<ServerEntry>> parse_server_entries(const std::vector<std::string>& texts) {
   std::vector<ServerEntry> entries;
   for (const std::string& text : texts) {
-    auto entry = parse_server_entry(text);
-    if (!entry) {
-      return std::unexpected(entry.error());
-    }
-    entries.push_back(std::move(*entry));
+    TRY_ASSIGN(auto entry, parse_server_entry(text));
+    entries.push_back(std::move(entry));
   }
   return entries;
 }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "client/engine/exclusion_notice.hpp"
-#include "lock/invariant.hpp"
 #include "lock/quorum.hpp"
 #include "store/digest.hpp"
 
@@ -169,9 +168,7 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
 
 bool Cluster::has_files_store() const {
   // One not heard of yet may be of that kind.
-  return std::ranges::any_of(options_.config.servers, [](const ServerEntry& entry) {
-    return entry.kind == ServerEntry::Kind::ssh;
-  });
+  return has_server(options_.config, ServerEntry::Kind::ssh);
 }
 
 bool Cluster::is_local() const {
@@ -181,9 +178,7 @@ bool Cluster::is_local() const {
 }
 
 bool Cluster::pushes() const {
-  return std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
-    return entry.kind == ServerEntry::Kind::socket || entry.kind == ServerEntry::Kind::etcd;
-  });
+  return !has_files_store() && !has_server(options_.config, ServerEntry::Kind::dir);
 }
 
 bool Cluster::all_up() const {

@@ -107,8 +107,6 @@ class Cluster {
 
   Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers);
   ~Cluster();
-  Cluster(const Cluster&) = delete;
-  Cluster& operator=(const Cluster&) = delete;
 
   void open();
   // Nothing more will be asked: leaves the connections that work to the pool.

@@ -1,7 +1,8 @@
 #include "client/engine/engine.hpp"
 
 #include <utility>
-#include <vector>
+
+#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {
@@ -18,20 +19,17 @@ Result<void> save_group(const ClientContext& context, const ReachedGroup& reache
                         const EngineOptions& options, bool is_first) {
   // Saving the group makes its location a known one, so this has to be read first.
   auto news = options.reports_changes && is_first ? context.memory.news() : std::nullopt;
-  auto warnings = context.remember(reached);
-  if (!warnings) {
-    return std::unexpected(warnings.error());
-  }
+  TRY_ASSIGN(auto warnings, context.remember(reached));
   if (!is_first) {
-    warnings->clear();
+    warnings.clear();
   }
   if (options.reports_changes && !news) {
     news = context.memory.members().news();
   }
   if (news) {
-    warnings->push_back(std::move(*news));
+    warnings.push_back(std::move(*news));
   }
-  for (const std::string& warning : *warnings) {
+  for (const std::string& warning : warnings) {
     if (options.on_warning) {
       options.on_warning(warning);
     }

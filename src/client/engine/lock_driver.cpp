@@ -193,7 +193,6 @@ bool LockDriver::awaits_witness(const Record& record) const {
 SeenLock LockDriver::seen() const {
   SeenLock seen{.group = cluster_.group()->id,
                 .round = session_.round_seen(),
-                .sights = {},
                 .tickets = session_.tickets_seen()};
   const FencingToken shown = is_etcd(cluster_) ? FencingToken{} : session_.highest_token();
   seen.token = {.group = seen.group, .token = shown};

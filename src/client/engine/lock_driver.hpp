@@ -5,6 +5,7 @@
 // Threads:     the event loop's.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -95,5 +96,10 @@ class LockDriver final : private Cluster::Follower {
   Timer timer_;
   Alive alive_;  // last: it ends first
 };
+
+// The shortest lease that anybody may ask for.
+inline constexpr std::chrono::milliseconds kShortestLease{100};
+// How long a release is waited for that nobody asks the outcome of.
+inline constexpr std::chrono::milliseconds kTidyLimit{1'000};
 
 }  // namespace dexlock

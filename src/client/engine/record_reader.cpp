@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "lock/invariant.hpp"
-
 namespace dexlock {
 namespace {
 

@@ -3,9 +3,15 @@
 #include <algorithm>
 #include <boost/intrusive/set.hpp>
 #include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
 
-#include "client/engine/joint_renewal.hpp"
+#include "client/engine/cluster.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/engine/timer.hpp"
+#include "wire/brief_beats.hpp"
 
 namespace dexlock {
 namespace {
@@ -19,6 +25,101 @@ constexpr std::size_t kJointMin = 8;
 
 }  // namespace
 
+// Renews many locks by one request to each server. A lock that needs whole answers gets a
+// heartbeat of its own.
+//
+// Invariants:  a lease counts from an instant before its heartbeat left.
+class JointRenewal {
+ public:
+  // Requires: cluster.takes_many_beats().
+  explicit JointRenewal(Cluster& cluster) : cluster_(cluster) {}
+
+  // The driver may tell events from here, and may end at any time. Requires: it saves nothing.
+  void add(LockDriver& driver);
+  // What has not left yet.
+  void send();
+
+ private:
+  struct Member {
+    LockDriver* driver;
+    std::shared_ptr<const bool> alive;
+    AttemptId attempt;
+  };
+  using Members = std::vector<Member>;
+
+  static void on_noted(const Runtime& runtime, const Members& members, std::size_t server,
+                       const BeatsNoted& noted);
+  static void on_fault(const Members& members, std::size_t server, const Reply& fault);
+
+  Cluster& cluster_;
+  Instant start_;
+  std::string list_;
+  Members members_;
+};
+
+void JointRenewal::add(LockDriver& driver) {
+  if (members_.empty()) {
+    start_ = cluster_.runtime().now();
+  }
+  const auto renewal = driver.session_.renew_briefly(start_);
+  if (!renewal) {
+    driver.renew();
+    return;
+  }
+  append_brief_beat(list_, driver.name(), renewal->beat);
+  members_.push_back({&driver, driver.alive_.watch(), renewal->attempt});
+  if (members_.size() == kBriefBeatsMax || !has_room_for_beat(list_)) {
+    send();
+  }
+}
+
+void JointRenewal::send() {
+  if (members_.empty()) {
+    return;
+  }
+  const auto members = std::make_shared<const Members>(std::exchange(members_, {}));
+  const auto beats = std::make_shared<const Cluster::ManyBeats>(
+      std::exchange(list_, {}),
+      [members, &runtime = cluster_.runtime()](std::size_t server, const BeatsNoted& noted) {
+        on_noted(runtime, *members, server, noted);
+      });
+  const auto asker = std::make_shared<const Cluster::Asker>(
+      "", [members](std::size_t server, AttemptId, const Reply& fault) {
+        on_fault(*members, server, fault);
+      });
+  for (std::size_t server = 0; server < cluster_.size(); ++server) {
+    cluster_.request(asker, server, beats);
+  }
+}
+
+// A lease that has run out must not come back, so the clock is read anew behind each event: its
+// handler may take any time.
+void JointRenewal::on_noted(const Runtime& runtime, const Members& members, std::size_t server,
+                            const BeatsNoted& noted) {
+  const bool fits = noted.marks.size() == members.size();
+  Instant present = runtime.now();
+  for (std::size_t at = 0; at < members.size(); ++at) {
+    const auto& [driver, alive, attempt] = members[at];
+    if (!*alive) {
+      continue;
+    }
+    const SessionOutput output = driver->session_.on_brief_reply(
+        server, attempt, fits && noted.marks[at] == BeatsNoted::kYes, present);
+    if (!output.events.empty() || !output.sends.empty()) {
+      driver->carry_out(output);
+      present = runtime.now();
+    }
+  }
+}
+
+void JointRenewal::on_fault(const Members& members, std::size_t server, const Reply& fault) {
+  for (const auto& [driver, alive, attempt] : members) {
+    if (*alive) {
+      driver->carry_out(driver->session_.on_reply(server, attempt, fault, driver->now_()));
+    }
+  }
+}
+
 class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
  public:
   using Clock = std::chrono::steady_clock;
@@ -30,8 +131,6 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
         due_(due) {
     timer_.set(due);
   }
-  Cohort(const Cohort&) = delete;
-  Cohort& operator=(const Cohort&) = delete;
   ~Cohort() {
     entries_.clear_and_dispose([](Entry* entry) { entry->cohort_ = nullptr; });
   }

@@ -42,48 +42,20 @@ bool is_empty(const std::string& cgroup) {
   return false;
 }
 
-}  // namespace
-
-struct HolderMarks::Mark {
+struct HolderMark {
   ProcessMark holder;
   ProcessMark filler;
   std::string cgroup;
 };
 
-HolderMarks::HolderMarks(const std::filesystem::path& state_dir)
-    : directory_(state_dir / "holders") {}
-
-std::filesystem::path HolderMarks::file_of(const ClientId& client) const {
-  return directory_ / std::string_view(client.text);
+std::filesystem::path mark_file(const std::filesystem::path& state_dir, const ClientId& client) {
+  return state_dir / "holders" / std::string_view(client.text);
 }
 
-void HolderMarks::leave(const ClientId& client, const WorkPlace& work) const {
-  const auto holder = own_mark();
-  const auto filler = holder ? mark_of(work.process, *holder) : std::nullopt;
-  if (!filler || work.cgroup.empty() || work.cgroup.find('\n') != std::string::npos) {
-    return;
-  }
-  ::mkdir(directory_.c_str(), 0700);
-  forget_old();
-  // Nobody looks for it yet: this client holds nothing.
-  const std::string text = std::string(kFormat) + '\n' + mark_text(*holder) + '\n' +
-                           mark_text(*filler) + '\n' + work.cgroup + '\n';
-  const UniqueFd file(
-      ::open(file_of(client).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (::write(file.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-    take_back(client);  // part of a name may be another one's
-  }
-}
-
-void HolderMarks::take_back(const ClientId& client) const {
-  std::error_code ignored;
-  std::filesystem::remove(file_of(client), ignored);
-}
-
-void HolderMarks::forget_old() const {
+void remove_old_marks(const std::filesystem::path& directory) {
   std::error_code error;
   const auto now = std::filesystem::file_time_type::clock::now();
-  for (std::filesystem::directory_iterator at(directory_, error), end; !error && at != end;
+  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
        at.increment(error)) {
     std::error_code ignored;
     const auto written = at->last_write_time(ignored);
@@ -93,8 +65,9 @@ void HolderMarks::forget_old() const {
   }
 }
 
-std::optional<HolderMarks::Mark> HolderMarks::read(const ClientId& client) const {
-  std::ifstream file(file_of(client));
+std::optional<HolderMark> read_holder_mark(const std::filesystem::path& state_dir,
+                                           const ClientId& client) {
+  std::ifstream file(mark_file(state_dir, client));
   std::string format;
   std::string holder;
   std::string filler;
@@ -106,12 +79,39 @@ std::optional<HolderMarks::Mark> HolderMarks::read(const ClientId& client) const
   auto of_holder = parse_mark(holder);
   auto of_filler = parse_mark(filler);
   return of_holder && of_filler
-             ? std::optional(Mark{std::move(*of_holder), std::move(*of_filler), std::move(cgroup)})
+             ? std::optional(
+                   HolderMark{std::move(*of_holder), std::move(*of_filler), std::move(cgroup)})
              : std::nullopt;
 }
 
-bool HolderMarks::is_proven_dead(const ClientId& client) const {
-  const auto mark = read(client);
+}  // namespace
+
+void write_holder_mark(const std::filesystem::path& state_dir, const ClientId& client,
+                       const WorkPlace& work) {
+  const auto holder = own_mark();
+  const auto filler = holder ? mark_of(work.process, *holder) : std::nullopt;
+  if (!filler || work.cgroup.empty() || work.cgroup.find('\n') != std::string::npos) {
+    return;
+  }
+  const auto file_path = mark_file(state_dir, client);
+  ::mkdir(file_path.parent_path().c_str(), 0700);
+  remove_old_marks(file_path.parent_path());
+  // Nobody looks for it yet: this client holds nothing.
+  const std::string text = std::string(kFormat) + '\n' + mark_text(*holder) + '\n' +
+                           mark_text(*filler) + '\n' + work.cgroup + '\n';
+  const UniqueFd file(::open(file_path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+  if (::write(file.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
+    remove_holder_mark(state_dir, client);  // part of a name may be another one's
+  }
+}
+
+void remove_holder_mark(const std::filesystem::path& state_dir, const ClientId& client) {
+  std::error_code ignored;
+  std::filesystem::remove(mark_file(state_dir, client), ignored);
+}
+
+bool is_holder_proven_dead(const std::filesystem::path& state_dir, const ClientId& client) {
+  const auto mark = read_holder_mark(state_dir, client);
   return mark && is_proven_gone(mark->holder) && is_proven_gone(mark->filler) &&
          is_empty(mark->cgroup);
 }

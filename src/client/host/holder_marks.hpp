@@ -9,32 +9,19 @@
 #pragma once
 
 #include <filesystem>
-#include <optional>
-#include <string>
 
 #include "dexlock/lease.hpp"
 #include "lock/ids.hpp"
 
 namespace dexlock {
 
-class HolderMarks {
- public:
-  explicit HolderMarks(const std::filesystem::path& state_dir);
+// This process holds for `client`, and works there. If it cannot be written, waiters wait.
+void write_holder_mark(const std::filesystem::path& state_dir, const ClientId& client,
+                       const WorkPlace& work);
+void remove_holder_mark(const std::filesystem::path& state_dir, const ClientId& client);
 
-  // This process holds for `client`, and works there. If it cannot be written, waiters wait.
-  void leave(const ClientId& client, const WorkPlace& work) const;
-  void take_back(const ClientId& client) const;
-
-  // It and all of its work have surely ended.
-  [[nodiscard]] bool is_proven_dead(const ClientId& client) const;
-
- private:
-  struct Mark;
-  [[nodiscard]] std::optional<Mark> read(const ClientId& client) const;
-  [[nodiscard]] std::filesystem::path file_of(const ClientId& client) const;
-  void forget_old() const;
-
-  std::filesystem::path directory_;
-};
+// It and all of its work have surely ended.
+[[nodiscard]] bool is_holder_proven_dead(const std::filesystem::path& state_dir,
+                                         const ClientId& client);
 
 }  // namespace dexlock

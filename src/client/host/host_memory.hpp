@@ -8,13 +8,12 @@
 // Threads:     any; the last writer wins, whole.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "client/host/group_members.hpp"
-#include "client/host/known_places.hpp"
+#include "client/host/host_state.hpp"
 #include "client/host/known_tokens.hpp"
 #include "dexlock/error.hpp"
 #include "lease/observer.hpp"
@@ -47,6 +46,38 @@ struct SeenLock {
 [[nodiscard]] std::optional<SeenLock> parse_seen(std::string_view text);
 [[nodiscard]] std::string earliest_text(const std::vector<SeenLock::Earliest>& earliest);
 [[nodiscard]] std::vector<SeenLock::Earliest> parse_earliest(std::string_view text);
+
+// Where on the same lock servers this host has used locks: in which directory of ssh servers, or
+// below which prefix of an etcd cluster. Another place there has other locks: while two hosts use
+// two of them, both can hold "the" lock.
+//
+// A small file for each place beside the groups, which outlives reboots.
+class KnownPlaces {
+ public:
+  // Versions that noted no places left this file when they used that one.
+  struct Older {
+    StatePath file;
+    std::string place;
+  };
+  // `hosts`: the lock servers without the place; `place`: one line, for people.
+  KnownPlaces(StatePath dir, const std::string& hosts, std::string place, Older older);
+  // Servers that have no more than one place.
+  KnownPlaces() = default;
+
+  [[nodiscard]] bool has_used() const;
+  [[nodiscard]] Result<void> note() const;
+  // One line for people, if this host has used another place and never this one.
+  [[nodiscard]] std::optional<std::string> news() const;
+
+ private:
+  [[nodiscard]] std::optional<std::string> former() const;
+
+  StatePath dir_;
+  std::string prefix_;
+  std::string place_;
+  StatePath file_;
+  Older older_;
+};
 
 class HostMemory {
  public:

@@ -1,6 +1,5 @@
 #include "client/host/known_tokens.hpp"
 
-#include <algorithm>
 #include <charconv>
 #include <limits>
 

@@ -12,6 +12,7 @@
 
 #include "client/host/home_directory.hpp"
 #include "lock/quoted_text.hpp"
+#include "lock/try.hpp"
 #include "store/machine.hpp"
 
 namespace dexlock {
@@ -71,9 +72,7 @@ Fitness make_directories(const path& dir) {
     if (part.empty() || so_far == so_far.root_path()) {
       continue;
     }
-    if (auto made = make_directory(so_far); !made) {
-      return made;
-    }
+    TRY(make_directory(so_far));
   }
   return {};
 }
@@ -110,9 +109,7 @@ Fitness prepare(const path& dir, const LocalPlaces& places) {
                           quoted_text(existing.native())),
               true});
   }
-  if (auto made = make_directories(dir); !made) {
-    return made;
-  }
+  TRY(make_directories(dir));
   if (places.is_on_network(dir)) {
     return std::unexpected(
         Unfit{fmt::format("{} is on a network file system", dir.native()), true});
@@ -144,13 +141,9 @@ Fitness prepare_temporary(const LocalPlaces& places) {
   for (const path& dir : {own, own / places.machine}) {
     struct stat status {};
     if (::lstat(dir.c_str(), &status) != 0) {
-      if (auto made = make_directory(dir); !made) {
-        return made;
-      }
+      TRY(make_directory(dir));
     }
-    if (auto checked = check_private(dir, places.uid); !checked) {
-      return checked;
-    }
+    TRY(check_private(dir, places.uid));
   }
   return {};
 }
@@ -227,9 +220,7 @@ Result<LocalPaths> local_paths_in(const LocalPlaces& places) {
 }
 
 LocalPlaces standard_local_places() {
-  LocalPlaces places{.explicit_dir = {},
-                     .usual_dir = {},
-                     .temporary_root = "/var/tmp",
+  LocalPlaces places{.temporary_root = "/var/tmp",
                      .uid = ::geteuid(),
                      .machine = file_name_of(machine_id()),
                      .is_on_network = on_network_file_system};

@@ -11,6 +11,7 @@
 
 #include "client/host/program_role.hpp"
 #include "lock/quoted_text.hpp"
+#include "lock/try.hpp"
 #include "process/process_stat.hpp"
 #include "store/machine.hpp"
 #include "system/namespace_number.hpp"
@@ -116,11 +117,8 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
               ? "the calling process has exited or is PID 1, which starts many unrelated jobs"
               : "the calling process is outside this PID namespace");
     }
-    const auto parent = parent_of(*child);
-    if (!parent) {
-      return std::unexpected(parent.error());
-    }
-    const ProcessStat& stat = parent->stat;
+    TRY_ASSIGN(const auto parent, parent_of(*child));
+    const ProcessStat& stat = parent.stat;
     if (is_adopted(*child, stat)) {
       return no_owner(
           fmt::format("the calling process has exited (the parent is now {})", process_text(stat)));
@@ -129,12 +127,12 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
       return no_owner("this process was started by the kernel");
     }
     const bool was_started_by_exec = (stat.flags & kForkedWithoutExec) == 0;
-    const ProgramRole role = role_of(parent->program);
+    const ProgramRole role = role_of(parent.program);
     if (was_started_by_exec && role == ProgramRole::starter) {
       return no_owner(fmt::format("{} starts many unrelated jobs", process_text(stat)));
     }
     if (was_started_by_exec && (role == ProgramRole::ordinary || is_known(key_of(stat, realm)))) {
-      return *parent;
+      return parent;
     }
     child = stat;
   }
@@ -169,23 +167,17 @@ Result<OwnerIdentity> named_owner(const std::string& name, const std::string& re
 
 Result<OwnerIdentity> find_owner(const std::optional<std::string>& given,
                                  const IsKnownOwner& is_known) {
-  const auto realm = realm_text();
-  if (!realm) {
-    return std::unexpected(realm.error());
-  }
+  TRY_ASSIGN(const auto realm, realm_text());
   if (given) {
-    return named_owner(*given, *realm);
+    return named_owner(*given, realm);
   }
-  const auto caller = calling_program(*realm, is_known);
-  if (!caller) {
-    return std::unexpected(caller.error());
-  }
-  return OwnerIdentity{.key = key_of(caller->stat, *realm),
-                       .shown = process_text(caller->stat),
-                       .command = caller->stat.command,
-                       .pid = caller->stat.pid,
-                       .began = since_boot(caller->stat.start),
-                       .ends_with_call = ends_with(caller->program, "get-lock")};
+  TRY_ASSIGN(const auto caller, calling_program(realm, is_known));
+  return OwnerIdentity{.key = key_of(caller.stat, realm),
+                       .shown = process_text(caller.stat),
+                       .command = caller.stat.command,
+                       .pid = caller.stat.pid,
+                       .began = since_boot(caller.stat.start),
+                       .ends_with_call = ends_with(caller.program, "get-lock")};
 }
 
 bool has_ended(const std::string& key, const ProcessView& view) {

@@ -11,7 +11,6 @@
 #include <system_error>
 
 #include "client/host/state_file.hpp"
-#include "store/machine.hpp"
 #include "system/clock.hpp"
 
 namespace dexlock {

@@ -195,8 +195,7 @@ bool ends_with(const Program& program, std::string_view command) {
 
 Program read_program(pid_t pid, std::string command) {
   const std::string folder = "/proc/" + std::to_string(pid) + "/";
-  Program program{
-      .command = std::move(command), .executable = executable_of(folder), .arguments = {}};
+  Program program{.command = std::move(command), .executable = executable_of(folder)};
   if (const auto text = read_small(folder + "cmdline", kArgumentBytesRead)) {
     program.arguments = first_arguments(*text);
   }

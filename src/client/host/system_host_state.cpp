@@ -176,15 +176,15 @@ class SystemHostState final : public HostState {
   }
 
   void mark_holder(const Path& state_dir, const ClientId& client, const WorkPlace& work) override {
-    HolderMarks(state_dir).leave(client, work);
+    write_holder_mark(state_dir, client, work);
   }
 
   void unmark_holder(const Path& state_dir, const ClientId& client) override {
-    HolderMarks(state_dir).take_back(client);
+    remove_holder_mark(state_dir, client);
   }
 
   bool is_holder_dead(const Path& state_dir, const ClientId& client) override {
-    return HolderMarks(state_dir).is_proven_dead(client);
+    return is_holder_proven_dead(state_dir, client);
   }
 };
 

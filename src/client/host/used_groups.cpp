@@ -59,8 +59,7 @@ std::vector<UsedGroup> saved_groups(const LocalPaths& paths) {
                                     .servers = servers.value_or(std::vector<std::string>()),
                                     .is_local = servers ? is_local_store(paths, *servers)
                                                         : is_list_file_of_local_store(paths, file),
-                                    .last_used = fs::file_time_type::min(),
-                                    .token_files = {}});
+                                    .last_used = fs::file_time_type::min()});
     }
     group->token_files.push_back(file.with_suffix(".tokens"));
     for (const StatePath& one : {file, group->token_files.back(), file.with_suffix(".etcd")}) {

@@ -12,7 +12,6 @@
 #include "lock/escape.hpp"
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
-#include "lock/quorum.hpp"
 #include "shell/store_text.hpp"
 #include "store/files/content_checksum.hpp"
 #include "store/files/shell_acceptor.hpp"
@@ -134,7 +133,7 @@ class FilesSession final : public Conversation {
     if (!greeting_holds_) {
       return std::nullopt;
     }
-    Unfinished unfinished{.last = next_, .expected = {}, .seen = {}};
+    Unfinished unfinished{.last = next_};
     for (const Expected& expected : expected_) {
       unfinished.expected.push_back(expected.number);
     }

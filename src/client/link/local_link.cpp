@@ -1,5 +1,8 @@
-#include "client/link/local_link.hpp"
-
+// The link to a store on this machine (`dir:`), in process. The store works on a thread of its own,
+// because a disk may hang: the event loop, which stops work when a lease ends, must never wait for
+// one.
+//
+// Threads: as Link; the store's thread touches nothing of the link but its mailbox.
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -8,7 +11,9 @@
 #include <system_error>
 #include <utility>
 
+#include "client/link/server_link.hpp"
 #include "store/lmdb/embedded_acceptor.hpp"
+#include "system/alive.hpp"
 #include "transport/side_thread.hpp"
 #include "wire/sealed_text.hpp"
 
@@ -26,17 +31,14 @@ class LocalLink final : public Link {
 
   void open() override {
     close();
-    alive_ = std::make_shared<bool>(true);
     try {
       thread_ = std::make_unique<SideThread>(loop_);
     } catch (const std::system_error& error) {
       const std::string why =
           options_.shown + ": cannot start a thread for its store: " + error.what();
-      boost::asio::post(loop_, [this, alive = alive_, why] {
-        if (*alive) {
-          handlers_.on_down(Error{Errc::io, why});
-        }
-      });
+      boost::asio::post(loop_, alive_.only([this, why] {
+        handlers_.on_down(Error{Errc::io, why});
+      }));
       return;
     }
     acceptor_ = std::make_shared<std::unique_ptr<EmbeddedAcceptor>>();
@@ -53,11 +55,9 @@ class LocalLink final : public Link {
   }
 
   void close() override {
-    if (alive_) {
-      *alive_ = false;
-      thread_.reset();
-      acceptor_.reset();
-    }
+    alive_.forget();
+    thread_.reset();
+    acceptor_.reset();
   }
 
   void request(const Where& where, const std::string& name, const Request& request,
@@ -161,7 +161,7 @@ class LocalLink final : public Link {
     if (!found) {
       return fault_of(found.error());
     }
-    SealedRecords sealed{.records = {}, .more = found->more};
+    SealedRecords sealed{.more = found->more};
     for (const std::string& part : found->parts) {
       auto records = parse_sealed(part);
       if (!records) {
@@ -222,7 +222,7 @@ class LocalLink final : public Link {
     if (!thread_) {
       return;
     }
-    thread_->put([task = std::move(task), alive = alive_]() -> Answering {
+    thread_->put([task = std::move(task), alive = alive_.watch()]() -> Answering {
       Answering answering = task();
       return [alive, answering = std::move(answering)] {
         if (*alive) {
@@ -236,7 +236,7 @@ class LocalLink final : public Link {
   LocalLinkOptions options_;
   Handlers handlers_;
   std::unique_ptr<SideThread> thread_;
-  std::shared_ptr<bool> alive_;  // touched on the loop only
+  Alive alive_;  // touched on the loop only
   std::shared_ptr<std::unique_ptr<EmbeddedAcceptor>>
       acceptor_;  // touched by the store's thread only
 };

@@ -122,7 +122,7 @@ class NativeSession final : public Conversation {
     if (changes_group_ || !watches_.empty()) {
       return std::nullopt;
     }
-    Unfinished unfinished{.last = next_, .expected = {}, .seen = {}};
+    Unfinished unfinished{.last = next_};
     for (const auto& [id, _] : expected_) {
       unfinished.expected.push_back(id);
     }
@@ -227,7 +227,7 @@ class NativeSession final : public Conversation {
       load->handler(*load->fault);
     } else if (std::exchange(load->all, false)) {
       load->unanswered = 1;
-      send(LoadRecords{.where = load->where, .records = {}, .all = true},
+      send(LoadRecords{.where = load->where, .all = true},
            [this, load](ServerReply&& last) { on_loaded(load, last); });
     } else {
       load->handler(Pong{});

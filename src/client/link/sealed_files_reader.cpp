@@ -53,8 +53,7 @@ void SealedFilesReader::add_content(std::string_view line) {
     return;
   }
   unread_.erase(announced);
-  sealed_.records.push_back(
-      {.name = std::string(name), .durable = std::move(*durable), .tickets = {}});
+  sealed_.records.push_back({.name = std::string(name), .durable = std::move(*durable)});
 }
 
 SealedRecords SealedFilesReader::finish() {
@@ -64,10 +63,8 @@ SealedRecords SealedFilesReader::finish() {
   for (const auto& [key, content] : unread_) {
     const auto name = name_of_key(key);
     if (name ? *name > after_ : is_digest_key(key)) {
-      records.push_back({.name = name.value_or(std::string(kUnnamedLockPrefix) + key),
-                         .durable = {},
-                         .tickets = {},
-                         .damaged = true});
+      records.push_back(
+          {.name = name.value_or(std::string(kUnnamedLockPrefix) + key), .damaged = true});
     }
   }
   std::ranges::sort(records, {}, &SealedRecord::name);

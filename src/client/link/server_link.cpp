@@ -6,9 +6,6 @@
 
 #include "client/link/etcd/etcd_library.hpp"
 #include "client/link/etcd/etcd_link.hpp"
-#include "client/link/local_link.hpp"
-#include "client/link/socket_link.hpp"
-#include "client/link/ssh_link.hpp"
 
 namespace dexlock {
 

@@ -1,9 +1,11 @@
-#include "client/link/socket_link.hpp"
-
+// The link to a native lock server that listens on a socket: unix, tcp or tls.
+//
+// Threads: as Link.
 #include <utility>
 
 #include "client/link/conversation_link.hpp"
 #include "client/link/native_session.hpp"
+#include "client/link/server_link.hpp"
 #include "client/link/told_greeting.hpp"
 #include "transport/line_socket.hpp"
 
@@ -47,9 +49,7 @@ class SocketLink final : public ConversationLink {
   void connect() {
     socket_ = LineSocket::connect(
         loop_, address_, tls_,
-        {.on_open = {},
-         .on_line = [this](std::string_view line) { on_line(line); },
-         .on_sent = {},
+        {.on_line = [this](std::string_view line) { on_line(line); },
          .on_end =
              [this](const std::optional<Error>& why) {
                handlers_.on_down(

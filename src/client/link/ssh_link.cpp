@@ -1,5 +1,7 @@
-#include "client/link/ssh_link.hpp"
-
+// The link to a server over ssh: nothing installed there (the shell store is sent along and its
+// acceptor runs here), or the native program, as the server's greeting tells.
+//
+// Threads: as Link.
 #include <poll.h>
 #include <unistd.h>
 
@@ -19,12 +21,14 @@
 #include "client/link/files_session.hpp"
 #include "client/link/login_backoff.hpp"
 #include "client/link/native_session.hpp"
+#include "client/link/server_link.hpp"
 #include "client/link/told_greeting.hpp"
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "shell/store_text.hpp"
 #include "store/digest.hpp"
 #include "store/machine.hpp"
+#include "system/alive.hpp"
 #include "system/clock.hpp"
 #include "transport/background_login.hpp"
 #include "transport/greeting.hpp"
@@ -134,7 +138,7 @@ std::optional<Unfinished> parse_unfinished(std::string_view text) {
   if (!last || colon == text.size()) {
     return std::nullopt;
   }
-  Unfinished unfinished{.last = static_cast<std::uint32_t>(*last), .expected = {}, .seen = seen};
+  Unfinished unfinished{.last = static_cast<std::uint32_t>(*last), .seen = seen};
   text.remove_prefix(colon + 1);
   const auto parts = split_fields(text, ',', kExpectedMax);
   if (text.empty() || !parts) {
@@ -187,7 +191,7 @@ class SshLink final : public ConversationLink {
   void close() override {
     forget();
     greeting_.clear();
-    *awaits_turn_ = false;
+    awaits_turn_.forget();
     other_login_.cancel();
     if (logging_in_) {
       let_login_finish(rival_ ? rival_ : process_);
@@ -225,14 +229,11 @@ class SshLink final : public ConversationLink {
     } else if (decision.kind == Kind::proceed || polls_left == 0) {
       log_in(std::move(argv));
     } else {
-      awaits_turn_ = std::make_shared<bool>(true);
       other_login_.expires_after(kOtherLoginPoll);
       other_login_.async_wait(
-          [this, awaits = awaits_turn_, argv = std::move(argv), polls_left](auto /*error*/) {
-            if (*awaits) {
-              log_in_when_allowed(argv, polls_left - 1);
-            }
-          });
+          awaits_turn_.only([this, argv = std::move(argv), polls_left](auto /*error*/) {
+            log_in_when_allowed(argv, polls_left - 1);
+          }));
     }
   }
 
@@ -271,17 +272,13 @@ class SshLink final : public ConversationLink {
   // through it waits until TCP gives up. So if there is one, a connection without it joins the
   // race. The first one stays in it: only the master may be able to log in without a question.
   void doubt_master(std::vector<std::string> argv) {
-    doubts_ = std::make_shared<bool>(true);
     master_patience_.expires_after(kMasterPatience);
-    master_patience_.async_wait([this, doubts = doubts_, argv = std::move(argv)](auto /*error*/) {
-      if (*doubts) {
-        ask_for_master(argv);
-      }
-    });
+    master_patience_.async_wait(
+        doubts_.only([this, argv = std::move(argv)](auto /*error*/) { ask_for_master(argv); }));
   }
 
   void trust_master() {
-    *doubts_ = false;
+    doubts_.forget();
     master_patience_.cancel();
     master_check_.reset();
     rival_.reset();
@@ -492,13 +489,13 @@ class SshLink final : public ConversationLink {
   std::optional<GreetingFinder> finder_;
   std::unique_ptr<LineProcess> process_;
   boost::asio::steady_timer master_patience_;
-  std::shared_ptr<bool> doubts_ = std::make_shared<bool>(false);
+  Alive doubts_;
   std::unique_ptr<LineProcess> master_check_;
   std::unique_ptr<LineProcess> rival_;  // of process_, until one of them has greeted
   std::optional<LoginBackoff> backoff_;
   bool logging_in_ = false;  // ssh is running, and no line has come from the server yet.
   boost::asio::steady_timer other_login_;
-  std::shared_ptr<bool> awaits_turn_ = std::make_shared<bool>(false);
+  Alive awaits_turn_;
 };
 
 }  // namespace

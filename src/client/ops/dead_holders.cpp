@@ -5,6 +5,17 @@
 #include <vector>
 
 namespace dexlock {
+namespace {
+
+LockDriverOptions apart(Runtime& runtime, std::string name, std::optional<SeenLock> seen) {
+  return {.name = std::move(name),
+          .claim = {.client = runtime.new_client_id()},
+          .terms = {.lease = std::chrono::milliseconds(100)},
+          .fences = true,  // whom the dead one had to fence is still to be found
+          .seen = std::move(seen)};
+}
+
+}  // namespace
 
 DeadHolders::DeadHolders(Engine& engine, std::string name, std::function<void()> released)
     : engine_(engine), name_(std::move(name)), released_(std::move(released)) {}
@@ -56,6 +67,24 @@ void DeadHolders::release(const ClientId& client, FencingToken token) {
         released_();
       }));
   release_->release_dead(client, token);
+}
+
+DeadRelease::DeadRelease(Cluster& cluster, std::string name, std::optional<SeenLock> seen,
+                         Done done)
+    : driver_(
+          cluster, apart(cluster.runtime(), std::move(name), std::move(seen)),
+          {.on_event = [&runtime = cluster.runtime(), done = std::move(done)](const Event& event) {
+            const bool gone = std::holds_alternative<Amended>(event);
+            const bool ends = std::holds_alternative<NotAmended>(event) ||
+                              std::holds_alternative<NoQuorum>(event) ||
+                              std::holds_alternative<AlarmRaised>(event);
+            if (gone || ends) {
+              runtime.post([done, gone] { done(gone); });
+            }
+          }}) {}
+
+void DeadRelease::release_dead(ClientId client, FencingToken token) {
+  driver_.amend(ReleaseDead{std::move(client), token});
 }
 
 }  // namespace dexlock

@@ -2,14 +2,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/engine/limits.hpp"
-#include "client/ops/closed_text.hpp"
-#include "client/ops/held_text.hpp"
-#include "client/ops/job_text.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
-#include "client/ops/shown_holders.hpp"
+#include "client/ops/record_description.hpp"
 #include "lease/timing.hpp"
+#include "lock/try.hpp"
 #include "system/duration_text.hpp"
 
 namespace dexlock {
@@ -85,25 +83,19 @@ class GetLock final : public LockOperation {
   std::optional<Result<GetOutcome>> outcome_without_servers() {
     const Instant at = now();
     if (has_lapsed(lock_, at)) {
-      if (const auto saved = lock_.state.save(given_up(lock_.saved)); !saved) {
-        return std::unexpected(saved.error());
-      }
+      TRY(lock_.state.save(given_up(lock_.saved)));
       remarks_.warnings.push_back(lapsed_text(lock_.saved, at));
       return GetOutcome{.reason = remarks_.warnings.back()};
     }
     const LocalFallback& fallback = engine().context().fallback;
     if (!lock_.is_held_at(at)) {  // Refusing a renewal would only stop running work.
-      if (const auto allowed = fallback.check(name()); !allowed) {
-        return std::unexpected(allowed.error());
-      }
+      TRY(fallback.check(name()));
     }
     if (!lock_.state.is_known()) {
       if (auto warning = fallback.warning()) {
         remarks_.warnings.push_back(std::move(*warning));
       }
-      if (const auto saved = lock_.state.save(lock_.saved); !saved) {
-        return std::unexpected(saved.error());
-      }
+      TRY(lock_.state.save(lock_.saved));
     }
     return std::nullopt;
   }
@@ -124,14 +116,8 @@ class GetLock final : public LockOperation {
       finish();
       return;
     }
-    const auto on_released = [this](const Event& event) {
-      if (std::holds_alternative<Released>(event)) {
-        end_step();
-      }
-    };
-    run_step(
-        {.limit = kTidyLimit, .begin = [this] { driver()->release(); }, .on_event = on_released},
-        [this](bool) { finish(); });
+
+    run_release_step(kTidyLimit, [this](bool) { finish(); });
   }
 
   void finish() {

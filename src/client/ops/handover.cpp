@@ -1,14 +1,11 @@
 // handover: the holder gives the lock to somebody who waits for it.
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
 
-#include "client/ops/closed_text.hpp"
-#include "client/ops/held_text.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
-#include "client/ops/shown_holders.hpp"
+#include "client/ops/record_description.hpp"
 #include "dexlock/maintenance.hpp"
 #include "lock/quoted_text.hpp"
 
@@ -87,7 +84,7 @@ class Handover final : public LockOperation {
   }
 
   static ChangeOutcome not_done(std::string reason) {
-    return ChangeOutcome{.done = false, .reason = std::move(reason), .holders = {}};
+    return ChangeOutcome{.done = false, .reason = std::move(reason)};
   }
 
   void end_with(ChangeOutcome outcome) {
@@ -169,7 +166,7 @@ class Handover final : public LockOperation {
   void on_released() {
     lock_.state.forget(runtime().new_client_id());
     if (heirs_) {
-      end_with(ChangeOutcome{.done = true, .reason = {}, .holders = *heirs_});
+      end_with(ChangeOutcome{.done = true, .holders = *heirs_});
       return;
     }
     fail_step(

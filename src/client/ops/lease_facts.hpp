@@ -3,34 +3,108 @@
 // Threads: any.
 #pragma once
 
+#include <algorithm>
+#include <functional>
 #include <optional>
+#include <stop_token>
 #include <string>
+#include <utility>
 
 #include "client/engine/runtime.hpp"
-#include "client/ops/loss_news.hpp"
 #include "lease/belief.hpp"
+#include "lease/timing.hpp"
 #include "lock/ids.hpp"
 #include "lock/record.hpp"
 #include "system/mutex.hpp"
 
 namespace dexlock {
 
+// The news that a lease is lost: a stop token and the holder's function.
+//
+// Invariants:  each tells once; the function not before arm(), and on the thread that calls lost().
+class LossNews {
+ public:
+  explicit LossNews(std::function<void(const std::string&)> told) : told_(std::move(told)) {}
+
+  // The holder has its lease. False: what it would hold is lost already.
+  [[nodiscard]] bool arm() {
+    const MutexLock lock(mutex_);
+    armed_ = !lost_;
+    return armed_;
+  }
+
+  void lost(const std::string& why) {
+    bool tell = false;
+    {
+      const MutexLock lock(mutex_);
+      tell = armed_ && !lost_ && told_;
+      lost_ = true;
+    }
+    source_.request_stop();
+    if (tell) {
+      told_(why);
+    }
+  }
+
+  [[nodiscard]] std::stop_token token() const { return source_.get_token(); }
+
+ private:
+  std::function<void(const std::string&)> told_;
+  std::stop_source source_;
+  Mutex mutex_;
+  bool armed_ GUARDED_BY(mutex_) = false;
+  bool lost_ GUARDED_BY(mutex_) = false;
+};
+
 class LeaseFacts {
  public:
   LeaseFacts(const Runtime& runtime, std::function<void(const std::string&)> on_lost)
       : runtime_(runtime), news_(std::move(on_lost)) {}
 
-  void note_token(FencingToken token);
-  void note_belief(const Belief& belief);
-  void note_previous(std::optional<Departed> previous);
+  void note_token(FencingToken token) {
+    const MutexLock lock(mutex_);
+    token_ = token;
+  }
+  void note_belief(const Belief& belief) {
+    const MutexLock lock(mutex_);
+    start_ = belief.start();
+    lease_ = belief.lease();
+  }
+  void note_previous(std::optional<Departed> previous) {
+    const MutexLock lock(mutex_);
+    previous_ = std::move(previous);
+  }
   // Why it is not held any more. False: it was not before either.
-  bool end(std::string why);
+  bool end(std::string why) {
+    const MutexLock lock(mutex_);
+    if (!loss_text_.empty()) {
+      return false;
+    }
+    loss_text_ = std::move(why);
+    return true;
+  }
 
-  [[nodiscard]] FencingToken token() const;
-  [[nodiscard]] std::optional<Departed> previous() const;
-  [[nodiscard]] Nanoseconds elapsed() const;
-  [[nodiscard]] Nanoseconds remaining() const;
-  [[nodiscard]] std::string loss() const;
+  [[nodiscard]] FencingToken token() const {
+    const MutexLock lock(mutex_);
+    return token_;
+  }
+  [[nodiscard]] std::optional<Departed> previous() const {
+    const MutexLock lock(mutex_);
+    return previous_;
+  }
+  [[nodiscard]] Nanoseconds elapsed() const {
+    const MutexLock lock(mutex_);
+    return elapsed_for_holder(start_, runtime_.now());
+  }
+  [[nodiscard]] Nanoseconds remaining() const {
+    const MutexLock lock(mutex_);
+    const Nanoseconds left = lease_ - elapsed_for_holder(start_, runtime_.now());
+    return loss_text_.empty() ? std::max(left, Nanoseconds(0)) : Nanoseconds(0);
+  }
+  [[nodiscard]] std::string loss() const {
+    const MutexLock lock(mutex_);
+    return loss_text_;
+  }
   [[nodiscard]] LossNews& news() { return news_; }
 
  private:

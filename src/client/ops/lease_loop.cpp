@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "client/host/who_text.hpp"
-#include "client/ops/held_text.hpp"
-#include "client/ops/job_text.hpp"
+#include "client/ops/record_description.hpp"
 #include "lease/timing.hpp"
 #include "lock/agreement.hpp"
 #include "lock/fields.hpp"
@@ -31,16 +30,12 @@ Result<void> unknown_value() {
 
 // Only the holder adds keys, so the newest record it has seen shows what its release will drop.
 std::size_t keys_dropped_by(const Session& session, const std::string& key) {
-  const State* newest = nullptr;
-  for (const auto& state : session.states()) {
-    if (state && (newest == nullptr || state->accepted > newest->accepted)) {
-      newest = &*state;
-    }
-  }
-  if (newest == nullptr && !session.record()) {
+  const bool has_states =
+      std::ranges::any_of(session.states(), [](const auto& state) { return state.has_value(); });
+  if (!has_states && !session.record()) {
     return 0;
   }
-  Record record = newest != nullptr ? record_of(*newest) : *session.record();
+  Record record = has_states ? newest_record(session) : *session.record();
   return note_done(record, {DoneJob{.key = key, .token = session.token()}});
 }
 
@@ -150,10 +145,9 @@ void LeaseLoop::on_ready() {
   if (options_.try_once && !options_.wait && acquiring_) {
     acquiring_->cancel_expiry();
   }
-  driver_.emplace(cluster_, prepared_,
-                  LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
-                                       .save = {},
-                                       .on_save_failed = {}});
+  driver_.emplace(cluster_, prepared_, LockDriver::Handlers{.on_event = [this](const Event& event) {
+                    on_event(event);
+                  }});
   if (!given_up_) {
     ask();
   }

@@ -58,9 +58,8 @@ void LeaseLoop::address_deferred_request(const Record& record) {
       side_driver_.reset();
     }
   };
-  side_driver_ = std::make_unique<LockDriver>(
-      cluster_, options,
-      LockDriver::Handlers{.on_event = on_event, .save = {}, .on_save_failed = {}});
+  side_driver_ =
+      std::make_unique<LockDriver>(cluster_, options, LockDriver::Handlers{.on_event = on_event});
   const auto change = [id = request_id(), client = prepared_.claim.client](const Record& base,
                                                                            const ReleaseSpec& as) {
     return address_replacement(base, id, client, as);

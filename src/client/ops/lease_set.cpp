@@ -59,7 +59,7 @@ class LeaseSetRequest final : public AsyncOperation {
   }
 
   void start() {
-    set_ = {.members = {}, .news = std::make_shared<LossNews>(options_.on_lost)};
+    set_ = {.news = std::make_shared<LossNews>(options_.on_lost)};
     request_next();
   }
 

@@ -11,7 +11,7 @@
 
 #include "client/engine/runtime.hpp"
 #include "client/ops/async_lease.hpp"
-#include "client/ops/loss_news.hpp"
+#include "client/ops/lease_facts.hpp"
 
 namespace dexlock {
 

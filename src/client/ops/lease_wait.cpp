@@ -4,9 +4,8 @@
 #include <utility>
 
 #include "client/engine/quorum_status.hpp"
-#include "client/ops/closed_text.hpp"
-#include "client/ops/held_text.hpp"
 #include "client/ops/lease_loop.hpp"
+#include "client/ops/record_description.hpp"
 #include "lock/migration.hpp"
 #include "lock/quorum.hpp"
 

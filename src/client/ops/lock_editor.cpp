@@ -2,9 +2,7 @@
 
 #include <utility>
 
-#include "client/ops/closed_text.hpp"
-#include "client/ops/held_text.hpp"
-#include "client/ops/shown_holders.hpp"
+#include "client/ops/record_description.hpp"
 
 namespace dexlock {
 namespace {
@@ -103,25 +101,18 @@ void LockEditor::drain(milliseconds limit, OnWait on_wait, Completion<ChangeOutc
     });
     drive_as_bystander(false).acquire(Patience::wait);
   };
-  const auto on_released = [this](const Event& event) {
-    if (std::holds_alternative<Released>(event)) {
-      end_step();
-    }
-  };
+
   run_step({.limit = limit,
             .begin = begin,
             .on_event = [this, on_wait = std::move(on_wait)](
                             const Event& event) { on_drain_event(event, on_wait); }},
-           [this, on_released, done = std::move(done)](bool drained) {
+           [this, done = std::move(done)](bool drained) {
              reader_.reset();
              if (error() || !was_unfrozen_) {
                done(drain_result(drained));
                return;
              }
-             run_step({.limit = kUndoLimit,
-                       .begin = [this] { driver()->release(); },
-                       .on_event = on_released},
-                      [this, done](bool) { done(drain_result(false)); });
+             run_release_step(kUndoLimit, [this, done](bool) { done(drain_result(false)); });
            });
 }
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/engine/limits.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "store/files/shell_acceptor.hpp"
 
@@ -116,7 +116,6 @@ LockDriver& LockOperation::drive_as_bystander(bool queues) {
   return drive({.name = name_,
                 .claim = {.client = runtime().new_client_id()},
                 .terms = {.lease = kShortestLease},
-                .who = {},
                 .queues = queues,
                 .fences = true,  // The record must keep naming a holder that has to be fenced.
                 .seen = seen_},
@@ -136,6 +135,16 @@ LockDriver& LockOperation::drive(const LockDriverOptions& options,
                            .save = std::move(save),
                            .on_save_failed = [this](const Error& error) { fail_step(error); }});
   return *driver_;
+}
+
+void LockOperation::run_release_step(std::chrono::milliseconds limit, Then then) {
+  const auto on_released = [this](const Event& event) {
+    if (std::holds_alternative<Released>(event)) {
+      end_step();
+    }
+  };
+  run_step({.limit = limit, .begin = [this] { driver_->release(); }, .on_event = on_released},
+           std::move(then));
 }
 
 void LockOperation::drop_driver() {

@@ -52,6 +52,8 @@ class LockOperation : public AsyncOperation, private Engine::User {
   // Drives the lock for a client that does not want it. With `queues`, that client may pass the
   // lock on to the next waiter.
   LockDriver& drive_as_bystander(bool queues = true);
+  // Runs a step in which the driver releases the lock.
+  void run_release_step(std::chrono::milliseconds limit, Then then);
   // Destroys the driver, and forgets any error that concerned only this lock.
   void drop_driver();
   // Saves what the driver has seen of the lock, for later calls on this host.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
 
 namespace dexlock {
 
@@ -10,9 +11,7 @@ using std::chrono::milliseconds;
 
 Result<void> check_names(std::vector<std::string> names) {
   for (const std::string& name : names) {
-    if (const auto parsed = LockName::parse(name); !parsed) {
-      return std::unexpected(parsed.error());
-    }
+    TRY(LockName::parse(name));
   }
   std::ranges::sort(names);
   if (std::ranges::adjacent_find(names) != names.end()) {

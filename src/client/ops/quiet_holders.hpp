@@ -7,7 +7,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,8 +30,6 @@ class QuietHolders {
   // as those of earlier versions, or not in time, have heard of them.
   QuietHolders(Cluster& cluster, const std::string& name, const Record& record,
                std::function<void(bool quiet)> answer);
-  QuietHolders(const QuietHolders&) = delete;
-  QuietHolders& operator=(const QuietHolders&) = delete;
 
  private:
   void count(bool quiet);

@@ -1,11 +1,10 @@
 // release-lock, and init-lock, which begins with a release.
 #include <utility>
 
-#include "client/engine/limits.hpp"
-#include "client/ops/held_text.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
-#include "client/ops/shown_holders.hpp"
+#include "client/ops/record_description.hpp"
 
 namespace dexlock {
 namespace {

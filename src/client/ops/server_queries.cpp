@@ -193,7 +193,7 @@ ServerQueries::Condition ServerQueries::all_connected(bool follows_group) {
   return [this, follows_group, start = steady_now(),
           grace = std::optional<SteadyTime::duration>()]() mutable {
     if (limits_.grace && !grace &&
-        (voters() >= majority(size()) || (follows_group && assembly().moved_to()))) {
+        (voters().size() >= majority(size()) || (follows_group && assembly().moved_to()))) {
       grace = grace_since(start);
     }
     for (std::size_t index = 0; index < size(); ++index) {
@@ -300,12 +300,14 @@ bool ServerQueries::voter(std::size_t index) const {
          assembly().fatal_problem() == nullptr;
 }
 
-std::size_t ServerQueries::voters() const {
-  std::size_t count = 0;
+std::vector<std::size_t> ServerQueries::voters() const {
+  std::vector<std::size_t> indices;
   for (std::size_t index = 0; index < size(); ++index) {
-    count += voter(index) ? 1U : 0U;
+    if (voter(index)) {
+      indices.push_back(index);
+    }
   }
-  return count;
+  return indices;
 }
 
 Where ServerQueries::place(std::size_t index) const {

@@ -41,8 +41,6 @@ class ServerQueries {
   ServerQueries(Runtime& runtime, ClusterOptions options, const QueryLimits& limits);
   // Returns the idle connections to the pool, if there is one.
   ~ServerQueries();
-  ServerQueries(const ServerQueries&) = delete;
-  ServerQueries& operator=(const ServerQueries&) = delete;
 
   // Connects to each server that is not connected, unless it has just failed. With `follows_group`,
   // a server without a vote is reconnected too, because it may have joined the group since.
@@ -85,7 +83,7 @@ class ServerQueries {
   [[nodiscard]] bool awaits_answer(std::size_t index) const { return queues_.at(index).asked > 0; }
   // Returns true if the server is connected and an active member of the group.
   [[nodiscard]] bool voter(std::size_t index) const;
-  [[nodiscard]] std::size_t voters() const;
+  [[nodiscard]] std::vector<std::size_t> voters() const;
   // Returns the group and epoch in which the server votes. Requires that it does.
   [[nodiscard]] Where place(std::size_t index) const;
 

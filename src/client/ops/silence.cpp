@@ -68,7 +68,6 @@ bool Silence::has_lapsed(const Holder& holder, Instant now) const {
 std::optional<SeenLock> Silence::news() const {
   SeenLock seen{.group = before_.group,
                 .round = before_.round,
-                .sights = {},
                 .tickets = before_.tickets,
                 .earliest = before_.earliest};
   for (const auto& [grant, observer] : observers_) {

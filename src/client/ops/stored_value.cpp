@@ -1,6 +1,9 @@
 #include "client/ops/stored_value.hpp"
 
+#include <algorithm>
+
 #include "lock/escape.hpp"
+#include "lock/record.hpp"
 
 namespace dexlock {
 
@@ -18,6 +21,18 @@ Result<void> check_value(const std::string& text) {
     return fail(Errc::bad_argument,
                 "the value is too long; the limit is " + std::to_string(kDataBytesMax) +
                     " bytes, and each byte outside A-Z a-z 0-9 . _ @ / + - counts as three");
+  }
+  return {};
+}
+
+Result<void> check_line(std::string_view what, const std::string& text) {
+  if (std::ranges::any_of(text, [](unsigned char c) { return c < ' ' || c == 127; })) {
+    return fail(Errc::bad_argument, std::string(what) + " must be one line of text");
+  }
+  if (escape_text(text).size() > kNoteBytesMax) {
+    return fail(Errc::bad_argument,
+                std::string(what) + " is too long; the limit is " + std::to_string(kNoteBytesMax) +
+                    " bytes, and each space or special character counts as three");
   }
   return {};
 }

@@ -1,10 +1,13 @@
-// What a record says of the value stored with its lock.
+// The free text that users store in a lock's record: its value, and one-line notes and messages.
 //
 // Threads: pure functions.
 #pragma once
 
 #include <optional>
+#include <string>
+#include <string_view>
 
+#include "dexlock/error.hpp"
 #include "dexlock/value.hpp"
 #include "lock/record.hpp"
 
@@ -14,5 +17,8 @@ namespace dexlock {
 
 // bad_argument: it is too long.
 [[nodiscard]] Result<void> check_value(const std::string& text);
+
+// bad_argument: several lines, or too long. `what` it is, as "the note".
+[[nodiscard]] Result<void> check_line(std::string_view what, const std::string& text);
 
 }  // namespace dexlock

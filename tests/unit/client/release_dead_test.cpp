@@ -1,7 +1,5 @@
 // The release that a dead client can send no more, on a real store and for a process that was
 // killed.
-#include "client/ops/release_dead.hpp"
-
 #include <gtest/gtest.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -9,6 +7,7 @@
 
 #include "client/engine/engine_handle.hpp"
 #include "client/host/process_proof.hpp"
+#include "client/ops/dead_holders.hpp"
 #include "client/ops/read_record.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/lease.hpp"

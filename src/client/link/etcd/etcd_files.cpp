@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lock/fields.hpp"
+#include "lock/try.hpp"
 #include "system/config_file.hpp"
 #include "transport/pem_file.hpp"
 
@@ -40,25 +41,15 @@ Result<EtcdAccess> read_etcd_access(std::vector<std::string> endpoints, const Tl
           std::tuple(PemKind::certificate, files->certificate, &access.service.certificate),
           std::tuple(PemKind::key, files->key, &access.service.key)}) {
       if (!file.empty()) {
-        auto content = text_in(file);
-        const auto checked = content ? check_pem(kind, file, *content) : Result<void>();
-        if (!content || !checked) {
-          return std::unexpected(content ? checked.error() : content.error());
-        }
-        *text = std::move(*content);
+        TRY_ASSIGN(*text, text_in(file));
+        TRY(check_pem(kind, file, *text));
       }
     }
   }
   if (!user_file.empty()) {
-    auto content = text_in(user_file);
-    if (!content) {
-      return std::unexpected(content.error());
-    }
-    const auto text = config_text(user_file, *content);
-    if (!text) {
-      return std::unexpected(text.error());
-    }
-    const std::string line = text->substr(0, text->find('\n'));
+    TRY_ASSIGN(auto content, text_in(user_file));
+    TRY_ASSIGN(const auto text, config_text(user_file, content));
+    const std::string line = text.substr(0, text.find('\n'));
     const auto colon = line.find(':');
     if (colon == std::string::npos || colon == 0) {
       return refuse_config(user_file, "the first line must be NAME:PASSWORD");

@@ -1,7 +1,7 @@
 #include "client/link/etcd/etcd_library.hpp"
 
 #ifndef DEXLOCK_STATIC
-#include "client/link/etcd/etcd_loop.hpp"
+#include "lock/try.hpp"
 #include "system/plugin.hpp"
 #endif
 
@@ -21,12 +21,9 @@ Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context& 
       .file = "libdexlock_etcd.so",
       .purpose = "etcd",
       .remedy = "install the package dex-lock-etcd, or build with DEXLOCK_ETCD=ON"};
-  const auto make = plugin_function(kEtcdPlugin, kEtcdPluginMake);
-  if (!make) {
-    return std::unexpected(make.error());
-  }
+  TRY_ASSIGN(const auto make, plugin_function(kEtcdPlugin, kEtcdPluginMake));
   std::unique_ptr<EtcdService> service;
-  reinterpret_cast<EtcdMakeFunction> (*make)(options, make_etcd_loop(loop), service);
+  reinterpret_cast<EtcdMakeFunction>(make)(options, make_etcd_loop(loop), service);
   return service;
 }
 #endif

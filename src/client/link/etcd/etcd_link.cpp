@@ -20,7 +20,7 @@
 namespace dexlock {
 namespace {
 
-using Outcome = EtcdCalls::Outcome;
+using EtcdCallOutcome = EtcdCalls::Outcome;
 using EtcdTroubleKind = EtcdTrouble::Kind;
 
 constexpr std::chrono::seconds kKnownNoted{10};  // by who lives longer than a moment
@@ -140,7 +140,7 @@ class EtcdLink final : public Link {
     txn.compares.push_back({.key = group_key(), .revision = group_revision_});
     txn.puts.push_back({.key = group_key(), .value = etcd_group_text(next)});
     // Whoever was first: it is read.
-    call(std::move(txn), [this, step, handler = std::move(handler)](const Outcome&) {
+    call(std::move(txn), [this, step, handler = std::move(handler)](const EtcdCallOutcome&) {
       look_at_group([this, step, handler] {
         const bool stands = group_.group && (step.kind == GroupStep::Kind::propose ||
                                              (group_.active && *group_.group == step.group));
@@ -290,7 +290,7 @@ class EtcdLink final : public Link {
   void look_at_group(std::function<void()> then) {
     EtcdTxn txn;
     txn.ranges.push_back({.key = group_key()});
-    call(std::move(txn), [this, then = std::move(then)](const Outcome& outcome) {
+    call(std::move(txn), [this, then = std::move(then)](const EtcdCallOutcome& outcome) {
       if (!outcome) {
         down(outcome.error());
         return;
@@ -356,7 +356,7 @@ class EtcdLink final : public Link {
     EtcdTxn txn;
     txn.compares.push_back({.key = group_key(), .revision = 0});
     txn.puts.push_back({.key = group_key(), .value = etcd_group_text(made)});
-    call(std::move(txn), [this, then](const Outcome& outcome) {
+    call(std::move(txn), [this, then](const EtcdCallOutcome& outcome) {
       if (!outcome && outcome.error().kind != EtcdTroubleKind::unknown) {
         down(outcome.error());
       } else {
@@ -428,7 +428,7 @@ class EtcdLink final : public Link {
   void ask_ranges(std::vector<EtcdRange> ranges, const ToldHandler& handler, Handle handle) {
     EtcdTxn txn;
     txn.ranges = std::move(ranges);
-    call(std::move(txn), [this, handler, handle](const Outcome& outcome) {
+    call(std::move(txn), [this, handler, handle](const EtcdCallOutcome& outcome) {
       if (outcome) {
         handle(*outcome);
       } else {

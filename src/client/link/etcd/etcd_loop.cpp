@@ -1,4 +1,4 @@
-#include "client/link/etcd/etcd_loop.hpp"
+// The event loop as the plugin for etcd sees it (etcd/event_loop.hpp).
 
 #include <fcntl.h>
 
@@ -10,6 +10,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
 #include <utility>
+
+#include "client/link/etcd/etcd_library.hpp"
 
 namespace dexlock {
 namespace {

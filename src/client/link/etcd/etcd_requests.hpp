@@ -16,13 +16,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/engine/link.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/timer.hpp"
 #include "client/link/etcd/etcd_calls.hpp"
-#include "client/link/etcd/etcd_lease.hpp"
 #include "client/link/etcd/etcd_trouble.hpp"
 #include "client/link/etcd/etcd_watcher.hpp"
 #include "etcd/etcd_acceptor.hpp"
@@ -31,6 +31,20 @@
 namespace dexlock {
 
 inline constexpr std::chrono::milliseconds kEtcdAskLimit{4500};  // below what a cluster waits
+
+// The lease of etcd by which records that nobody uses are removed: who frees a lock writes its
+// record with the present one, who takes it writes it without. It is never renewed. So that not
+// every release needs a lease of its own, many locks share one in one part of the time; and so that
+// etcd has not too much to remove at once, there are several. Its id follows from the prefix, that
+// part, and some bits of the name; clients whose clocks differ have different ones.
+struct IdleLease {
+  std::int64_t id = 0;
+  std::int64_t seconds = 0;  // at least `idle` from any moment of its part of the time
+};
+
+// `wall_time`: since 1970.
+[[nodiscard]] IdleLease idle_lease(std::string_view prefix, std::string_view name,
+                                   std::chrono::seconds idle, std::chrono::milliseconds wall_time);
 
 class EtcdRequests final : public EtcdWatcher::Known {
  public:

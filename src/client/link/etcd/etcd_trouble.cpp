@@ -1,5 +1,7 @@
 #include "client/link/etcd/etcd_trouble.hpp"
 
+#include <utility>
+
 namespace dexlock {
 namespace {
 
@@ -33,6 +35,26 @@ std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
          reason + ")";
 }
 
+std::pair<FaultKind, Errc> codes_of(const EtcdTrouble& trouble) {
+  switch (trouble.kind) {
+    case EtcdTrouble::Kind::denied:
+    case EtcdTrouble::Kind::signed_out:
+    case EtcdTrouble::Kind::untrusted:
+      return {FaultKind::denied, Errc::not_permitted};
+    case EtcdTrouble::Kind::full:
+      return {FaultKind::full, Errc::store_full};
+    case EtcdTrouble::Kind::refused:
+    case EtcdTrouble::Kind::no_lease:
+      return {FaultKind::refused, Errc::bad_config};
+    case EtcdTrouble::Kind::went_back:
+    case EtcdTrouble::Kind::stranger:
+      return {FaultKind::not_member, Errc::bad_config};
+    case EtcdTrouble::Kind::unknown:
+      break;
+  }
+  return {FaultKind::unreachable, Errc::no_quorum};
+}
+
 }  // namespace
 
 std::string printable(const std::string& text) {
@@ -44,49 +66,11 @@ std::string printable(const std::string& text) {
 }
 
 Fault fault_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
-  const auto kind = [&] {
-    switch (trouble.kind) {
-      case EtcdTrouble::Kind::denied:
-      case EtcdTrouble::Kind::signed_out:
-      case EtcdTrouble::Kind::untrusted:
-        return FaultKind::denied;
-      case EtcdTrouble::Kind::full:
-        return FaultKind::full;
-      case EtcdTrouble::Kind::refused:
-      case EtcdTrouble::Kind::no_lease:
-        return FaultKind::refused;
-      case EtcdTrouble::Kind::went_back:
-      case EtcdTrouble::Kind::stranger:
-        return FaultKind::not_member;
-      case EtcdTrouble::Kind::unknown:
-        break;
-    }
-    return FaultKind::unreachable;
-  }();
-  return Fault{kind, of.shown + ": " + text_of(trouble, of)};
+  return {codes_of(trouble).first, of.shown + ": " + text_of(trouble, of)};
 }
 
 Error error_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
-  const auto code = [&] {
-    switch (trouble.kind) {
-      case EtcdTrouble::Kind::denied:
-      case EtcdTrouble::Kind::signed_out:
-      case EtcdTrouble::Kind::untrusted:
-        return Errc::not_permitted;
-      case EtcdTrouble::Kind::full:
-        return Errc::store_full;
-      case EtcdTrouble::Kind::refused:
-      case EtcdTrouble::Kind::no_lease:
-        return Errc::bad_config;
-      case EtcdTrouble::Kind::went_back:
-      case EtcdTrouble::Kind::stranger:
-        return Errc::bad_config;
-      case EtcdTrouble::Kind::unknown:
-        break;
-    }
-    return Errc::no_quorum;
-  }();
-  return {code, of.shown + ": " + text_of(trouble, of)};
+  return {codes_of(trouble).second, of.shown + ": " + text_of(trouble, of)};
 }
 
 }  // namespace dexlock

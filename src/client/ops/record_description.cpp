@@ -1,0 +1,232 @@
+#include "client/ops/record_description.hpp"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+#include "client/ops/silence.hpp"
+#include "lock/invariant.hpp"
+#include "system/moment_text.hpp"
+
+namespace dexlock {
+namespace {
+
+Mode mode_of(Sharing::Mode mode) {
+  switch (mode) {
+    case Sharing::Mode::exclusive:
+      return Mode::exclusive;
+    case Sharing::Mode::shared:
+      return Mode::shared;
+    case Sharing::Mode::permits:
+      return Mode::semaphore;
+  }
+  std::unreachable();
+}
+
+std::string option_text(const Sharing& sharing) {
+  switch (sharing.mode) {
+    case Sharing::Mode::exclusive:
+      return "an exclusive lock";
+    case Sharing::Mode::shared:
+      return "--shared";
+    case Sharing::Mode::permits:
+      return fmt::format("--of {}", sharing.of);
+  }
+  std::unreachable();
+}
+
+// Nothing where more permits, or the end of a writer, are all that it takes.
+std::string mismatch_text(const Sharing& held, const Sharing& asked) {
+  const bool fits = held.mode == asked.mode && held.of == asked.of;
+  const bool is_writer = asked.mode == Sharing::Mode::exclusive;
+  if (fits || held.mode == Sharing::Mode::exclusive ||
+      (is_writer && held.mode == Sharing::Mode::shared)) {
+    return "";
+  }
+  return fmt::format(
+      "; this call uses {} but the holder uses {}, so the lock cannot be acquired until all "
+      "holders release it{}",
+      option_text(asked), option_text(held),
+      is_writer ? "" : "; use the same option in every call");
+}
+
+}  // namespace
+
+Claim claim_of(ClientId client, const Sharing& sharing) {
+  const bool counted = sharing.mode == Sharing::Mode::permits;
+  return Claim{.client = std::move(client),
+               .mode = mode_of(sharing.mode),
+               .weight = counted ? sharing.permits : 1,
+               .capacity = counted ? sharing.of : 1};
+}
+
+Sharing sharing_of(const Record& record, FencingToken token) {
+  const Holder* holder = record.find(token);
+  INVARIANT(holder != nullptr);
+  return sharing_of(
+      Claim{.mode = holder->mode, .weight = holder->weight, .capacity = record.capacity});
+}
+
+Sharing sharing_of(const Claim& claim) {
+  switch (claim.mode) {
+    case Mode::exclusive:
+      return {};
+    case Mode::shared:
+      return {.mode = Sharing::Mode::shared};
+    case Mode::semaphore:
+      return {.mode = Sharing::Mode::permits, .permits = claim.weight, .of = claim.capacity};
+  }
+  std::unreachable();
+}
+
+std::string sharing_text(const Sharing& sharing) {
+  switch (sharing.mode) {
+    case Sharing::Mode::exclusive:
+      return "alone";
+    case Sharing::Mode::shared:
+      return "shared";
+    case Sharing::Mode::permits:
+      return fmt::format("with {} of {} permits", sharing.permits, sharing.of);
+  }
+  std::unreachable();
+}
+
+std::string held_text(const Record& record, const std::optional<Sharing>& asked) {
+  if (record.holders.empty()) {
+    return record.gate.state == GateState::open ? "free" : gate_text(record.gate);
+  }
+  const Holder& first = record.holders.front();
+  std::string text =
+      fmt::format("held by {}, token {}", who_or_id(first.who, first.client), first.token.value);
+  if (record.holders.size() > 1) {
+    text += fmt::format(" and {} more", record.holders.size() - 1);
+  }
+  if (first.mode == Mode::semaphore) {
+    std::uint64_t taken = 0;
+    for (const Holder& holder : record.holders) {
+      taken += holder.weight;
+    }
+    text += fmt::format(": {} of {} permits are taken", taken, record.capacity);
+  } else if (first.mode == Mode::shared) {
+    text += ": shared";
+  }
+  if (asked) {
+    text += mismatch_text(sharing_of(record, first.token), *asked);
+  }
+  return record.gate.state == GateState::open ? text : text + "; " + gate_text(record.gate);
+}
+
+std::string closed_text(const Closed& closed) {
+  switch (closed.declined) {
+    case Declined::too_new:
+      return "this lock was written by a newer version of dex-lock; upgrade dex-lock on this host";
+    case Declined::no_room:
+      return "the lock has " + std::to_string(closed.record.holders.size()) +
+             " holders and no room for another; wait until a holder releases it";
+    case Declined::used_up:
+      return "this lock has run out of fencing tokens; use another lock name";
+    case Declined::set_back:
+      return "the lock servers were rolled back, for example by restoring a backup | their latest "
+             "token for this lock is " +
+             std::to_string(closed.record.count) +
+             ", but this host has seen a higher one | stop all jobs that use these servers, remove "
+             "the store directory on each server, and run dex-lock init-lock --new-group on every "
+             "client host";
+    case Declined::held:
+    case Declined::gate_closed:
+    case Declined::not_held:
+      break;
+  }
+  return gate_text(closed.record.gate) +
+         (closed.record.gate.state == GateState::moved
+              ? "; configure this client to use the new lock servers"
+              : "");
+}
+
+bool may_open(const Closed& closed) {
+  return closed.declined == Declined::no_room || closed.record.gate.state == GateState::hold;
+}
+
+std::string gate_text(const Gate& gate) {
+  switch (gate.state) {
+    case GateState::open:
+      return "open";
+    case GateState::hold:
+      return "on hold" + (gate.note.empty() ? "" : ": " + gate.note);
+    case GateState::moved:
+      return "moved" + (gate.note.empty() ? "" : ": " + gate.note);
+  }
+  std::unreachable();
+}
+
+Wanted wanted_of(const Plea& plea, bool newer) {
+  return Wanted{.who = plea.who,
+                .message = plea.message,
+                .replace = newer,
+                .token = plea.token.value,
+                .answer = plea.answer};
+}
+
+JobDone job_of(const DoneJob& done) {
+  const std::chrono::milliseconds since_1970(done.at);
+  return JobDone{.key = done.key,
+                 .token = done.token.value,
+                 .at = std::chrono::system_clock::time_point(since_1970),
+                 .who = done.who};
+}
+
+std::string done_text(const DoneJob& done) {
+  if (done.token.value == 0) {
+    return done.key + " was already done; details are kept only for the latest " +
+           std::to_string(kDoneJobsMax) + " jobs";
+  }
+  return done.key + " was already done by " + done.who + ", token " +
+         std::to_string(done.token.value) + ", at " +
+         moment_text(std::chrono::milliseconds(done.at));
+}
+
+std::string wanted_text(const Record& record, FencingToken token) {
+  for (const auto* plea : {&record.plea, &record.newer}) {
+    if (*plea && (*plea)->token >= token) {
+      return (*plea)->who + ((*plea)->message.empty() ? "" : ": " + (*plea)->message);
+    }
+  }
+  return "";
+}
+
+std::vector<LockHolder> shown_holders(const Record& record) {
+  std::vector<LockHolder> shown;
+  for (const Holder& holder : record.holders) {
+    shown.push_back({.token = holder.token.value,
+                     .who = who_or_id(holder.who, holder.client),
+                     .sharing = sharing_of(record, holder.token),
+                     .unchanged = std::nullopt});
+  }
+  return shown;
+}
+
+std::vector<LockHolder> shown_holders(const Session& session, Instant now) {
+  const Record record = newest_record(session);
+  std::vector<LockHolder> shown = shown_holders(record);
+  for (std::size_t i = 0; i < shown.size(); ++i) {
+    const Holder& holder = record.holders[i];
+    const auto observer = session.observers().find(GrantId{holder.token, holder.op});
+    if (observer != session.observers().end()) {
+      shown[i].unchanged = unchanged_for(observer->second, now);
+    }
+  }
+  return shown;
+}
+
+Record newest_record(const Session& session) {
+  const State* newest = nullptr;
+  for (const auto& state : session.states()) {
+    if (state && (newest == nullptr || state->accepted > newest->accepted)) {
+      newest = &*state;
+    }
+  }
+  return newest == nullptr ? Record{} : record_of(*newest);
+}
+
+}  // namespace dexlock
