@@ -36,7 +36,11 @@ void LeaseLoop::on_request_recorded(const Record& record) {
     return;
   }
   requested_ = true;
-  request_is_deferred_ = record.newer && record.gate.state != GateState::open;
+  // A request that was recorded during a freeze names no holder. The freeze may have ended before
+  // this client received the confirmation.
+  request_is_deferred_ =
+      record.newer && (record.gate.state != GateState::open ||
+                       (record.newer->token == FencingToken{} && !record.is_free()));
 }
 
 // A request that was recorded during a freeze stops the holder once the lock is open again. A
