@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "sim/world/etcd_world.hpp"
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
 #include "sim/world/world.hpp"
@@ -16,7 +17,7 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 
 bool has_world_for(Plant plant) {
   const bool changes_members = plant >= Plant::loaded_from_one && plant <= Plant::following_renews;
-  return !changes_members && !is_etcd_plant(plant);
+  return !changes_members;
 }
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
@@ -27,8 +28,12 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
     FormingWorld world(draw_forming_mix(seed, limits), seed, limits.plant, tracing);
     return world.run();
   }
-  if (limits.etcd || !has_world_for(limits.plant)) {
-    throw std::runtime_error("etcd and membership changes are not simulated yet");
+  if (limits.etcd || is_etcd_plant(limits.plant)) {
+    EtcdWorld world(draw_mix(seed, limits), seed, limits.plant, tracing);
+    return world.run();
+  }
+  if (!has_world_for(limits.plant)) {
+    throw std::runtime_error("membership changes are not simulated yet");
   }
   World world(draw_mix(seed, limits), seed, limits.plant, tracing);
   return world.run();

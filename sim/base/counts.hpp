@@ -86,6 +86,8 @@ enum class Seen : std::size_t {
   etcd_restores,
   etcd_refusals,
   etcd_streams_lost,
+  etcd_compactions,
+  etcd_stale_reads,
   etcd_records_made,
   etcd_records_removed,
   count,
@@ -168,6 +170,8 @@ inline constexpr std::array<const char*, static_cast<std::size_t>(Seen::count)> 
     "etcd-restores",
     "etcd-refusals",
     "etcd-streams-lost",
+    "etcd-compactions",
+    "etcd-stale-reads",
     "etcd-records-made",
     "etcd-records-removed"};
 

@@ -16,11 +16,10 @@ constexpr std::uint64_t kLateOneIn = 8;
 constexpr std::uint64_t kRestoredOneIn = 8;
 constexpr std::uint64_t kRemovedOneIn = 8;
 
-// Calls that are under way for as long as an observation takes, and clients that wait for them.
+// Calls take as long as the observation before an eviction.
 void let_calls_be_late(Scenario& scenario) {
   scenario.slow_message = 350'000;
   scenario.slow_max = Nanoseconds(scenario.lease) * 2;
-  scenario.call_limit = Nanoseconds(scenario.lease) * 2;
 }
 
 // Heartbeats and evictions that are, and little else.
@@ -79,32 +78,33 @@ void prepare_etcd_for(Plant plant, Scenario& scenario) {
 void draw_etcd(Scenario& scenario, std::uint64_t seed, Plant plant) {
   Random random(seed + 4);
   scenario.servers = 1;
+  scenario.queues = true;
   scenario.reconfigure_every = Nanoseconds(0);
   scenario.unsynced_promises = false;
   scenario.tear_record = 0;
   scenario.members = kMemberCounts[random.below(kMemberCounts.size())];
   scenario.commit_max = between(random, std::chrono::microseconds(100), scenario.lease / 100);
-  scenario.call_limit =
-      between(random, scenario.delay_max * 10 + scenario.commit_max, milliseconds(1200));
+  if (scenario.calm) {  // The `queue` and `idle` checkers allow only for the network's delays.
+    scenario.commit_max = std::min(scenario.commit_max, scenario.delay_max);
+  }
   scenario.election_max = between(random, milliseconds(10), Nanoseconds(scenario.lease));
   if (random.below(kLateOneIn) == 0 && !scenario.calm) {
     let_calls_be_late(scenario);
   }
   const bool restored = random.below(kRestoredOneIn) == 0;
   if (restored && !scenario.calm && plant == Plant::none) {
-    scenario.restore_every = scenario.faulty / 3;
+    scenario.restore_every = 2 * scenario.lease;
   }
   const bool removed = random.below(kRemovedOneIn) == 0;
   if (removed && !scenario.calm && plant == Plant::none) {
-    scenario.remove_every = scenario.faulty / 4;
+    scenario.remove_every = 3 * scenario.lease;
+    // A removed record takes its finished jobs, its freeze and its value with it.
+    scenario.jobs = scenario.freezes = false;
+    scenario.store_share = 0;
   }
   scenario.idle = std::chrono::ceil<std::chrono::seconds>(
       between(random, Nanoseconds(scenario.lease), Nanoseconds(scenario.lease) * 30));
   prepare_etcd_for(plant, scenario);
-}
-
-Nanoseconds record_gone_for(const Scenario& scenario) {
-  return Nanoseconds(scenario.lease + scenario.stop) * scenario.lease_times_max * 2;
 }
 
 std::string etcd_text(const Scenario& scenario) {
@@ -112,10 +112,9 @@ std::string etcd_text(const Scenario& scenario) {
     return ' ' + std::string(name) + '=' +
            (value.count() == 0 ? "never" : std::to_string(value.count() / 1'000'000) + "ms");
   };
-  return "etcd members=" + std::to_string(scenario.members) + span("call", scenario.call_limit) +
-         span("commit", scenario.commit_max) + span("election", scenario.election_max) +
-         span("restore", scenario.restore_every) + span("remove", scenario.remove_every) +
-         span("idle", scenario.idle);
+  return "etcd members=" + std::to_string(scenario.members) + span("commit", scenario.commit_max) +
+         span("election", scenario.election_max) + span("restore", scenario.restore_every) +
+         span("remove", scenario.remove_every) + span("idle", scenario.idle);
 }
 
 }  // namespace dexlock::sim

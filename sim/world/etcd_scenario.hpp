@@ -13,9 +13,6 @@ namespace dexlock::sim {
 // Turns a scenario into one with an etcd cluster; drawn apart, so that all else stays as it is.
 void draw_etcd(Scenario& scenario, std::uint64_t seed, Plant plant);
 
-// After an operator has removed the record, so long until what is left of its holders goes too.
-[[nodiscard]] Nanoseconds record_gone_for(const Scenario& scenario);
-
 [[nodiscard]] std::string etcd_text(const Scenario& scenario);
 
 }  // namespace dexlock::sim

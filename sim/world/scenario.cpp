@@ -590,7 +590,7 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   }
   constexpr std::uint64_t kJobsEvery = 16;
   constexpr std::uint64_t kJobs = 10;
-  const bool jobs = seed % kJobsEvery == kJobs && limits.plant == Plant::none && !limits.etcd;
+  const bool jobs = seed % kJobsEvery == kJobs && limits.plant == Plant::none;
   if ((limits.only_jobs || (jobs && !limits.unbounded_clocks)) && !scenario.brief) {
     need_jobs(scenario);
   }

@@ -115,7 +115,6 @@ struct Scenario {
 
   // The only server is an etcd cluster of so many members; 0: it is none.
   std::size_t members = 0;
-  Nanoseconds call_limit{};     // then another member is asked
   Nanoseconds commit_max{};     // of one transaction
   Nanoseconds election_max{};   // without a leader
   Nanoseconds restore_every{};  // from a snapshot
