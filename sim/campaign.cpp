@@ -1,11 +1,11 @@
 #include "sim/campaign.hpp"
 
 #include <algorithm>
-#include <stdexcept>
 
 #include "sim/world/etcd_world.hpp"
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
+#include "sim/world/membership_world.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {
@@ -14,11 +14,6 @@ namespace {
 constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the forming seeds
 
 }  // namespace
-
-bool has_world_for(Plant plant) {
-  const bool changes_members = plant >= Plant::loaded_from_one && plant <= Plant::following_renews;
-  return !changes_members;
-}
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
   if (const auto feature = feature_of_seed(seed, limits)) {
@@ -32,8 +27,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
     EtcdWorld world(draw_mix(seed, limits), seed, limits.plant, tracing);
     return world.run();
   }
-  if (!has_world_for(limits.plant)) {
-    throw std::runtime_error("membership changes are not simulated yet");
+  if (is_membership_seed(seed, limits)) {
+    MembershipWorld world(draw_membership_mix(seed, limits), seed, limits.plant, tracing);
+    return world.run();
   }
   World world(draw_mix(seed, limits), seed, limits.plant, tracing);
   return world.run();
@@ -43,8 +39,13 @@ std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
   if (const auto feature = feature_of_seed(seed, limits)) {
     return feature_text(*feature, seed, limits);
   }
-  return mix_text(is_forming_seed(seed, limits) ? draw_forming_mix(seed, limits)
-                                                : draw_mix(seed, limits));
+  if (is_forming_seed(seed, limits)) {
+    return mix_text(draw_forming_mix(seed, limits));
+  }
+  if (is_membership_seed(seed, limits)) {
+    return mix_text(draw_membership_mix(seed, limits));
+  }
+  return mix_text(draw_mix(seed, limits));
 }
 
 bool Campaign::run(std::uint64_t seed) {

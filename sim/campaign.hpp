@@ -13,8 +13,6 @@
 
 namespace dexlock::sim {
 
-// Returns false if no scenario can show this injected bug.
-[[nodiscard]] bool has_world_for(Plant plant);
 // A world with a lock in it or, for some seeds, one in which groups are formed.
 [[nodiscard]] RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing);
 [[nodiscard]] std::string seed_text(std::uint64_t seed, const MixLimits& limits);

@@ -69,6 +69,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_brief ? " --brief" : "";
   command += limits.only_absences ? " --absences" : "";
   command += limits.only_jobs ? " --jobs" : "";
+  command += limits.only_membership ? " --membership" : "";
   command += limits.calm ? " --calm" : "";
   command += limits.only_judge.empty() ? "" : " --judge " + limits.only_judge;
   command += options.plant.empty() ? "" : " --plant " + options.plant;
@@ -146,8 +147,7 @@ int planted(const Options& options) {
     }
     const Stopwatch watch;
     PlantTrial trial;
-    for (std::uint64_t seed = options.seed;
-         has_world_for(error.plant) && !trial.caught && watch.seconds() < longest; ++seed) {
+    for (std::uint64_t seed = options.seed; !trial.caught && watch.seconds() < longest; ++seed) {
       Options told = options;
       told.plant = error.name;
       note_seed(told, seed);
@@ -284,6 +284,8 @@ int main_or_throw(int argc, char** argv) {
                     "As --brief, and one server is away again and again");
   run_app->add_flag("--brief", options.limits.only_brief,
                     "Only worlds in which many want the lock for a moment");
+  run_app->add_flag("--membership", options.limits.only_membership,
+                    "Change the members of the group in every run");
   run_app->add_flag("--jobs", options.limits.only_jobs,
                     "Only worlds in which clients come for jobs that are done once");
   run_app->add_flag("--calm", options.limits.calm, "Without faults");

@@ -114,6 +114,11 @@ enum class Plant : std::uint32_t {
   group_memory_ignored,
 };
 
+// These need a world in which the members of the group change.
+[[nodiscard]] constexpr bool is_membership_plant(Plant plant) {
+  return plant >= Plant::loaded_from_one && plant <= Plant::following_renews;
+}
+
 // These need a world in which groups are formed.
 [[nodiscard]] constexpr bool is_forming_plant(Plant plant) {
   return plant >= Plant::group_activated_unseen;

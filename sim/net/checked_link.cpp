@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/base/message_text.hpp"
+#include "sim/judge/checked_name.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/simulation.hpp"
 #include "wire/brief_beats.hpp"
@@ -104,7 +105,7 @@ class CheckedLink final : public ForwardingLink {
     if (checkers_ == nullptr || where != where_ || name != name_) {
       where_ = where;
       name_ = name;
-      checkers_ = &sim_.checkers.register_of(where.group, name);
+      checkers_ = &sim_.checkers.register_of(where.group, checked_name(name, where.epoch));
       peer_ = sim_.checkers.peer_at(where);
       peer_.process = process_.number();
       // The client counts a majority of the members that the server has named.

@@ -81,6 +81,8 @@ class PlantedLink final : public ForwardingLink {
   // The host lists three of four servers, and the fourth is hidden from it.
   void on_greeting(const LinkGreeting& greeting) override {
     LinkGreeting shown = greeting;
+    const auto& group = greeting.identity.proposed;
+    has_grown_ = group && !group->before.empty() && group->before.size() < group->members.size();
     if (sim_.planted(Plant::majority_off_by_one) && shown.identity.proposed) {
       for (const auto& server : sim_.servers) {
         if (std::ranges::find(listed_, server->address()) == listed_.end()) {
@@ -195,6 +197,7 @@ class PlantedLink final : public ForwardingLink {
     const Pending asked = std::move(at->second);
     pending_.erase(at);
     if (sim_.planted(Plant::ack_counted_twice) ||
+        (sim_.planted(Plant::former_majority_counted) && has_grown_) ||
         (sim_.planted(Plant::fast_majority) && is_fast_vote)) {
       answer_for_another(asked, reply);
     }
@@ -242,6 +245,7 @@ class PlantedLink final : public ForwardingLink {
   std::optional<State> latest_;
   FencingToken beating_;
   Ballot beating_at_;
+  bool has_grown_ = false;
   Alive alive_;
 };
 

@@ -61,6 +61,9 @@ Result<Group> Server::change_group(const GroupStep& step) {
   if (sim_.planted(Plant::proposal_replaced) && step.kind == GroupStep::Kind::propose) {
     store_.identity.proposed.reset();
   }
+  if (step.kind == GroupStep::Kind::enter) {
+    plant_before_entering(step.group);
+  }
   auto stands = store_.change_group(step);
   if (!stands) {
     return stands;
@@ -74,7 +77,12 @@ Result<Group> Server::change_group(const GroupStep& step) {
   } else if (step.kind == GroupStep::Kind::activate && !before.active) {
     sim_.checkers.forming.on_active(index_, group, sim_.now());
   } else if (step.kind == GroupStep::Kind::enter && before.proposed != group) {
-    draw_boot_id();
+    if (!sim_.planted(Plant::boot_outlives_epoch)) {
+      draw_boot_id();
+    }
+    if (sim_.planted(Plant::begun_unloaded) && !before.proposed) {
+      store_.identity.active = group.id;
+    }
     watches_.clear();
   }
   if (store_.identity.active && !before.active) {

@@ -107,6 +107,13 @@ class Server {
   void plant_tickets(const std::string& name, std::vector<Ticket>& shown) const;
   void lose_volatile_state();
 
+  // These are in server_epoch_plants.cpp.
+  void plant_before_entering(const Group& next);
+  void swap_with_unsealed();
+  [[nodiscard]] const Store& first_sealed(Epoch epoch) const;
+  [[nodiscard]] Result<void> load_planted(LoadRecords asked);
+  [[nodiscard]] std::optional<Answer> answer_as_former_member(const KeyRequest& asked);
+
   void crash_while_writing();
   void draw_boot_id();
   [[nodiscard]] Nanoseconds sync_time();
@@ -120,6 +127,9 @@ class Server {
   Store store_;
   BootId boot_;
   std::size_t member_ = 0;  // This is its position among the members of the current epoch.
+  // Injected bugs keep the store as it was before it was sealed.
+  std::optional<Store> unsealed_;
+  std::size_t unsealed_member_ = 0;
   bool is_up_ = true;
   bool is_hung_ = false;
   bool is_full_ = false;

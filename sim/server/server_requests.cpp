@@ -40,8 +40,19 @@ void Server::serve(Connection& connection, const NumberedRequest& request) {
 }
 
 Server::Response Server::on(Call& call, const KeyRequest& asked) {
+  if (sim_.planted(Plant::loaded_unsealed) && unsealed_ && unsealed_->is_at(asked.where)) {
+    swap_with_unsealed();
+    Response response = on(call, asked);
+    swap_with_unsealed();
+    return response;
+  }
   if (!store_.is_at(asked.where)) {
     return not_a_member();
+  }
+  if (sim_.planted(Plant::former_member_counted)) {
+    if (auto late = answer_as_former_member(asked)) {
+      return std::move(*late);
+    }
   }
   if (sim_.scenario.forming) {
     sim_.counts.add(Seen::forming_votes);
@@ -133,7 +144,9 @@ Server::Response Server::on(Call& call, const BeginEpoch& asked) {
 }
 
 Server::Response Server::on(Call& call, const ReadSealed& asked) {
-  const auto page = store_.read_sealed(asked, wall_time());
+  const Store& source =
+      sim_.planted(Plant::loaded_by_first_answer) ? first_sealed(asked.epoch) : store_;
+  const auto page = source.read_sealed(asked, wall_time());
   if (!page) {
     return fault_of(page.error());
   }
@@ -143,7 +156,8 @@ Server::Response Server::on(Call& call, const ReadSealed& asked) {
 
 Server::Response Server::on(Call& call, const LoadRecords& asked) {
   return write(call, [&]() -> ServerReply {
-    const auto done = store_.load(asked, wall_time());
+    const auto done =
+        sim_.plant == Plant::none ? store_.load(asked, wall_time()) : load_planted(asked);
     return done ? ServerReply(Pong{}) : fault_of(done.error());
   });
 }

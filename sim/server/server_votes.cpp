@@ -5,6 +5,7 @@
 
 #include "lock/ticket_lists.hpp"
 #include "register/promise_ceiling.hpp"
+#include "sim/judge/checked_name.hpp"
 #include "sim/server/server.hpp"
 #include "store/closed_store.hpp"
 
@@ -23,7 +24,7 @@ StoredLock& Server::lock_named(const std::string& name) {
     at = store_.records.emplace(name, absent).first;
   }
   if (at->second.checkers == nullptr) {
-    at->second.checkers = &sim_.checkers.register_of(group.id, name);
+    at->second.checkers = &sim_.checkers.register_of(group.id, checked_name(name, group.epoch));
   }
   return at->second;
 }
@@ -177,6 +178,8 @@ Answer Server::answer_for(const std::string& name, const StoredLock& lock, Verdi
   State& state = answer.state;
   if (sim_.planted(Plant::fast_votes_not_counted) && verdict == Verdict::promise) {
     state.copied = state.accepted.fast != 0;
+  } else if (sim_.planted(Plant::copies_counted)) {
+    state.copied = false;
   } else if (sim_.planted(Plant::queue_jumped)) {
     for (Ticket& ticket : state.tickets) {
       ticket.number = kRoundMax - ticket.number;
@@ -212,6 +215,10 @@ void Server::plant_tickets(const std::string& name, std::vector<Ticket>& shown) 
 }
 
 void Server::lose_volatile_state() {
+  if (sim_.planted(Plant::seal_in_memory) && unsealed_ && !store_.identity.active) {
+    swap_with_unsealed();
+    unsealed_.reset();
+  }
   if (!sim_.planted(Plant::boot_kept)) {
     draw_boot_id();
   }

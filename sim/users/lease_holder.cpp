@@ -1,10 +1,27 @@
 #include "sim/users/lease_holder.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/host/who_text.hpp"
+#include "sim/server/server.hpp"
 
 namespace dexlock::sim {
+namespace {
+
+// The injected bug assumes that a client follows its group half a lease after a membership change.
+Nanoseconds time_since_following(const Simulation& sim) {
+  Nanoseconds least = Nanoseconds::max();
+  for (const auto& server : sim.servers) {
+    if (const auto& loaded_at = server->store().loaded_at) {
+      const Nanoseconds since = true_wall_time(sim.now()) - *loaded_at - sim.scenario.lease / 2;
+      least = since.count() >= 0 ? std::min(least, since) : least;
+    }
+  }
+  return least;
+}
+
+}  // namespace
 
 void LeaseHolder::request(LeaseRequest asked) {
   INVARIANT(process_ && !lease_ && !is_requesting_);
@@ -161,7 +178,10 @@ void LeaseHolder::track_lease() {
     return;
   }
   const Instant present = host_.now();
-  const Nanoseconds elapsed = lease_->elapsed();
+  Nanoseconds elapsed = lease_->elapsed();
+  if (sim_.planted(Plant::following_renews)) {
+    elapsed = std::min(elapsed, time_since_following(sim_));
+  }
   const Instant start{present.boot - elapsed, present.raw - elapsed};
   if (!sim_.planted(Plant::lease_from_reply)) {
     work_.start = start;

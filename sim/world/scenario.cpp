@@ -482,10 +482,11 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.hold_max = scenario.think_max = Nanoseconds(scenario.lease) / 10;
       break;
     case Plant::copies_counted:
+      without_faults(scenario);
       need_queue(scenario);
-      need_epochs(scenario);
-      scenario.lose_request = 300'000;
-      scenario.hold_max = scenario.think_max = Nanoseconds(scenario.lease) / 10;
+      scenario.reconfigure_every = 10 * scenario.delay_max;
+      scenario.lose_request = 150'000;
+      scenario.hold_max = scenario.think_max = 2 * scenario.delay_max;
       break;
     case Plant::former_member_counted:
       need_slow_messages(scenario);
@@ -496,6 +497,10 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::following_renews:
       need_late_heirs(scenario);
       need_epochs(scenario);
+      scenario.clients = 3;
+      scenario.pause_every = Nanoseconds(0);
+      scenario.cut_every = Nanoseconds(scenario.lease);
+      scenario.cut_max = 4 * Nanoseconds(scenario.lease);
       scenario.stop = milliseconds(0);
       scenario.hold_max = Nanoseconds(scenario.lease) * 8;
       break;
@@ -617,7 +622,7 @@ void calm_down(Scenario& scenario) {
 
 bool has_judged_queue(const Scenario& scenario) {
   return scenario.calm && scenario.queues && scenario.modes == ModeKind::exclusive &&
-         scenario.once_share == 0;
+         scenario.once_share == 0 && scenario.reconfigure_every.count() == 0;
 }
 
 Nanoseconds decision_lag(const Scenario& scenario) {
@@ -658,6 +663,7 @@ std::string mix_text(const Scenario& scenario) {
          field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
          span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
          span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +
+         span("reconfigure", scenario.reconfigure_every) + field("idle", scenario.idle_locks) +
          span("far", scenario.far_delay) + field("forming", scenario.forming ? 1 : 0) +
          field("shifted", scenario.shifted) + span("delay_min", scenario.delay_min) +
          span("delay_max", scenario.delay_max) + field("slow", scenario.slow_message) +

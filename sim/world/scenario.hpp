@@ -89,7 +89,9 @@ struct Scenario {
   Nanoseconds reset_every{};
   Nanoseconds wipe_every{};
 
-  Nanoseconds reconfigure_every{};  // another epoch follows, of as many servers or others
+  Nanoseconds reconfigure_every{};  // Each operator pauses about this long between two changes.
+  std::size_t idle_locks = 0;       // Nobody uses these, but each change must preserve them.
+  std::size_t idle_value_bytes = 0;
 
   Nanoseconds kill_every{};
   std::uint32_t kill_in_output = 0;
@@ -131,10 +133,11 @@ struct MixLimits {
   bool unbounded_clocks = false;
   bool calm = false;  // no faults at all
 
-  bool only_forming = false;   // every seed forms groups
-  bool only_brief = false;     // in every world many want the lock for a moment
-  bool only_absences = false;  // and one server is away again and again
-  bool only_jobs = false;      // in every world clients come for jobs that are done once
+  bool only_forming = false;     // every seed forms groups
+  bool only_brief = false;       // in every world many want the lock for a moment
+  bool only_absences = false;    // and one server is away again and again
+  bool only_jobs = false;        // in every world clients come for jobs that are done once
+  bool only_membership = false;  // Every seed changes the members of its group.
   std::string only_judge;
   Plant plant = Plant::none;
 };
