@@ -382,7 +382,18 @@ std::optional<Group> Assembly::half_entered() const {
       latest = &*servers_[index].identity->proposed;
     }
   }
-  return latest != nullptr ? std::optional(*latest) : std::nullopt;
+  if (latest != nullptr) {
+    return *latest;
+  }
+  // A retired server may have announced a change that none of its members has entered yet.
+  const auto is_earlier = [this](const Server& server) {
+    return server.identity && server.identity->active == group_->id && server.identity->proposed &&
+           server.identity->proposed->epoch < group_->epoch;
+  };
+  return group_ && std::ranges::none_of(servers_, &Server::active) &&
+                 std::ranges::any_of(servers_, is_earlier)
+             ? group_
+             : std::nullopt;
 }
 
 bool Assembly::may_have_store(const Server& server) {

@@ -17,6 +17,15 @@ constexpr std::uint32_t kRetryDoublings = 7;
 // A connection that has not answered so many requests in a row in time is given up for a fresh one.
 constexpr std::uint32_t kSilentMax = 2;
 
+bool has_voter(const Assembly& assembly, std::size_t servers) {
+  for (std::size_t index = 0; index < servers; ++index) {
+    if (assembly.votes(index)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 ClusterOptions cluster_options(const ClientContext& context) {
@@ -216,7 +225,11 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   server.down.reset();
   server.faults.clear();
   server.greeted_after = runtime_.steady_now() - server.opened;
+  const bool awaits_voter = has_moved_ && told_ready_ && !has_voter(assembly_, size());
   take_steps(assembly_.on_identity(index, greeting.identity));
+  if (awaits_voter && !moves_ && has_voter(assembly_, size())) {
+    followers_.notify_all([](Follower& follower) { follower.on_new_address(); });
+  }
   if (options_.passive) {
     handlers_.on_change(index);
     return;
@@ -356,7 +369,9 @@ void Cluster::check() {
     handlers_.on_fatal(Error{Errc::bad_config, problem->text});
     return;
   }
-  if (group() && !moves_ && !told_ready_ && !told_fatal_) {
+  // The host saves the new list when the group is ready, and an announced change may never begin.
+  const bool has_begun = !has_moved_ || has_voter(assembly_, size());
+  if (group() && has_begun && !moves_ && !told_ready_ && !told_fatal_) {
     told_ready_ = true;
     handlers_.on_ready();
   }

@@ -73,7 +73,12 @@ void Cluster::search_addresses() {
 // servers may return and still form a majority of their own epoch.
 std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const {
   const auto id = group() ? std::optional(group()->id) : options_.remembered_group;
-  if (!id || found.active != id || !found.proposed || found.proposed->epoch == Epoch{1}) {
+  if (!id || !found.proposed || found.proposed->id != id || found.proposed->epoch == Epoch{1}) {
+    return std::nullopt;
+  }
+  // A member that does not vote may know where the group has gone.
+  const bool is_member = group() && std::ranges::binary_search(group()->members, found.incarnation);
+  if (found.active != id && !is_member) {
     return std::nullopt;
   }
   const Epoch epoch = found.proposed->epoch;
@@ -82,7 +87,8 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
     return std::nullopt;
   }
   const bool is_later = group() && epoch > *least;
-  const std::string recorded = recorded_address(*found.proposed, found.incarnation);
+  const std::string recorded =
+      recorded_address(found.active ? *found.proposed : *group(), found.incarnation);
   std::optional<std::size_t> chosen;
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     const Server& server = servers_[index];

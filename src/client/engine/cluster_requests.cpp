@@ -72,8 +72,9 @@ void Cluster::ask_quiet(std::size_t index, const std::string& name, Link::ToldHa
   }
 }
 
+// Until a move has happened, the requests are still those of the earlier epoch.
 bool Cluster::takes_requests(std::size_t index) const {
-  return servers_[index].connected && assembly_.votes(index) && !told_fatal_;
+  return servers_[index].connected && assembly_.votes(index) && !told_fatal_ && !moves_;
 }
 
 void Cluster::flush(std::size_t index) {

@@ -127,8 +127,8 @@ class ChangeAttempt {
     }
     sealed_at_ = now();
     start_entering(true);
-    wait_for([this] { return has_sealed() || !any_entering(); }, [] { return false; },
-             kNativeAnswerLimit, [this] { copy_locks(); });
+    wait_for([this] { return (has_sealed() && may_begin()) || !any_entering(); },
+             [] { return false; }, kNativeAnswerLimit, [this] { copy_locks(); });
   }
 
   void copy_locks() {
@@ -136,6 +136,11 @@ class ChangeAttempt {
       finish(overtaken_ ? std::unexpected(*overtaken_)
                         : too_few(sealed(), next_.before.size(),
                                   "old lock servers could be paused for the change"));
+      return;
+    }
+    if (!may_begin()) {
+      finish(
+          too_few(entered_new(), next_.members.size(), "new lock servers are ready to take over"));
       return;
     }
     transfer_.emplace(queries_, next_, last_, participants_);
@@ -195,6 +200,11 @@ class ChangeAttempt {
                             (one.is_old && one.state != Participation::failed));
     });
   }
+  [[nodiscard]] std::size_t entered_new() const {
+    return count([](const auto& one) { return one.is_new && one.state == Participation::entered; });
+  }
+  // No member may enter once another has begun, so a majority has to enter first.
+  [[nodiscard]] bool may_begin() const { return entered_new() >= majority(next_.members.size()); }
   [[nodiscard]] bool has_majorities() const {
     const std::size_t needed = majority(next_.members.size());
     return count(&ChangeParticipant::is_new) >= needed &&

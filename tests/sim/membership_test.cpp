@@ -1,0 +1,204 @@
+// Membership changes of the shipped client, driven by scripts in virtual time.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/ops/membership_change.hpp"
+#include "scripted.hpp"
+#include "sim/users/reconfigurer.hpp"
+#include "sim/world/idle_locks.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+using namespace std::chrono_literals;
+using Servers = std::vector<Server*>;
+
+class Membership : public Scripted {
+ protected:
+  // Returns the change from a group in its first epoch to the members `to`.
+  static Group change_to(const Servers& from, Servers to) {
+    Group next{.id = from.front()->store().identity.proposed->id,
+               .epoch = Epoch{2},
+               .members = {},
+               .addresses = {},
+               .before = addresses_of(from)};
+    std::ranges::sort(to, {}, [](Server* server) { return server->store().identity.incarnation; });
+    for (Server* server : to) {
+      next.members.push_back(server->store().identity.incarnation);
+      next.addresses.push_back(server->address());
+    }
+    return next;
+  }
+
+  static OperationHandle start_change(Process& process, const Group& next,
+                                      std::optional<Result<ChangeReport>>& result) {
+    return start_membership_change(
+        process, process.host().context().config, next, {.decided_here = true},
+        [&result](Result<ChangeReport> report) { result = std::move(report); });
+  }
+
+  // Returns the token, or 0 if the lock was not acquired.
+  std::uint64_t acquire_and_release(Process& process) {
+    LeaseOptions options{.name = "a"};
+    options.wait = 60s;
+    const auto lease = process.lease_source().acquire(options, {}, {});
+    EXPECT_TRUE(lease) << lease.error().text;
+    const std::uint64_t token = lease ? (*lease)->token() : 0;
+    EXPECT_TRUE(!lease || (*lease)->release(5s));
+    return token;
+  }
+
+  std::uint64_t messages() const {
+    return sim.counts.of(Seen::requests) + sim.counts.of(Seen::replies);
+  }
+
+  static bool has_sealed(const Server* server) {
+    return server->store().identity.sealed.has_value();
+  }
+};
+
+TEST_F(Membership, AClientFinishesAChangeThatWasKilledAfterAnyMessage) {
+  std::size_t finished_by_client = 0;
+  for (std::uint64_t sent = 1;; ++sent) {
+    SCOPED_TRACE("killed after message " + std::to_string(sent));
+    const Servers from = start_group(3);
+    Servers to = start_servers(2);
+    to.push_back(from[0]);
+    const IdleLocks idle(from, 3, 10, sim.random);
+    Process& process = start_process(to);
+    std::optional<bool> has_succeeded;
+    process.run([&] { has_succeeded = run_reconfigure(process, from, to, true).has_value(); });
+    const std::uint64_t before = messages();
+    ASSERT_TRUE(advance_until([&] { return has_succeeded || messages() - before >= sent; }));
+    if (has_succeeded) {
+      EXPECT_TRUE(*has_succeeded);
+      break;
+    }
+    process.kill();
+    advance(10ms);
+    const bool has_ended = std::ranges::count_if(from, has_sealed) >= 2;
+    finished_by_client += has_ended && !from[0]->store().identity.active ? 1U : 0U;
+
+    Process& client = start_process(from);
+    EXPECT_EQ(acquire_and_release(client), make_token(Epoch{has_ended ? 2U : 1U}, 1).value);
+    EXPECT_EQ(idle.find_loss(has_ended ? to : from), std::nullopt);
+    client.exit();
+    advance(10ms);
+  }
+  EXPECT_GT(finished_by_client, 5U);
+}
+
+TEST_F(Membership, AChangeMayBeDestroyedAfterAnyEvent) {
+  for (int events = 0;; ++events) {
+    SCOPED_TRACE("destroyed after event " + std::to_string(events));
+    const Servers from = start_group(3);
+    const Servers to = start_servers(1);
+    const IdleLocks idle(from, 3, 10, sim.random);
+    const Group next = change_to(from, to);
+    Process& process = start_process(from);
+    std::optional<Result<ChangeReport>> result;
+    OperationHandle change = start_change(process, next, result);
+    ASSERT_TRUE(advance_until([&, left = events]() mutable { return left-- <= 0 || result; }));
+    if (result) {
+      EXPECT_TRUE(*result);
+      EXPECT_GT(events, 20);
+      break;
+    }
+    change.reset();
+    advance(1min);
+    EXPECT_FALSE(result);
+
+    change = start_change(process, next, result);
+    ASSERT_TRUE(advance_until([&] { return result.has_value(); }));
+    EXPECT_TRUE(*result) << result->error().text;
+    EXPECT_EQ(idle.find_loss(to), std::nullopt);
+  }
+}
+
+TEST_F(Membership, ALeaseOnTheSameEventLoopSurvivesALargeChange) {
+  const Servers from = start_group(3, ServerType::ssh);
+  const Servers to = start_servers(3, ServerType::ssh);
+  const IdleLocks idle(from, 600, 2000, sim.random);  // This is more than a link can queue.
+  Process& process = start_process(from);
+  const auto lease = process.lease_source().acquire({.name = "a", .timeout = 3s}, {}, {});
+  ASSERT_TRUE(lease);
+
+  const auto result = run_reconfigure(process, from, to, true);
+  ASSERT_TRUE(result) << result.error().text;
+  EXPECT_EQ(result->locks, 601U);
+  EXPECT_EQ(idle.find_loss(to), std::nullopt);
+  EXPECT_EQ(sim.counts.of(Seen::queues_overflowed), 0U);
+  advance(10s);
+  EXPECT_TRUE((*lease)->holds());
+  EXPECT_TRUE((*lease)->release(5s));
+}
+
+TEST_F(Membership, NoMemberBeginsBeforeAMajorityHasEntered) {
+  const Servers from = start_group(3);
+  Servers to = start_servers(2);
+  to.insert(to.end(), from.begin(), from.end());
+  Process& process = start_process(to);
+  process.on_group_step = [&](const GroupStep&) {
+    for (Server* server : {to[0], to[1], from[0]}) {
+      server->set_full(true);
+    }
+  };
+  EXPECT_FALSE(run_reconfigure(process, from, to, true));
+  for (Server* server : to) {
+    server->set_full(false);
+  }
+  EXPECT_EQ(acquire_and_release(start_process(from)), make_token(Epoch{2}, 1).value);
+}
+
+// The operator wants to keep only the first server, and is killed when it has sealed the last one.
+class AnnouncedChange : public Membership {
+ protected:
+  AnnouncedChange() {
+    const Group next = change_to(servers, {servers[0]});
+    EXPECT_TRUE(servers[2]->change_group({.kind = GroupStep::Kind::enter, .group = next}));
+    servers[0]->stop();
+  }
+
+  const Servers servers = start_group(3);
+};
+
+TEST_F(AnnouncedChange, AHostDoesNotSaveTheListBeforeTheChangeBegins) {
+  Host& host = add_host(servers);
+  LeaseOptions options{.name = "a"};
+  options.wait = 1s;
+  Process& early = start_process(host);
+  EXPECT_FALSE(early.lease_source().acquire(options, {}, {}));
+  early.exit();
+  EXPECT_EQ(host.context().memory.members().instead_of_listed(), std::nullopt);
+  servers[0]->start();
+  EXPECT_NE(acquire_and_release(start_process(host)), 0U);
+}
+
+TEST_F(AnnouncedChange, AClientThatHasFollowedItCompletesIt) {
+  sim.after(1s, [this] { servers[0]->start(); });
+  EXPECT_EQ(acquire_and_release(start_process(servers)), make_token(Epoch{2}, 1).value);
+}
+
+TEST_F(Membership, AHostFollowsARetiredMemberThatItKnowsByAnotherName) {
+  const Servers first = start_group(3);
+  const Servers second{first[0]};
+  const Servers third = start_servers(1);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  ASSERT_TRUE(run_reconfigure(start_process(third), second, third, true));
+
+  Host& host =
+      sim.add_host({first[0]->add_address("other"), first[1]->address(), first[2]->address()});
+  host.unreachable.insert(first[0]->address());
+  cut(host, *first[0]);  // The host hears of the second epoch before it has identified its member.
+  sim.after(1s, [&] { mend(host, *first[0]); });
+  EXPECT_EQ(acquire_and_release(start_process(host)), make_token(Epoch{3}, 1).value);
+}
+
+}  // namespace
+}  // namespace dexlock::sim
