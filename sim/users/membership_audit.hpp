@@ -12,8 +12,8 @@
 
 #include "dexlock/lease.hpp"
 #include "sim/users/fleet.hpp"
+#include "sim/users/idle_locks.hpp"
 #include "sim/users/user.hpp"
-#include "sim/world/idle_locks.hpp"
 
 namespace dexlock::sim {
 

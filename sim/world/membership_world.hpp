@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "sim/users/fleet.hpp"
-#include "sim/world/idle_locks.hpp"
+#include "sim/users/idle_locks.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {

@@ -10,8 +10,8 @@
 
 #include "client/ops/membership_change.hpp"
 #include "scripted.hpp"
+#include "sim/users/idle_locks.hpp"
 #include "sim/users/reconfigurer.hpp"
-#include "sim/world/idle_locks.hpp"
 
 namespace dexlock::sim {
 namespace {

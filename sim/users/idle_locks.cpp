@@ -1,4 +1,4 @@
-#include "sim/world/idle_locks.hpp"
+#include "sim/users/idle_locks.hpp"
 
 #include <algorithm>
 
