@@ -51,7 +51,7 @@ class EtcdAcceptor {
   // Nothing more comes: what was asked may have happened, or may happen yet.
   void give_up();
 
-  // For a transaction of several heartbeats (client/link/etcd/etcd_requests.cpp): start() if that is one
+  // For a transaction of several heartbeats (etcd_requests.cpp): start() if that is one
   // change without a look before. Its outcome comes by on_beaten(), or start() follows.
   [[nodiscard]] std::optional<EtcdTxn> beat();
   // It has been written, and `tickets` are the lock's.

@@ -355,7 +355,7 @@ class Server final : public LockServer {
       return;
     }
     const std::string denied = denial(connection, *parsed);
-    // This is how a client reports a missing vote (client/engine/exclusion_notice.hpp). A client with
+    // This is how a client reports a missing vote (exclusion_notice.hpp). A client with
     // restricted permissions cannot make a server fail its health check while that server votes.
     const auto* listing = std::get_if<ListKeys>(&parsed->line);
     const bool notice = listing != nullptr && listing->where != store_.place();

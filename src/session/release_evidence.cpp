@@ -12,11 +12,14 @@ void ReleaseEvidence::on_proposed(AttemptId attempt, const Record& value, std::s
   }
 }
 
-void ReleaseEvidence::on_reply(std::size_t server, AttemptId attempt, Verdict verdict) {
+void ReleaseEvidence::on_reply(std::size_t server, AttemptId attempt, const Answer& answer) {
   const auto proposal = std::ranges::find(proposals_, attempt, &Proposal::attempt);
-  if (proposal != proposals_.end() && verdict == Verdict::low) {
+  if (proposal != proposals_.end() && answer.verdict == Verdict::low) {
     proposal->refused_by.insert(server);
-  } else if (proposal != proposals_.end() && verdict == Verdict::accepted) {
+    const Record& shown = record_of(answer.state);
+    proposal->came_too_late |=
+        shown.find(token_) == nullptr && shown.last && shown.last->token > token_;
+  } else if (proposal != proposals_.end() && answer.verdict == Verdict::accepted) {
     proposal->accepted = true;
   }
 }
@@ -26,7 +29,9 @@ bool ReleaseEvidence::was_taken_away(const Record& chosen) const {
     return chosen.last->how == EndKind::broken;
   }
   return std::ranges::all_of(proposals_, [](const Proposal& proposal) {
-    return !proposal.accepted && proposal.refused_by.size() >= majority(proposal.servers);
+    const std::size_t needed =
+        proposal.came_too_late ? majority(proposal.servers) : proposal.servers;
+    return !proposal.accepted && proposal.refused_by.size() >= needed;
   });
 }
 

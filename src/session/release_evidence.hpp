@@ -2,8 +2,9 @@
 //
 // A release succeeds if the holder is no longer in the record, whoever removed it. The record shows
 // who did only until the next holder leaves. After that, the servers' replies are the only
-// evidence: if a majority refused every proposal that would have removed the holder, and no server
-// accepted one, another client removed it. A proposal without enough replies proves nothing.
+// evidence. Another client removed the holder if all servers refused every proposal that would have
+// removed it. A server that has not replied may have accepted the proposal, so a majority is enough
+// only if one refusal shows that a later holder had already come and gone.
 //
 // The result is only reported to the holder. No grant depends on it.
 //
@@ -29,7 +30,7 @@ class ReleaseEvidence {
   // The next proposal has this name if it removes the holder.
   void expect(OpId removal) { removal_ = std::move(removal); }
   void on_proposed(AttemptId attempt, const Record& value, std::size_t servers);
-  void on_reply(std::size_t server, AttemptId attempt, Verdict verdict);
+  void on_reply(std::size_t server, AttemptId attempt, const Answer& answer);
 
   // `chosen` is the record that completed the release.
   [[nodiscard]] bool was_taken_away(const Record& chosen) const;
@@ -40,6 +41,7 @@ class ReleaseEvidence {
     std::size_t servers = 0;
     std::set<std::size_t> refused_by;
     bool accepted = false;
+    bool came_too_late = false;  // A refusal showed that a later holder had left.
   };
 
   FencingToken token_;

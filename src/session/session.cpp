@@ -105,7 +105,7 @@ SessionOutput Session::on_reply(std::size_t server, AttemptId attempt, const Rep
     view_.saw(server, answer->state, now);
     proposer_.saw(answer->state);
     if (ReleaseEvidence* evidence = release_evidence()) {
-      evidence->on_reply(server, attempt, answer->verdict);
+      evidence->on_reply(server, attempt, *answer);
     }
   }
   if (lapse(output, now) || (answer != nullptr && (heed(output, now) || inherit(output, now)))) {

@@ -13,6 +13,7 @@
 
 #include "client/engine/link.hpp"
 #include "client/link/conversation.hpp"
+#include "system/alive.hpp"
 #include "transport/side_thread.hpp"
 
 namespace dexlock {
@@ -76,8 +77,7 @@ class ConversationLink : public Link {
 
   // From the loop, unless it is closed before.
   void later(std::function<void()> what) {
-    alive_ = std::make_shared<bool>(true);
-    boost::asio::post(loop_, [alive = alive_, what = std::move(what)] {
+    boost::asio::post(loop_, [alive = alive_.watch(), what = std::move(what)] {
       if (*alive) {
         what();
       }
@@ -87,8 +87,7 @@ class ConversationLink : public Link {
   // `task` reads files, and may hang. What it returns is done on the loop, unless this is closed
   // before.
   void beside(const SideThread::Task& task) {
-    alive_ = std::make_shared<bool>(true);
-    on_file_thread(loop_, [alive = alive_, task]() -> SideThread::Answer {
+    on_file_thread(loop_, [alive = alive_.watch(), task]() -> SideThread::Answer {
       return [alive, answer = task()] {
         if (*alive) {
           answer();
@@ -99,9 +98,7 @@ class ConversationLink : public Link {
 
   // No handler is called any more.
   void forget() {
-    if (alive_) {
-      *std::exchange(alive_, nullptr) = false;
-    }
+    alive_.forget();
     conversation_.reset();
   }
 
@@ -110,7 +107,7 @@ class ConversationLink : public Link {
   std::unique_ptr<Conversation> conversation_;
 
  private:
-  std::shared_ptr<bool> alive_;
+  Alive alive_;
 };
 
 }  // namespace dexlock

@@ -16,6 +16,12 @@ class ReleaseEvidenceTest : public testing::Test {
     return record;
   }
 
+  static Answer answer(Verdict verdict, FencingToken last = FencingToken{6}) {
+    Answer made{.verdict = verdict};
+    made.state.value = left_by(last, EndKind::released);
+    return made;
+  }
+
   void propose_removal() {
     Record removal;
     removal.op = OpId{"release"};
@@ -44,19 +50,28 @@ TEST_F(ReleaseEvidenceTest, AHolderThatProposedNoRemovalWasRemovedByAnotherClien
 
 TEST_F(ReleaseEvidenceTest, LostRepliesProveNothing) {
   propose_removal();
-  evidence_.on_reply(0, kAttempt, Verdict::low);
-  evidence_.on_reply(0, kAttempt, Verdict::low);
-  evidence_.on_reply(1, kAttempt + 1, Verdict::low);
+  evidence_.on_reply(0, kAttempt, answer(Verdict::low));
+  evidence_.on_reply(0, kAttempt, answer(Verdict::low));
+  evidence_.on_reply(1, kAttempt + 1, answer(Verdict::low));
   EXPECT_FALSE(taken_away_after_next_holder());
-  evidence_.on_reply(1, kAttempt, Verdict::low);
+  evidence_.on_reply(1, kAttempt, answer(Verdict::low));
+  EXPECT_TRUE(taken_away_after_next_holder());
+}
+
+TEST_F(ReleaseEvidenceTest, AServerThatHasNotRepliedMayHaveAcceptedTheRemoval) {
+  propose_removal();
+  evidence_.on_reply(0, kAttempt, answer(Verdict::low, FencingToken{1}));
+  evidence_.on_reply(1, kAttempt, answer(Verdict::low, FencingToken{1}));
+  EXPECT_FALSE(taken_away_after_next_holder());
+  evidence_.on_reply(2, kAttempt, answer(Verdict::low, FencingToken{1}));
   EXPECT_TRUE(taken_away_after_next_holder());
 }
 
 TEST_F(ReleaseEvidenceTest, AnotherClientMayHaveCompletedARemovalThatOneServerAccepted) {
   propose_removal();
-  evidence_.on_reply(0, kAttempt, Verdict::low);
-  evidence_.on_reply(1, kAttempt, Verdict::low);
-  evidence_.on_reply(2, kAttempt, Verdict::accepted);
+  evidence_.on_reply(0, kAttempt, answer(Verdict::low));
+  evidence_.on_reply(1, kAttempt, answer(Verdict::low));
+  evidence_.on_reply(2, kAttempt, answer(Verdict::accepted));
   EXPECT_FALSE(taken_away_after_next_holder());
 }
 
