@@ -251,13 +251,19 @@ void ServerQueries::check() {
   }
   note_progress();
   next_check_ = SteadyTime::max();
+  const SteadyTime before = steady_now();
   if (condition_()) {
     condition_ = nullptr;
     timer_.cancel();
     std::exchange(then_, nullptr)();
     return;
   }
+  // The condition may block, for example while it writes a progress line to a stopped terminal.
+  const SteadyTime after = steady_now();
   for (std::size_t index = 0; index < size(); ++index) {
+    if (after - before > kLateCheck) {
+      queues_[index].heard = std::min(queues_[index].heard + (after - before), after);
+    }
     enforce_limit(index);
   }
   timer_.set(next_check_);
