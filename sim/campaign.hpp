@@ -9,7 +9,7 @@
 #include <string>
 
 #include "sim/base/run_report.hpp"
-#include "sim/world/scenario.hpp"
+#include "sim/base/scenario.hpp"
 
 namespace dexlock::sim {
 

@@ -162,7 +162,8 @@ class SimulatedEtcdService final : public EtcdService {
     };
   }
 
-  // The handler receives either the reply or a timeout. A call that has timed out may still execute.
+  // The handler receives either the reply or a timeout. A call that has timed out may still
+  // execute.
   template <class T, class Execute>
   void call(std::size_t endpoint, Limit limit, bool needs_leader, EtcdHandler<T> handler,
             Execute execute) {

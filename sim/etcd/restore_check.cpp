@@ -8,7 +8,7 @@
 
 #include "client/link/etcd/etcd_link.hpp"
 #include "sim/etcd/etcd_service.hpp"
-#include "sim/net/forwarding_link.hpp"
+#include "sim/runtime/forwarding_link.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -15,6 +15,7 @@
 #include "register/group.hpp"
 #include "sim/base/counts.hpp"
 #include "sim/base/run_report.hpp"
+#include "sim/base/scenario.hpp"
 #include "sim/base/schedule.hpp"
 #include "sim/judge/eviction_judge.hpp"
 #include "sim/judge/forming_judge.hpp"
@@ -23,7 +24,6 @@
 #include "sim/judge/job_judge.hpp"
 #include "sim/judge/proposal_watch.hpp"
 #include "sim/judge/queue_judge.hpp"
-#include "sim/world/scenario.hpp"
 #include "wire/where.hpp"
 
 namespace dexlock::sim {

@@ -4,9 +4,9 @@
 #include <atomic>
 
 #include "client/ops/blocking_engine.hpp"
-#include "sim/net/checked_link.hpp"
-#include "sim/net/planted_link.hpp"
-#include "sim/net/simulated_link.hpp"
+#include "sim/runtime/checked_link.hpp"
+#include "sim/runtime/planted_link.hpp"
+#include "sim/runtime/simulated_link.hpp"
 #include "sim/runtime/simulation.hpp"
 
 namespace dexlock::sim {

@@ -6,7 +6,7 @@
 
 #include "client/engine/cluster.hpp"
 #include "sim/runtime/host.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
 

@@ -19,10 +19,10 @@
 #include "sim/base/finding.hpp"
 #include "sim/base/log.hpp"
 #include "sim/base/plant.hpp"
+#include "sim/base/scenario.hpp"
 #include "sim/base/schedule.hpp"
 #include "sim/judge/checkers.hpp"
-#include "sim/net/network.hpp"
-#include "sim/world/scenario.hpp"
+#include "sim/runtime/network.hpp"
 
 namespace dexlock::sim {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "lock/quorum.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "lock/quorum.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/host/who_text.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/ops/owner_operations.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/users/reconfigurer.hpp"
 #include "store/files/shell_acceptor.hpp"
 

@@ -7,7 +7,7 @@
 
 #include "client/admin/admin.hpp"
 #include "lock/quorum.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "sim/world/scenario.hpp"
+#include "sim/base/scenario.hpp"
 
 namespace dexlock::sim {
 

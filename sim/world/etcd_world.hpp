@@ -1,4 +1,5 @@
-// A run in which the only server is an etcd cluster. The cluster usually starts empty, so the clients form the group.
+// A run in which the only server is an etcd cluster. The cluster usually starts empty, so the
+// clients form the group.
 //
 // Threads: none.
 #pragma once

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/users/batch_user.hpp"
 #include "sim/users/deployer.hpp"
 #include "sim/users/freezer.hpp"

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/users/forming_user.hpp"
 
 namespace dexlock::sim {

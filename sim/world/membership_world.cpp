@@ -4,7 +4,7 @@
 #include <chrono>
 #include <memory>
 
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/users/membership_audit.hpp"
 #include "sim/users/reconfigurer.hpp"
 #include "transport/line_process.hpp"

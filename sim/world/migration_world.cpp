@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/users/lease_user.hpp"
 #include "sim/users/migrator.hpp"
 

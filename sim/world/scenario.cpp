@@ -1,4 +1,4 @@
-#include "sim/world/scenario.hpp"
+#include "sim/base/scenario.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/users/freezer.hpp"
 #include "sim/users/lease_user.hpp"
 #include "sim/users/owner_script.hpp"

@@ -1,7 +1,7 @@
 // The faults of a random run: when they strike, and how they are repaired.
 #include <utility>
 
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "sim/runtime/process.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "sim/server/server.hpp"
 
 namespace dexlock::sim {
 

@@ -4,8 +4,8 @@
 #include <map>
 
 #include "engine_fixture.hpp"
-#include "sim/net/forwarding_link.hpp"
-#include "sim/net/simulated_link.hpp"
+#include "sim/runtime/forwarding_link.hpp"
+#include "sim/runtime/simulated_link.hpp"
 
 namespace dexlock::sim::cluster_test {
 namespace {

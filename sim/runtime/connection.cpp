@@ -1,12 +1,12 @@
-#include "sim/net/connection.hpp"
+#include "sim/runtime/connection.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <utility>
 
 #include "sim/runtime/process.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "sim/server/server.hpp"
 #include "transport/line_process.hpp"
 #include "transport/line_socket.hpp"
 

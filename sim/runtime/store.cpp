@@ -1,4 +1,4 @@
-#include "sim/server/store.hpp"
+#include "sim/runtime/store.hpp"
 
 #include <algorithm>
 #include <utility>

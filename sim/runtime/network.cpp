@@ -1,4 +1,4 @@
-#include "sim/net/network.hpp"
+#include "sim/runtime/network.hpp"
 
 #include <algorithm>
 #include <utility>

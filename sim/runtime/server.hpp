@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "server/watches.hpp"
-#include "sim/net/connection.hpp"
+#include "sim/runtime/connection.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "sim/server/store.hpp"
+#include "sim/runtime/store.hpp"
 
 namespace dexlock::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/net/planted_link.hpp"
+#include "sim/runtime/planted_link.hpp"
 
 #include <algorithm>
 #include <map>
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "sim/runtime/process.hpp"
+#include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "sim/server/server.hpp"
 #include "store/files/shell_acceptor.hpp"
 #include "system/alive.hpp"
 

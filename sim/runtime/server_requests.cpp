@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "sim/base/message_text.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "store/lmdb/embedded_acceptor.hpp"
 #include "wire/brief_beats.hpp"
 #include "wire/durable_text.hpp"

@@ -1,5 +1,5 @@
 // The life of a simulated server: its connections, its group and its faults.
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 #include <algorithm>
 #include <chrono>

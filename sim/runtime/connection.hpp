@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "sim/net/network.hpp"
+#include "sim/runtime/network.hpp"
 #include "wire/reply_line.hpp"
 #include "wire/request_line.hpp"
 

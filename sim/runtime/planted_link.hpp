@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "client/config/config.hpp"
-#include "sim/net/forwarding_link.hpp"
+#include "sim/runtime/forwarding_link.hpp"
 
 namespace dexlock::sim {
 

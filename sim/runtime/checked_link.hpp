@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "sim/net/forwarding_link.hpp"
+#include "sim/runtime/forwarding_link.hpp"
 
 namespace dexlock::sim {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "register/sealed_record.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/net/checked_link.hpp"
+#include "sim/runtime/checked_link.hpp"
 
 #include <optional>
 #include <string>

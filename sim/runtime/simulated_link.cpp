@@ -1,4 +1,4 @@
-#include "sim/net/simulated_link.hpp"
+#include "sim/runtime/simulated_link.hpp"
 
 #include <algorithm>
 #include <string>
@@ -7,7 +7,7 @@
 
 #include "client/link/native_session.hpp"
 #include "client/link/told_greeting.hpp"
-#include "sim/net/connection.hpp"
+#include "sim/runtime/connection.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/simulation.hpp"
 #include "system/alive.hpp"

@@ -6,7 +6,7 @@
 #include "lock/ticket_lists.hpp"
 #include "register/promise_ceiling.hpp"
 #include "sim/judge/checked_name.hpp"
-#include "sim/server/server.hpp"
+#include "sim/runtime/server.hpp"
 #include "store/closed_store.hpp"
 
 namespace dexlock::sim {
