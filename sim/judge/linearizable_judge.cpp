@@ -38,7 +38,7 @@ void LinearizableJudge::on_fast_told(const Ballot& ballot, const OpId& op, const
 }
 
 void LinearizableJudge::on_told(std::size_t operation, const std::string& who, Nanoseconds now) {
-  if (gave_up_) {
+  if (gave_up_ || has_failed_) {
     return;
   }
   ++answers_;
@@ -55,7 +55,7 @@ void LinearizableJudge::on_told(std::size_t operation, const std::string& who, N
                         " to " + texts_[steps_[operation].next] +
                         ", and no order of all changes explains that; before, the value could be " +
                         before);
-      gave_up_ = true;
+      has_failed_ = true;
       return;
   }
 }

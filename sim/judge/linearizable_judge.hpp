@@ -64,6 +64,7 @@ class LinearizableJudge {
   LinearizabilityCheck check_;
   std::uint64_t answers_ = 0;
   bool gave_up_ = false;
+  bool has_failed_ = false;
 };
 
 }  // namespace dexlock::sim

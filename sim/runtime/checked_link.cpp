@@ -51,7 +51,9 @@ class CheckedLink final : public ForwardingLink {
         where, name, client,
         [this, &checkers, peer = peer_, handler = std::move(handler)](const Answer& news) {
           on_reply(checkers, peer, {}, news);
-          handler(news);
+          if (process_.alive()) {  // Otherwise unwatch() was dropped, and the watcher may be gone.
+            handler(news);
+          }
         });
   }
 

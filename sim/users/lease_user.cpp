@@ -77,7 +77,8 @@ void LeaseUser::begin_asking() {
   until_.reset();
   if (!sim_.healed && !scenario.brief) {
     const Nanoseconds patience = between(sim_.random, kAtOnce, scenario.patience_max);
-    if (chance(scenario.try_share) && !asked.job.replace) {
+    // A single try takes a free lock without joining the queue, so it may overtake a waiter.
+    if (chance(scenario.try_share) && !asked.job.replace && !has_judged_queue(scenario)) {
       asked.options.try_once = true;
     } else if (chance(500'000)) {
       asked.options.wait = std::chrono::ceil<std::chrono::milliseconds>(patience);
