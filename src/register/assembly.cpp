@@ -396,6 +396,31 @@ std::optional<Group> Assembly::half_entered() const {
              : std::nullopt;
 }
 
+std::optional<Group> Assembly::only_way_on() const {
+  const auto entered = half_entered();
+  if (!entered || remembered_.value_or(entered->id) != entered->id ||
+      (group_ && group_->id != entered->id)) {
+    return std::nullopt;
+  }
+  const Epoch known = group_ ? group_->epoch : Epoch{1};
+  const auto gone = std::ranges::count_if(servers_, [&](const Server& server) {
+    if (!server.identity || !server.identity->proposed) {
+      return false;
+    }
+    // A server that has entered a rival for the same epoch does not count, as the rival may win.
+    const Group& its = *server.identity->proposed;
+    return its == *entered ||
+           (its.id == entered->id && known < its.epoch && its.epoch < entered->epoch);
+  });
+  Group next = with_listed_names(*entered);
+  const bool has_unlisted = std::ranges::any_of(
+      next.addresses, [this](const auto& name) { return std::ranges::count(names_, name) == 0; });
+  return has_unlisted && next.epoch > known &&
+                 static_cast<std::size_t>(gone) >= majority(servers_.size())
+             ? std::optional(std::move(next))
+             : std::nullopt;
+}
+
 bool Assembly::may_have_store(const Server& server) {
   return server.identity && server.identity->incarnation.empty() && !server.greeted_late;
 }

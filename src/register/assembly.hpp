@@ -89,6 +89,9 @@ class Assembly {
   // An epoch that was entered here and has not begun anywhere, as far as these servers tell: if
   // whoever brings the group there has gone, anybody may complete it.
   [[nodiscard]] std::optional<Group> half_entered() const;
+  // Returns half_entered() if it has members that are not listed, and if too many of the listed
+  // servers have entered a later epoch for an earlier one to have a majority again.
+  [[nodiscard]] std::optional<Group> only_way_on() const;
   // True if `server` has entered a later epoch than that of group(), and not begun it.
   [[nodiscard]] bool is_between(std::size_t index) const;
   [[nodiscard]] const std::vector<AssemblyProblem>& problems() const { return problems_; }

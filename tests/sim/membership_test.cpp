@@ -200,5 +200,32 @@ TEST_F(Membership, AHostFollowsARetiredMemberThatItKnowsByAnotherName) {
   EXPECT_EQ(acquire_and_release(start_process(host)), make_token(Epoch{3}, 1).value);
 }
 
+TEST_F(Membership, AHostFollowsAMemberThatNeverBeganAnOutdatedEpoch) {
+  const Servers first = start_group(3);
+  const Servers second{first[0]};
+  Servers third = start_servers(2);
+  third.push_back(first[0]);
+  const Servers fourth = start_servers(1);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  Process& process = start_process(third);
+  process.on_group_step = [&](const GroupStep& step) {
+    if (step.kind == GroupStep::Kind::begin && first[0]->is_up()) {
+      first[0]->stop();
+    }
+  };
+  ASSERT_TRUE(run_reconfigure(process, second, third, true));
+  ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
+  first[0]->start();
+  ASSERT_EQ(first[0]->store().identity.proposed->epoch, Epoch{3});
+  ASSERT_FALSE(first[0]->store().identity.active);
+
+  LeaseOptions options{.name = "a"};
+  options.try_once = true;
+  const auto lease = start_process(first).lease_source().acquire(options, {}, {});
+  ASSERT_TRUE(lease) << lease.error().text;
+  EXPECT_EQ((*lease)->token(), make_token(Epoch{4}, 1).value);
+  EXPECT_TRUE((*lease)->release(5s));
+}
+
 }  // namespace
 }  // namespace dexlock::sim

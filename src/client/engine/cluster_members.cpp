@@ -85,6 +85,11 @@ void Cluster::complete_change() {
   // The servers show whether the attempt has succeeded.
   completer_ =
       options_.complete_change(runtime_, options_.config, *next, [this] { on_completion_ended(); });
+  // The change may have been completed long ago without these servers, and others may have followed
+  // it. Only its other members can say where the group is now.
+  if (const auto there = assembly_.only_way_on(); there && !std::exchange(moves_, true)) {
+    runtime_.post(alive_.only([this, there = *there] { move_to(there); }));
+  }
 }
 
 void Cluster::on_completion_ended() {
