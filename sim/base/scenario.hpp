@@ -92,6 +92,7 @@ struct Scenario {
   Nanoseconds reconfigure_every{};  // Each operator pauses about this long between two changes.
   std::size_t idle_locks = 0;       // Nobody uses these, but each change must preserve them.
   std::size_t idle_value_bytes = 0;
+  bool late_followers = false;  // One client learns of each change late, and cannot renew after it.
 
   Nanoseconds kill_every{};
   std::uint32_t kill_in_output = 0;

@@ -83,6 +83,10 @@ class PlantedLink final : public ForwardingLink {
     LinkGreeting shown = greeting;
     const auto& group = greeting.identity.proposed;
     has_grown_ = group && !group->before.empty() && group->before.size() < group->members.size();
+    if (group && group->epoch > process_.latest_epoch) {
+      process_.latest_epoch = group->epoch;
+      process_.followed_at = process_.now();
+    }
     if (sim_.planted(Plant::majority_off_by_one) && shown.identity.proposed) {
       for (const auto& server : sim_.servers) {
         if (std::ranges::find(listed_, server->address()) == listed_.end()) {

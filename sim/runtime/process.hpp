@@ -83,6 +83,9 @@ class Process final : public Runtime, public std::enable_shared_from_this<Proces
   // An injected bug makes now() return this reading.
   std::optional<Instant> false_reading;
   std::vector<Link*> planted_links;
+  // These links note the latest epoch that a server has reported, and when it was first reported.
+  Epoch latest_epoch;
+  Instant followed_at;
 
  private:
   friend class Host;

@@ -4,24 +4,8 @@
 #include <utility>
 
 #include "client/host/who_text.hpp"
-#include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {
-namespace {
-
-// The injected bug assumes that a client follows its group half a lease after a membership change.
-Nanoseconds time_since_following(const Simulation& sim) {
-  Nanoseconds least = Nanoseconds::max();
-  for (const auto& server : sim.servers) {
-    if (const auto& loaded_at = server->store().loaded_at) {
-      const Nanoseconds since = true_wall_time(sim.now()) - *loaded_at - sim.scenario.lease / 2;
-      least = since.count() >= 0 ? std::min(least, since) : least;
-    }
-  }
-  return least;
-}
-
-}  // namespace
 
 void LeaseHolder::request(LeaseRequest asked) {
   INVARIANT(process_ && !lease_ && !is_requesting_);
@@ -46,7 +30,7 @@ void LeaseHolder::request(LeaseRequest asked) {
     on_lost(why);
   });
   who_ = with_command(source.context->who, options.command);
-  if (sim_.planted(Plant::lease_from_reply) &&
+  if ((sim_.planted(Plant::lease_from_reply) || sim_.planted(Plant::following_renews)) &&
       std::exchange(hooked_process_, process_->number()) != process_->number()) {
     process_->after_each_task.emplace_back([this] { track_lease(); });
   }
@@ -179,8 +163,8 @@ void LeaseHolder::track_lease() {
   }
   const Instant present = host_.now();
   Nanoseconds elapsed = lease_->elapsed();
-  if (sim_.planted(Plant::following_renews)) {
-    elapsed = std::min(elapsed, time_since_following(sim_));
+  if (sim_.planted(Plant::following_renews) && process_ && process_->latest_epoch.value > 1) {
+    elapsed = std::min(elapsed, elapsed_for_holder(process_->followed_at, present));
   }
   const Instant start{present.boot - elapsed, present.raw - elapsed};
   if (!sim_.planted(Plant::lease_from_reply)) {

@@ -77,7 +77,9 @@ void Reconfigurer::on_own_timer() {
     list_ = fleet_.draw_list();
   }
   adopt(host_.spawn());
-  if (!sim_.scenario.calm) {
+  if (sim_.scenario.late_followers) {
+    plan_late_follower(*process_);
+  } else if (!sim_.scenario.calm) {
     plan_mishap(*process_);
   }
   process_->run([this, &process = *process_] { run_command(process); });
@@ -107,6 +109,26 @@ void Reconfigurer::plan_mishap(Process& process) {
       sim_.repair_later(4 * longest, [server] { server->set_hung(false); });
     } else if (mishap == Mishap::stop_joining) {
       stop_joining_servers();
+    }
+  };
+}
+
+// When the change starts, one client is cut off from all servers. It reaches the retired servers
+// again within a lease, and the new members only when its lease has long expired.
+void Reconfigurer::plan_late_follower(Process& process) {
+  process.on_group_step = [this, has_cut = false](const GroupStep& step) mutable {
+    if (sim_.healed || step.kind != GroupStep::Kind::enter || std::exchange(has_cut, true)) {
+      return;
+    }
+    sim_.counts.add(Seen::cuts);
+    const std::size_t host = sim_.random.below(sim_.scenario.clients);
+    const Nanoseconds lease = sim_.scenario.lease;
+    const Nanoseconds delay = between(sim_.random, lease / 4, lease * 3 / 4);
+    for (const auto& server : sim_.servers) {
+      const std::size_t place = server->index();
+      sim_.network.cut(host, place, Direction::to_server);
+      sim_.after(std::ranges::count(list_, server.get()) == 0 ? delay : 3 * lease,
+                 [this, host, place] { sim_.network.mend(host, place, Direction::to_server); });
     }
   };
 }

@@ -35,6 +35,7 @@ class Reconfigurer final : public User {
   std::string state_text() const override { return process_ ? "in reconfigure" : "idle"; }
 
   void plan_mishap(Process& process);
+  void plan_late_follower(Process& process);
   void stop_joining_servers();
   void run_command(Process& process);
   void end_run(bool has_succeeded);

@@ -495,14 +495,12 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.hold_max = scenario.think_max = Nanoseconds(scenario.lease) / 10;
       break;
     case Plant::following_renews:
-      need_late_heirs(scenario);
+      need_cut_off_holders(scenario);
       need_epochs(scenario);
-      scenario.clients = 3;
-      scenario.pause_every = Nanoseconds(0);
-      scenario.cut_every = Nanoseconds(scenario.lease);
-      scenario.cut_max = 4 * Nanoseconds(scenario.lease);
-      scenario.stop = milliseconds(0);
-      scenario.hold_max = Nanoseconds(scenario.lease) * 8;
+      scenario.lease = seconds(3);
+      scenario.hold_max = seconds(30);
+      scenario.cut_every = Nanoseconds(0);
+      scenario.late_followers = true;
       break;
     case Plant::none:
     case Plant::ack_counted_twice:
