@@ -26,7 +26,8 @@ class HostState {
   using Path = std::filesystem::path;
   // Receives the current bytes, if the file has all of them, and returns the bytes to write.
   using PartEditor = std::function<std::optional<std::string>(const std::optional<std::string>&)>;
-  enum class Lifetime { until_reboot, permanent };
+  // A `best_effort` file is not synced, but is written so that it usually survives a crash.
+  enum class Lifetime { until_reboot, best_effort, permanent };
 
   HostState() = default;
   HostState(const HostState&) = delete;

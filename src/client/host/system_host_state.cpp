@@ -67,7 +67,7 @@ bool put_in_place(const fs::path& made, const fs::path& path) {
 
 fs::path temporary_beside(const fs::path& file) { return file.string() + ".tmp" + random_hex(6); }
 
-Result<void> replace_unsynced(const fs::path& file, std::string_view text) {
+Result<void> replace_unsynced(const fs::path& file, std::string_view text, bool of_this_boot) {
   const fs::path temporary = temporary_beside(file);
   const auto create = [&] {
     return ::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -84,7 +84,11 @@ Result<void> replace_unsynced(const fs::path& file, std::string_view text) {
   const bool written = write_all(fd, text);
   const int write_error = errno;
   const bool closed = ::close(fd) == 0;
-  if (!written || !closed || !put_in_place(temporary, file)) {
+  const auto install = [&] {
+    return of_this_boot ? put_in_place(temporary, file)
+                        : ::rename(temporary.c_str(), file.c_str()) == 0;
+  };
+  if (!written || !closed || !install()) {
     const int error = written ? errno : write_error;
     ::unlink(temporary.c_str());
     return std::unexpected(state_write_error(file, error));
@@ -132,8 +136,9 @@ class SystemHostState final : public HostState {
   }
 
   Result<void> replace(const Path& file, std::string_view text, Lifetime lifetime) override {
-    return lifetime == Lifetime::permanent ? replace_synced(file, text)
-                                           : replace_unsynced(file, text);
+    return lifetime == Lifetime::permanent
+               ? replace_synced(file, text)
+               : replace_unsynced(file, text, lifetime == Lifetime::until_reboot);
   }
 
   void remove(const Path& file) override {

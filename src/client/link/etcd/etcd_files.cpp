@@ -87,7 +87,7 @@ void remember_etcd(const StatePath& file, EtcdRemembered remembered) {
                            std::to_string(remembered.endpoint) + ' ' +
                            std::to_string(remembered.cluster) + '\n';
   // Every command writes this file, so it is not synced.
-  static_cast<void>(file.host().replace(file.path(), text, HostState::Lifetime::until_reboot));
+  static_cast<void>(file.host().replace(file.path(), text, HostState::Lifetime::best_effort));
 }
 
 }  // namespace dexlock
