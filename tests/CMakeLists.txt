@@ -172,8 +172,8 @@ add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run)
 set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)
 
 # The simulator as a program: some seeds, every planted error, the small worlds searched completely.
-add_test(NAME sim.run COMMAND dex-lock-sim run --seed 1 --seconds 10)
-add_test(NAME sim.run_etcd COMMAND dex-lock-sim run --servers etcd --seed 1 --seconds 10)
+add_test(NAME sim.run COMMAND dex-lock-sim run --seed 1 --count 1000)
+add_test(NAME sim.run_etcd COMMAND dex-lock-sim run --servers etcd --seed 1 --count 500)
 add_test(NAME sim.planted COMMAND dex-lock-sim planted)
 add_test(NAME sim.exhaust COMMAND dex-lock-sim exhaust --set ci)
 set_tests_properties(sim.run sim.run_etcd sim.planted sim.exhaust PROPERTIES LABELS sim TIMEOUT 1500)

@@ -10,6 +10,8 @@ namespace dexlock {
 namespace {
 
 constexpr std::chrono::milliseconds kQuietAnswerLimit{1'000};
+// A server that is still connecting gets no question, so the question is repeated.
+constexpr std::chrono::milliseconds kQuietRepeat{250};
 
 bool is_semaphore(const Record& record) {
   return !record.is_free() && record.holders.front().mode == Mode::semaphore;
@@ -40,35 +42,58 @@ bool show_life(const Record& record, const std::vector<std::optional<State>>& be
 
 QuietHolders::QuietHolders(Cluster& cluster, const std::string& name, const Record& record,
                            std::function<void(bool)> answer)
-    : runtime_(cluster.runtime()),
-      servers_(cluster.size()),
-      timer_(runtime_, [this] { decide(false); }),
+    : cluster_(cluster),
+      name_(name),
+      timer_(cluster.runtime(), [this] { ask_remaining(); }),
       answer_(std::move(answer)) {
-  Nanoseconds lease{};
   for (const Holder& holder : record.holders) {
-    lease = std::max(lease, observation_time(holder.terms, true, kDriftPpm));
+    lease_ = std::max(lease_, observation_time(holder.terms, true, kDriftPpm));
   }
-  timer_.set_after(kQuietAnswerLimit);
-  for (std::size_t server = 0; server < servers_; ++server) {
-    cluster.ask_quiet(server, name, alive_.only([this, lease](const Told& told) {
-      const auto* quiet = std::get_if<Quiet>(&told);
-      count(quiet != nullptr && quiet->time >= lease);
-    }));
+  cluster_.enter(*this);
+  start();
+}
+
+// Replies from the former members do not count after a membership change.
+void QuietHolders::start() {
+  alive_.forget();
+  replies_.assign(cluster_.size(), std::nullopt);
+  deadline_ = cluster_.runtime().steady_now() + kQuietAnswerLimit;
+  ask_remaining();
+}
+
+void QuietHolders::ask_remaining() {
+  if (cluster_.runtime().steady_now() >= deadline_) {
+    decide(false);
+    return;
+  }
+  timer_.set_after(kQuietRepeat);
+  for (std::size_t server = 0; server < replies_.size(); ++server) {
+    if (!replies_[server]) {
+      cluster_.ask_quiet(server, name_, alive_.only([this, server](const Told& told) {
+        const auto* quiet = std::get_if<Quiet>(&told);
+        count(server, quiet != nullptr && quiet->time >= lease_);
+      }));
+    }
   }
 }
 
-void QuietHolders::count(bool quiet) {
-  ++(quiet ? quiet_ : others_);
-  if (quiet_ >= majority(servers_)) {
+void QuietHolders::count(std::size_t server, bool quiet) {
+  replies_[server] = quiet;
+  const auto with = [this](bool reply) {
+    return static_cast<std::size_t>(std::ranges::count(replies_, std::optional(reply)));
+  };
+  const std::size_t needed = majority(replies_.size());
+  if (with(true) >= needed) {
     decide(true);
-  } else if (servers_ - others_ < majority(servers_)) {
+  } else if (replies_.size() - with(false) < needed) {
     decide(false);
   }
 }
 
 void QuietHolders::decide(bool quiet) {
   timer_.cancel();
-  runtime_.post(alive_.only([answer = std::exchange(answer_, nullptr), quiet] {
+  cluster_.leave(*this);
+  cluster_.runtime().post(alive_.only([answer = std::exchange(answer_, nullptr), quiet] {
     if (answer) {
       answer(quiet);
     }

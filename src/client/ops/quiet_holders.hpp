@@ -24,24 +24,29 @@ namespace dexlock {
 [[nodiscard]] bool show_life(const Record& record, const std::vector<std::optional<State>>& before,
                              const std::vector<std::optional<State>>& after);
 
-class QuietHolders {
+class QuietHolders final : private Cluster::Follower {
  public:
   // `answer`: true if a majority has heard nothing of them for so long. Servers that do not tell,
   // as those of earlier versions, or not in time, have heard of them.
   QuietHolders(Cluster& cluster, const std::string& name, const Record& record,
                std::function<void(bool quiet)> answer);
+  ~QuietHolders() override { cluster_.leave(*this); }
 
  private:
-  void count(bool quiet);
+  void on_new_members() override { start(); }
+  void start();
+  void ask_remaining();
+  void count(std::size_t server, bool quiet);
   void decide(bool quiet);
 
-  Runtime& runtime_;
-  std::size_t servers_;
+  Cluster& cluster_;
+  std::string name_;
+  Nanoseconds lease_{};
+  SteadyTime deadline_;
   Timer timer_;
   std::function<void(bool)> answer_;
-  std::size_t quiet_ = 0;
-  std::size_t others_ = 0;
-  Alive alive_;  // last: it ends first
+  std::vector<std::optional<bool>> replies_;  // One entry for each server.
+  Alive alive_;                               // last: it ends first
 };
 
 }  // namespace dexlock
