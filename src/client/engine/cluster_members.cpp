@@ -82,9 +82,14 @@ void Cluster::complete_change() {
     return;
   }
   ++completions_;
+  // This host may reach an old member only by its configured name. After the loss of a majority,
+  // that list also names the lost servers, which must not take part.
+  Config config = options_.config;
+  if (!is_after_loss(next->epoch)) {
+    config.servers.insert(config.servers.end(), options_.listed.begin(), options_.listed.end());
+  }
   // The servers show whether the attempt has succeeded.
-  completer_ =
-      options_.complete_change(runtime_, options_.config, *next, [this] { on_completion_ended(); });
+  completer_ = options_.complete_change(runtime_, config, *next, [this] { on_completion_ended(); });
   // The change may have been completed long ago without these servers, and others may have followed
   // it. Only its other members can say where the group is now.
   if (const auto there = assembly_.only_way_on(); there && !std::exchange(moves_, true)) {
