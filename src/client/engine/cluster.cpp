@@ -58,6 +58,8 @@ Cluster::Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers)
   if (options_.listed.empty()) {
     options_.listed = options_.config.servers;
   }
+  // A list that this host has saved may name one member twice, and the user cannot correct that.
+  has_replaced_addresses_ = options_.listed != options_.config.servers;
   add_known_addresses(options_.listed);
   make_links();
 }

@@ -90,6 +90,7 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
   const std::string recorded =
       recorded_address(found.active ? *found.proposed : *group(), found.incarnation);
   std::optional<std::size_t> chosen;
+  std::optional<std::size_t> connecting;  // Its recorded address has not answered yet.
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     const Server& server = servers_[index];
     // Sessions count votes by index, so a member keeps its index for the whole epoch.
@@ -102,8 +103,12 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
     if (is_free && (server.shown == recorded || (least && !chosen))) {
       chosen = index;
     }
+    if (server.shown == recorded && server.opening && !server.greeting && server.member.empty()) {
+      connecting = index;
+    }
   }
-  return chosen;
+  // In the place of another member, it would be listed twice.
+  return chosen && connecting ? connecting : chosen;
 }
 
 void Cluster::on_found(const ServerEntry& entry, const ServerIdentity& found,
