@@ -161,6 +161,7 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
   const Server& server = servers_.at(index);
   ServerView view{server.shown, server.greeting, server.down, assembly_.votes(index), "",
                   "",           server.failed_at};
+  view.is_silent = server.silent > 0;
   if (may_be_replaced(index)) {
     view.down.reset();  // The member may answer at another address in a moment.
   }

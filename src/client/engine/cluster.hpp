@@ -82,6 +82,7 @@ class Cluster {
     std::string fault;                // it answers, but could not do the latest change
     std::string instead_of_greeting;  // as Link
     SteadyTime failed_at{};           // The time at which `down` was last confirmed.
+    bool is_silent = false;           // It is connected, but its latest request has timed out.
   };
 
   struct Connection {

@@ -29,7 +29,8 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
     } else if (view.greeting && !view.fault.empty()) {
       found.lines += " | " + view.fault;
       ++found.faulty;
-    } else if (!view.greeting || (session != nullptr && !session->states()[server])) {
+    } else if (!view.greeting || view.is_silent ||
+               (session != nullptr && !session->states()[server])) {
       found.lines += " | " + view.shown + ": no answer yet" + view.instead_of_greeting;
     } else {
       continue;
