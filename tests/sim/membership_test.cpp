@@ -227,5 +227,39 @@ TEST_F(Membership, AHostFollowsAMemberThatNeverBeganAnOutdatedEpoch) {
   EXPECT_TRUE((*lease)->release(5s));
 }
 
+TEST_F(Membership, ASingleTryWaitsForAChangeThatItsOnlyServerHasEntered) {
+  const Servers from = start_group(1);
+  Servers to = start_servers(2);
+  to.push_back(from[0]);
+  const Group next = change_to(from, to);
+  ASSERT_TRUE(from[0]->change_group({.kind = GroupStep::Kind::enter, .group = next}));
+
+  LeaseOptions options{.name = "a"};
+  options.try_once = true;
+  const auto lease = start_process(from).lease_source().acquire(options, {}, {});
+  ASSERT_TRUE(lease) << lease.error().text;
+  EXPECT_EQ((*lease)->token(), make_token(Epoch{2}, 1).value);
+  EXPECT_TRUE((*lease)->release(5s));
+}
+
+TEST_F(Membership, AHostFindsTheGroupAlthoughItsServerEnteredAnAbandonedChange) {
+  const Servers first = start_group(1);
+  const Servers second = start_servers(1);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  Servers planned = start_servers(2);
+  planned.push_back(first[0]);
+  Group abandoned = change_to(second, planned);
+  abandoned.epoch = Epoch{3};
+  ASSERT_TRUE(first[0]->change_group({.kind = GroupStep::Kind::enter, .group = abandoned}));
+  planned[0]->wipe();
+  planned[1]->wipe();
+  Servers third = start_servers(2);
+  third.push_back(second[0]);
+  const Servers fourth = start_servers(1);
+  ASSERT_TRUE(run_reconfigure(start_process(third), second, third, true));
+  ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{4}, 1).value);
+}
+
 }  // namespace
 }  // namespace dexlock::sim

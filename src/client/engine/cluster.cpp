@@ -200,6 +200,9 @@ bool Cluster::all_up() const {
 }
 
 bool Cluster::settled() const {
+  if (!group() && (complete_at_ || completer_)) {
+    return false;  // The group becomes known when its change has been completed.
+  }
   return !moves_ && !search_.is_under_way() &&
          std::ranges::all_of(servers_, [](const Server& server) {
            return (server.connected || server.down) && server.group_steps == 0 &&

@@ -51,6 +51,10 @@ void Cluster::search_addresses() {
       add_known_addresses({*entry});
     }
   }
+  // Members without stores may belong to an abandoned change. Their predecessors know the outcome.
+  if (group() && !assembly_.lost_majority().empty()) {
+    add_known_addresses(parse_server_entries(group()->before).value_or(std::vector<ServerEntry>()));
+  }
   std::vector<ServerEntry> spare = known_addresses_;
   bool missing = false;
   for (std::size_t index = 0; index < servers_.size(); ++index) {
@@ -78,7 +82,10 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
   }
   // A member that does not vote may know where the group has gone.
   const bool is_member = group() && std::ranges::binary_search(group()->members, found.incarnation);
-  if (found.active != id && !is_member) {
+  // So may a server that a later epoch has retired, if the known members have lost their stores.
+  const bool is_last_lead =
+      group() && found.proposed->epoch > group()->epoch && !assembly_.lost_majority().empty();
+  if (found.active != id && !is_member && !is_last_lead) {
     return std::nullopt;
   }
   const Epoch epoch = found.proposed->epoch;

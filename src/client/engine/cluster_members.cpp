@@ -99,6 +99,11 @@ void Cluster::complete_change() {
 
 void Cluster::on_completion_ended() {
   completer_.reset();
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    if (is_left_behind(index)) {
+      greet_anew(index, {});  // Its greeting may be from before the attempt.
+    }
+  }
   reconnect_now();
   follow_group();
 }
