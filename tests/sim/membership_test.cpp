@@ -242,6 +242,22 @@ TEST_F(Membership, ASingleTryWaitsForAChangeThatItsOnlyServerHasEntered) {
   EXPECT_TRUE((*lease)->release(5s));
 }
 
+TEST_F(Membership, ASingleTryFollowsARetiredServerWhileAnotherOneHangs) {
+  const Servers first = start_group(3);
+  const Servers second = start_servers(3);
+  first[0]->stop();
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  first[0]->start();  // It has missed the change, and still votes in the first epoch.
+  first[2]->set_hung(true);
+
+  LeaseOptions options{.name = "a"};
+  options.try_once = true;
+  const auto lease = start_process(first).lease_source().acquire(options, {}, {});
+  ASSERT_TRUE(lease) << lease.error().text;
+  EXPECT_EQ((*lease)->token(), make_token(Epoch{2}, 1).value);
+  EXPECT_TRUE((*lease)->release(5s));
+}
+
 TEST_F(Membership, AHostFindsTheGroupAlthoughItsServerEnteredAnAbandonedChange) {
   const Servers first = start_group(1);
   const Servers second = start_servers(1);

@@ -393,7 +393,7 @@ void Cluster::schedule_timer() {
     if (!server.connected) {
       soonest = std::min(soonest, server.opening ? server.greet_by : server.open_again);
     }
-    if (server.opening && known_addresses_.size() > servers_.size() && !is_missing(index)) {
+    if (server.opening && !is_missing(index)) {
       soonest = std::min(soonest, server.opened + kSlowConnection);
     }
     if (!server.pending.empty()) {
@@ -435,6 +435,9 @@ void Cluster::on_timer() {
       server.silent = 0;
       on_down(index, Error{Errc::no_quorum, server.shown + ": not responding; reconnecting"});
     }
+  }
+  if (std::ranges::any_of(servers_, &Server::opening)) {
+    follow_group();  // A connection may have become too slow to wait for.
   }
   search_addresses();
   schedule_timer();

@@ -38,6 +38,22 @@ void Cluster::follow_group() {
                    kChangePatience * (1U << std::min(completions_, kChangeDoublings)) +
                    std::chrono::milliseconds(runtime_.random_number() % kChangeSpread);
   }
+  // A client follows a retired server only if the rest of its list cannot form a majority. A hung
+  // server must not delay that decision for longer than a short call lasts.
+  const auto announces_change = [this](const Server& server) {
+    const auto* identity = server.connected ? &server.greeting->identity : nullptr;
+    return identity != nullptr && !identity->active && identity->proposed &&
+           identity->proposed->epoch > (group() ? group()->epoch : Epoch{1}) &&
+           identity->proposed->id == (group() ? group()->id : options_.remembered_group);
+  };
+  if (std::ranges::any_of(servers_, announces_change)) {
+    for (std::size_t index = 0; index < servers_.size(); ++index) {
+      if (const Server& server = servers_[index];
+          server.opening && !server.down && is_missing(index)) {
+        assembly_.on_down(index, server.shown + ": no answer yet");
+      }
+    }
+  }
   if (const auto there = assembly_.moved_to(); there && !std::exchange(moves_, true)) {
     runtime_.post(alive_.only([this, there = *there] { move_to(there); }));
   } else if (!moves_) {
