@@ -74,7 +74,15 @@ two_hosts() {
 @test "in maintenance a supervisor that comes back leaves the package alone" {
   two_hosts
   dex-lock failover maintenance web on
-  kill -KILL "$(cat up-web-a)" "$(supervisor_of a web)"
+  # The old supervisor may have started a check before it heard of the maintenance. That check outlives it.
+  supervisor=$(supervisor_of a web)
+  kill -STOP "$supervisor"
+  checks=$(pgrep -P "$supervisor" | grep -vx "$(guard_of a web)" || true)
+  kill -KILL "$(cat up-web-a)" "$supervisor"
+  has_ended() { ! ps -o stat= -p "$1" | grep -qv Z; }
+  for check in $checks; do
+    eventually has_ended "$check"
+  done
   echo "echo look >>$PLACE/looks" >status-of-web-on-a
   started_anew a web
   [ ! -e looks ]
