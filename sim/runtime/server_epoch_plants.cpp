@@ -54,7 +54,7 @@ Result<void> Server::load_planted(LoadRecords asked) {
 std::optional<Answer> Server::answer_as_former_member(const KeyRequest& asked) {
   const auto at = store_.sealed.find(asked.key);
   if (at == store_.sealed.end() || !store_.loaded_at ||
-      wall_time() - *store_.loaded_at > sim_.scenario.lease / 4 || !sim_.fault(300'000)) {
+      wall_time() - *store_.loaded_at > 4 * sim_.scenario.lease || !sim_.fault(500'000)) {
     return std::nullopt;
   }
   StoredLock former = at->second;

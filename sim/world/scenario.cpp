@@ -489,8 +489,9 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.hold_max = scenario.think_max = 2 * scenario.delay_max;
       break;
     case Plant::former_member_counted:
-      need_slow_messages(scenario);
+      without_faults(scenario);
       need_epochs(scenario);
+      scenario.lose_request = 100'000;
       scenario.once_share = 0;
       scenario.hold_max = scenario.think_max = Nanoseconds(scenario.lease) / 10;
       break;
