@@ -17,6 +17,10 @@ started_anew() {
   eventually differs "$1" "$2"
 }
 
+has_ended() {
+  ! ps -o stat= -p "$1" | grep -qv Z
+}
+
 two_hosts() {
   package web "$@"
   supervise a web
@@ -79,7 +83,6 @@ two_hosts() {
   kill -STOP "$supervisor"
   checks=$(pgrep -P "$supervisor" | grep -vx "$(guard_of a web)" || true)
   kill -KILL "$(cat up-web-a)" "$supervisor"
-  has_ended() { ! ps -o stat= -p "$1" | grep -qv Z; }
   for check in $checks; do
     eventually has_ended "$check"
   done
