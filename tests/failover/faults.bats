@@ -17,6 +17,7 @@ started_anew() {
   eventually differs "$1" "$2"
 }
 
+# shellcheck disable=SC2317 # It is called through `eventually`.
 has_ended() {
   ! ps -o stat= -p "$1" | grep -qv Z
 }
