@@ -7,6 +7,7 @@
 #include <array>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -33,7 +34,6 @@ constexpr std::string_view kServersVariable = "DEXLOCK_SERVERS";
 // The files of one directory, read but not judged.
 struct ConfigTexts {
   std::optional<std::string> lock_servers;
-  bool of_variable = false;  // the servers
   std::optional<std::string> remote_path;
   std::optional<std::string> sshopt;
   std::optional<std::string> options;
@@ -94,27 +94,6 @@ Result<void> add_server(const path& file, std::string_view word,
   servers.push_back(std::move(*entry));
   return {};
 }
-
-}  // namespace
-
-Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_view text) {
-  TRY_ASSIGN(const auto lines, config_lines(file, text));
-  std::vector<ServerEntry> servers;
-  for (const ConfigLine& line : lines) {
-    TRY_ASSIGN(const auto words, config_words(file, line));
-    for (const std::string& word : words) {
-      TRY(add_server(file, word, servers));
-    }
-  }
-  if (servers.empty()) {
-    return refuse_config(file,
-                         "is empty; list the lock servers in it, separated by spaces, or remove "
-                         "the configuration to use local locks");
-  }
-  return servers;
-}
-
-namespace {
 
 Result<std::vector<std::string>> parse_sshopt(const path& file, std::string_view text) {
   TRY_ASSIGN(const auto lines, config_lines(file, text));
@@ -189,7 +168,7 @@ Result<void> set_option(std::string_view key, std::string_view value, Config& co
 
 Result<void> parse_options(const path& file, std::string_view text, Config& config) {
   TRY_ASSIGN(const auto lines, config_lines(file, text));
-  std::vector<std::string> seen;
+  std::set<std::string> seen;
   for (const ConfigLine& line : lines) {
     TRY_ASSIGN(const auto words, config_words(file, line));
     const auto refuse_line = [&](std::string_view why) {
@@ -198,10 +177,9 @@ Result<void> parse_options(const path& file, std::string_view text, Config& conf
     if (words.size() != 2) {
       return refuse_line("expected a key and a value");
     }
-    if (std::ranges::find(seen, words.front()) != seen.end()) {
+    if (!seen.insert(words.front()).second) {
       return refuse_line("the key is set twice");
     }
-    seen.push_back(words.front());
     if (const auto done = set_option(words.front(), words.back(), config); !done) {
       return refuse_line(done.error().text);
     }
@@ -262,8 +240,10 @@ void add_warnings(Config& config) {
   }
 }
 
-Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
-  if (!texts.lock_servers) {
+// `variable` is the value of DEXLOCK_SERVERS, which replaces the file lock_servers if it is set.
+Result<Config> config_from(const path& dir, const ConfigTexts& texts,
+                           const std::optional<std::string>& variable) {
+  if (!variable && !texts.lock_servers) {
     return refuse_config(
         dir / "lock_servers",
         "is missing; create it and list the lock servers in it, separated by spaces");
@@ -272,10 +252,9 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
   std::error_code ignored;
   const path absolute_dir = std::filesystem::absolute(dir, ignored);
   config.source = dir.empty() ? kServersVariable : ignored ? dir.native() : absolute_dir.native();
-  config.list = texts.of_variable ? kServersVariable : config.source + "/lock_servers";
-  TRY_ASSIGN(config.servers,
-             parse_servers(texts.of_variable ? path(kServersVariable) : dir / kServersFile,
-                           *texts.lock_servers));
+  config.list = variable ? kServersVariable : config.source + "/lock_servers";
+  TRY_ASSIGN(config.servers, variable ? parse_servers(kServersVariable, *variable)
+                                      : parse_servers(dir / kServersFile, *texts.lock_servers));
   if (texts.remote_path) {
     TRY_ASSIGN(config.remote_path, parse_remote_path_file(dir / "remote_path", *texts.remote_path));
   }
@@ -291,7 +270,94 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts) {
   return config;
 }
 
+// Without a configuration, the only server is this user's own store on this machine.
+Result<Config> embedded_config() {
+  TRY_ASSIGN(const auto paths, local_paths());
+  Config config;
+  config.embedded_default = true;
+  config.servers.push_back({.kind = ServerEntry::Kind::dir,
+                            .shown = "dir:" + paths.store_dir.native(),
+                            .path = paths.store_dir.native()});
+  return config;
+}
+
+Result<Config> explicit_config(const ConfigPlaces& places) {
+  const path& dir = *places.explicit_dir;
+  if (dir.empty()) {
+    return fail(Errc::bad_config,
+                "DEXLOCK_CONF is set but empty; unset it or set it to a directory");
+  }
+  std::error_code error;
+  if (!std::filesystem::is_directory(dir, error)) {
+    return fail(Errc::bad_config, fmt::format("DEXLOCK_CONF is set to {}: {}; correct or unset it",
+                                              quoted_text(dir.native()),
+                                              error ? error.message() : "not a directory"));
+  }
+  TRY_ASSIGN(const auto texts, read_texts(dir, !places.servers));
+  return config_from(dir, texts, places.servers);
+}
+
+Result<Config> local_config(const ConfigPlaces& places) {
+  if (*places.local != "1") {
+    return fail(Errc::bad_config,
+                fmt::format("DEXLOCK_LOCAL is {}, but must be 1 or 0", quoted_text(*places.local)));
+  }
+  if (places.servers || places.explicit_dir) {
+    return fail(
+        Errc::bad_config,
+        fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too; unset one of them",
+                    places.servers ? kServersVariable : "DEXLOCK_CONF"));
+  }
+  return embedded_config();
+}
+
+Result<Config> first_config(const ConfigPlaces& places) {
+  if (places.explicit_dir) {
+    return explicit_config(places);
+  }
+  for (const path& dir : {places.installation_dir, places.user_dir, places.system_dir}) {
+    if (dir.empty()) {
+      continue;
+    }
+    TRY_ASSIGN(const auto texts, read_texts(dir, false));
+    if (!texts.is_empty()) {
+      return config_from(dir, texts, places.servers);
+    }
+    if (const auto misplaced = misplaced_list(places, dir); misplaced && !places.servers) {
+      return refuse_config(
+          *misplaced,
+          fmt::format(
+              "is ignored in this location; move it to {}, or remove it if it is not needed",
+              quoted_text(dir.native(), dir.native().size())));
+    }
+  }
+  if (places.servers) {
+    return config_from({}, {}, places.servers);
+  }
+  if (places.misnamed) {
+    return fail(Errc::bad_config, *places.misnamed + ", or set DEXLOCK_LOCAL=1 to use local locks");
+  }
+  return embedded_config();
+}
+
 }  // namespace
+
+Result<std::vector<ServerEntry>> parse_servers(const path& file, std::string_view text) {
+  TRY_ASSIGN(const auto lines, config_lines(file, text));
+  std::vector<ServerEntry> servers;
+  for (const ConfigLine& line : lines) {
+    TRY_ASSIGN(const auto words, config_words(file, line));
+    for (const std::string& word : words) {
+      TRY(add_server(file, word, servers));
+    }
+  }
+  if (servers.empty()) {
+    return refuse_config(file,
+                         "is empty; list the lock servers in it, separated by spaces, or remove "
+                         "the configuration to use local locks");
+  }
+  return servers;
+}
 
 std::vector<std::string> shown_names(const Config& config) {
   std::vector<std::string> names;
@@ -320,91 +386,6 @@ std::string single_server_warning(const ServerEntry& server) {
       "only one lock server ({}): no lock can be acquired while it is down; use 3 servers",
       quoted_text(server.shown));
 }
-
-Result<Config> embedded_config() {
-  TRY_ASSIGN(const auto paths, local_paths());
-  Config config;
-  config.embedded_default = true;
-  config.servers.push_back({.kind = ServerEntry::Kind::dir,
-                            .shown = "dir:" + paths.store_dir.native(),
-                            .path = paths.store_dir.native()});
-  return config;
-}
-
-namespace {
-
-// In place of those that a file names.
-void take_servers(const ConfigPlaces& places, ConfigTexts& texts) {
-  if (places.servers) {
-    texts.lock_servers = places.servers;
-    texts.of_variable = true;
-  }
-}
-
-Result<Config> explicit_config(const ConfigPlaces& places) {
-  const path& dir = *places.explicit_dir;
-  if (dir.empty()) {
-    return fail(Errc::bad_config,
-                "DEXLOCK_CONF is set but empty; unset it or set it to a directory");
-  }
-  std::error_code error;
-  if (!std::filesystem::is_directory(dir, error)) {
-    return fail(Errc::bad_config, fmt::format("DEXLOCK_CONF is set to {}: {}; correct or unset it",
-                                              quoted_text(dir.native()),
-                                              error ? error.message() : "not a directory"));
-  }
-  TRY_ASSIGN(auto texts, read_texts(dir, !places.servers));
-  take_servers(places, texts);
-  return config_from(dir, texts);
-}
-
-Result<Config> local_config(const ConfigPlaces& places) {
-  if (*places.local != "1") {
-    return fail(Errc::bad_config,
-                fmt::format("DEXLOCK_LOCAL is {}, but must be 1 or 0", quoted_text(*places.local)));
-  }
-  if (places.servers || places.explicit_dir) {
-    return fail(
-        Errc::bad_config,
-        fmt::format("DEXLOCK_LOCAL selects local locks, but {} is set too; unset one of them",
-                    places.servers ? kServersVariable : "DEXLOCK_CONF"));
-  }
-  return embedded_config();
-}
-
-Result<Config> first_config(const ConfigPlaces& places) {
-  if (places.explicit_dir) {
-    return explicit_config(places);
-  }
-  for (const path& dir : {places.installation_dir, places.user_dir, places.system_dir}) {
-    if (dir.empty()) {
-      continue;
-    }
-    TRY_ASSIGN(auto texts, read_texts(dir, false));
-    if (!texts.is_empty()) {
-      take_servers(places, texts);
-      return config_from(dir, texts);
-    }
-    if (const auto misplaced = misplaced_list(places, dir); misplaced && !places.servers) {
-      return refuse_config(
-          *misplaced,
-          fmt::format(
-              "is ignored in this location; move it to {}, or remove it if it is not needed",
-              quoted_text(dir.native(), dir.native().size())));
-    }
-  }
-  if (places.servers) {
-    ConfigTexts texts;
-    take_servers(places, texts);
-    return config_from({}, texts);
-  }
-  if (places.misnamed) {
-    return fail(Errc::bad_config, *places.misnamed + ", or set DEXLOCK_LOCAL=1 to use local locks");
-  }
-  return embedded_config();
-}
-
-}  // namespace
 
 Result<Config> load_config(const ConfigPlaces& places) {
   if (places.local) {

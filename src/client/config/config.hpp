@@ -45,9 +45,6 @@ struct Config {
 // bad_config: one line that names the file or entry and what to do.
 Result<Config> load_config(const ConfigPlaces& places);
 
-// That of who has configured nothing: this user's own store on this machine.
-Result<Config> embedded_config();
-
 [[nodiscard]] std::vector<std::string> shown_names(const Config& config);
 
 // Returns true if any of the servers is of this kind.

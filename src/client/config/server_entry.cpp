@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 
 #include "client/config/remote_path.hpp"
+#include "lock/fields.hpp"
 #include "lock/quoted_text.hpp"
 #include "lock/try.hpp"
 #include "transport/host_port.hpp"
@@ -144,14 +146,11 @@ Result<ServerEntry> parse_ssh_url(std::string_view entry) {
   const std::string_view rest = entry.substr(std::string_view("ssh://").size());
   const auto slash = std::min(rest.find('/'), rest.size());
   std::string_view path = rest.substr(slash);
-  if (path == "/") {
-    path = {};
+  if (path.empty() || path == "/") {
+    return parse_ssh(entry, rest.substr(0, slash), {});
   }
   if (path.starts_with("/~/")) {
     path.remove_prefix(1);  // relative to the login directory
-  }
-  if (path.empty()) {
-    return parse_ssh(entry, rest.substr(0, slash), {});
   }
   auto remote_path = parse_remote_path(path);
   if (!remote_path) {
@@ -163,21 +162,16 @@ Result<ServerEntry> parse_ssh_url(std::string_view entry) {
 Result<ServerEntry> parse_etcd(std::string_view entry, bool tls) {
   ServerEntry out{.kind = ServerEntry::Kind::etcd, .shown = std::string(entry)};
   out.etcd_tls = tls;
-  std::string_view rest = entry.substr(entry.find("://") + 3);
-  while (true) {
-    const auto comma = std::min(rest.find(','), rest.size());
-    const std::string_view endpoint = rest.substr(0, comma);
+  const auto endpoints = split_fields(entry.substr(entry.find("://") + 3), ',', SIZE_MAX);
+  for (const std::string_view endpoint : *endpoints) {
     const auto split = split_host_port(endpoint);
     const auto port = split && split->port ? parse_port(*split->port) : std::nullopt;
     if (!port || !host_fault(split->host, split->bracketed).empty()) {
       return refuse(entry, "specify an etcd cluster as etcd://HOST:PORT,HOST:PORT,HOST:PORT");
     }
     out.endpoints.emplace_back(endpoint);
-    if (comma == rest.size()) {
-      return out;
-    }
-    rest.remove_prefix(comma + 1);
   }
+  return out;
 }
 
 }  // namespace
