@@ -128,8 +128,7 @@ class ServersExamination {
   }
 
   void tell_group() const {
-    const auto& problems = queries_.assembly().problems();
-    for (const AssemblyProblem& problem : problems) {
+    for (const AssemblyProblem& problem : queries_.assembly().problems()) {
       tell_({.grade = problem.fatal ? Grade::fail : Grade::warn,
              .check = "group",
              .text = problem.text});
@@ -142,7 +141,8 @@ class ServersExamination {
   }
 
   void tell_members() const {
-    if (!queries_.assembly().group()) {
+    const auto& group = queries_.assembly().group();
+    if (!group) {
       return;
     }
     std::size_t same = 0;
@@ -151,8 +151,8 @@ class ServersExamination {
       if (!one.reachable) {
         continue;
       }
-      const Group& group = *queries_.assembly().group();
-      if (one.group == group.id && one.epoch == group.epoch.value && one.members == group.members) {
+      if (one.group == group->id && one.epoch == group->epoch.value &&
+          one.members == group->members) {
         ++same;
       } else {
         tell_about(
@@ -168,7 +168,7 @@ class ServersExamination {
     }
     tell_({.check = "group",
            .text = fmt::format("{} epoch {}: {} servers list the same {} members", sight_.group,
-                               sight_.epoch, same, queries_.assembly().group()->members.size())});
+                               sight_.epoch, same, group->members.size())});
   }
 
   // Of an etcd cluster each endpoint is told of: it goes on as long as one answers.
@@ -204,11 +204,9 @@ class ServersExamination {
     }
     if (endpoint.version.empty()) {
       return {
-          .grade = Grade::ok,
           .check = "server",
           .text = name +
-                  "reachable; etcd reports its version and size only to users with the root role",
-          .remedy = ""};
+                  "reachable; etcd reports its version and size only to users with the root role"};
     }
     const bool old = is_too_old(endpoint.version);
     return {.grade = old ? Grade::fail : Grade::ok,

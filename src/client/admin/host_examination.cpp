@@ -4,6 +4,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <cstdlib>
 #include <future>
 #include <memory>
@@ -11,8 +13,8 @@
 #include <utility>
 
 #include "client/admin/disk_room.hpp"
-#include "client/config/config.hpp"
 #include "lease/timing.hpp"
+#include "lock/fields.hpp"
 #include "system/quiet_thread.hpp"
 #include "system/small_file.hpp"
 
@@ -21,56 +23,53 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Nothing if it takes longer than `limit`; then its thread is left behind.
-template <class Answer>
-std::optional<Answer> within(milliseconds limit, std::function<Answer()> what) {
-  auto promise = std::make_shared<std::promise<Answer>>();
-  auto answer = promise->get_future();
-  start_quiet_thread([promise, what = std::move(what)] { promise->set_value(what()); }).detach();
-  if (answer.wait_for(limit) != std::future_status::ready) {
-    return std::nullopt;
-  }
-  return answer.get();
-}
-
 // Reports a failed check and returns nothing if `access` fails or hangs. `what` names its object.
+// After `limit`, the thread that makes the access is left behind.
 template <class T>
 std::optional<T> checked(const std::string& check, std::string_view what, milliseconds limit,
                          const TellDiagnosis& tell, std::function<Result<T>()> access) {
-  auto result = within(limit, std::move(access));
-  if (result && *result) {
-    return std::move(**result);
+  auto promise = std::make_shared<std::promise<Result<T>>>();
+  auto answer = promise->get_future();
+  start_quiet_thread([promise, access = std::move(access)] {
+    promise->set_value(access());
+  }).detach();
+  if (answer.wait_for(limit) != std::future_status::ready) {
+    tell({.grade = Grade::fail,
+          .check = check,
+          .text = fmt::format("timed out while accessing {}", what),
+          .remedy = "check the disk that it is stored on, and the kernel log"});
+    return std::nullopt;
   }
-  tell({.grade = Grade::fail,
-        .check = check,
-        .text = result ? result->error().text : fmt::format("timed out while accessing {}", what),
-        .remedy = result ? "" : "check the disk that it is stored on, and the kernel log"});
-  return std::nullopt;
+  auto result = answer.get();
+  if (!result) {
+    tell({.grade = Grade::fail, .check = check, .text = result.error().text});
+    return std::nullopt;
+  }
+  return std::move(*result);
 }
 
 struct Room {
-  std::optional<Error> trouble;  // nothing can be written
   std::optional<std::uint64_t> free_bytes;
   std::optional<std::uint64_t> free_inodes;
 };
 
-Room try_to_write(const std::filesystem::path& directory) {
-  Room room;
+Result<Room> try_to_write(const std::filesystem::path& directory) {
+  Result<Room> room;
   std::string name = (directory / "doctor.XXXXXX").native();
   const int fd = ::mkstemp(name.data());
   const std::string_view text = "written by dex-lock doctor\n";
   if (fd < 0 || ::write(fd, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-    room.trouble = os_error(directory, "cannot write a test file", errno);
+    room = std::unexpected(os_error(directory, "cannot write a test file", errno));
   }
   if (fd >= 0) {
     ::close(fd);
     ::unlink(name.c_str());
   }
   struct statvfs facts {};
-  if (::statvfs(directory.c_str(), &facts) == 0) {
-    room.free_bytes = std::uint64_t{facts.f_bavail} * facts.f_frsize;
+  if (room && ::statvfs(directory.c_str(), &facts) == 0) {
+    room->free_bytes = std::uint64_t{facts.f_bavail} * facts.f_frsize;
     if (facts.f_files > 0) {
-      room.free_inodes = facts.f_favail;
+      room->free_inodes = facts.f_favail;
     }
   }
   return room;
@@ -82,19 +81,11 @@ bool is_program(const std::string& name) {
     return ::access(name.c_str(), X_OK) == 0;
   }
   const char* path = std::getenv("PATH");
-  std::string_view rest = path == nullptr ? "/usr/bin:/bin" : path;
-  while (true) {
-    const auto end = rest.find(':');
-    const std::string_view directory = rest.substr(0, end);
+  const auto directories = split_fields(path == nullptr ? "/usr/bin:/bin" : path, ':', SIZE_MAX);
+  return std::ranges::any_of(*directories, [&name](std::string_view directory) {
     const std::string file = (directory.empty() ? "." : std::string(directory)) + '/' + name;
-    if (::access(file.c_str(), X_OK) == 0 && !std::filesystem::is_directory(file)) {
-      return true;
-    }
-    if (end == std::string_view::npos) {
-      return false;
-    }
-    rest.remove_prefix(end + 1);
-  }
+    return ::access(file.c_str(), X_OK) == 0 && !std::filesystem::is_directory(file);
+  });
 }
 
 std::string seconds(Nanoseconds time) {
@@ -134,10 +125,6 @@ std::optional<LocalPaths> examine_state(milliseconds limit, const TellDiagnosis&
   const auto room = checked<Room>(check, directory.native(), limit, tell,
                                   [directory] { return try_to_write(directory); });
   if (!room) {
-    return std::nullopt;
-  }
-  if (room->trouble) {
-    tell({.grade = Grade::fail, .check = check, .text = room->trouble->text});
     return std::nullopt;
   }
   Diagnosis found = judged_room(room->free_bytes, room->free_inodes);

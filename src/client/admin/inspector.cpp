@@ -1,6 +1,5 @@
 // An Inspector over the configured servers.
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <utility>
 
@@ -119,43 +118,32 @@ class ClusterInspector final : public Inspector {
  private:
   [[nodiscard]] Instant now() const { return queries_.runtime().now(); }
 
-  void read(std::size_t server, const std::string& name, std::vector<ShownState>& shown,
-            std::function<void(const Fault&)> on_fault) {
-    if (!queries_.voter(server)) {
-      return;
-    }
-    const bool local = queries_.config().servers[server].kind == ServerEntry::Kind::dir;
-    queries_.read(
-        server, name,
-        [this, &shown, local, server, on_fault = std::move(on_fault)](const Reply& reply) {
-          if (const auto* answer = std::get_if<Answer>(&reply)) {
-            shown.push_back({answer->state, local, server, now()});
-          } else {
-            on_fault(std::get<Fault>(reply));
-          }
-        });
-  }
-
   OneLockStatus read_one(const std::string& name) {
-    std::vector<std::vector<ShownState>> shown(queries_.size());
-    std::vector<std::vector<std::string>> troubles(queries_.size());
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      read(server, name, shown[server],
-           [&, server](const Fault& fault) { troubles[server].push_back(fault.text); });
+    std::map<std::size_t, ShownState> shown;
+    std::map<std::size_t, std::string> troubles;
+    for (const std::size_t server : queries_.voters()) {
+      queries_.read(server, name, [&, server](const Reply& reply) {
+        if (const auto* answer = std::get_if<Answer>(&reply)) {
+          const bool local = queries_.config().servers[server].kind == ServerEntry::Kind::dir;
+          shown[server] = {answer->state, local, server, now()};
+        } else {
+          troubles[server] = std::get<Fault>(reply).text;
+        }
+      });
     }
     queries_.settle();
     OneLockStatus sight{.servers = servers_sight(queries_)};
     std::vector<ShownState> all;
-    for (const auto& of_one : shown) {
-      all.insert(all.end(), of_one.begin(), of_one.end());
+    for (const auto& [server, one] : shown) {
+      all.push_back(one);
     }
     const Silence silence = look(name, all);
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       LockOnServer on_server;
-      if (!shown[server].empty()) {
-        on_server.lock = lock_sight(name, shown[server], queries_.size(), silence, now());
-      } else if (!troubles[server].empty()) {
-        on_server.trouble = troubles[server].front();
+      if (shown.contains(server)) {
+        on_server.lock = lock_sight(name, {shown[server]}, queries_.size(), silence, now());
+      } else if (troubles.contains(server)) {
+        on_server.trouble = troubles[server];
       } else {
         const ServerStatus& seen = sight.servers.servers[server];
         if (seen.reachable && seen.trouble.empty() && sight.servers.group.empty()) {

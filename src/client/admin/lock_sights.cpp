@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "client/host/who_text.hpp"
@@ -39,12 +40,10 @@ std::optional<milliseconds> age_of(std::uint32_t beat, const Instant& now) {
 }
 
 const State& newest_of(const std::vector<ShownState>& shown) {
-  return std::ranges::max_element(shown,
-                                  [](const ShownState& a, const ShownState& b) {
-                                    return std::pair(!a.state.copied, a.state.accepted) <
-                                           std::pair(!b.state.copied, b.state.accepted);
-                                  })
-      ->state;
+  const auto rank = [](const ShownState& one) {
+    return std::pair(!one.state.copied, one.state.accepted);
+  };
+  return std::ranges::max_element(shown, std::less(), rank)->state;
 }
 
 // By this machine's clock, where a majority of the stores is here: a name of a host proves nothing,
@@ -83,8 +82,6 @@ HolderStatus holder_sight(const Record& record, const Holder& holder,
   return sight;
 }
 
-}  // namespace
-
 std::string_view end_word(EndKind how) {
   switch (how) {
     case EndKind::released:
@@ -96,6 +93,8 @@ std::string_view end_word(EndKind how) {
   }
   std::unreachable();
 }
+
+}  // namespace
 
 std::string HolderStatus::lapse() const {
   if (!lapsed) {

@@ -26,6 +26,4 @@ struct ShownState {
                                     std::size_t servers, const Silence& silence,
                                     const Instant& now);
 
-[[nodiscard]] std::string_view end_word(EndKind how);
-
 }  // namespace dexlock

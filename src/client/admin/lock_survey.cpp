@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <span>
 #include <string>
@@ -43,12 +42,12 @@ struct KnownLocks {
   bool has_damage = false;                        // A lock or a list of names is damaged.
 };
 
-using SurveyProgress = std::function<void(std::size_t done, std::size_t total)>;
-
+// Reads from servers that vote, and from servers that keep the locks of an epoch that has ended.
+// The BlockingQueries must have no requests in flight.
 class LockSurvey {
  public:
-  LockSurvey(BlockingQueries& queries, const SurveyProgress& on_progress)
-      : queries_(queries), on_progress_(on_progress) {}
+  LockSurvey(BlockingQueries& queries, const ReconfigurationOptions& options)
+      : queries_(queries), options_(options) {}
 
   KnownLocks run(std::span<const std::size_t> servers) {
     for (const std::size_t server : servers) {
@@ -130,7 +129,11 @@ class LockSurvey {
       } else {
         known_.unreadable.emplace(server, fault.text);
       }
-      on_progress_(++read_ * locks_.size() / to_read_, locks_.size());
+      if (options_.on_progress) {
+        options_.on_progress({.stage = ReconfigurationProgress::Stage::checking,
+                              .done = ++read_ * locks_.size() / to_read_,
+                              .total = locks_.size()});
+      }
       read_next(server);
     });
   }
@@ -180,20 +183,13 @@ class LockSurvey {
   }
 
   BlockingQueries& queries_;
-  const SurveyProgress& on_progress_;
+  const ReconfigurationOptions& options_;
   Locks locks_;
   std::map<std::size_t, Reader> readers_;
   std::size_t to_read_ = 0;  // copies of records
   std::size_t read_ = 0;
   KnownLocks known_;
 };
-
-// Reads from servers that vote, and from servers that keep the locks of an epoch that has ended.
-// The BlockingQueries must have no requests in flight.
-KnownLocks known_locks(BlockingQueries& queries, std::span<const std::size_t> servers,
-                       const SurveyProgress& on_progress) {
-  return LockSurvey(queries, on_progress).run(servers);
-}
 
 struct DiskNeed {
   std::uint64_t bytes = 0;
@@ -350,12 +346,7 @@ Result<void> survey_locks(BlockingQueries& present, std::span<const std::size_t>
                           const Group& group, BlockingQueries& target,
                           const ReconfigurationOptions& options, ReconfigurationPlan& plan) {
   present.set_limits(kSurveyLimits);
-  KnownLocks locks = known_locks(present, voters, [&options](std::size_t done, std::size_t total) {
-    if (options.on_progress) {
-      options.on_progress(
-          {.stage = ReconfigurationProgress::Stage::checking, .done = done, .total = total});
-    }
-  });
+  KnownLocks locks = LockSurvey(present, options).run(voters);
   const std::size_t needed = majority(options.from_minority ? voters.size() : group.members.size());
   const std::size_t readable = voters.size() - locks.unreadable.size();
   if (readable < needed && plan.changes) {

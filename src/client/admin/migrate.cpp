@@ -163,8 +163,6 @@ class Side {
     return fmt::format("{}", fmt::join(shown_names(context_.config), " "));
   }
 
-  [[nodiscard]] const LocalPaths& paths() const { return context_.paths; }
-
  private:
   [[nodiscard]] Cluster& cluster() { return handle_->engine().cluster(); }
   void disconnect() {
@@ -384,8 +382,8 @@ void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientCo
   std::size_t handled = 0;
   for (const std::string& name : names) {
     const auto outcome = MigrateCall(options, name, from, to).run();
-    if (outcome && outcome->done && is_local_group(to.paths(), to.group().id)) {
-      note_lock_moved(from.paths(), from.group().id, name);
+    if (outcome && outcome->done && is_local_group(target.paths, to.group().id)) {
+      note_lock_moved(source.paths, from.group().id, name);
     }
     on_outcome(name, outcome);
     if (options.on_progress) {
@@ -412,7 +410,7 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
     }
   }
   // From here on, the new servers are the right ones for every lock.
-  if (const auto noted = note_group_moved(from.paths(), migration.from, migration.to); !noted) {
+  if (const auto noted = note_group_moved(source.paths, migration.from, migration.to); !noted) {
     remarks.warnings.push_back(noted.error().text);
   }
   return names;

@@ -215,9 +215,8 @@ class GroupSearch {
 
  private:
   Result<void> connect(const AddressList& list) {
-    TRY_ASSIGN(auto entries, parse_server_entries(list));
+    TRY_ASSIGN(config_.servers, parse_server_entries(list));
     tried_.insert(in_order(list));
-    config_.servers = std::move(entries);
     servers_ = std::make_unique<BlockingQueries>(runtime_, config_, std::nullopt, kPlanningLimits);
     servers_->connect();
     learn(*servers_);
@@ -296,9 +295,8 @@ Result<PresentGroup> find_present_group(const ClientContext& context, const Bloc
   GroupSearch search(context.config, target);
   std::string note;
   if (from) {
-    TRY_ASSIGN(auto entries, parse_servers("--from", *from));
     Config named;
-    named.servers = std::move(entries);
+    TRY_ASSIGN(named.servers, parse_servers("--from", *from));
     TRY(search.start_from(shown_names(named), target));
   } else if (latest) {
     search.add_list(context.memory.members().of(latest->id).value_or(AddressList()));

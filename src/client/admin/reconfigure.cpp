@@ -44,6 +44,8 @@ Error changed_meanwhile() {
 // A group decides its next epoch in one record (register/successor.hpp).
 using SuccessorRule = Change (*)(const Record&, const Group&, Epoch, const OpId&);
 
+// Returns the change that is decided: `next`, or one that another client decided earlier.
+// `present` lists the current members.
 Result<Group> change_successor(Runtime& runtime, const ClientContext& present, const Group& next,
                                SuccessorRule rule) {
   DrivenEngine handle(runtime, present, blocking_call_options(true, nullptr));
@@ -67,18 +69,6 @@ Result<Group> change_successor(Runtime& runtime, const ClientContext& present, c
                     : "the addresses of the lock servers are too long; use shorter names");
   }
   return *decided;
-}
-
-// Returns the change that is decided: `next`, or one that another client decided earlier.
-// `present` lists the current members.
-Result<Group> propose_successor(Runtime& runtime, const ClientContext& present, const Group& next) {
-  return change_successor(runtime, present, next, decide_successor);
-}
-
-// Records `replacement` in place of the decided change (register/abandonment.hpp).
-Result<Group> propose_replacement(Runtime& runtime, const ClientContext& present,
-                                  const Group& replacement) {
-  return change_successor(runtime, present, replacement, replace_successor);
 }
 
 // Returns a change that some server has recorded. It may not have been decided.
@@ -190,9 +180,10 @@ class MemberChange final : public Reconfiguration {
     }
     TRY(all_is_as_seen());
     // Those who are left cannot decide; who typed the group's id has.
-    TRY_ASSIGN(const auto decided, options_.from_minority
-                                       ? Result<Group>(next)
-                                       : propose_successor(runtime_, *before_, next));
+    TRY_ASSIGN(const auto decided,
+               options_.from_minority
+                   ? Result<Group>(next)
+                   : change_successor(runtime_, *before_, next, decide_successor));
     const bool is_ours = same_change(decided, next);
     const auto started = runtime_.steady_now();
     auto report = complete_change(decided, is_ours);
@@ -285,12 +276,13 @@ class MemberChange final : public Reconfiguration {
 
   // An earlier change was decided and cannot finish. The group first moves to that change's epoch
   // with the members it has, which rules the change out. Then this change is planned again.
+  // See register/abandonment.hpp.
   Result<Reconfigured> abandon_and_restart(const Group& decided, const Error& why) {
     if (decided.members == group_.members || addresses_.empty()) {
       return std::unexpected(cannot_complete(why));
     }
-    const auto replacement =
-        propose_replacement(runtime_, *before_, replacement_for(decided, group_, addresses_));
+    const auto replacement = change_successor(
+        runtime_, *before_, replacement_for(decided, group_, addresses_), replace_successor);
     const auto done =
         replacement ? complete_change(*replacement, true) : std::unexpected(replacement.error());
     if (!done) {
@@ -302,13 +294,11 @@ class MemberChange final : public Reconfiguration {
     ChangeRequest again = request_;
     again.new_epoch = NewEpoch::if_needed;
     again.options.from = fmt::format("{}", fmt::join(addresses_, " "));
-    const auto change = prepared(again);
-    auto changed = change ? (*change)->run() : std::unexpected(change.error());
-    if (changed) {
-      changed->pause += done->pause;
-      std::ranges::copy(done->frozen, std::back_inserter(changed->frozen));
-      std::ranges::copy(done->unnamed, std::back_inserter(changed->lost));
-    }
+    TRY_ASSIGN(const auto change, prepared(again));
+    TRY_ASSIGN(auto changed, change->run());
+    changed.pause += done->pause;
+    std::ranges::copy(done->frozen, std::back_inserter(changed.frozen));
+    std::ranges::copy(done->unnamed, std::back_inserter(changed.lost));
     return changed;
   }
 
@@ -322,19 +312,18 @@ class MemberChange final : public Reconfiguration {
   // Sets group_. After the loss of a majority, it may connect to more servers.
   Result<void> choose_group(PresentGroup& present) {
     const auto& group = present.servers->assembly().group();
-    if (present.unfinished && options_.from_minority &&
-        (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
+    const bool lacks_majority =
+        !group || votes(*present.servers, *group) < majority(group->members.size());
+    if (present.unfinished && options_.from_minority && lacks_majority) {
       group_ = *present.unfinished;  // nobody has begun it, and nobody will
-      TRY_ASSIGN(auto around, servers_around(group_, context_.config.servers));
       Config config = context_.config;
-      config.servers = std::move(around);
+      TRY_ASSIGN(config.servers, servers_around(group_, context_.config.servers));
       present.servers =
           std::make_unique<BlockingQueries>(runtime_, config, std::nullopt, kPlanningLimits);
       present.servers->connect();
       return {};
     }
-    if (stuck_ && !options_.from_minority &&
-        (!group || votes(*present.servers, *group) < majority(group->members.size()))) {
+    if (stuck_ && !options_.from_minority && lacks_majority) {
       return std::unexpected(cannot_complete(stuck_->second));
     }
     if (const AssemblyProblem* problem = present.servers->assembly().fatal_problem()) {
