@@ -19,12 +19,8 @@ using Addresses = std::vector<std::string>;
 constexpr std::size_t kFileBytesMax = std::size_t{16} * 1024;
 
 std::optional<Addresses> read(const StatePath& file) {
-  const auto text = file.read(kFileBytesMax);
-  if (!text || !text->ends_with('\n')) {
-    return std::nullopt;
-  }
-  const auto lines =
-      split_fields(std::string_view(*text).substr(0, text->size() - 1), '\n', kServersMax);
+  const auto text = file.read_terminated(kFileBytesMax);
+  const auto lines = text ? split_fields(*text, '\n', kServersMax) : std::nullopt;
   return lines ? std::optional(Addresses(lines->begin(), lines->end())) : std::nullopt;
 }
 
@@ -86,14 +82,12 @@ void GroupMembers::forget() const {
 
 std::optional<std::string> GroupMembers::advice() const {
   auto instead = instead_of_listed();
-  if (instead) {
-    std::ranges::sort(*instead);
+  if (!instead) {
+    return std::nullopt;
   }
-  return instead
-             ? std::optional(fmt::format(
-                   "the members of the group of lock servers have changed; update {} to list: {}",
-                   source_, fmt::join(*instead, " ")))
-             : std::nullopt;
+  std::ranges::sort(*instead);
+  return fmt::format("the members of the group of lock servers have changed; update {} to list: {}",
+                     source_, fmt::join(*instead, " "));
 }
 
 std::optional<std::string> GroupMembers::news() const {

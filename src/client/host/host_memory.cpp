@@ -55,10 +55,9 @@ std::string digest(const std::string& text) { return sha256_hex(text).substr(0, 
 std::string seen_text(const SeenLock& seen) {
   std::string out = "group " + seen.group + " round " + std::to_string(seen.round) + '\n';
   for (const auto& [grant, incarnation, sighting] : seen.sights) {
-    out += std::to_string(grant.token.value) + ' ' + grant.op.text + ' ' + incarnation + ' ' +
-           std::to_string(sighting.beat) + ' ' + sighting.boot.text + ' ' +
-           std::to_string(sighting.since.boot.count()) + ' ' +
-           std::to_string(sighting.since.raw.count()) + '\n';
+    append(out, grant.token.value, ' ', grant.op.text, ' ', incarnation, ' ', sighting.beat, ' ',
+           sighting.boot.text, ' ', sighting.since.boot.count(), ' ', sighting.since.raw.count(),
+           '\n');
   }
   for (const auto& [client, refresh, since] : seen.tickets) {
     append(out, "ticket ", client.text, ' ', refresh, ' ', since.boot.count(), ' ',
@@ -105,18 +104,11 @@ std::optional<SeenLock> parse_seen(std::string_view text) {
   }
   SeenLock seen{.group = std::string((*head)[1]), .round = static_cast<std::uint32_t>(*round)};
   for (std::size_t i = 1; i < lines->size(); ++i) {
-    const auto parts = split_fields((*lines)[i], ' ', kSightParts);
-    if (parts && parts->size() == kSightParts) {
-      auto sight = parse_sight(*parts);
-      if (!sight) {
-        return std::nullopt;
-      }
+    const Fields parts = split_fields((*lines)[i], ' ', kSightParts).value_or(Fields());
+    if (auto sight = parts.size() == kSightParts ? parse_sight(parts) : std::nullopt) {
       seen.sights.push_back(std::move(*sight));
-    } else if (parts && parts->size() == kTicketParts) {
-      auto ticket = parse_ticket_sighting(*parts);
-      if (!ticket) {
-        return std::nullopt;
-      }
+    } else if (auto ticket =
+                   parts.size() == kTicketParts ? parse_ticket_sighting(parts) : std::nullopt) {
       seen.tickets.push_back(std::move(*ticket));
     } else {
       return std::nullopt;
@@ -126,17 +118,13 @@ std::optional<SeenLock> parse_seen(std::string_view text) {
 }
 
 StatePath HostMemory::group_file(const StatePath& state_dir, const std::string& servers) {
-  return state_dir / "groups" / sha256_hex(servers).substr(0, 32);
+  return state_dir / "groups" / digest(servers);
 }
 
 // Unlike the rest this must outlive a reboot, so it has no header of its boot.
 std::optional<std::string> HostMemory::group_in(const StatePath& file) {
-  const auto text = file.read(kGroupFileBytesMax);
-  if (!text || text->empty() || text->back() != '\n') {
-    return std::nullopt;
-  }
-  std::string group = text->substr(0, text->size() - 1);
-  return is_id_text(group) ? std::optional(group) : std::nullopt;
+  const auto group = file.read_terminated(kGroupFileBytesMax);
+  return group && is_id_text(*group) ? group : std::nullopt;
 }
 
 HostMemory::HostMemory(StatePath state_dir, const std::string& servers,
@@ -237,9 +225,8 @@ std::optional<std::string> KnownPlaces::former() const {
   for (const auto& file : dir_.host().list(dir_.path())) {
     const std::string name = file.filename();
     if (name.size() == file_.path().filename().native().size() && name.starts_with(prefix_)) {
-      const auto text = dir_.host().read(file, kPlaceBytesMax);
-      if (text && text->ends_with('\n')) {
-        return text->substr(0, text->size() - 1);
+      if (auto place = (dir_ / name).read_terminated(kPlaceBytesMax)) {
+        return place;
       }
     }
   }

@@ -87,6 +87,12 @@ class StatePath {
   [[nodiscard]] std::optional<std::string> read(std::size_t bytes_max) const {
     return host_->read(path_, bytes_max);
   }
+  // Returns the text without its final newline, or nothing if that newline is missing.
+  [[nodiscard]] std::optional<std::string> read_terminated(std::size_t bytes_max) const {
+    const auto text = read(bytes_max);
+    return text && text->ends_with('\n') ? std::optional(text->substr(0, text->size() - 1))
+                                         : std::nullopt;
+  }
   // The new content survives a reboot.
   [[nodiscard]] Result<void> replace(std::string_view text) const {
     return host_->replace(path_, text, HostState::Lifetime::permanent);

@@ -31,7 +31,9 @@ struct Unfit {
 };
 using Fitness = std::expected<void, Unfit>;
 
-std::unexpected<Unfit> unfit(std::string why) { return std::unexpected(Unfit{std::move(why)}); }
+std::unexpected<Unfit> unfit(std::string why, bool may_go_on = false) {
+  return std::unexpected(Unfit{std::move(why), may_go_on});
+}
 
 std::string errno_text(int error) { return std::generic_category().message(error); }
 
@@ -60,19 +62,17 @@ Fitness make_directory(const path& dir) {
   if (error == EEXIST || ::stat(dir.c_str(), &status) == 0) {
     return {};
   }
-  return std::unexpected(
-      Unfit{fmt::format("cannot create {}: {}", quoted_text(dir.native()), errno_text(error)),
-            is_lasting(error)});
+  return unfit(fmt::format("cannot create {}: {}", quoted_text(dir.native()), errno_text(error)),
+               is_lasting(error));
 }
 
 Fitness make_directories(const path& dir) {
   path so_far;
   for (const path& part : dir) {
     so_far /= part;
-    if (part.empty() || so_far == so_far.root_path()) {
-      continue;
+    if (!part.empty() && so_far != so_far.root_path()) {
+      TRY(make_directory(so_far));
     }
-    TRY(make_directory(so_far));
   }
   return {};
 }
@@ -104,15 +104,13 @@ Fitness check_own(const path& dir, uid_t uid, mode_t forbidden) {
 Fitness prepare(const path& dir, const LocalPlaces& places) {
   const path existing = nearest_existing(dir);
   if (places.is_on_network(existing)) {
-    return std::unexpected(
-        Unfit{fmt::format("{} is on a network file system, where file locking is unsafe",
-                          quoted_text(existing.native())),
-              true});
+    return unfit(fmt::format("{} is on a network file system, where file locking is unsafe",
+                             quoted_text(existing.native())),
+                 /*may_go_on=*/true);
   }
   TRY(make_directories(dir));
   if (places.is_on_network(dir)) {
-    return std::unexpected(
-        Unfit{fmt::format("{} is on a network file system", dir.native()), true});
+    return unfit(fmt::format("{} is on a network file system", dir.native()), /*may_go_on=*/true);
   }
   return check_own(dir, places.uid, kOthersMayWrite);
 }

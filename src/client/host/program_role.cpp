@@ -123,8 +123,7 @@ ProgramRole role_of_name(std::string_view name) {
 ProgramRole role_without_executable(const Program& program) {
   const std::string_view command = program.command;
   if (holds_cut(kWrappers, command)) {
-    const auto first = argument_name(program, 0);
-    const auto name = holds(kMulticall, first) ? argument_name(program, 1) : first;
+    const auto name = applet_of(program);
     return name.empty() || holds(kWrappers, name) ? ProgramRole::wrapper : ProgramRole::ordinary;
   }
   return holds_cut(kStarters, command) || begins_like_a_starter(command) ? ProgramRole::starter

@@ -16,25 +16,18 @@ namespace {
 constexpr std::size_t kRememberedBytesMax = 64;
 
 Result<std::string> text_in(const std::filesystem::path& file) {
-  auto content = read_config_file(file);
-  if (content && !*content) {
+  TRY_ASSIGN(auto content, read_config_file(file));
+  if (!content) {
     return refuse_config(file, "is missing, but the options file refers to it");
   }
-  return content ? Result<std::string>(std::move(**content))
-                 : std::unexpected(std::move(content.error()));
+  return std::move(*content);
 }
 
 }  // namespace
 
 Result<EtcdAccess> read_etcd_access(std::vector<std::string> endpoints, const TlsFiles* files,
                                     const std::filesystem::path& user_file) {
-  EtcdAccess access{.service = {.endpoints = std::move(endpoints),
-                                .tls = files != nullptr,
-                                .authority = {},
-                                .certificate = {},
-                                .key = {}},
-                    .user = {},
-                    .password = {}};
+  EtcdAccess access{.service = {.endpoints = std::move(endpoints), .tls = files != nullptr}};
   if (files != nullptr) {
     for (const auto& [kind, file, text] :
          {std::tuple(PemKind::certificate, files->authority, &access.service.authority),
@@ -61,11 +54,8 @@ Result<EtcdAccess> read_etcd_access(std::vector<std::string> endpoints, const Tl
 }
 
 EtcdRemembered remembered_etcd(const StatePath& file) {
-  const auto text = file.empty() ? std::nullopt : file.read(kRememberedBytesMax);
-  if (!text || !text->ends_with('\n')) {
-    return {};
-  }
-  const auto parts = split_fields(std::string_view(*text).substr(0, text->size() - 1), ' ', 3);
+  const auto text = file.empty() ? std::nullopt : file.read_terminated(kRememberedBytesMax);
+  const auto parts = text ? split_fields(*text, ' ', 3) : std::nullopt;
   if (!parts || parts->size() != 3) {
     return {};
   }
@@ -83,9 +73,8 @@ void remember_etcd(const StatePath& file, EtcdRemembered remembered) {
   if (file.empty() || remembered == before) {
     return;
   }
-  const std::string text = std::to_string(remembered.revision) + ' ' +
-                           std::to_string(remembered.endpoint) + ' ' +
-                           std::to_string(remembered.cluster) + '\n';
+  std::string text;
+  append(text, remembered.revision, ' ', remembered.endpoint, ' ', remembered.cluster, '\n');
   // Every command writes this file, so it is not synced.
   static_cast<void>(file.host().replace(file.path(), text, HostState::Lifetime::best_effort));
 }
