@@ -29,8 +29,6 @@ EtcdCalls::EtcdCalls(Runtime& runtime, std::unique_ptr<EtcdService> service, Opt
       revision_(options_.revision),
       cluster_(options_.cluster) {}
 
-EtcdCalls::~EtcdCalls() = default;
-
 // Defers a handler, so that it may destroy the service that calls it.
 template <class T>
 EtcdHandler<T> EtcdCalls::posted(std::function<void(std::expected<T, EtcdTrouble>&&)> what) {
@@ -74,10 +72,10 @@ void EtcdCalls::transact(EtcdTxn txn, SteadyTime until, OutcomeHandler handler) 
             same.lock()->ask(endpoint, limit, tried);
             return;
           }
-          auto fault =
+          const auto fault =
               outcome ? fault_in(*outcome, shared->first, floor) : std::optional(outcome.error());
           if (fault) {
-            tried(std::move(fault));
+            tried(*fault);
             return;
           }
           revision_ = std::max(revision_, outcome->revision);
@@ -182,9 +180,7 @@ void EtcdCalls::attempt(const CallPtr& call) {
   call->session = session_;
   ++call->tries;
   call->ask(asked, std::clamp(left, milliseconds(1), kEtcdCallLimit),
-            [this, call, asked](const std::optional<EtcdTrouble>& trouble) {
-              on_trouble(call, asked, *trouble);
-            });
+            [this, call, asked](const EtcdTrouble& trouble) { on_trouble(call, asked, trouble); });
 }
 
 void EtcdCalls::on_trouble(const CallPtr& call, std::size_t asked, const EtcdTrouble& trouble) {
@@ -252,13 +248,9 @@ void EtcdCalls::on_signed_in(std::size_t asked, const std::expected<bool, EtcdTr
       hopeless_ >= options_.endpoints || (!elsewhere && trouble.kind != Kind::unknown);
   const auto now = runtime_.steady_now();
   std::vector<CallPtr> failed;
-  std::erase_if(waiting_, [&](const CallPtr& call) {
-    const bool waits_on = !final && now < call->until;
-    if (!waits_on) {
-      failed.push_back(call);
-    }
-    return !waits_on;
-  });
+  for (const CallPtr& call : std::exchange(waiting_, {})) {
+    (!final && now < call->until ? waiting_ : failed).push_back(call);
+  }
   signing_in_ = !waiting_.empty();
   if (signing_in_) {
     later([this] { sign_in(); });

@@ -42,9 +42,6 @@ class EtcdCalls {
 
   // No handler is called after its end.
   EtcdCalls(Runtime& runtime, std::unique_ptr<EtcdService> service, Options options);
-  ~EtcdCalls();
-  EtcdCalls(const EtcdCalls&) = delete;
-  EtcdCalls& operator=(const EtcdCalls&) = delete;
 
   void transact(EtcdTxn txn, SteadyTime until, OutcomeHandler handler);
   void grant(std::int64_t id, std::int64_t seconds, SteadyTime until, LeaseHandler handler);
@@ -73,7 +70,7 @@ class EtcdCalls {
  private:
   using Kind = EtcdTrouble::Kind;
   // What has come of one try, if it is not done.
-  using Tried = std::function<void(std::optional<EtcdTrouble>)>;
+  using Tried = std::function<void(const EtcdTrouble&)>;
   struct Call {
     std::function<void(std::size_t endpoint, std::chrono::milliseconds limit, Tried)> ask;
     std::function<void(const EtcdTrouble&)> fail;

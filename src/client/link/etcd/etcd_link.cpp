@@ -69,13 +69,7 @@ class EtcdLink final : public Link {
         [this](const std::string& why) {
           down({Errc::store_gone, why});
         });
-    watcher_ = std::make_unique<EtcdWatcher>(
-        runtime_, *calls_, options_.prefix + "lock/",
-        [this](const Where& where, const std::string& name, std::int64_t told_from,
-               ReplyHandler handler) {
-          requests_->ask(where, name, Read{}, std::move(handler), told_from);
-        },
-        *requests_);
+    watcher_ = std::make_unique<EtcdWatcher>(runtime_, *calls_, *requests_, locks_prefix());
     requests_->on_failed = [this] { look_at_access(); };
     requests_->on_queued = [this](const std::string& name) { watcher_->look_now(name); };
     calls_->on_left = [this](std::size_t endpoint) { watcher_->left(endpoint); };
@@ -120,13 +114,12 @@ class EtcdLink final : public Link {
       return;
     }
     EtcdGroup next = group_;
-    const bool proposes = step.kind == GroupStep::Kind::propose;
     // What stands is not written again: all who rest on it compare its revision.
-    if (group_.group && (proposes || (group_.active && *group_.group == step.group))) {
+    if (is_done(step)) {
       post([handler, stands = *group_.group] { handler(stands); });
       return;
     }
-    if (proposes) {
+    if (step.kind == GroupStep::Kind::propose) {
       next.group = step.group;
     } else if (group_.group != step.group) {
       post([handler, shown = options_.shown] {
@@ -142,9 +135,7 @@ class EtcdLink final : public Link {
     // Whoever was first: it is read.
     call(std::move(txn), [this, step, handler = std::move(handler)](const EtcdCallOutcome&) {
       look_at_group([this, step, handler] {
-        const bool stands = group_.group && (step.kind == GroupStep::Kind::propose ||
-                                             (group_.active && *group_.group == step.group));
-        if (stands) {
+        if (is_done(step)) {
           handler(*group_.group);
         } else {
           handler(fail(Errc::no_quorum,
@@ -161,11 +152,10 @@ class EtcdLink final : public Link {
       return;
     }
     if (std::holds_alternative<Ping>(question)) {
-      ask_range({.key = group_key(), .keys_only = true}, handler,
-                [handler](const auto&) { handler(Pong{}); });
+      ask_ranges({EtcdRange{.key = group_key(), .keys_only = true}}, handler,
+                 [handler](const EtcdOutcome&) { handler(Pong{}); });
     } else if (std::holds_alternative<ListKeys>(question)) {
-      const EtcdRange all = range_of_prefix(options_.prefix + "lock/");
-      ask_names(all.key, std::make_shared<Keys>(), std::move(handler));
+      ask_names(range_of_prefix(locks_prefix()).key, std::make_shared<Keys>(), std::move(handler));
     } else if (const auto* holds = std::get_if<ListHolds>(&question)) {
       ask_ranges(past_ranges(keys_of(holds->key)), handler, [handler](const EtcdOutcome& outcome) {
         handler(PastHolds{past_holds_of(outcome)});
@@ -195,7 +185,13 @@ class EtcdLink final : public Link {
 
  private:
   [[nodiscard]] std::string group_key() const { return options_.prefix + "group"; }
+  [[nodiscard]] std::string locks_prefix() const { return options_.prefix + "lock/"; }
   [[nodiscard]] EtcdKeys keys_of(const std::string& name) const { return {options_.prefix, name}; }
+
+  [[nodiscard]] bool is_done(const GroupStep& step) const {
+    return group_.group && (step.kind == GroupStep::Kind::propose ||
+                            (group_.active && *group_.group == step.group));
+  }
 
   [[nodiscard]] Told cannot_tell() const {
     return Fault{FaultKind::refused, options_.shown + ": this server does not support the query"};
@@ -350,9 +346,7 @@ class EtcdLink final : public Link {
 
   void write_group(const std::function<void()>& then) {
     const EtcdGroup made{.incarnation = std::string(runtime_.new_client_id().text),
-                         .cluster = cluster_text(cluster_),
-                         .group = {},
-                         .active = false};
+                         .cluster = cluster_text(cluster_)};
     EtcdTxn txn;
     txn.compares.push_back({.key = group_key(), .revision = 0});
     txn.puts.push_back({.key = group_key(), .value = etcd_group_text(made)});
@@ -419,12 +413,6 @@ class EtcdLink final : public Link {
   }
 
   template <class Handle>
-  void ask_range(EtcdRange range, const ToldHandler& handler, Handle handle) {
-    ask_ranges({std::move(range)}, handler,
-               [handle](const EtcdOutcome& outcome) { handle(outcome.ranges[0]); });
-  }
-
-  template <class Handle>
   void ask_ranges(std::vector<EtcdRange> ranges, const ToldHandler& handler, Handle handle) {
     EtcdTxn txn;
     txn.ranges = std::move(ranges);
@@ -438,24 +426,26 @@ class EtcdLink final : public Link {
   }
 
   void ask_names(const std::string& from, const std::shared_ptr<Keys>& keys, ToldHandler handler) {
-    const EtcdRange all = range_of_prefix(options_.prefix + "lock/");
+    const EtcdRange all = range_of_prefix(locks_prefix());
     const EtcdRange some{.key = from, .end = all.end, .limit = kEtcdNamesAtOnce, .keys_only = true};
-    ask_range(some, handler, [this, skip = all.key.size(), keys, handler](const auto& kvs) {
-      for (const EtcdKeyValue& kv : kvs) {
-        std::string name = kv.key.substr(std::min(skip, kv.key.size()));
-        if (LockName::parse(name)) {
-          keys->names.push_back(std::move(name));
-        }
-      }
-      progress_ += kvs.size();
-      if (keys->names.size() > kNamesToldMax) {
-        handler(too_many_names(options_.shown));
-      } else if (kvs.size() < kEtcdNamesAtOnce) {
-        handler(std::move(*keys));
-      } else {
-        ask_names(kvs.back().key + '\0', keys, handler);
-      }
-    });
+    ask_ranges({some}, handler,
+               [this, skip = all.key.size(), keys, handler](const EtcdOutcome& outcome) {
+                 const auto& kvs = outcome.ranges[0];
+                 for (const EtcdKeyValue& kv : kvs) {
+                   std::string name = kv.key.substr(std::min(skip, kv.key.size()));
+                   if (LockName::parse(name)) {
+                     keys->names.push_back(std::move(name));
+                   }
+                 }
+                 progress_ += kvs.size();
+                 if (keys->names.size() > kNamesToldMax) {
+                   handler(too_many_names(options_.shown));
+                 } else if (kvs.size() < kEtcdNamesAtOnce) {
+                   handler(std::move(*keys));
+                 } else {
+                   ask_names(kvs.back().key + '\0', keys, handler);
+                 }
+               });
   }
 
   Runtime& runtime_;

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "lock/fields.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -29,19 +31,13 @@ constexpr std::int64_t kPartsOfIdle = 30;
 constexpr std::uint64_t kLeasesAtOnce = 64;
 
 // FNV-1a: a lease that two prefixes share harms none.
-class Hash {
- public:
-  void add(std::string_view text) {
-    for (const char c : text) {
-      value_ = (value_ ^ static_cast<unsigned char>(c)) * 1099511628211U;
-    }
+std::uint64_t lease_hash(std::string_view text) {
+  std::uint64_t hash = 14695981039346656037U;
+  for (const char c : text) {
+    hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211U;
   }
-  void add(std::uint64_t number) { add(std::to_string(number) + ' '); }
-  [[nodiscard]] std::uint64_t value() const { return value_; }
-
- private:
-  std::uint64_t value_ = 14695981039346656037U;
-};
+  return hash;
+}
 
 }  // namespace
 
@@ -51,8 +47,6 @@ EtcdRequests::EtcdRequests(Runtime& runtime, EtcdCalls& calls, Options options, 
       options_(std::move(options)),
       on_gone_(std::move(on_gone)),
       first_beats_(runtime, [this] { send_beats(); }) {}
-
-EtcdRequests::~EtcdRequests() = default;
 
 void EtcdRequests::post(std::function<void()> what) { runtime_.post(alive_.only(std::move(what))); }
 
@@ -285,16 +279,12 @@ void EtcdRequests::send_beats() {
     batch.works.push_back(work);
   }
   for (Batch& batch : batches) {
-    send(std::move(batch));
+    const auto until = batch.works.front()->until;
+    calls_.transact(std::move(batch.txn), until,
+                    [this, works = std::move(batch.works)](const EtcdCalls::Outcome& outcome) {
+                      on_beaten(works, outcome);
+                    });
   }
-}
-
-void EtcdRequests::send(Batch batch) {
-  const auto until = batch.works.front()->until;
-  calls_.transact(std::move(batch.txn), until,
-                  [this, works = std::move(batch.works)](const EtcdCalls::Outcome& outcome) {
-                    on_beaten(works, outcome);
-                  });
 }
 
 void EtcdRequests::on_beaten(const std::vector<WorkPtr>& works, const EtcdCalls::Outcome& outcome) {
@@ -318,14 +308,11 @@ IdleLease idle_lease(std::string_view prefix, std::string_view name, std::chrono
                      std::chrono::milliseconds wall_time) {
   const std::int64_t part = std::max<std::int64_t>(1, idle.count() / kPartsOfIdle);
   const std::int64_t number = std::chrono::floor<std::chrono::seconds>(wall_time).count() / part;
-  Hash of_name;
-  of_name.add(name);
-  Hash hash;
-  hash.add(prefix);
-  hash.add(static_cast<std::uint64_t>(idle.count()));
-  hash.add(static_cast<std::uint64_t>(number));
-  hash.add(of_name.value() % kLeasesAtOnce);
-  return {.id = static_cast<std::int64_t>(hash.value() >> 2U) + 1, .seconds = idle.count() + part};
+  std::string text(prefix);
+  append(text, static_cast<std::uint64_t>(idle.count()), ' ', static_cast<std::uint64_t>(number),
+         ' ', lease_hash(name) % kLeasesAtOnce, ' ');
+  return {.id = static_cast<std::int64_t>(lease_hash(text) >> 2U) + 1,
+          .seconds = idle.count() + part};
 }
 
 }  // namespace dexlock

@@ -14,7 +14,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,7 +23,6 @@
 #include "client/engine/timer.hpp"
 #include "client/link/etcd/etcd_calls.hpp"
 #include "client/link/etcd/etcd_trouble.hpp"
-#include "client/link/etcd/etcd_watcher.hpp"
 #include "etcd/etcd_acceptor.hpp"
 #include "system/alive.hpp"
 
@@ -46,7 +44,7 @@ struct IdleLease {
 [[nodiscard]] IdleLease idle_lease(std::string_view prefix, std::string_view name,
                                    std::chrono::seconds idle, std::chrono::milliseconds wall_time);
 
-class EtcdRequests final : public EtcdWatcher::Known {
+class EtcdRequests {
  public:
   struct Options {
     EtcdSaid said;
@@ -62,20 +60,19 @@ class EtcdRequests final : public EtcdWatcher::Known {
 
   // `calls` must outlive it. `on_gone`: the group is not there any more.
   EtcdRequests(Runtime& runtime, EtcdCalls& calls, Options options, Gone on_gone);
-  ~EtcdRequests() override;
-  EtcdRequests(const EtcdRequests&) = delete;
-  EtcdRequests& operator=(const EtcdRequests&) = delete;
 
   void set_place(Place place) { place_ = std::move(place); }
-  // `told_from`: see EtcdWatcher::Read.
+  // `told_from`: the member that is asked has told of this revision; 0: it has not.
   void ask(const Where& where, const std::string& name, Request request, Link::ReplyHandler handler,
            std::int64_t told_from = 0);
   std::function<void(const std::string& name)> on_queued;  // with a ticket for that lock
   std::function<void()> on_failed = [] {};  // the cluster has not done what was asked
 
-  [[nodiscard]] const EtcdSight* sight(const std::string& name) const override;
+  // What is known of a lock between two times that it is read. Null: nothing is.
+  [[nodiscard]] const EtcdSight* sight(const std::string& name) const;
+  // It has had this record since `revision`. False: it has to be read.
   [[nodiscard]] bool learn(const Where& where, const std::string& name, const std::string& value,
-                           std::int64_t revision) override;
+                           std::int64_t revision);
 
  private:
   struct Work {
@@ -111,7 +108,6 @@ class EtcdRequests final : public EtcdWatcher::Known {
   void finish(const WorkPtr& work, Reply reply);
   [[nodiscard]] bool may_wait(const Work& work) const;
   void send_beats();
-  void send(Batch batch);
   void on_beaten(const std::vector<WorkPtr>& works, const EtcdCalls::Outcome& outcome);
 
   Runtime& runtime_;

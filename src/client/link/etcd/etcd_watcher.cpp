@@ -36,17 +36,14 @@ bool EtcdWatcher::lists_one_of(const Value& record, const Watched& watched) {
          });
 }
 
-EtcdWatcher::EtcdWatcher(Runtime& runtime, EtcdCalls& calls, std::string locks, Read read,
-                         Known& known)
+EtcdWatcher::EtcdWatcher(Runtime& runtime, EtcdCalls& calls, EtcdRequests& requests,
+                         std::string locks)
     : runtime_(runtime),
       calls_(calls),
+      requests_(requests),
       locks_(std::move(locks)),
-      read_(std::move(read)),
-      known_(known),
       connect_timer_(runtime, [this] { connect(); }),
       sweep_timer_(runtime, [this] { sweep(); }) {}
-
-EtcdWatcher::~EtcdWatcher() = default;
 
 void EtcdWatcher::watch(const Where& where, const std::string& name, const ClientId& client,
                         Link::AnswerHandler handler) {
@@ -55,7 +52,7 @@ void EtcdWatcher::watch(const Where& where, const std::string& name, const Clien
   watched.clients[client] = std::move(handler);
   if (watched.id == 0) {
     set_unless_pending(connect_timer_, kEtcdWatchDelay);
-  } else if (const EtcdSight* known = known_.sight(name)) {  // as the stream has told it
+  } else if (const EtcdSight* known = requests_.sight(name)) {  // as the stream has told it
     runtime_.post(alive_.only([this, name, client, known = Answer{Verdict::state, shown(*known)}] {
       tell_one(name, client, known);
     }));
@@ -99,7 +96,7 @@ void EtcdWatcher::sweep() {
 void EtcdWatcher::look_now(const std::string& name) {
   const auto at = watched_.find(name);
   if (at != watched_.end() && at->second.id == 0 && failures_ == 0) {
-    const EtcdSight* known = known_.sight(name);
+    const EtcdSight* known = requests_.sight(name);
     at->second.from = known == nullptr ? 0 : known->revision + 1;
     connect();
   }
@@ -174,8 +171,8 @@ void EtcdWatcher::on_news(const EtcdNews& news) {
     }
     return;
   }
-  const bool learnt = known_.learn(watched.where, name, news.value, news.revision);
-  const EtcdSight* known = known_.sight(name);
+  const bool learnt = requests_.learn(watched.where, name, news.value, news.revision);
+  const EtcdSight* known = requests_.sight(name);
   // Who has been handed the lock has to know who came to wait meanwhile.
   if (!learnt || (!watched.listed && lists_one_of(known->durable.value, watched))) {
     read(name, watched, news.revision);
@@ -213,8 +210,8 @@ void EtcdWatcher::read(const std::string& name, Watched& watched, std::int64_t t
     return;
   }
   watched.changed = false;
-  read_(watched.where, name, told_from,
-        alive_.only([this, name](const Reply& reply) { on_read(name, reply); }));
+  requests_.ask(watched.where, name, Read{},
+                alive_.only([this, name](const Reply& reply) { on_read(name, reply); }), told_from);
 }
 
 void EtcdWatcher::on_read(const std::string& name, const Reply& reply) {
@@ -253,9 +250,10 @@ void EtcdWatcher::tell(const std::string& name, const Answer& answer) {
 
 void EtcdWatcher::tell_one(const std::string& name, const ClientId& client, const Answer& answer) {
   const auto at = watched_.find(name);
-  const auto one =
-      at == watched_.end() ? decltype(at->second.clients.end())() : at->second.clients.find(client);
-  if (at != watched_.end() && one != at->second.clients.end()) {
+  if (at == watched_.end()) {
+    return;
+  }
+  if (const auto one = at->second.clients.find(client); one != at->second.clients.end()) {
     const Link::AnswerHandler handler = one->second;  // it may end the watch
     handler(answer);
   }

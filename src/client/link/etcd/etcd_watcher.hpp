@@ -11,17 +11,15 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "client/engine/link.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/timer.hpp"
 #include "client/link/etcd/etcd_calls.hpp"
+#include "client/link/etcd/etcd_requests.hpp"
 #include "etcd/etcd_sight.hpp"
 #include "system/alive.hpp"
 
@@ -29,24 +27,9 @@ namespace dexlock {
 
 class EtcdWatcher {
  public:
-  // `told_from`: the member that is asked has told of this revision; 0: it has not.
-  using Read = std::function<void(const Where&, const std::string& name, std::int64_t told_from,
-                                  Link::ReplyHandler)>;
-  // What is known of a lock between two times that it is read.
-  struct Known {
-    virtual ~Known() = default;
-    // Null: nothing is.
-    [[nodiscard]] virtual const EtcdSight* sight(const std::string& name) const = 0;
-    // It has had this record since `revision`. False: it has to be read.
-    [[nodiscard]] virtual bool learn(const Where& where, const std::string& name,
-                                     const std::string& value, std::int64_t revision) = 0;
-  };
-
-  // `calls` must outlive it. `locks`: what stands before the name in the key of a record.
-  EtcdWatcher(Runtime& runtime, EtcdCalls& calls, std::string locks, Read read, Known& known);
-  ~EtcdWatcher();
-  EtcdWatcher(const EtcdWatcher&) = delete;
-  EtcdWatcher& operator=(const EtcdWatcher&) = delete;
+  // `calls` and `requests` must outlive it. `locks`: what stands before the name in the key of a
+  // record.
+  EtcdWatcher(Runtime& runtime, EtcdCalls& calls, EtcdRequests& requests, std::string locks);
 
   void watch(const Where& where, const std::string& name, const ClientId& client,
              Link::AnswerHandler handler);
@@ -73,9 +56,9 @@ class EtcdWatcher {
   void watch_anew(Watched& watched, std::chrono::milliseconds delay);
   void sweep();
   void on_news(const EtcdNews& news);
+  [[nodiscard]] static bool lists_one_of(const Value& record, const Watched& watched);
   // As on our own servers, the lock concerns whom it lists or listed, those who stand next in line,
   // those who look on without waiting, and everybody once it is free.
-  [[nodiscard]] static bool lists_one_of(const Value& record, const Watched& watched);
   [[nodiscard]] static bool concerns(const EtcdSight& sight, const Watched& watched);
   void read(const std::string& name, Watched& watched, std::int64_t told_from = 0);
   void on_read(const std::string& name, const Reply& reply);
@@ -84,9 +67,8 @@ class EtcdWatcher {
 
   Runtime& runtime_;
   EtcdCalls& calls_;
+  EtcdRequests& requests_;
   std::string locks_;
-  Read read_;
-  Known& known_;
   Timer connect_timer_;
   Timer sweep_timer_;
   std::unique_ptr<EtcdStream> stream_;
