@@ -32,11 +32,8 @@ std::optional<KeptConnection> KeeperPool::take(const std::string& key) {
   if (!is_greeted() || !send_message(socket_.get(), "take " + key)) {
     return std::nullopt;
   }
-  KeeperMessage message;
-  if (!hear(message)) {
-    return std::nullopt;
-  }
-  auto kept = parse_kept("kept", std::move(message));
+  auto message = hear();
+  auto kept = message ? parse_kept("kept", std::move(*message)) : std::nullopt;
   return kept && kept->key == key ? std::optional(std::move(kept->connection)) : std::nullopt;
 }
 
@@ -62,31 +59,29 @@ void KeeperPool::call() {
 }
 
 bool KeeperPool::is_greeted() {
-  if (state_ == State::asked) {
-    KeeperMessage message;
-    if (hear(message)) {
-      state_ = State::in_use;
-      if (message.text != std::string(kKeeperHello) + use_.version) {
-        give_up(
-            "the running connection keeper has a different version; it was asked to exit and is "
-            "not used");
-      }
+  if (const auto message = state_ == State::asked ? hear() : std::nullopt) {
+    state_ = State::in_use;
+    if (message->text != std::string(kKeeperHello) + use_.version) {
+      give_up(
+          "the running connection keeper has a different version; it was asked to exit and is "
+          "not used");
     }
   }
   return state_ == State::in_use;
 }
 
-bool KeeperPool::hear(KeeperMessage& message) {
+std::optional<KeeperMessage> KeeperPool::hear() {
   pollfd watched{.fd = socket_.get(), .events = POLLIN, .revents = 0};
   if (::poll(&watched, 1, static_cast<int>(kPatience.count())) != 1) {
     give_up("the connection keeper is not responding; continuing without it");
-    return false;
+    return std::nullopt;
   }
+  KeeperMessage message;
   if (receive_message(socket_.get(), message) != Received::message) {
     give_up("the connection keeper has exited; continuing without it");
-    return false;
+    return std::nullopt;
   }
-  return true;
+  return message;
 }
 
 void KeeperPool::give_up(std::string why) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,7 +31,7 @@ class KeeperPool final : public ConnectionPool {
 
   void call();
   bool is_greeted();
-  bool hear(KeeperMessage& message);
+  std::optional<KeeperMessage> hear();
   void give_up(std::string why);
   void start_keeper();
 

@@ -6,12 +6,14 @@
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <functional>
 #include <iterator>
 #include <span>
 #include <system_error>
 #include <utility>
 
 #include "client/link/server_link.hpp"
+#include "lock/try.hpp"
 #include "store/lmdb/embedded_acceptor.hpp"
 #include "system/alive.hpp"
 #include "transport/side_thread.hpp"
@@ -42,15 +44,12 @@ class LocalLink final : public Link {
       return;
     }
     acceptor_ = std::make_shared<std::unique_ptr<EmbeddedAcceptor>>();
-    run([this, acceptor = acceptor_, options = options_]() -> Answering {
-      auto greeting = look(*acceptor, options);
-      return [this, greeting = std::move(greeting)] {
-        if (greeting) {
-          handlers_.on_greeting(*greeting);
-        } else {
-          handlers_.on_down(greeting.error());
-        }
-      };
+    greet(/*creates=*/false, [this](const Result<LinkGreeting>& greeting) {
+      if (greeting) {
+        handlers_.on_greeting(*greeting);
+      } else {
+        handlers_.on_down(greeting.error());
+      }
     });
   }
 
@@ -73,8 +72,14 @@ class LocalLink final : public Link {
   }
 
   void change_group(const GroupStep& step, GroupHandler handler) override {
-    if (step.kind == GroupStep::Kind::look || step.kind == GroupStep::Kind::create) {
-      greet_again(step.kind == GroupStep::Kind::look ? look : greet, std::move(handler));
+    const bool creates = step.kind == GroupStep::Kind::create;
+    if (creates || step.kind == GroupStep::Kind::look) {
+      greet(creates, [this, handler = std::move(handler)](const Result<LinkGreeting>& greeting) {
+        handler(greeting ? Result<Group>() : std::unexpected(greeting.error()));
+        if (greeting) {
+          handlers_.on_greeting(*greeting);
+        }
+      });
       return;
     }
     run([acceptor = acceptor_, step, handler = std::move(handler)]() -> Answering {
@@ -99,19 +104,13 @@ class LocalLink final : public Link {
   }
 
  private:
-  using Greet = Result<LinkGreeting> (*)(std::unique_ptr<EmbeddedAcceptor>&,
-                                         const LocalLinkOptions&);
-
-  void greet_again(Greet how, GroupHandler handler) {
-    run([this, how, acceptor = acceptor_, options = options_,
-         handler = std::move(handler)]() -> Answering {
-      auto greeting = how(*acceptor, options);
-      return [this, greeting = std::move(greeting), handler] {
-        handler(greeting ? Result<Group>() : std::unexpected(greeting.error()));
-        if (greeting) {
-          handlers_.on_greeting(*greeting);
-        }
-      };
+  void greet(bool creates, std::function<void(const Result<LinkGreeting>&)> then) {
+    run([creates, acceptor = acceptor_, options = options_, then = std::move(then)]() -> Answering {
+      auto greeting = open_store(*acceptor, options, creates);
+      if (!greeting) {
+        greeting = fail(greeting.error().code, options.shown + ": " + greeting.error().text);
+      }
+      return [then, greeting = std::move(greeting)] { then(greeting); };
     });
   }
 
@@ -184,36 +183,21 @@ class LocalLink final : public Link {
     return done ? Told(CommitTook{std::chrono::steady_clock::now() - begun}) : failed(done.error());
   }
 
-  static Result<LinkGreeting> look(std::unique_ptr<EmbeddedAcceptor>& acceptor,
-                                   const LocalLinkOptions& options) {
-    const auto missing = StoreDirectory::is_missing(options.path);
-    if (!missing) {
-      return fail(missing.error().code, options.shown + ": " + missing.error().text);
+  static Result<LinkGreeting> open_store(std::unique_ptr<EmbeddedAcceptor>& acceptor,
+                                         const LocalLinkOptions& options, bool creates) {
+    LinkGreeting greeting{.format = "lmdb", .sync = "commit", .directory = options.path.string()};
+    if (!creates) {
+      TRY_ASSIGN(const bool missing, StoreDirectory::is_missing(options.path));
+      if (missing) {
+        return greeting;
+      }
     }
-    return *missing ? LinkGreeting{.identity = {},
-                                   .format = "lmdb",
-                                   .sync = "commit",
-                                   .boot = {},
-                                   .directory = options.path.string()}
-                    : greet(acceptor, options);
-  }
-
-  static Result<LinkGreeting> greet(std::unique_ptr<EmbeddedAcceptor>& acceptor,
-                                    const LocalLinkOptions& options) {
-    auto store = EmbeddedStore::open({.path = options.path, .lock_wait = options.lock_wait});
-    if (!store) {
-      return fail(store.error().code, options.shown + ": " + store.error().text);
-    }
-    acceptor = std::make_unique<EmbeddedAcceptor>(*store, true);
-    auto identity = acceptor->identity();
-    if (!identity) {
-      return fail(identity.error().code, options.shown + ": " + identity.error().text);
-    }
-    return LinkGreeting{.identity = *identity,
-                        .format = "lmdb",
-                        .sync = "commit",
-                        .boot = (*store)->boot(),
-                        .directory = options.path.string()};
+    TRY_ASSIGN(const auto store,
+               EmbeddedStore::open({.path = options.path, .lock_wait = options.lock_wait}));
+    acceptor = std::make_unique<EmbeddedAcceptor>(store, true);
+    TRY_ASSIGN(greeting.identity, acceptor->identity());
+    greeting.boot = store->boot();
+    return greeting;
   }
 
   // Runs `task` on the store's thread, and what it returns on the loop if this link is still open

@@ -77,8 +77,6 @@ class NativeSession final : public Conversation {
           handler(all->names.size() <= kNamesToldMax ? Told(std::move(*all))
                                                      : too_many_names(server_));
         }
-      } else if (const auto* fault = std::get_if<Fault>(&reply)) {
-        handler(Fault{fault->kind, server_ + ": " + fault->text});
       } else if (const auto* holds = std::get_if<PastHolds>(&reply)) {
         handler(*holds);
       } else if (const auto* facts = std::get_if<ServerFacts>(&reply)) {
@@ -90,7 +88,7 @@ class NativeSession final : public Conversation {
       } else if (std::holds_alternative<Pong>(reply) && !told) {
         handler(Pong{});
       } else {
-        handler(Fault{FaultKind::refused, server_ + ": this server does not support the query"});
+        handler(fault_in(reply, "this server does not support the query"));
       }
     });
   }
@@ -194,18 +192,20 @@ class NativeSession final : public Conversation {
     if (auto* answer = std::get_if<Answer>(&reply)) {
       return std::move(*answer);
     }
+    return fault_in(reply, "sent a response that does not match the request");
+  }
+
+  // Returns the server's own fault if `reply` is one, and otherwise a refusal with that text.
+  [[nodiscard]] Fault fault_in(const ServerReply& reply, const char* otherwise) const {
     const auto* fault = std::get_if<Fault>(&reply);
     return fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
-                            : Fault{FaultKind::refused,
-                                    server_ + ": sent a response that does not match the request"};
+                            : Fault{FaultKind::refused, server_ + ": " + otherwise};
   }
 
   // That this was all is said once everything is stored.
   void load_records(const LoadRecords& asked, Link::ToldHandler handler) {
-    const auto load = std::make_shared<Load>();
-    load->where = asked.where;
-    load->all = asked.all;
-    load->handler = std::move(handler);
+    const auto load = std::make_shared<Load>(
+        Load{.where = asked.where, .all = asked.all, .handler = std::move(handler)});
     const auto lines = request_lines(asked.where, asked.records, [&] {
       return expect([this, load](ServerReply&& reply) { on_loaded(load, reply); });
     });
@@ -215,10 +215,7 @@ class NativeSession final : public Conversation {
 
   void on_loaded(const std::shared_ptr<Load>& load, const ServerReply& reply) {
     if (!std::holds_alternative<Pong>(reply)) {
-      const auto* fault = std::get_if<Fault>(&reply);
-      load->fault = fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
-                                     : Fault{FaultKind::refused,
-                                             server_ + ": cannot copy the locks to this server"};
+      load->fault = fault_in(reply, "cannot copy the locks to this server");
     }
     if (--load->unanswered > 0) {
       return;

@@ -2,6 +2,8 @@
 // acceptor runs here), or the native program, as the server's greeting tells.
 //
 // Threads: as Link.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -60,14 +62,19 @@ std::uint64_t seconds_of_boot() {
       std::chrono::duration_cast<std::chrono::seconds>(now().boot).count());
 }
 
-std::string environment(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
-
-std::string network_namespace() {
+// Joins the network namespace, the values of `variables` and ssh's arguments into one text.
+std::string call_context(std::initializer_list<const char*> variables,
+                         const std::vector<std::string>& argv) {
   std::error_code ignored;
-  return std::filesystem::read_symlink("/proc/self/ns/net", ignored).native();
+  std::string text = std::filesystem::read_symlink("/proc/self/ns/net", ignored).native();
+  for (const char* name : variables) {
+    const char* value = std::getenv(name);
+    text += '\0' + std::string(value == nullptr ? "" : value);
+  }
+  for (const std::string& word : argv) {
+    text += '\0' + word;
+  }
+  return text;
 }
 
 std::string payload(const SshLinkOptions& options, std::string unique, bool looks) {
@@ -82,27 +89,14 @@ std::string payload(const SshLinkOptions& options, std::string unique, bool look
 
 // Equal only for calls that would connect in the same way to the same place.
 std::string pool_key(const std::vector<std::string>& argv, const SshLinkOptions& options) {
-  std::string text = network_namespace();
-  for (const char* name : {"HOME", "PATH", "USER"}) {
-    text += '\0' + environment(name);
-  }
-  for (const std::string& word : argv) {
-    text += '\0' + word;
-  }
-  text += '\0' + payload(options, {}, false);
-  return sha256_hex(text);
+  return sha256_hex(call_context({"HOME", "PATH", "USER"}, argv) + '\0' +
+                    payload(options, {}, false));
 }
 
 // Equal for calls that log in to the same server with the same credentials.
 std::filesystem::path login_file(const std::vector<std::string>& argv) {
   constexpr std::size_t kNameLength = 24;
-  std::string text = network_namespace();
-  for (const char* name : {"HOME", "SSH_AUTH_SOCK", "KRB5CCNAME"}) {
-    text += '\0' + environment(name);
-  }
-  for (const std::string& word : argv) {
-    text += '\0' + word;
-  }
+  const std::string text = call_context({"HOME", "SSH_AUTH_SOCK", "KRB5CCNAME"}, argv);
   const auto paths = local_paths();
   return paths ? paths->state_dir / "logins" / sha256_hex(text).substr(0, kNameLength)
                : std::filesystem::path();
@@ -122,11 +116,8 @@ std::optional<std::string> failure_while_kept(const KeptConnection& kept) {
 
 // LAST:EXPECTED,EXPECTED|SEEN
 std::string unfinished_text(const Unfinished& unfinished) {
-  std::string text = std::to_string(unfinished.last) + ':';
-  for (const std::uint32_t number : unfinished.expected) {
-    text += (text.back() == ':' ? "" : ",") + std::to_string(number);
-  }
-  return text + '|' + unfinished.seen;
+  return fmt::format("{}:{}|{}", unfinished.last, fmt::join(unfinished.expected, ","),
+                     unfinished.seen);
 }
 
 std::optional<Unfinished> parse_unfinished(std::string_view text) {
