@@ -275,6 +275,12 @@ TEST_F(Membership, AHostFindsTheGroupAlthoughItsServerEnteredAnAbandonedChange) 
   ASSERT_TRUE(run_reconfigure(start_process(third), second, third, true));
   ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
   EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{4}, 1).value);
+
+  // The wiped servers look like a lost majority until the search has found the group.
+  const auto lease =
+      start_process(first).lease_source().acquire({.name = "a", .try_once = true}, {}, {});
+  ASSERT_TRUE(lease) << lease.error().text;
+  EXPECT_TRUE((*lease)->release(5s));
 }
 
 }  // namespace

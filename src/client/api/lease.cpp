@@ -58,8 +58,8 @@ std::string surroundings() {
   return all;
 }
 
-// Returns what every lease of this process begins with: the configuration, this user's places, and
-// who asks. It is read anew once a second at most, so that a program which takes locks all the time
+// Returns what every lease of this process begins with: the configuration, this user's paths, and
+// the holder's name. It is cached for a second, so that a program which takes locks all the time
 // need not ask the disk each time. It fails like ClientContext::load().
 Result<std::shared_ptr<const LeaseContext>> lease_context() {
   auto& latest = of_this_process<LatestContext>();

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/host/warn.hpp"
-#include "client/ops/change_completion.hpp"
+#include "client/ops/membership_change.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/client.hpp"
 #include "lock/try.hpp"

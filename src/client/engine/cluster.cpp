@@ -17,15 +17,6 @@ constexpr std::uint32_t kRetryDoublings = 7;
 // A connection that has not answered so many requests in a row in time is given up for a fresh one.
 constexpr std::uint32_t kSilentMax = 2;
 
-bool has_voter(const Assembly& assembly, std::size_t servers) {
-  for (std::size_t index = 0; index < servers; ++index) {
-    if (assembly.votes(index)) {
-      return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
 
 ClusterOptions cluster_options(const ClientContext& context) {
@@ -231,9 +222,9 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
   server.down.reset();
   server.faults.clear();
   server.greeted_after = runtime_.steady_now() - server.opened;
-  const bool awaits_voter = has_moved_ && told_ready_ && !has_voter(assembly_, size());
+  const bool awaits_voter = has_moved_ && told_ready_ && voters() == 0;
   take_steps(assembly_.on_identity(index, greeting.identity));
-  if (awaits_voter && !moves_ && has_voter(assembly_, size())) {
+  if (awaits_voter && !moves_ && voters() > 0) {
     followers_.notify_all([](Follower& follower) { follower.on_new_address(); });
   }
   if (options_.passive) {
@@ -376,7 +367,7 @@ void Cluster::check() {
     return;
   }
   // The host saves the new list when the group is ready, and an announced change may never begin.
-  const bool has_begun = !has_moved_ || has_voter(assembly_, size());
+  const bool has_begun = !has_moved_ || voters() > 0;
   if (group() && has_begun && !moves_ && !told_ready_ && !told_fatal_) {
     told_ready_ = true;
     handlers_.on_ready();

@@ -28,6 +28,7 @@
 #include "client/engine/runtime.hpp"
 #include "client/engine/single_address_check.hpp"
 #include "client/engine/subscribers.hpp"
+#include "lock/quorum.hpp"
 #include "register/assembly.hpp"
 #include "register/proposer.hpp"
 #include "system/alive.hpp"
@@ -171,6 +172,9 @@ class Cluster {
   [[nodiscard]] ReachedGroup reached() const;  // Requires that the group is known.
   // Returns true while a server that has not answered yet could still name other members.
   [[nodiscard]] bool may_learn_of_members() const;
+  // Returns true if a majority of the stores is gone, and no other address can lead to the group.
+  [[nodiscard]] bool has_lost_majority() const;
+  [[nodiscard]] std::size_t voters() const;
   [[nodiscard]] ServerView view(std::size_t index, const std::string& name) const;
   // How it greeted, if it is connected or was.
   [[nodiscard]] const std::optional<LinkGreeting>& greeting(std::size_t index) const {
@@ -273,7 +277,7 @@ class Cluster {
   void tell_epoch(bool moved);
   void complete_change();
   void on_completion_ended();
-  [[nodiscard]] bool has_majority() const;
+  [[nodiscard]] bool has_majority() const { return voters() >= majority(size()); }
   // It greeted in an earlier epoch than the others, or is no member of theirs.
   [[nodiscard]] bool is_left_behind(std::size_t index) const;
   [[nodiscard]] bool takes_requests(std::size_t index) const;

@@ -45,6 +45,14 @@ bool Cluster::may_be_replaced(std::size_t index) const {
   return moves_ || servers_[index].replacement || search_.is_under_way();
 }
 
+bool Cluster::has_lost_majority() const {
+  const auto is_new_lead = [this](const Server& server) {
+    return has_replaced_addresses_ && !server.greeting && !server.down;
+  };
+  return !moves_ && !search_.is_under_way() && std::ranges::none_of(servers_, is_new_lead) &&
+         !assembly_.lost_majority().empty();
+}
+
 void Cluster::search_addresses() {
   for (std::size_t member = 0; group() && member < group()->addresses.size(); ++member) {
     if (const auto entry = parse_server_entry(group()->addresses[member])) {

@@ -77,12 +77,12 @@ bool Cluster::may_learn_of_members() const {
   });
 }
 
-bool Cluster::has_majority() const {
+std::size_t Cluster::voters() const {
   std::size_t votes = 0;
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     votes += assembly_.votes(index) ? 1U : 0U;
   }
-  return votes >= majority(servers_.size());
+  return votes;
 }
 
 bool Cluster::is_left_behind(std::size_t index) const {

@@ -96,11 +96,7 @@ void Engine::on_group_known() {
 
 // A list is saved only when one of its servers votes, because an announced change may never begin.
 void Engine::on_new_address() {
-  bool has_begun = false;
-  for (std::size_t server = 0; server < cluster_.size(); ++server) {
-    has_begun = has_begun || cluster_.assembly().votes(server);
-  }
-  if (options_.forms_group && cluster_.has_reported_group() && has_begun) {
+  if (options_.forms_group && cluster_.has_reported_group() && cluster_.voters() > 0) {
     with_files([context = context_, reached = cluster_.reached(), options = options_] {
       static_cast<void>(save_group(context, reached, options, false));
       return Runtime::Task();

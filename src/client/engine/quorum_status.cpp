@@ -52,8 +52,7 @@ bool is_quorum_hopeless(const Cluster& cluster, const std::string& name, SteadyT
     down += view.down && view.failed_at >= since ? 1U : 0U;
   }
   // Forming a group takes all servers.
-  return cluster.size() - down < majority(cluster.size()) ||
-         !cluster.assembly().lost_majority().empty() ||
+  return cluster.size() - down < majority(cluster.size()) || cluster.has_lost_majority() ||
          (!cluster.group() && cluster.settled() && down > 0);
 }
 

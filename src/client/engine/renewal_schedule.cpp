@@ -92,8 +92,8 @@ void JointRenewal::send() {
   }
 }
 
-// A lease that has run out must not come back, so the clock is read anew behind each event: its
-// handler may take any time.
+// A lease that has run out must not come back, and a handler may take any amount of time. The
+// clock is therefore read again after each event.
 void JointRenewal::on_noted(const Runtime& runtime, const Members& members, std::size_t server,
                             const BeatsNoted& noted) {
   const bool fits = noted.marks.size() == members.size();

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/engine/engine.hpp"
-#include "client/ops/change_completion.hpp"
+#include "client/ops/membership_change.hpp"
 #include "dexlock/one_shot.hpp"
 
 namespace dexlock {

@@ -32,7 +32,7 @@ class DeadRelease {
   // more. False: that is not known, or it cannot be written. Never from inside a call.
   using Done = std::function<void(bool)>;
 
-  // Requires: the cluster's group is known. Goes on trying until it is done or no majority
+  // Requires: the cluster's group is known. It retries until it succeeds or no majority
   // answers.
   DeadRelease(Cluster& cluster, std::string name, std::optional<SeenLock> seen, Done done);
 

@@ -153,7 +153,7 @@ class GetLock final : public LockOperation {
   }
 
   // A renewal ends while the caller can still rely on what is left. If it cannot any more, it ends
-  // a STEP before the lease does, or half way: who has lost the lock must still stop its work.
+  // a STEP before the lease does, or half way: a caller that loses the lock needs time to stop.
   [[nodiscard]] milliseconds limit(Instant at) const {
     const milliseconds longest = get_lock_limit(options_);
     if (!renews_) {

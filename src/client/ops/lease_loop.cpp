@@ -163,8 +163,8 @@ void LeaseLoop::on_change(std::size_t server) {
   if (driver_) {
     driver_->recall(server);
   }
-  if (const std::string lost = cluster_.assembly().lost_majority(); !lost.empty()) {
-    has_no_majority(lost);
+  if (cluster_.has_lost_majority()) {
+    has_no_majority(cluster_.assembly().lost_majority());
   } else if (!driver_ && cluster_.settled() && !cluster_.group()) {
     has_no_majority(cluster_.assembly().waiting_for());
   }

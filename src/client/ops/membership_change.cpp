@@ -9,7 +9,6 @@
 #include <utility>
 #include <variant>
 
-#include "client/ops/change_completion.hpp"
 #include "client/ops/record_transfer.hpp"
 #include "client/ops/server_queries.hpp"
 #include "lock/quorum.hpp"

@@ -47,6 +47,11 @@ struct ChangeReport {
                                                       ChangeOptions options,
                                                       Completion<ChangeReport> done);
 
+// Completes a change that another client has left unfinished. This is the ChangeCompleter of every
+// engine that forms groups.
+[[nodiscard]] OperationHandle start_change_completion(Runtime& runtime, const Config& config,
+                                                      const Group& next, Runtime::Task done);
+
 // Returns the members of this epoch and of the one before, together with this host's own list.
 [[nodiscard]] Result<std::vector<ServerEntry>> servers_around(
     const Group& group, const std::vector<ServerEntry>& listed);
