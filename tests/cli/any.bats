@@ -107,7 +107,7 @@ told() {
   beside next-b dex-lock run b -- stay next-b
   eventually waits_for a 2
   eventually waits_for b 2
-  kill -STOP "${PID[first]}"
+  stop_between_writes "${PID[first]}"
   release-lock --owner somebody a
   release-lock --owner somebody b
   kill -CONT "${PID[first]}"

@@ -23,6 +23,8 @@
 #                                COMMAND was held before MS milliseconds of now_ms
 #   freeze_store DIR             nobody can write the embedded store in DIR any more
 #   thaw_store                   ... and can again
+#   stop_between_writes PID...   sends SIGSTOP while none of them is writing to the local store
+#   is_stopped PID               true if all of its threads are stopped
 #   judge FILE                   checks a journal of `start TOKEN`, `at TOKEN`, `stop TOKEN` lines
 #
 # Must be sourced by a bats file (bash).  Never sleeps for a guessed time.
@@ -174,6 +176,27 @@ thaw_store() {
     kill -KILL "${PID[freezer]}" 2>/dev/null || true
     unset "PID[freezer]"
   fi
+}
+
+# A process that is stopped in the middle of a write blocks every other client of the store.
+stop_between_writes() {
+  local pid store=$PLACE/store
+  [ -d "$store" ] || store=$DEXLOCK_STATE/store
+  for _ in {1..100}; do
+    kill -STOP "$@"
+    for pid; do
+      eventually is_stopped "$pid"
+    done
+    python3 -S -c '
+import fcntl, sys
+fcntl.lockf(open(sys.argv[1], "r+b"), fcntl.LOCK_EX | fcntl.LOCK_NB)' "$store/turn" 2>/dev/null && return
+    kill -CONT "$@"
+  done
+  return 1
+}
+
+is_stopped() {
+  [ "$(ps -L -o state= -p "$1" | sort -u)" = T ]
 }
 
 # The order of the lines is what a storage that all holders write to has seen: a new holder has a higher

@@ -33,12 +33,12 @@ ticking() {
   [ -s ticks.parent ] && [ -s ticks.child ]
 }
 
+# A zombie has ended. How soon an orphan is reaped depends on the machine's init process.
 nobody_is_left() {
-  local pid
-  while read -r pid; do
-    run ! kill -0 "$pid"
-  done <pids
-  run ! kill -0 -- "-$(<leader)"
+  local left
+  left=$(ps -e -o pid= -o pgid= -o stat= -o args= |
+    awk -v leader="$(<leader)" 'NR == FNR { ours[$1]; next } ($1 in ours || $2 == leader) && $3 !~ /^Z/' pids -)
+  [ -z "$left" ] || ! echo "still running: $left"
 }
 
 @test "a command that ignores TERM is asked, then killed before the lease ends: 121" {
@@ -79,7 +79,7 @@ echo $$ >leader
 echo running
 while :; do sleep 0.02; done
 END
-  beside holder dex-lock run --timeout=2 --stop-timeout=30 x -- obedient
+  beside holder dex-lock run --timeout=5 --stop-timeout=30 x -- obedient
   eventually grep -q running holder.out
   freeze_store "$DEXLOCK_STATE/store"
   frozen=$(now_ms)
@@ -95,7 +95,7 @@ trap 'echo bye >said; exit 0' USR2
 echo running
 while :; do sleep 0.02; done
 END
-  beside holder dex-lock run --timeout=1 --stop-timeout=30 --signal=USR2 x -- obedient
+  beside holder dex-lock run --timeout=5 --stop-timeout=30 --signal=USR2 x -- obedient
   eventually grep -q running holder.out
   freeze_store "$DEXLOCK_STATE/store"
   [ "$(status_of holder)" -eq 121 ]
@@ -151,15 +151,11 @@ until [ -e enough ]; do sleep 0.02; done
 END
   beside holder dex-lock run --timeout=5 x -- short
   eventually grep -q running holder.out
-  kill -STOP "${PID[holder]}"
+  stop_between_writes "${PID[holder]}"
   tries_until_held 0 get-lock --owner other x
   touch enough
   kill -CONT "${PID[holder]}"
   [ "$(status_of holder)" -eq 121 ]
-}
-
-is_stopped() {
-  [[ $(ps -o stat= -p "$1") == T* ]]
 }
 
 clock_shows() {

@@ -124,7 +124,3 @@ switches() {
 has_looked() {
   (($(switches "$1") > $2))
 }
-
-is_stopped() {
-  [[ $(ps -o stat= -p "$1") == T* ]]
-}

@@ -319,7 +319,7 @@ own_group() {
   beside holder dex-lock run --timeout 15 --no-cgroup job -- sh -c 'echo $$ >worker; exec sleep 1000'
   eventually test -s worker
   worker=$(<worker)
-  kill -STOP "${PID[holder]}"
+  stop_between_writes "${PID[holder]}"
   for _ in {1..400}; do
     kill -STOP "$worker" 2>/dev/null || break
     kill -CONT "$worker" 2>/dev/null || break

@@ -89,7 +89,7 @@ done
 END
   beside guardian dex-lock run --timeout=3 x -- ticks
   eventually grep -q tick guardian.out
-  kill -STOP "${PID[guardian]}"
+  stop_between_writes "${PID[guardian]}"
   tries_until_held 0 get-lock --owner b x 30
   run ! kill -0 "$(<ticks.pid)"
   kill -CONT "${PID[guardian]}"
@@ -115,7 +115,7 @@ END
   eventually grep -q ready guardian.out
   sentinel=$(pgrep -P "${PID[guardian]}")
   command=$(pgrep -P "$sentinel")
-  kill -STOP "$sentinel" "${PID[guardian]}"
+  stop_between_writes "$sentinel" "${PID[guardian]}"
   tries_until_held 0 get-lock --owner b x 30
   touch enough
   eventually has_ended "$command"

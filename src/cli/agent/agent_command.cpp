@@ -209,7 +209,7 @@ examples:
   leave_signals_to_program();
   detach_if_asked();
   {
-    const auto connected = Client::connect();  // what is wrong is told to who asks for a lock
+    const auto connected = Client::connect();  // A failure is reported with the first request.
     AgentLoop loop(program);
     loop.run();
     if (!loop.end()) {

@@ -22,7 +22,7 @@ inline constexpr std::size_t kFirstUsesMax = 100;
 struct LeaseContext {
   ClientContext client;
   std::string who;  // as who_text(), without a command
-  // Counts on when the files are read anew, and when connections end.
+  // This count outlives the context and the connections.
   std::shared_ptr<std::atomic<std::size_t>> first_uses;
 };
 
