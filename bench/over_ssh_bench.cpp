@@ -89,9 +89,9 @@ class WarmLock {
     run_until(loop_, [this] { return ready_ && cluster_.settled(); });
     LockDriverOptions options;
     options.name = "bench-renew";
-    options.claim.client = runtime.new_client_id();
-    options.terms.lease = kPatience;
-    options.who = "bench";
+    options.setup.claim.client = runtime.new_client_id();
+    options.setup.terms.lease = kPatience;
+    options.setup.who = "bench";
     LockDriver::Handlers handlers;
     handlers.on_event = [this](const Event& event) { on_event(event); };
     driver_ = std::make_unique<LockDriver>(cluster_, std::move(options), std::move(handlers));

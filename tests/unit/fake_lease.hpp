@@ -1,18 +1,14 @@
-// Stand-ins for the tests of operations on several locks: a lease that the test can make lose its
-// lock, and a runtime without servers whose clock jumps to the next timer.
+// A lease that a test of operations on several locks can make lose its lock.
 #pragma once
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "client/engine/runtime.hpp"
 #include "client/ops/async_lease.hpp"
 
 namespace dexlock {
@@ -81,50 +77,6 @@ class FakeLease final : public AsyncLease {
   std::function<void(const std::string&)> on_lost_;
   OnRelease on_release_;
   std::string why_;
-};
-
-class JumpingRuntime final : public Runtime {
- public:
-  SteadyTime steady_now() const override { return now_; }
-  Instant now() const override { return {now_.time_since_epoch(), now_.time_since_epoch()}; }
-  std::chrono::system_clock::time_point wall_now() const override { return {}; }
-  void random_bytes(std::span<std::byte> bytes) override { std::ranges::fill(bytes, std::byte{1}); }
-  void post(Task task) override { tasks_.push_back(std::move(task)); }
-  bool is_running() const override { return false; }
-  HostState& host_state() override { return system_host_state(); }
-  void run_file_task(FileTask) override { ADD_FAILURE() << "unexpected file task"; }
-  void run_latest_file_task(const std::string&, FileTask task) override { run_file_task(task); }
-  std::unique_ptr<Link> make_link(const Config&, std::size_t, Link::Handlers,
-                                  const ServerLinkUse&) override {
-    return nullptr;
-  }
-
-  // Returns false if nothing is left to run.
-  bool run_until(const std::function<bool()>& done) override {
-    while (!done()) {
-      if (!tasks_.empty()) {
-        const Task task = std::move(tasks_.front());
-        tasks_.pop_front();
-        task();
-      } else if (wake_ != SteadyTime::max()) {
-        now_ = std::max(now_, std::exchange(wake_, SteadyTime::max()));
-        run_due_timers();
-      } else {
-        return false;
-      }
-    }
-    return true;
-  }
-  void run_all() {
-    run_until([] { return false; });
-  }
-
- private:
-  void wake_at(SteadyTime time) override { wake_ = time; }
-
-  std::deque<Task> tasks_;
-  SteadyTime now_;
-  SteadyTime wake_ = SteadyTime::max();
 };
 
 }  // namespace dexlock

@@ -35,7 +35,7 @@ class Observation final : public Election, private Engine::User {
   ~Observation() override {
     shared_->call([this] {
       shared_->engine().leave(*this);
-      shared_->engine().cluster().unwatch(name_, client_);
+      cluster_.unwatch(name_, client_);
       reader_.reset();
       timer_.cancel();
     });
@@ -54,22 +54,21 @@ class Observation final : public Election, private Engine::User {
   void on_fatal(const Error& error) override { note_trouble(error.text); }
 
   void on_change(std::size_t) override {
-    if (!shared_->engine().cluster().group()) {
-      note_trouble(shared_->engine().cluster().assembly().waiting_for());
+    if (!cluster_.group()) {
+      note_trouble(cluster_.assembly().waiting_for());
     }
   }
 
   void on_ready() override {
-    Cluster& cluster = shared_->engine().cluster();
-    reader_.emplace(cluster, name_,
+    reader_.emplace(cluster_, name_,
                     [this](const std::optional<Record>& record) { on_read(record); });
-    cluster.watch(name_, client_, [this](std::size_t, const Answer&) { reader_->read(); });
+    cluster_.watch(name_, client_, [this](std::size_t, const Answer&) { reader_->read(); });
     reader_->read();
   }
 
   void on_read(const std::optional<Record>& record) {
     if (!record) {
-      note_trouble(explain_no_quorum(shared_->engine().cluster(), name_).text);
+      note_trouble(explain_no_quorum(cluster_, name_).text);
       return;
     }
     note_trouble({});
@@ -87,10 +86,9 @@ class Observation final : public Election, private Engine::User {
     if (changed && on_change_) {
       on_change_(leader);
     }
-    const Cluster& cluster = shared_->engine().cluster();
-    timer_.set_after(cluster.is_local() ? kLocalLook
-                     : cluster.pushes() ? kPushedLook
-                                        : kRemoteLook);
+    timer_.set_after(cluster_.is_local() ? kLocalLook
+                     : cluster_.pushes() ? kPushedLook
+                                         : kRemoteLook);
   }
 
   void note_trouble(std::string why) {
@@ -101,6 +99,7 @@ class Observation final : public Election, private Engine::User {
   std::string name_;
   OnChange on_change_;
   std::shared_ptr<SharedEngine> shared_;
+  Cluster& cluster_ = shared_->engine().cluster();
   const ClientId client_ = shared_->engine().runtime().new_client_id();
   Timer timer_;
   std::optional<RecordReader> reader_;

@@ -19,16 +19,21 @@ using std::chrono::milliseconds;
 
 class HeldLock final : public BlockingLease {
  public:
-  HeldLock(const LeaseSource& source, LeasePreparation preparation, LeaseOptions options,
-           JobOptions job)
+  // Without a `preparation`, the constructor reads host state.
+  HeldLock(const LeaseSource& source, LeaseOptions options, JobOptions job,
+           std::optional<LeasePreparation> preparation = {})
       : BlockingLease(source.engine),
         name_(options.name),
         exclusive_(options.sharing.mode == Sharing::Mode::exclusive),
         fences_(options.fences),
         has_job_(!job.once.empty()),
-        facts_(std::make_shared<LeaseFacts>(engine_->engine().runtime(), options.on_lost)),
-        loop_(std::make_shared<LeaseLoop>(engine_->engine(), source.context, std::move(preparation),
-                                          std::move(options), std::move(job), facts_)) {}
+        facts_(std::make_shared<LeaseFacts>(engine_->engine().runtime(), options.on_lost)) {
+    Engine& engine = engine_->engine();
+    auto prepared =
+        preparation ? std::move(*preparation) : prepare_lease(engine, *source.context, options);
+    loop_ = std::make_shared<LeaseLoop>(engine, source.context, std::move(prepared),
+                                        std::move(options), std::move(job), facts_);
+  }
 
   ~HeldLock() override {
     // A finished job would run again if its release were given up, so the whole lease is used.
@@ -93,20 +98,16 @@ class HeldLock final : public BlockingLease {
     } else if (const auto fits = check_value(text); !fits) {
       done(fits);
     } else {
-      post([text = std::move(text), limit, done = std::move(done)](LeaseLoop& loop) {
-        loop.store(text, limit, done);
-      });
+      write([text](LockDriver& driver) { driver.store(text); }, limit, std::move(done));
     }
   }
 
   void start_answer(std::string text, milliseconds limit, Completion<void> done) override {
     if (const auto fits = check_line("the answer", text); !fits) {
       done(fits);
-      return;
+    } else {
+      write([text](LockDriver& driver) { driver.answer(text); }, limit, std::move(done));
     }
-    post([text = std::move(text), limit, done = std::move(done)](LeaseLoop& loop) {
-      loop.answer(text, limit, done);
-    });
   }
 
   void start_fenced(milliseconds limit, Completion<void> done) override {
@@ -121,9 +122,8 @@ class HeldLock final : public BlockingLease {
       }
       done(result);
     };
-    post([token = FencingToken{departed->token}, limit, on_recorded](LeaseLoop& loop) {
-      loop.mark_fenced(token, limit, on_recorded);
-    });
+    write([token = departed->token](LockDriver& driver) { driver.mark_fenced({token}); }, limit,
+          on_recorded);
   }
 
   // The destructor releases only a lease that is still held.
@@ -149,6 +149,10 @@ class HeldLock final : public BlockingLease {
   }
 
  private:
+  void write(LeaseLoop::SendChange send, milliseconds limit, Completion<void> done) {
+    post([send, limit, done](LeaseLoop& loop) { loop.write(send, limit, done); });
+  }
+
   template <class What>
   void post(What what) {
     const auto engine = engine_;  // `what` may destroy this before post() has returned
@@ -166,13 +170,6 @@ class HeldLock final : public BlockingLease {
   std::shared_ptr<LeaseLoop> loop_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
 };
-
-std::unique_ptr<HeldLock> prepared_here(const LeaseSource& source, LeaseOptions options,
-                                        JobOptions job) {
-  LeasePreparation preparation = prepare_lease(source.engine->engine(), *source.context, options);
-  return std::make_unique<HeldLock>(source, std::move(preparation), std::move(options),
-                                    std::move(job));
-}
 
 // The request owns the lock until it hands it to `done`.
 void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token& stop,
@@ -193,7 +190,7 @@ void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token
 
 Result<LeasePointer> LeaseSource::acquire(LeaseOptions options, JobOptions job,
                                           const std::stop_token& stop) const {
-  auto lock = prepared_here(*this, std::move(options), std::move(job));
+  auto lock = std::make_unique<HeldLock>(*this, std::move(options), std::move(job));
   TRY(wait_outside_callback<void>(*engine,
                                   [&](auto done) { lock->start_acquire(stop, std::move(done)); }));
   return lock;
@@ -201,7 +198,7 @@ Result<LeasePointer> LeaseSource::acquire(LeaseOptions options, JobOptions job,
 
 void LeaseSource::start_acquire(LeaseOptions options, JobOptions job, const std::stop_token& stop,
                                 Completion<LeasePointer> done) const {
-  request_and_hand_over(prepared_here(*this, std::move(options), std::move(job)), stop,
+  request_and_hand_over(std::make_unique<HeldLock>(*this, std::move(options), std::move(job)), stop,
                         std::move(done));
 }
 
@@ -231,7 +228,7 @@ AcquireOne LeaseSource::acquirer(const std::vector<std::string>& names) const {
       });
     }
     request_and_hand_over(
-        std::make_unique<HeldLock>(source, std::move(*prepared), std::move(options), JobOptions()),
+        std::make_unique<HeldLock>(source, std::move(options), JobOptions(), std::move(*prepared)),
         stop, std::move(done));
   };
 }

@@ -1,13 +1,9 @@
 // Leases on several locks: all of a set, which are held and lost as one, or any one of a pool.
-#include "client/api/held_set.hpp"
-
 #include <algorithm>
 #include <utility>
 
 #include "client/api/blocking_lease.hpp"
 #include "client/api/lease_source.hpp"
-#include "client/ops/lease_pool.hpp"
-#include "client/ops/lease_set.hpp"
 #include "lock/random.hpp"
 
 namespace dexlock {
@@ -105,14 +101,11 @@ void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::strin
       done(std::unexpected(set.error()));
     }
   };
-  start_detached<LeaseSet>(
-      engine,
-      [options = std::move(options), names, acquire_one = acquirer(names), stop = std::move(stop)](
-          Engine& on, Completion<LeaseSet> finished) {
-        return start_lease_set(on.runtime(), options, names, acquire_one, stop,
-                               std::move(finished));
-      },
-      on_set);
+  const SeveralLocks locks{std::move(options), names, acquirer(names), std::move(stop)};
+  const auto start = [locks](Engine& on, Completion<LeaseSet> finished) {
+    return start_lease_set(on.runtime(), locks, std::move(finished));
+  };
+  start_detached<LeaseSet>(engine, start, on_set);
 }
 
 void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::string> names,
@@ -122,14 +115,11 @@ void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::strin
   for (std::size_t left = names.size(); left > 1; --left) {
     std::swap(names[left - 1], names[random.below(left)]);
   }
-  start_detached<LeasePointer>(
-      engine,
-      [options = std::move(options), names, acquire_one = acquirer(names), stop = std::move(stop)](
-          Engine& on, Completion<LeasePointer> finished) {
-        return start_lease_pool(on.runtime(), options, names, acquire_one, stop,
-                                std::move(finished));
-      },
-      std::move(done));
+  const SeveralLocks locks{std::move(options), names, acquirer(names), std::move(stop)};
+  const auto start = [locks](Engine& on, Completion<LeasePointer> finished) {
+    return start_lease_pool(on.runtime(), locks, std::move(finished));
+  };
+  start_detached<LeasePointer>(engine, start, std::move(done));
 }
 
 }  // namespace dexlock

@@ -66,7 +66,7 @@ std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& sha
 // Uses the connections of the process if it has any.
 Result<Record> read_record(const std::string& name, milliseconds limit) {
   TRY_ASSIGN(auto context, context_for_lock(name));
-  if (const auto shared = SharedEngine::find(context); shared && !shared->in_callback()) {
+  if (const auto shared = SharedEngine::of(context, false); shared && !shared->in_callback()) {
     if (auto record = read_over(shared, name, limit)) {
       return std::move(*record);
     }
@@ -159,9 +159,9 @@ Result<AskOutcome> ask_holder(const std::string& name, const std::string& messag
     return !is_asked(read, plea) || has_answer(read);
   };
   const auto poll = [&](Engine& engine, auto done) {
-    return start_polling(engine, name, record, is_final, limit, std::move(done));
+    return start_read(engine, name, limit, std::move(done), is_final);
   };
-  TRY_ASSIGN(const auto latest, call.run<Record>(poll));
+  const Record latest = call.run<Record>(poll).value_or(record);
   return AskOutcome{.free = !is_asked(latest, plea),
                     .holder = held_text(latest),
                     .answer = has_answer(latest) ? latest.plea->answer : "",

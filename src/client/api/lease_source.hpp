@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/engine/engine_handle.hpp"
-#include "client/ops/async_lease.hpp"
 #include "client/ops/lease_preparation.hpp"
+#include "client/ops/several_locks.hpp"
 #include "dexlock/job.hpp"
 
 namespace dexlock {
@@ -36,5 +36,9 @@ struct LeaseSource {
   // Returns a function with which the event loop can request any of `names`, any number of times.
   [[nodiscard]] AcquireOne acquirer(const std::vector<std::string>& names) const;
 };
+
+// Presents a held set as one lease, which has the token and the value of the member `first`.
+[[nodiscard]] LeasePointer lease_of_set(std::shared_ptr<EngineHandle> engine, LeaseSet set,
+                                        const std::string& first);
 
 }  // namespace dexlock

@@ -37,9 +37,6 @@ class ConnectedNews final : public LockNews, private Engine::User {
   }
 
  private:
-  void on_fatal(const Error&) override {}
-  void on_change(std::size_t) override {}
-
   void on_ready() override {
     ready_ = true;
     for (const auto& [name, seen] : seen_) {

@@ -20,8 +20,11 @@ ChangeOutcome declined_outcome(const NotAmended& declined, const std::string& re
 
 Result<std::vector<LockHolder>> lock_holders(const std::string& name, Remarks& remarks) {
   TRY_ASSIGN(auto call, CallEngine::open(name, {.remarks = &remarks}));
-  return call.run<std::vector<LockHolder>>(
-      [&](Engine& engine, auto done) { return start_view(engine, name, std::move(done)); });
+  return call.run<std::vector<LockHolder>>([&](Engine& engine, auto done) {
+    auto editor = std::make_unique<LockEditor>(engine, name);
+    editor->view(std::move(done));
+    return editor;
+  });
 }
 
 // A token that was broken just now, by this call or another, counts as done. So does one that is

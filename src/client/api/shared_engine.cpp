@@ -64,15 +64,7 @@ bool SharedEngine::wait_for_none(std::chrono::milliseconds limit) {
   return of_this_process<RunningLoops>().wait_for_none(limit);
 }
 
-std::shared_ptr<SharedEngine> SharedEngine::find(const ClientContext& context) {
-  return look_up(context, false);
-}
-
-std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context) {
-  return look_up(context, true);
-}
-
-std::shared_ptr<SharedEngine> SharedEngine::look_up(const ClientContext& context, bool creates) {
+std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, bool starts) {
   auto& engines = of_this_process<SharedEngines>();
   // One of these may be the last reference, which must be dropped without the mutex.
   std::vector<std::shared_ptr<SharedEngine>> others;
@@ -88,7 +80,7 @@ std::shared_ptr<SharedEngine> SharedEngine::look_up(const ClientContext& context
       others.push_back(std::move(shared));
     }
   }
-  if (!creates) {
+  if (!starts) {
     return nullptr;
   }
   std::shared_ptr<SharedEngine> made(new SharedEngine(context));

@@ -15,11 +15,10 @@ namespace dexlock {
 
 class SharedEngine final : public EngineHandle {
  public:
-  // Returns the engine for this configuration, or null if none is running.
-  [[nodiscard]] static std::shared_ptr<SharedEngine> find(const ClientContext& context);
-  // Starts the engine if necessary. Throws std::runtime_error if the process has run out of threads
-  // or file descriptors.
-  [[nodiscard]] static std::shared_ptr<SharedEngine> of(const ClientContext& context);
+  // Returns the engine for this configuration. If none is running and `starts` is false, returns
+  // null. Throws std::runtime_error if the process has run out of threads or file descriptors.
+  [[nodiscard]] static std::shared_ptr<SharedEngine> of(const ClientContext& context,
+                                                        bool starts = true);
   // Waits until every background thread has finished. Returns false after `limit`.
   static bool wait_for_none(std::chrono::milliseconds limit);
   // All users must have left the engine. If this runs on the background thread, that thread
@@ -34,7 +33,6 @@ class SharedEngine final : public EngineHandle {
  private:
   struct Core;
   explicit SharedEngine(const ClientContext& context);
-  static std::shared_ptr<SharedEngine> look_up(const ClientContext& context, bool creates);
 
   std::shared_ptr<Core> core_;  // The thread owns it too.
   std::thread thread_;

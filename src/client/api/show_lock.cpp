@@ -108,8 +108,8 @@ Result<std::string> show_lock(const OneShotOptions& options, const InspectorOpti
 }
 
 Result<std::string> lock_scope() {
-  const auto config = load_config(standard_config_places());
-  return config ? Result<std::string>(lock_scope_text(*config)) : std::unexpected(config.error());
+  TRY_ASSIGN(const auto config, load_config(standard_config_places()));
+  return lock_scope_text(config);
 }
 
 std::optional<std::string> change_of_locks() {

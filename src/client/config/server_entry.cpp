@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdint>
 
 #include "client/config/remote_path.hpp"
 #include "lock/fields.hpp"

@@ -55,8 +55,6 @@ Cluster::Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers)
   make_links();
 }
 
-Cluster::~Cluster() = default;
-
 void Cluster::make_links() {
   for (const Server& server : servers_) {
     server.link->close();
@@ -77,16 +75,6 @@ std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
       {.pool = options_.pool != nullptr ? &pool_ : nullptr,
        .etcd_file = options_.etcd_file,
        .looks = !options_.forms_group});
-}
-
-std::optional<KeptConnection> Cluster::WatchedPool::take(const std::string& key) {
-  auto connection = pool->take(key);
-  taken = connection.has_value();
-  return connection;
-}
-
-void Cluster::WatchedPool::keep(const std::string& key, KeptConnection connection) {
-  pool->keep(key, std::move(connection));
 }
 
 void Cluster::open() {
@@ -174,10 +162,9 @@ bool Cluster::has_files_store() const {
   return has_server(options_.config, ServerEntry::Kind::ssh);
 }
 
-bool Cluster::is_local() const {
-  return std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
-    return entry.kind == ServerEntry::Kind::dir;
-  });
+bool Cluster::has_only(ServerEntry::Kind kind) const {
+  return std::ranges::all_of(options_.config.servers,
+                             [kind](const ServerEntry& entry) { return entry.kind == kind; });
 }
 
 bool Cluster::pushes() const {

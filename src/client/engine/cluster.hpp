@@ -23,7 +23,6 @@
 #include "client/config/config.hpp"
 #include "client/engine/address_search.hpp"
 #include "client/engine/async_operation.hpp"
-#include "client/engine/connection_pool.hpp"
 #include "client/engine/link.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/single_address_check.hpp"
@@ -108,7 +107,6 @@ class Cluster {
   };
 
   Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers);
-  ~Cluster();
 
   void open();
   // Nothing more will be asked: leaves the connections that work to the pool.
@@ -182,10 +180,9 @@ class Cluster {
   }
   // True where the number of holders of one lock is bounded by the length of a file name.
   [[nodiscard]] bool has_files_store() const;
-  [[nodiscard]] bool is_local() const;  // stores in this process alone
-  [[nodiscard]] bool pushes() const;    // all servers tell of changes
-  [[nodiscard]] bool all_up() const;    // as far as is known
-  [[nodiscard]] bool fast_ballots() const { return options_.config.fast_ballots; }
+  [[nodiscard]] bool is_local() const { return has_only(ServerEntry::Kind::dir); }
+  [[nodiscard]] bool pushes() const;  // all servers tell of changes
+  [[nodiscard]] bool all_up() const;  // as far as is known
   [[nodiscard]] std::size_t pending_max() const { return options_.pending_max; }
   // Stands for all that was asked so far; and whether a majority has none of that left to answer.
   [[nodiscard]] std::uint64_t asked() const { return next_id_; }
@@ -239,12 +236,19 @@ class Cluster {
   };
   // Shows whether a link has taken its connection from the pool.
   struct WatchedPool final : ConnectionPool {
-    std::optional<KeptConnection> take(const std::string& key) override;
-    void keep(const std::string& key, KeptConnection connection) override;
+    std::optional<KeptConnection> take(const std::string& key) override {
+      auto connection = pool->take(key);
+      taken = connection.has_value();
+      return connection;
+    }
+    void keep(const std::string& key, KeptConnection kept) override {
+      pool->keep(key, std::move(kept));
+    }
     ConnectionPool* pool = nullptr;
     bool taken = false;
   };
 
+  [[nodiscard]] bool has_only(ServerEntry::Kind kind) const;
   void make_links();
   [[nodiscard]] std::unique_ptr<Link> make_link(std::size_t index);
   void disconnect(std::size_t index);
@@ -257,6 +261,7 @@ class Cluster {
 
   // These are in cluster_addresses.cpp.
   void add_known_addresses(const std::vector<ServerEntry>& entries);
+  [[nodiscard]] std::optional<Group> possibly_abandoned() const;
   void search_addresses();
   [[nodiscard]] bool is_missing(std::size_t index) const;
   [[nodiscard]] bool may_be_replaced(std::size_t index) const;

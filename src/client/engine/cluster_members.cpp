@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "client/engine/cluster.hpp"
-#include "lock/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -48,9 +48,7 @@ void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request
 
 bool Cluster::takes_many_beats() const {
   return std::ranges::none_of(servers_, &Server::refuses_many_beats) &&
-         std::ranges::all_of(options_.config.servers, [](const ServerEntry& entry) {
-           return entry.kind == ServerEntry::Kind::socket;
-         });
+         has_only(ServerEntry::Kind::socket);
 }
 
 bool Cluster::has_answered(std::uint64_t asked) const {

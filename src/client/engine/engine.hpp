@@ -41,8 +41,8 @@ class Engine final : private Cluster::Follower {
   class User : public Subscriber {
    public:
     virtual void on_ready() = 0;  // The group is known.
-    virtual void on_fatal(const Error& error) = 0;
-    virtual void on_change(std::size_t server) = 0;
+    virtual void on_fatal(const Error& /*error*/) {}
+    virtual void on_change(std::size_t /*server*/) {}
   };
 
   Engine(Runtime& runtime, ClientContext context, EngineOptions options);

@@ -10,11 +10,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "keeper/keeper_message.hpp"
 #include "register/assembly.hpp"
 #include "register/message.hpp"
 #include "wire/past_hold.hpp"
@@ -62,6 +64,15 @@ inline constexpr std::size_t kNamesToldMax = 4'000'000;
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
 using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
                           EndpointsTold, SealedRecords, BeatsNoted>;
+
+// Holds the connections that Link::keep() leaves behind for later calls.
+class ConnectionPool {
+ public:
+  virtual ~ConnectionPool() = default;
+  // Returns a connection that was kept under this key, for this caller alone. Waits only briefly.
+  virtual std::optional<KeptConnection> take(const std::string& key) = 0;
+  virtual void keep(const std::string& key, KeptConnection connection) = 0;
+};
 
 class Link {
  public:

@@ -1,10 +1,8 @@
 #include "client/engine/lock_driver.hpp"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <iterator>
-#include <span>
 #include <utility>
 
 #include "lease/timing.hpp"
@@ -34,32 +32,18 @@ bool shows_second_grant(const std::optional<State>& state) {
 
 SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options) {
   INVARIANT(cluster.group().has_value());
-  constexpr std::uint64_t kThirtyBits = (std::uint64_t{1} << 30U) - 1;
-  std::array<std::uint64_t, 3> drawn{};
-  cluster.runtime().random_bytes(std::as_writable_bytes(std::span(drawn)));
-  SessionSetup setup{
-      .servers = cluster.size(),
-      .epoch = cluster.group()->epoch,
-      .group = cluster.group()->id,
-      .proposer = {static_cast<std::uint32_t>(drawn[0] & kThirtyBits),
-                   static_cast<std::uint32_t>(drawn[1] & kThirtyBits)},
-      .claim = options.claim,
-      .terms = options.terms,
-      .who = options.who,
-      .seed = drawn[2],
-      .sticky_promises = options.sticky_promises,
-      .fast_ballots = cluster.fast_ballots(),
-      .fences = options.fences,
-      .job = options.job,
-      .waiting_max = options.waiting_max,
-      .listens = options.listens,
-      .replaceable = options.replaceable,
-  };
+  SessionSetup setup = options.setup;
+  setup.servers = cluster.size();
+  setup.epoch = cluster.group()->epoch;
+  setup.group = cluster.group()->id;
+  setup.proposer = cluster.runtime().new_proposer_id();
+  setup.seed = cluster.runtime().random_number();
+  setup.fast_ballots = cluster.config().fast_ballots;
   if (cluster.has_files_store()) {
     setup.holders_max = kFilesHoldersMax;
+    setup.queues = false;
+    setup.step = {};
   } else {
-    setup.queues = options.queues;
-    setup.step = options.step;
     setup.poll_max = cluster.is_local() ? kLocalPoll : cluster.pushes() ? kPushedPoll : kRemotePoll;
   }
   if (const auto& seen = options.seen; seen && seen->group == setup.group && !is_etcd(cluster)) {
@@ -75,9 +59,9 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
 LockDriver::LockDriver(Cluster& cluster, const LockDriverOptions& options, Handlers handlers)
     : cluster_(cluster),
       name_(options.name),
-      client_(options.claim.client),
+      client_(options.setup.claim.client),
       remembered_(options.seen),
-      listens_(options.listens),
+      listens_(options.setup.listens),
       handlers_(std::move(handlers)),
       session_(setup_for(cluster, options)),
       timer_(cluster.runtime(), [this] { on_timer(); }) {
@@ -234,11 +218,8 @@ SeenLock LockDriver::seen() const {
 }
 
 void LockDriver::carry_out(const SessionOutput& output) {
-  if (output.save && handlers_.save) {
-    if (const auto saved = handlers_.save(session_.saved()); !saved) {
-      handlers_.on_save_failed(saved.error());
-      return;
-    }
+  if (output.save && handlers_.save && !handlers_.save(session_.saved())) {
+    return;
   }
   for (const Send& send : output.sends) {
     cluster_.request(asker_, send);

@@ -20,26 +20,16 @@ namespace dexlock {
 
 struct LockDriverOptions {
   std::string name;
-  Claim claim;
-  Terms terms;
-  std::string who;
-  bool sticky_promises = true;
-  bool queues = true;  // where the servers can
-  bool fences = false;
-  Nanoseconds step{};            // as SessionSetup
+  // The driver adds what depends on the servers, and turns off what they do not support.
+  SessionSetup setup;
   std::optional<SeenLock> seen;  // what this host saw before
-  std::string job{};             // as SessionSetup, as the next
-  std::optional<std::size_t> waiting_max{};
-  bool listens = false;
-  bool replaceable = false;
 };
 
 class LockDriver final : private Cluster::Follower {
  public:
   struct Handlers {
     std::function<void(const Event&)> on_event;
-    std::function<Result<void>(const Saved&)> save;  // may be empty
-    std::function<void(const Error&)> on_save_failed;
+    std::function<bool(const Saved&)> save;  // It may be empty, and returns false if it fails.
   };
 
   // Requires: the cluster's group is known.

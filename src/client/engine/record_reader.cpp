@@ -32,10 +32,7 @@ void RecordReader::on_new_members() {
 }
 
 Reading RecordReader::begin() const {
-  const auto thirty_bits = [this] {
-    return static_cast<std::uint32_t>(cluster_.runtime().random_number() >> 34U);
-  };
-  return {cluster_.size(), cluster_.group()->epoch, {thirty_bits(), thirty_bits()}};
+  return {cluster_.size(), cluster_.group()->epoch, cluster_.runtime().new_proposer_id()};
 }
 
 void RecordReader::read() {

@@ -49,7 +49,6 @@ class JointRenewal {
 
   static void on_noted(const Runtime& runtime, const Members& members, std::size_t server,
                        const BeatsNoted& noted);
-  static void on_fault(const Members& members, std::size_t server, const Reply& fault);
 
   Cluster& cluster_;
   Instant start_;
@@ -85,7 +84,11 @@ void JointRenewal::send() {
       });
   const auto asker = std::make_shared<const Cluster::Asker>(
       "", [members](std::size_t server, AttemptId, const Reply& fault) {
-        on_fault(*members, server, fault);
+        for (const auto& [driver, alive, attempt] : *members) {
+          if (*alive) {
+            driver->carry_out(driver->session_.on_reply(server, attempt, fault, driver->now_()));
+          }
+        }
       });
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     cluster_.request(asker, server, beats);
@@ -108,14 +111,6 @@ void JointRenewal::on_noted(const Runtime& runtime, const Members& members, std:
     if (!output.events.empty() || !output.sends.empty()) {
       driver->carry_out(output);
       present = runtime.now();
-    }
-  }
-}
-
-void JointRenewal::on_fault(const Members& members, std::size_t server, const Reply& fault) {
-  for (const auto& [driver, alive, attempt] : members) {
-    if (*alive) {
-      driver->carry_out(driver->session_.on_reply(server, attempt, fault, driver->now_()));
     }
   }
 }

@@ -61,6 +61,12 @@ std::uint64_t Runtime::random_number() {
   return number;
 }
 
+ProposerId Runtime::new_proposer_id() {
+  constexpr std::uint32_t kThirtyBits = (1U << 30U) - 1;
+  const std::uint64_t bits = random_number();
+  return {static_cast<std::uint32_t>(bits) & kThirtyBits, static_cast<std::uint32_t>(bits >> 34U)};
+}
+
 ClientId Runtime::new_client_id() {
   constexpr std::size_t kBytes = 12;
   constexpr std::string_view kDigits = "0123456789abcdef";

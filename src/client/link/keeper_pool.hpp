@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/engine/connection_pool.hpp"
+#include "client/engine/link.hpp"
 #include "dexlock/one_shot.hpp"
 
 namespace dexlock {

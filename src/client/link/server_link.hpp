@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "client/config/config.hpp"
-#include "client/engine/connection_pool.hpp"
 #include "client/engine/link.hpp"
 #include "client/engine/runtime.hpp"
 #include "transport/socket_address.hpp"

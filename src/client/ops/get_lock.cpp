@@ -252,9 +252,11 @@ class GetLock final : public LockOperation {
     const Instant at = now();
     GetOutcome outcome{.reason = reason_};
     tell_who(outcome);
-    const Nanoseconds left = remaining(at);
-    const Nanoseconds wanted = fresh_ ? std::min<Nanoseconds>(2 * options_.step, lease() / 2)
-                                      : Nanoseconds(2 * options_.step);
+    const auto lease = belief(at);
+    const Nanoseconds left = lease ? lease->remaining(at) : Nanoseconds(0);
+    const Nanoseconds wanted = fresh_ && lease
+                                   ? std::min<Nanoseconds>(2 * options_.step, lease->lease() / 2)
+                                   : Nanoseconds(2 * options_.step);
     if (!lapsed_ && reason_.empty() && left.count() > 0 && left >= wanted) {
       outcome.held = true;
       outcome.left = in_ms(left);
@@ -309,19 +311,13 @@ class GetLock final : public LockOperation {
     }
   }
 
-  // As the record has it, whatever this call asks for.
-  [[nodiscard]] Nanoseconds lease() const {
-    const auto* belief = driver() != nullptr ? &driver()->session().belief() : nullptr;
-    return belief != nullptr && *belief ? (*belief)->lease() : Nanoseconds(options_.timeout);
-  }
-
-  [[nodiscard]] Nanoseconds remaining(Instant at) const {
+  // The lease has the length in the record, whatever this call asks for.
+  [[nodiscard]] std::optional<Belief> belief(Instant at) const {
     if (driver() != nullptr) {
-      const auto& belief = driver()->session().belief();
-      return belief ? belief->remaining(at) : Nanoseconds(0);
+      return driver()->session().belief();
     }
-    return lock_.is_held_at(at) ? Belief(lock_.saved.start, lock_.saved.lease).remaining(at)
-                                : Nanoseconds(0);
+    return lock_.is_held_at(at) ? std::optional(Belief(lock_.saved.start, lock_.saved.lease))
+                                : std::nullopt;
   }
 
   OwnedLock& lock_;

@@ -123,7 +123,8 @@ class Handover final : public LockOperation {
     } else if (const auto* declined = std::get_if<NotHandedOver>(&event)) {
       end_with(not_done(why(*declined)));
     } else if (const auto* handed = std::get_if<HandedOver>(&event)) {
-      heirs_ = shown_heirs(handed->record);
+      heirs_ = shown_holders(handed->record);
+      std::erase_if(*heirs_, [&](const auto& one) { return one.token <= lock_.saved.token.value; });
     } else if (std::holds_alternative<Released>(event)) {
       on_released();
     } else if (const auto* lost = std::get_if<Lost>(&event)) {
@@ -154,13 +155,6 @@ class Handover final : public LockOperation {
                ? "no waiter can share the lock with its other holders"
            : to_ ? "that waiter has left the queue"
                  : "no client is waiting for the lock";
-  }
-
-  [[nodiscard]] std::vector<LockHolder> shown_heirs(const Record& record) const {
-    std::vector<LockHolder> heirs = shown_holders(record);
-    std::erase_if(
-        heirs, [&](const LockHolder& holder) { return holder.token <= lock_.saved.token.value; });
-    return heirs;
   }
 
   void on_released() {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <functional>
 #include <optional>
 #include <stop_token>
@@ -12,7 +13,6 @@
 
 #include "client/engine/runtime.hpp"
 #include "lease/belief.hpp"
-#include "lease/timing.hpp"
 #include "lock/ids.hpp"
 #include "lock/record.hpp"
 #include "system/mutex.hpp"
@@ -61,10 +61,7 @@ class LeaseFacts {
   LeaseFacts(const Runtime& runtime, std::function<void(const std::string&)> on_lost)
       : runtime_(runtime), news_(std::move(on_lost)) {}
 
-  void note_token(FencingToken token) {
-    const MutexLock lock(mutex_);
-    token_ = token;
-  }
+  void note_token(FencingToken token) { token_ = token; }
   void note_belief(const Belief& belief) {
     const MutexLock lock(mutex_);
     start_ = belief.start();
@@ -84,10 +81,7 @@ class LeaseFacts {
     return true;
   }
 
-  [[nodiscard]] FencingToken token() const {
-    const MutexLock lock(mutex_);
-    return token_;
-  }
+  [[nodiscard]] FencingToken token() const { return token_; }
   [[nodiscard]] std::optional<Departed> previous() const {
     const MutexLock lock(mutex_);
     return previous_;
@@ -110,8 +104,8 @@ class LeaseFacts {
  private:
   const Runtime& runtime_;
   LossNews news_;
+  std::atomic<FencingToken> token_;
   mutable Mutex mutex_;
-  FencingToken token_ GUARDED_BY(mutex_);
   std::optional<Departed> previous_ GUARDED_BY(mutex_);
   Instant start_ GUARDED_BY(mutex_);
   Nanoseconds lease_ GUARDED_BY(mutex_) = {};

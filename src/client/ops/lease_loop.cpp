@@ -68,17 +68,18 @@ LeaseLoop::LeaseLoop(Engine& engine, std::shared_ptr<const LeaseContext> context
       asks_first_(job_.replace),
       facts_(std::move(facts)),
       prepared_{.name = name_,
-                .claim = claim_of(preparation.client, options_.sharing),
-                .terms = {options_.timeout, options_.stop_timeout, claim_lease(options_.timeout),
-                          kDriftPpm},
-                .who = with_command(context_->who, options_.command),
-                .sticky_promises = !options_.fifo,
-                .fences = options_.fences,
-                .seen = std::move(preparation.seen),
-                .job = job_.once,
-                .waiting_max = options_.try_once ? std::nullopt : job_.waiting_max,
-                .listens = job_.on_wanted != nullptr,
-                .replaceable = job_.replaceable || job_.replace},
+                .setup = {.claim = claim_of(preparation.client, options_.sharing),
+                          .terms = {options_.timeout, options_.stop_timeout,
+                                    claim_lease(options_.timeout), kDriftPpm},
+                          .who = with_command(context_->who, options_.command),
+                          .sticky_promises = !options_.fifo,
+                          .queues = true,
+                          .fences = options_.fences,
+                          .job = job_.once,
+                          .waiting_max = options_.try_once ? std::nullopt : job_.waiting_max,
+                          .listens = job_.on_wanted != nullptr,
+                          .replaceable = job_.replaceable || job_.replace},
+                .seen = std::move(preparation.seen)},
       started_(runtime_.now().boot -
                (job_.started ? runtime_.steady_now() - *job_.started : Nanoseconds(0))) {}
 
@@ -124,16 +125,17 @@ void LeaseLoop::stop_waiting() {
 
 void LeaseLoop::close() {
   if (options_.work) {
-    engine_.with_files([state = context_->client.paths.state(), client = prepared_.claim.client] {
-      state.host().unmark_holder(state.path(), client);
-      return Runtime::Task();
-    });
+    engine_.with_files(
+        [state = context_->client.paths.state(), client = prepared_.setup.claim.client] {
+          state.host().unmark_holder(state.path(), client);
+          return Runtime::Task();
+        });
   }
   dead_.reset();
   engine_.leave(*this);
   renewal_.leave();
   quiet_.reset();
-  side_driver_.reset();
+  addressing_.reset();
   driver_.reset();
   on_stored(unknown_value());
   options_ = {};
@@ -152,8 +154,6 @@ void LeaseLoop::on_ready() {
     ask();
   }
 }
-
-void LeaseLoop::on_fatal(const Error& error) { settle(std::unexpected(error)); }
 
 void LeaseLoop::on_change(std::size_t server) {
   if (settle_refusal()) {
@@ -305,19 +305,7 @@ void LeaseLoop::on_lost(const std::string& why) {
   }
 }
 
-void LeaseLoop::store(std::string text, milliseconds limit, Done done) {
-  queue_write([this, text = std::move(text)] { driver_->store(text); }, limit, std::move(done));
-}
-
-void LeaseLoop::mark_fenced(FencingToken departed, milliseconds limit, Done done) {
-  queue_write([this, departed] { driver_->mark_fenced(departed); }, limit, std::move(done));
-}
-
-void LeaseLoop::answer(std::string text, milliseconds limit, Done done) {
-  queue_write([this, text = std::move(text)] { driver_->answer(text); }, limit, std::move(done));
-}
-
-void LeaseLoop::queue_write(std::function<void()> send, milliseconds limit, Done done) {
+void LeaseLoop::write(SendChange send, milliseconds limit, Done done) {
   queued_writes_.push_back({std::move(send), limit, std::move(done)});
   if (queued_writes_.size() == 1) {
     start_next_write();
@@ -346,7 +334,7 @@ void LeaseLoop::start_next_write() {
                    "the value was not acknowledged by a majority of the lock servers in time; it "
                    "may have been stored, or may still be stored later"};
     });
-    write.send();
+    write.send(*driver_);
   }
 }
 
@@ -447,8 +435,6 @@ void LeaseLoop::remember() {
     return Runtime::Task();
   });
 }
-
-void LeaseLoop::settle(Result<void> outcome) { acquiring_->settle(std::move(outcome)); }
 
 void LeaseLoop::settle_release(Result<void> outcome) {
   if (released_) {

@@ -37,10 +37,9 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
 
   void acquire(Done done);
   void stop_waiting();  // also before acquire()
-  // These three change the record. They run one at a time, in the order of the calls.
-  void store(std::string text, std::chrono::milliseconds limit, Done done);
-  void mark_fenced(FencingToken departed, std::chrono::milliseconds limit, Done done);
-  void answer(std::string text, std::chrono::milliseconds limit, Done done);
+  // `send` starts a change of the record. Changes run one at a time, in the order of the calls.
+  using SendChange = std::function<void(LockDriver&)>;
+  void write(SendChange send, std::chrono::milliseconds limit, Done done);
   // `job_done`: so it says, too.
   void release(std::chrono::milliseconds limit, bool job_done, Done done);
   void close();
@@ -52,13 +51,13 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
 
  private:
   void on_ready() override;
-  void on_fatal(const Error& error) override;
+  void on_fatal(const Error& error) override { settle(std::unexpected(error)); }
   void on_change(std::size_t server) override;
   bool settle_refusal();
   void ask();
 
   // These are in lease_replace.cpp.
-  [[nodiscard]] OpId request_id() const { return OpId{prepared_.claim.client.text}; }
+  [[nodiscard]] OpId request_id() const { return OpId{prepared_.setup.claim.client.text}; }
   void request_to_replace();
   void on_request_recorded(const Record& record);
   void address_deferred_request(const Record& record);
@@ -84,7 +83,6 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void take_over();
   void tell_pleas();
   void on_lost(const std::string& why);
-  void queue_write(std::function<void()> send, std::chrono::milliseconds limit, Done done);
   void start_next_write();
   void on_stored(Result<void> outcome);
   void on_released(const Released& released);
@@ -96,7 +94,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void on_alarm();
 
   void schedule_renewal();
-  void settle(Result<void> outcome);
+  void settle(Result<void> outcome) { acquiring_->settle(std::move(outcome)); }
   void settle_release(Result<void> outcome);
   void waits(Waiting waiting);
   void remember();
@@ -130,7 +128,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   std::vector<Wanted> pleas_;  // not told yet
   std::optional<PendingOutcome> acquiring_;
   struct Write {
-    std::function<void()> send;
+    SendChange send;
     std::chrono::milliseconds limit;
     Done done;
   };
@@ -144,7 +142,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   Nanoseconds started_;               // This is a time on the boot clock.
   bool requested_ = false;            // The request to replace the holder is recorded.
   bool request_is_deferred_ = false;  // It was recorded during a freeze and has stopped no holder.
-  std::unique_ptr<LockDriver> side_driver_;
+  OperationHandle addressing_;
 
   // A lease that finds the queue full leaves it, and then checks whether the holder is dead.
   enum class Queue { open, leaving, checking };

@@ -1,9 +1,8 @@
-#include "client/ops/lease_pool.hpp"
-
+// Acquires any one lock of a pool.
 #include <algorithm>
 #include <utility>
 
-#include "client/ops/named_lock.hpp"
+#include "client/ops/several_locks.hpp"
 #include "system/alive.hpp"
 
 namespace dexlock {
@@ -14,21 +13,18 @@ constexpr std::chrono::milliseconds kHeadStart{1'000};
 
 class LeasePool final : public AsyncOperation {
  public:
-  LeasePool(Runtime& runtime, LeaseOptions options, std::vector<std::string> names,
-            AcquireOne acquire, const std::stop_token& stop, Completion<LeasePointer> done)
+  LeasePool(Runtime& runtime, SeveralLocks locks, Completion<LeasePointer> done)
       : runtime_(runtime),
-        options_(std::move(options)),
-        names_(std::move(names)),
-        acquire_(std::move(acquire)),
+        locks_(std::move(locks)),
         done_(std::move(done)),
         next_(runtime, [this] { advance(); }),
-        on_stop_(stop, [this] { over_.request_stop(); }) {}
+        on_stop_(locks_.stop, [this] { over_.request_stop(); }) {}
 
   void start() { request_next(); }
 
  private:
   void advance() {
-    if (requested_ < names_.size() && !over_.stop_requested()) {
+    if (requested_ < locks_.names.size() && !over_.stop_requested()) {
       request_next();
     } else if (unfinished_ == 0) {
       complete(done_,
@@ -42,25 +38,25 @@ class LeasePool final : public AsyncOperation {
     const std::size_t index = requested_++;
     ++unfinished_;
     next_.set_after(kHeadStart);
-    LeaseOptions one = options_for(options_, names_[index], runtime_.steady_now() - began_);
+    LeaseOptions one = locks_.options_for(index, runtime_.steady_now() - began_);
     one.on_wait = alive_.only([this, index, report = std::move(one.on_wait),
                                last = std::string()](const Waiting& waiting) mutable {
-      if (index + 1 == requested_ && requested_ < names_.size()) {
+      if (index + 1 == requested_ && requested_ < locks_.names.size()) {
         advance_soon();
       }
       if (report && waiting.why != std::exchange(last, waiting.why)) {
         report(waiting);
       }
     });
-    acquire_(std::move(one), over_.get_token(),
-             alive_.only([this, index](Result<LeasePointer> lease) {
-               on_outcome(index, std::move(lease));
-             }));
+    locks_.acquire(std::move(one), over_.get_token(),
+                   alive_.only([this, index](Result<LeasePointer> lease) {
+                     on_outcome(index, std::move(lease));
+                   }));
   }
 
   void on_outcome(std::size_t index, Result<LeasePointer> lease) {
     if (!lease) {
-      failed_.push_back(named_error(names_[index], lease.error()));
+      failed_.push_back(locks_.error_for(index, lease.error()));
     } else if (!winner_) {
       winner_ = std::move(*lease);
       over_.request_stop();
@@ -94,9 +90,7 @@ class LeasePool final : public AsyncOperation {
   }
 
   Runtime& runtime_;
-  const LeaseOptions options_;
-  const std::vector<std::string> names_;
-  const AcquireOne acquire_;
+  const SeveralLocks locks_;
   Completion<LeasePointer> done_;
   const SteadyTime began_ = runtime_.steady_now();
   Timer next_;
@@ -112,11 +106,9 @@ class LeasePool final : public AsyncOperation {
 
 }  // namespace
 
-OperationHandle start_lease_pool(Runtime& runtime, LeaseOptions options,
-                                 std::vector<std::string> names, AcquireOne acquire,
-                                 const std::stop_token& stop, Completion<LeasePointer> done) {
-  return start_operation<LeasePool>(runtime, std::move(options), std::move(names),
-                                    std::move(acquire), stop, std::move(done));
+OperationHandle start_lease_pool(Runtime& runtime, SeveralLocks locks,
+                                 Completion<LeasePointer> done) {
+  return start_operation<LeasePool>(runtime, std::move(locks), std::move(done));
 }
 
 }  // namespace dexlock

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "client/ops/lease_loop.hpp"
+#include "client/ops/lock_editor.hpp"
 #include "lock/replacement.hpp"
 
 namespace dexlock {
@@ -23,7 +24,8 @@ RunOrder run_order_now(const Runtime& runtime, Nanoseconds started,
 
 void LeaseLoop::request_to_replace() {
   const auto change = [&runtime = runtime_,
-                       request = Plea{.op = request_id(), .who = prepared_.who}, started = started_,
+                       request = Plea{.op = request_id(), .who = prepared_.setup.who},
+                       started = started_,
                        number = job_.order](const Record& base, const ReleaseSpec& as) {
     return request_replacement(base, request, run_order_now(runtime, started, number), as.epoch);
   };
@@ -47,34 +49,26 @@ void LeaseLoop::on_request_recorded(const Record& record) {
 // second session makes that change, so that this one keeps its place in the queue.
 void LeaseLoop::address_deferred_request(const Record& record) {
   if (!request_is_deferred_ || record.gate.state != GateState::open || record.is_free() ||
-      side_driver_) {
+      addressing_) {
     return;
   }
-  const LockDriverOptions options{.name = name_,
-                                  .claim = {.client = runtime_.new_client_id()},
-                                  .terms = prepared_.terms,
-                                  .who = prepared_.who,
-                                  .seen = std::nullopt};
-  const auto on_event = [this](const Event& event) {
-    const auto* declined = std::get_if<NotAmended>(&event);
-    if (declined != nullptr || std::holds_alternative<Amended>(event)) {
-      request_is_deferred_ = declined != nullptr && declined->declined == Declined::gate_closed;
-      side_driver_.reset();
-    }
-  };
-  side_driver_ =
-      std::make_unique<LockDriver>(cluster_, options, LockDriver::Handlers{.on_event = on_event});
-  const auto change = [id = request_id(), client = prepared_.claim.client](const Record& base,
-                                                                           const ReleaseSpec& as) {
+  const auto change = [id = request_id(), client = prepared_.setup.claim.client](
+                          const Record& base, const ReleaseSpec& as) {
     return address_replacement(base, id, client, as);
   };
-  side_driver_->amend(Alter{.change = change, .opens = true});
+  const auto on_outcome = [this](const Result<AmendOutcome>& outcome) {
+    const auto* declined = outcome ? std::get_if<NotAmended>(&*outcome) : nullptr;
+    request_is_deferred_ =
+        !outcome || (declined != nullptr && declined->declined == Declined::gate_closed);
+    addressing_.reset();
+  };
+  addressing_ = start_amend(engine_, name_, Alter{.change = change, .opens = true}, on_outcome);
 }
 
 // The session notices requests that arrive while it waits. This also catches a newer run whose
 // request was already recorded when a delayed run first reached the servers.
 bool LeaseLoop::is_superseded_in(const Record& record) const {
-  if (!prepared_.replaceable || !record.newer || record.newer->op == request_id()) {
+  if (!prepared_.setup.replaceable || !record.newer || record.newer->op == request_id()) {
     return false;
   }
   return requested_ || has_newer_run(record, run_order_now(runtime_, started_, job_.order));

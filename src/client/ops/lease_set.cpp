@@ -1,10 +1,9 @@
-#include "client/ops/lease_set.hpp"
-
+// Acquires all the locks of a set.
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "client/ops/named_lock.hpp"
+#include "client/ops/several_locks.hpp"
 #include "system/alive.hpp"
 #include "system/longest_wait.hpp"
 
@@ -12,21 +11,6 @@ namespace dexlock {
 namespace {
 
 using std::chrono::milliseconds;
-
-// While it exists: asks for a stop when the caller does, or when a lock is lost.
-class StopOnLoss {
- public:
-  StopOnLoss(const LossNews& news, const std::stop_token& stop)
-      : asked_(stop, [this] { source_.request_stop(); }),
-        lost_(news.token(), [this] { source_.request_stop(); }) {}
-
-  [[nodiscard]] std::stop_token token() const { return source_.get_token(); }
-
- private:
-  std::stop_source source_;
-  std::stop_callback<std::function<void()>> asked_;
-  std::stop_callback<std::function<void()>> lost_;
-};
 
 // The last lock goes first, because a client that waits for several waits in their order.
 void release_first(Runtime& runtime, LeaseSet& set, std::size_t count, SteadyTime deadline,
@@ -46,20 +30,19 @@ void release_first(Runtime& runtime, LeaseSet& set, std::size_t count, SteadyTim
 
 class LeaseSetRequest final : public AsyncOperation {
  public:
-  LeaseSetRequest(Runtime& runtime, LeaseOptions options, std::vector<std::string> names,
-                  AcquireOne acquire, std::stop_token stop, Completion<LeaseSet> done)
-      : runtime_(runtime),
-        options_(std::move(options)),
-        names_(std::move(names)),
-        acquire_(std::move(acquire)),
-        stop_(std::move(stop)),
-        done_(std::move(done)) {
+  LeaseSetRequest(Runtime& runtime, SeveralLocks locks, Completion<LeaseSet> done)
+      : runtime_(runtime), locks_(std::move(locks)), done_(std::move(done)) {
     // All clients use the same order, so they cannot deadlock [Havender 1968].
-    std::ranges::sort(names_);
+    std::ranges::sort(locks_.names);
   }
 
   void start() {
-    set_ = {.news = std::make_shared<LossNews>(options_.on_lost)};
+    set_ = {.news = std::make_shared<LossNews>(locks_.options.on_lost)};
+    // A request ends when the caller stops the operation, or when another member is lost.
+    over_ = {};
+    const auto stop = [over = over_]() mutable { over.request_stop(); };
+    on_stop_.emplace(locks_.stop, stop);
+    on_loss_.emplace(set_.news->token(), stop);
     request_next();
   }
 
@@ -67,24 +50,22 @@ class LeaseSetRequest final : public AsyncOperation {
   [[nodiscard]] Nanoseconds waited() const { return runtime_.steady_now() - began_; }
 
   void request_next() {
-    const std::string& name = names_[set_.members.size()];
-    LeaseOptions one = options_for(options_, name, waited());
-    one.on_lost = [news = set_.news, name](const std::string& why) {
+    LeaseOptions one = locks_.options_for(set_.members.size(), waited());
+    one.on_lost = [news = set_.news, name = one.name](const std::string& why) {
       news->lost(name + ": " + why);
     };
-    acquire_(std::move(one), watch_.emplace(*set_.news, stop_).token(),
-             alive_.only([this](Result<LeasePointer> lease) { on_outcome(std::move(lease)); }));
+    locks_.acquire(
+        std::move(one), over_.get_token(),
+        alive_.only([this](Result<LeasePointer> lease) { on_outcome(std::move(lease)); }));
   }
 
   void on_outcome(Result<LeasePointer> lease) {
-    watch_.reset();
-    const std::string& name = names_[set_.members.size()];
     if (!lease) {
-      give_back(named_error(name, lease.error()));
+      give_back(locks_.error_for(set_.members.size(), lease.error()));
       return;
     }
-    set_.members.push_back({name, std::move(*lease)});
-    if (set_.members.size() < names_.size()) {
+    set_.members.push_back({locks_.names[set_.members.size()], std::move(*lease)});
+    if (set_.members.size() < locks_.names.size()) {
       request_next();
     } else if (set_.holds_all() && set_.news->arm()) {
       complete(done_, std::move(set_));
@@ -103,10 +84,10 @@ class LeaseSetRequest final : public AsyncOperation {
   }
 
   void retry_or_fail(const std::optional<Error>& failure, bool lost) {
-    const bool in_time = !options_.wait || waited() < countable(*options_.wait);
-    if (failure && (!lost || stop_.stop_requested())) {
+    const bool in_time = !locks_.options.wait || waited() < countable(*locks_.options.wait);
+    if (failure && (!lost || locks_.stop.stop_requested())) {
       complete(done_, std::unexpected(*failure));
-    } else if (stop_.stop_requested() || options_.try_once || !in_time) {
+    } else if (locks_.stop.stop_requested() || locks_.options.try_once || !in_time) {
       complete(done_,
                fail(Errc::lease_lost, "one of the locks was lost while waiting for the others"));
     } else {
@@ -115,14 +96,13 @@ class LeaseSetRequest final : public AsyncOperation {
   }
 
   Runtime& runtime_;
-  const LeaseOptions options_;
-  std::vector<std::string> names_;
-  const AcquireOne acquire_;
-  const std::stop_token stop_;
+  SeveralLocks locks_;
   Completion<LeaseSet> done_;
   const SteadyTime began_ = runtime_.steady_now();
   LeaseSet set_;
-  std::optional<StopOnLoss> watch_;
+  std::stop_source over_;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_;
+  std::optional<std::stop_callback<std::function<void()>>> on_loss_;
   Alive alive_;
 };
 
@@ -132,11 +112,8 @@ bool LeaseSet::holds_all() const {
   return std::ranges::all_of(members, [](const Member& one) { return one.lease->holds(); });
 }
 
-OperationHandle start_lease_set(Runtime& runtime, LeaseOptions options,
-                                std::vector<std::string> names, AcquireOne acquire,
-                                const std::stop_token& stop, Completion<LeaseSet> done) {
-  return start_operation<LeaseSetRequest>(runtime, std::move(options), std::move(names),
-                                          std::move(acquire), stop, std::move(done));
+OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks, Completion<LeaseSet> done) {
+  return start_operation<LeaseSetRequest>(runtime, std::move(locks), std::move(done));
 }
 
 void release_members(Runtime& runtime, LeaseSet& set, milliseconds limit, Completion<void> done) {

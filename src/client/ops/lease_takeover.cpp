@@ -133,7 +133,7 @@ void LeaseLoop::suspend_limits(const Record& record) {
 
 // The limits apply again when the holder turns out to be alive, or another client has taken over.
 void LeaseLoop::restore_limits(const Record& record) {
-  if (presumed_dead_.empty() || record.find(prepared_.claim.client) != nullptr) {
+  if (presumed_dead_.empty() || record.find(prepared_.setup.claim.client) != nullptr) {
     return;
   }
   const bool is_listed = std::ranges::any_of(

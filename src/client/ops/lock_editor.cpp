@@ -155,13 +155,6 @@ Result<ChangeOutcome> LockEditor::drain_result(bool drained) {
                        .holders = shown_holders(*latest_)};
 }
 
-OperationHandle start_view(Engine& engine, std::string name,
-                           Completion<std::vector<LockHolder>> done) {
-  auto editor = std::make_unique<LockEditor>(engine, std::move(name));
-  editor->view(std::move(done));
-  return editor;
-}
-
 OperationHandle start_amend(Engine& engine, std::string name, Amendment amendment,
                             Completion<AmendOutcome> done) {
   auto editor = std::make_unique<LockEditor>(engine, std::move(name));

@@ -46,8 +46,6 @@ class LockEditor final : public LockOperation {
 };
 
 // Each of these makes one request with a new editor.
-[[nodiscard]] OperationHandle start_view(Engine& engine, std::string name,
-                                         Completion<std::vector<LockHolder>> done);
 [[nodiscard]] OperationHandle start_amend(Engine& engine, std::string name, Amendment amendment,
                                           Completion<AmendOutcome> done);
 [[nodiscard]] OperationHandle start_drain(Engine& engine, std::string name,

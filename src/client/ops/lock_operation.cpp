@@ -104,36 +104,41 @@ void LockOperation::later(Runtime::Task task) { runtime().post(alive_.only(std::
 LockDriver& LockOperation::drive(Claim claim, Terms terms, Nanoseconds step, std::string who,
                                  const OwnerState& state) {
   return drive({.name = name_,
-                .claim = std::move(claim),
-                .terms = terms,
-                .who = std::move(who),
-                .step = step,
+                .setup = {.claim = std::move(claim),
+                          .terms = terms,
+                          .who = std::move(who),
+                          .queues = true,
+                          .step = step},
                 .seen = seen_},
-               [&state](const Saved& saved) { return state.save(saved); });
+               [this, &state](const Saved& saved) {
+                 const auto written = state.save(saved);
+                 if (!written) {
+                   fail_step(written.error());
+                 }
+                 return written.has_value();
+               });
 }
 
 LockDriver& LockOperation::drive_as_bystander(bool queues) {
-  return drive({.name = name_,
-                .claim = {.client = runtime().new_client_id()},
-                .terms = {.lease = kShortestLease},
-                .queues = queues,
-                .fences = true,  // The record must keep naming a holder that has to be fenced.
-                .seen = seen_},
-               {});
+  return drive(
+      {.name = name_,
+       .setup = {.claim = {.client = runtime().new_client_id()},
+                 .terms = {.lease = kShortestLease},
+                 .queues = queues,
+                 .fences = true},  // The record must keep naming a holder that has to be fenced.
+       .seen = seen_},
+      {});
 }
 
 LockDriver& LockOperation::drive(const LockDriverOptions& options,
-                                 std::function<Result<void>(const Saved&)> save) {
+                                 std::function<bool(const Saved&)> save) {
   const auto on_event = [this](const Event& event) {
     if (step_.on_event) {
       step_.on_event(event);
     }
   };
-  driver_ = std::make_unique<LockDriver>(
-      cluster(), options,
-      LockDriver::Handlers{.on_event = on_event,
-                           .save = std::move(save),
-                           .on_save_failed = [this](const Error& error) { fail_step(error); }});
+  driver_ = std::make_unique<LockDriver>(cluster(), options,
+                                         LockDriver::Handlers{on_event, std::move(save)});
   return *driver_;
 }
 

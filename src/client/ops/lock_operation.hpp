@@ -78,8 +78,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void enter_engine();
   void check_servers();
   void finish_step(bool ended);
-  LockDriver& drive(const LockDriverOptions& options,
-                    std::function<Result<void>(const Saved&)> save);
+  LockDriver& drive(const LockDriverOptions& options, std::function<bool(const Saved&)> save);
 
   Engine& engine_;
   std::string name_;

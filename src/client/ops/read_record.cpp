@@ -14,22 +14,13 @@ constexpr std::chrono::milliseconds kPollInterval{250};
 
 class RecordRead final : public LockOperation {
  public:
-  struct Polling {
-    Record latest;
-    std::function<bool(const Record&)> is_final;
-  };
-
   RecordRead(Engine& engine, std::string name, std::chrono::milliseconds limit,
-             std::optional<Polling> polling, Completion<Record> done)
+             std::function<bool(const Record&)> is_final, Completion<Record> done)
       : LockOperation(engine, std::move(name), Memory::ignore),
         limit_(limit),
         done_(std::move(done)),
-        read_again_(engine.runtime(), [this] { reader_->read(); }) {
-    if (polling) {
-      record_ = std::move(polling->latest);
-      is_final_ = std::move(polling->is_final);
-    }
-  }
+        is_final_(std::move(is_final)),
+        read_again_(engine.runtime(), [this] { reader_->read(); }) {}
 
   void start() {
     const auto begin = [this] {
@@ -73,15 +64,8 @@ class RecordRead final : public LockOperation {
 }  // namespace
 
 OperationHandle start_read(Engine& engine, std::string name, std::chrono::milliseconds limit,
-                           Completion<Record> done) {
-  return start_operation<RecordRead>(engine, std::move(name), limit, std::nullopt, std::move(done));
-}
-
-OperationHandle start_polling(Engine& engine, std::string name, Record latest,
-                              std::function<bool(const Record&)> is_final,
-                              std::chrono::milliseconds limit, Completion<Record> done) {
-  return start_operation<RecordRead>(engine, std::move(name), limit,
-                                     RecordRead::Polling{std::move(latest), std::move(is_final)},
+                           Completion<Record> done, std::function<bool(const Record&)> is_final) {
+  return start_operation<RecordRead>(engine, std::move(name), limit, std::move(is_final),
                                      std::move(done));
 }
 

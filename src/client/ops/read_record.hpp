@@ -12,14 +12,10 @@ namespace dexlock {
 
 // Returns the newest record that a majority has. A lock that has never been used is free.
 // Errors: no_quorum, bad_config, not_permitted, io.
+// With `is_final`, it reads repeatedly until that accepts the record or `limit` has passed, and
+// returns the last record that it has read.
 [[nodiscard]] OperationHandle start_read(Engine& engine, std::string name,
-                                         std::chrono::milliseconds limit, Completion<Record> done);
-
-// Reads the record repeatedly until `is_final` accepts it or `limit` has passed. Returns the last
-// record that was read, or `latest` if there was none.
-[[nodiscard]] OperationHandle start_polling(Engine& engine, std::string name, Record latest,
-                                            std::function<bool(const Record&)> is_final,
-                                            std::chrono::milliseconds limit,
-                                            Completion<Record> done);
+                                         std::chrono::milliseconds limit, Completion<Record> done,
+                                         std::function<bool(const Record&)> is_final = {});
 
 }  // namespace dexlock

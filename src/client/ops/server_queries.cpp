@@ -31,12 +31,6 @@ ClusterOptions as_passive(ClusterOptions options) {
   return options;
 }
 
-template <class... Kinds>
-const Fault* fault_in_answer(const std::variant<Kinds...>& answer) {
-  return std::get_if<Fault>(&answer);
-}
-const Fault* fault_in_answer(const Result<Group>& /*answer*/) { return nullptr; }
-
 }  // namespace
 
 ServerQueries::ServerQueries(Runtime& runtime, ClusterOptions options, const QueryLimits& limits)
@@ -102,7 +96,10 @@ auto ServerQueries::on_answer(std::size_t index, Handler handler) {
     if (canceled_) {
       return;
     }
-    const Fault* fault = fault_in_answer(answer);
+    const Fault* fault = nullptr;
+    if constexpr (requires { std::get_if<Fault>(&answer); }) {
+      fault = std::get_if<Fault>(&answer);
+    }
     Queue& queue = queues_[index];
     --queue.asked;
     queue.heard = steady_now();

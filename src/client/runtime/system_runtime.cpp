@@ -14,8 +14,6 @@ SystemRuntime::SystemRuntime() : loop_(1), keep_running_(loop_.get_executor()), 
 
 Instant SystemRuntime::now() const { return dexlock::now(); }
 
-SteadyTime SystemRuntime::steady_now() const { return std::chrono::steady_clock::now(); }
-
 std::chrono::system_clock::time_point SystemRuntime::wall_now() const {
   return std::chrono::system_clock::now();
 }

@@ -19,7 +19,7 @@ class SystemRuntime final : public Runtime {
   SystemRuntime();
 
   Instant now() const override;
-  SteadyTime steady_now() const override;
+  SteadyTime steady_now() const override { return std::chrono::steady_clock::now(); }
   std::chrono::system_clock::time_point wall_now() const override;
   void random_bytes(std::span<std::byte> bytes) override;
   void post(Task task) override;

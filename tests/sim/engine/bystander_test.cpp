@@ -15,7 +15,7 @@ class Bystander : public EngineTest {
 
   Result<Record> poll_until_free(std::chrono::milliseconds limit) {
     return command<Record>(add_host(servers), [&](Engine& engine, auto done) {
-      return start_polling(engine, "job", {}, &Record::is_free, limit, std::move(done));
+      return start_read(engine, "job", limit, std::move(done), &Record::is_free);
     });
   }
 

@@ -1,12 +1,12 @@
-#include "client/ops/lease_pool.hpp"
-
 #include <gtest/gtest.h>
 
 #include <list>
 #include <map>
 #include <set>
 
+#include "client/ops/several_locks.hpp"
 #include "fake_lease.hpp"
+#include "virtual_runtime.hpp"
 
 namespace dexlock::lease_pool_test {
 namespace {
@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 using Names = std::vector<std::string>;
 
 struct LeasePoolTest : testing::Test {
-  JumpingRuntime runtime;
+  VirtualRuntime runtime;
   std::map<std::string, Error> refused;
   std::set<std::string> held;    // Requests for these locks wait until grant() is called.
   std::set<std::string> silent;  // These requests do not report that they are waiting.
@@ -28,9 +28,9 @@ struct LeasePoolTest : testing::Test {
   std::list<std::stop_callback<std::function<void()>>> on_stops;
 
   void start(const Names& names) {
-    pool = start_lease_pool(runtime, options, names, std::bind_front(&LeasePoolTest::acquire, this),
-                            stop.get_token(),
-                            [this](Result<LeasePointer> lease) { outcome = std::move(lease); });
+    pool = start_lease_pool(
+        runtime, {options, names, std::bind_front(&LeasePoolTest::acquire, this), stop.get_token()},
+        [this](Result<LeasePointer> lease) { outcome = std::move(lease); });
   }
   // Runs until the pool has completed or is waiting for all of its locks.
   void run(const Names& names) {

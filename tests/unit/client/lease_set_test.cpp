@@ -1,13 +1,12 @@
 // Acquiring several locks, and the one lease that then stands for all of them.
-#include "client/ops/lease_set.hpp"
-
 #include <gtest/gtest.h>
 #include <poll.h>
 
-#include "client/api/held_set.hpp"
+#include "client/api/lease_source.hpp"
 #include "client/api/shared_engine.hpp"
 #include "fake_lease.hpp"
 #include "store_place.hpp"
+#include "virtual_runtime.hpp"
 
 namespace dexlock::lease_set_test {
 namespace {
@@ -17,7 +16,7 @@ using Names = std::vector<std::string>;
 
 struct LeaseSetTest : testing::Test {
   StorePlace place;
-  JumpingRuntime runtime;
+  VirtualRuntime runtime;
   Names asked, released, losses;
   std::map<std::string, FakeLease*> members;
   std::function<void()> before_last_grant = [] {};
@@ -45,14 +44,17 @@ struct LeaseSetTest : testing::Test {
   }
 
   void acquire() {
-    const auto request = start_lease_set(
-        runtime, {.on_lost = [this](const std::string& why) { losses.push_back(why); }},
-        {"c", "a", "b"}, std::bind_front(&LeaseSetTest::acquire_one, this), {},
-        [this](Result<LeaseSet> held) {
-          set = lease_of_set(SharedEngine::of(ClientContext::load().value()),
-                             std::move(held).value(), "c");
-        });
-    runtime.run_all();
+    const auto request =
+        start_lease_set(runtime,
+                        {{.on_lost = [this](const std::string& why) { losses.push_back(why); }},
+                         {"c", "a", "b"},
+                         std::bind_front(&LeaseSetTest::acquire_one, this),
+                         {}},
+                        [this](Result<LeaseSet> held) {
+                          set = lease_of_set(SharedEngine::of(ClientContext::load().value()),
+                                             std::move(held).value(), "c");
+                        });
+    runtime.run_until([] { return false; });
   }
 
   bool signals_loss() {

@@ -7,7 +7,7 @@
 
 #include "client/engine/engine_handle.hpp"
 #include "client/host/process_proof.hpp"
-#include "client/ops/dead_holders.hpp"
+#include "client/ops/lock_editor.hpp"
 #include "client/ops/read_record.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/lease.hpp"
@@ -61,11 +61,10 @@ struct ReleaseDeadTest : testing::Test {
           .value();
     };
     const ClientId holder = read().holders.at(0).client;
-    std::optional<bool> gone;
-    DeadRelease dead(driven.engine().cluster(), "job", std::nullopt, [&](bool is) { gone = is; });
-    dead.release_dead(holder, token);
-    runtime.run_until([&] { return gone.has_value(); });
-    EXPECT_EQ(gone, true);
+    const auto outcome = driven.run<AmendOutcome>([&](Engine& engine, auto done) {
+      return start_amend(engine, "job", ReleaseDead{holder, token}, std::move(done));
+    });
+    EXPECT_TRUE(outcome && std::holds_alternative<Amended>(*outcome));
     return read();
   }
 };

@@ -53,11 +53,12 @@ class RenewalScheduleTest : public testing::Test {
         held.on_lost();
       }
     };
-    return held.driver.emplace(
-        *cluster_,
-        LockDriverOptions{
-            .name = name, .claim = {runtime_.new_client_id()}, .terms = {1h, 0s, 1min, 1000}},
-        LockDriver::Handlers{.on_event = on_event});
+    return held.driver.emplace(*cluster_,
+                               LockDriverOptions{.name = name,
+                                                 .setup = {.claim = {runtime_.new_client_id()},
+                                                           .terms = {1h, 0s, 1min, 1000},
+                                                           .queues = true}},
+                               LockDriver::Handlers{.on_event = on_event});
   }
 
   bool comes(const std::function<bool()>& wanted) {

@@ -1,4 +1,4 @@
-#include "client/ops/named_lock.hpp"
+#include "client/ops/several_locks.hpp"
 
 #include <algorithm>
 
@@ -20,10 +20,9 @@ Result<void> check_names(std::vector<std::string> names) {
   return {};
 }
 
-LeaseOptions options_for(const LeaseOptions& options, const std::string& name,
-                         std::chrono::nanoseconds waited) {
+LeaseOptions SeveralLocks::options_for(std::size_t index, Nanoseconds waited) const {
   LeaseOptions one = options;
-  one.name = name;
+  one.name = names[index];
   if (options.wait) {
     const auto left = *options.wait - std::chrono::duration_cast<milliseconds>(waited);
     one.wait = left;
@@ -33,16 +32,12 @@ LeaseOptions options_for(const LeaseOptions& options, const std::string& name,
     }
   }
   if (options.on_wait) {
-    one.on_wait = [told = options.on_wait, name](Waiting waiting) {
+    one.on_wait = [told = options.on_wait, name = one.name](Waiting waiting) {
       waiting.why = "lock " + name + ": " + waiting.why;
       told(waiting);
     };
   }
   return one;
-}
-
-Error named_error(const std::string& name, const Error& error) {
-  return Error{error.code, "lock " + name + ": " + error.text};
 }
 
 }  // namespace dexlock
