@@ -67,6 +67,16 @@ balanced() {
   on_host three-get get-lock --owner me other 3600 0 60
 }
 
+@test "doctor measures every member of a group that has outgrown the list" {
+  up a b c d e
+  listed conf a
+  init-lock
+  changed_to a b c d e
+  run on_host old dex-lock doctor --clock-time 0.2
+  ((status < 128))
+  [ "$(grep -c 'clock.*[a-e]\.sock\|[a-e]\.sock.*clock' <<<"$output")" -eq 5 ]
+}
+
 @test "a host with its own names for the servers keeps them when a server is down" {
   up a b c d
   listed conf a b c

@@ -33,10 +33,11 @@ constexpr std::chrono::nanoseconds kUptimeTick{10'000'000};  // of /proc/uptime
 class ServersExamination {
  public:
   ServersExamination(const ExamineOptions& options, BlockingQueries& queries, TellDiagnosis tell)
-      : options_(options), queries_(queries), tell_(std::move(tell)), rates_(queries.size()) {}
+      : options_(options), queries_(queries), tell_(std::move(tell)) {}
 
   void run() {
     queries_.connect();
+    rates_.resize(queries_.size());  // The group may have grown since the list was written.
     ServerChecks checks = check_servers(queries_);
     sight_ = std::move(checks.status);
     const auto began = queries_.runtime().now().boot;
