@@ -283,5 +283,24 @@ TEST_F(Membership, AHostFindsTheGroupAlthoughItsServerEnteredAnAbandonedChange) 
   EXPECT_TRUE((*lease)->release(5s));
 }
 
+TEST_F(Membership, AHostFindsTheGroupAlthoughAllItsServersWaitInAnAbandonedChange) {
+  const Servers first = start_group(1);
+  const Servers second = start_servers(1);
+  const Servers third = start_servers(1);
+  const Servers fourth = start_servers(1);
+  Host& earlier = add_host(first);
+  EXPECT_NE(acquire_and_release(start_process(earlier)), 0U);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  Group abandoned = change_to(second, first);
+  abandoned.epoch = Epoch{3};
+  ASSERT_TRUE(first[0]->change_group({.kind = GroupStep::Kind::enter, .group = abandoned}));
+  ASSERT_TRUE(run_reconfigure(start_process(third), second, third, true));
+  ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
+  const Servers fifth = start_servers(1);
+  ASSERT_TRUE(run_reconfigure(start_process(fifth), fourth, fifth, true));
+  EXPECT_EQ(acquire_and_release(start_process(earlier)), make_token(Epoch{5}, 1).value);
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{5}, 2).value);
+}
+
 }  // namespace
 }  // namespace dexlock::sim

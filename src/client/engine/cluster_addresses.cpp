@@ -53,15 +53,20 @@ bool Cluster::has_lost_majority() const {
          !assembly_.lost_majority().empty();
 }
 
+// Members that never begin to vote, or that have no stores, may belong to an abandoned change.
+std::optional<Group> Cluster::possibly_abandoned() const {
+  const auto entered = voters() == 0 ? assembly_.half_entered() : std::nullopt;
+  return entered || assembly_.lost_majority().empty() ? entered : group();
+}
+
 void Cluster::search_addresses() {
   for (std::size_t member = 0; group() && member < group()->addresses.size(); ++member) {
     if (const auto entry = parse_server_entry(group()->addresses[member])) {
       add_known_addresses({*entry});
     }
   }
-  // Members without stores may belong to an abandoned change. Their predecessors know the outcome.
-  if (group() && !assembly_.lost_majority().empty()) {
-    add_known_addresses(parse_server_entries(group()->before).value_or(std::vector<ServerEntry>()));
+  if (const auto change = possibly_abandoned()) {  // Its predecessors know the outcome.
+    add_known_addresses(parse_server_entries(change->before).value_or(std::vector<ServerEntry>()));
   }
   std::vector<ServerEntry> spare = known_addresses_;
   bool missing = false;
@@ -84,26 +89,30 @@ void Cluster::search_addresses() {
 // A server of an earlier epoch must never be accepted here. After the loss of a majority, the lost
 // servers may return and still form a majority of their own epoch.
 std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const {
-  const auto id = group() ? std::optional(group()->id) : options_.remembered_group;
+  const auto change = possibly_abandoned();
+  auto id = group() ? std::optional(group()->id) : options_.remembered_group;
+  auto least = group() ? std::optional(group()->epoch) : options_.known_epoch;
+  if (change) {
+    id = id.value_or(change->id);
+    least = least.value_or(change->epoch);
+  }
   if (!id || !found.proposed || found.proposed->id != id || found.proposed->epoch == Epoch{1}) {
     return std::nullopt;
   }
   // A member that does not vote may know where the group has gone.
   const bool is_member = group() && std::ranges::binary_search(group()->members, found.incarnation);
-  // So may a server that a later epoch has retired, if the known members have lost their stores.
-  const bool is_last_lead =
-      group() && found.proposed->epoch > group()->epoch && !assembly_.lost_majority().empty();
+  // So may a server that was retired after the change in which the known members are stuck.
+  const bool is_last_lead = change && found.proposed->epoch > change->epoch;
   if (found.active != id && !is_member && !is_last_lead) {
     return std::nullopt;
   }
   const Epoch epoch = found.proposed->epoch;
-  const auto least = group() ? std::optional(group()->epoch) : options_.known_epoch;
   if (least && epoch < *least) {
     return std::nullopt;
   }
   const bool is_later = group() && epoch > *least;
   const std::string recorded =
-      recorded_address(found.active ? *found.proposed : *group(), found.incarnation);
+      recorded_address(found.active || !group() ? *found.proposed : *group(), found.incarnation);
   std::optional<std::size_t> chosen;
   std::optional<std::size_t> connecting;  // Its recorded address has not answered yet.
   for (std::size_t index = 0; index < servers_.size(); ++index) {
