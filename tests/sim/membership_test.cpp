@@ -298,8 +298,8 @@ TEST_F(Membership, AHostFindsTheGroupAlthoughAllItsServersWaitInAnAbandonedChang
   ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
   const Servers fifth = start_servers(1);
   ASSERT_TRUE(run_reconfigure(start_process(fifth), fourth, fifth, true));
-  EXPECT_EQ(acquire_and_release(start_process(earlier)), make_token(Epoch{5}, 1).value);
-  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{5}, 2).value);
+  EXPECT_EQ(acquire_and_release(start_process(earlier)), make_token(Epoch{5}, 2).value);
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{5}, 3).value);
 }
 
 }  // namespace

@@ -56,7 +56,16 @@ bool Cluster::has_lost_majority() const {
 // Members that never begin to vote, or that have no stores, may belong to an abandoned change.
 std::optional<Group> Cluster::possibly_abandoned() const {
   const auto entered = voters() == 0 ? assembly_.half_entered() : std::nullopt;
-  return entered || assembly_.lost_majority().empty() ? entered : group();
+  if (!entered) {
+    return assembly_.lost_majority().empty() ? std::nullopt : group();
+  }
+  // A listed server may belong to another group by now, so all of them have to agree.
+  const bool is_ours = std::ranges::all_of(servers_, [&](const Server& server) {
+    const auto* identity = server.greeting ? &server.greeting->identity : nullptr;
+    return identity != nullptr ? !identity->proposed || identity->proposed->id == entered->id
+                               : server.down || options_.remembered_group == entered->id;
+  });
+  return is_ours ? entered : std::nullopt;
 }
 
 void Cluster::search_addresses() {
@@ -65,11 +74,12 @@ void Cluster::search_addresses() {
       add_known_addresses({*entry});
     }
   }
-  if (const auto change = possibly_abandoned()) {  // Its predecessors know the outcome.
+  const auto change = possibly_abandoned();
+  if (change) {  // Its predecessors know the outcome.
     add_known_addresses(parse_server_entries(change->before).value_or(std::vector<ServerEntry>()));
   }
   std::vector<ServerEntry> spare = known_addresses_;
-  bool missing = false;
+  bool missing = change.has_value();
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     const Server& server = servers_[index];
     missing = missing || is_missing(index);
@@ -94,15 +104,16 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
   auto least = group() ? std::optional(group()->epoch) : options_.known_epoch;
   if (change) {
     id = id.value_or(change->id);
-    least = least.value_or(change->epoch);
+    least = group() && !is_after_loss(change->epoch) ? least : std::max(least, {change->epoch});
   }
   if (!id || !found.proposed || found.proposed->id != id || found.proposed->epoch == Epoch{1}) {
     return std::nullopt;
   }
   // A member that does not vote may know where the group has gone.
   const bool is_member = group() && std::ranges::binary_search(group()->members, found.incarnation);
-  // So may a server that was retired after the change in which the known members are stuck.
-  const bool is_last_lead = change && found.proposed->epoch > change->epoch;
+  // So may a server that has left behind the change in which the known members are stuck.
+  const bool is_last_lead =
+      change && found.proposed->epoch >= change->epoch && !same_change(*found.proposed, *change);
   if (found.active != id && !is_member && !is_last_lead) {
     return std::nullopt;
   }
@@ -122,8 +133,8 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
         (server.greeting && server.greeting->identity.incarnation == found.incarnation)) {
       return server.connected || server.replacement ? std::nullopt : std::optional(index);
     }
-    const bool is_free =
-        is_missing(index) && !server.replacement && (server.member.empty() || is_later);
+    const bool is_free = (is_missing(index) || (is_last_lead && assembly_.is_between(index))) &&
+                         !server.replacement && (server.member.empty() || is_later);
     if (is_free && (server.shown == recorded || (least && !chosen))) {
       chosen = index;
     }
@@ -143,7 +154,8 @@ void Cluster::on_found(const ServerEntry& entry, const ServerIdentity& found,
   }
   Server& server = servers_[*index];
   server.member = found.incarnation;
-  if (server.connected || !has_address(options_.listed, server.shown)) {
+  if (server.connected || assembly_.is_between(*index) ||
+      !has_address(options_.listed, server.shown)) {
     replace_address(*index, entry);
     return;
   }
