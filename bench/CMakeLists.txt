@@ -11,7 +11,7 @@ endforeach()
 
 # peers_bench measures the other lock services whose client libraries are there
 # (packaging/install-packages bench).
-target_sources(peers_bench PRIVATE peer/dex_lock.cpp peer/messages.cpp)
+target_sources(peers_bench PRIVATE peer/dex_lock.cpp peer/messages.cpp peer/waiters.cpp)
 set_target_properties(peers_bench PROPERTIES UNITY_BUILD OFF)  # each peer has its own hold()
 
 # dexlock_peer(SOURCE DEFINITION HEADER LIBRARY)

@@ -3,7 +3,7 @@
 //
 //   peers_bench list                      the services that this program can measure
 //   peers_bench messages serve PORT       one of the servers that only answer, see messages.hpp
-//   peers_bench SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER]
+//   peers_bench SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER [PROGRAMS]]
 //
 // FIGURE:    cycles    of NUMBER clients
 //            program   the same of dex-lock, without a thread for each
@@ -12,6 +12,7 @@
 //            batched   the same of `messages`, on one connection to each server
 //            calls     of one client
 //            handoffs  among NUMBER clients
+//            queue     of NUMBER waiters of dex-lock in PROGRAMS processes, see waiters.hpp
 //            gap       when the server with the process id NUMBER is killed
 //            takeover  of a killed holder's lock, whose lease lasts SECONDS
 //            hold      NUMBER locks until the end of standard input
@@ -20,7 +21,7 @@
 // SERVERS:   HOST:PORT,...
 // PIDS:      of the servers, PID,...
 //
-// Threads: one for each client, but for `program`, `messages` and `batched`.
+// Threads: one for each client, except for `program`, `queue`, `messages` and `batched`.
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -45,6 +46,7 @@
 #include "bench/peer/dex_lock.hpp"
 #include "bench/peer/lock_client.hpp"
 #include "bench/peer/messages.hpp"
+#include "bench/peer/waiters.hpp"
 #include "transport/socket_ring.hpp"
 
 namespace dexlock::bench {
@@ -59,6 +61,7 @@ struct Order {
   std::vector<pid_t> pids;
   Seconds length{};
   std::size_t number = 0;
+  std::size_t programs = 1;
 };
 
 void say(const char* key, double value) { std::printf("%s %.6g\n", key, value); }
@@ -298,6 +301,10 @@ void handoffs(const Order& order) {
   say("longest_wait", Seconds(std::ranges::max(longest_waits)).count());
 }
 
+void queue(const Order& order) {
+  measure_queue({.waiters = order.number, .programs = order.programs}, order.length);
+}
+
 void gap(const Order& order) {
   const auto client = order.peer.connect({.servers = order.servers, .lock = numbered_lock(0)});
   const auto kill_at = Clock::now() + order.length * 0.4;
@@ -444,6 +451,7 @@ int measure(const std::vector<std::string>& words) {
       {"programs", cycles_in_programs},
       {"calls", calls},
       {"handoffs", handoffs},
+      {"queue", queue},
       {"gap", gap},
       {"takeover", takeover},
       {"hold", hold},
@@ -462,8 +470,10 @@ int measure(const std::vector<std::string>& words) {
     return 0;
   }
   const auto peer = words.empty() ? known.end() : std::ranges::find(known, words[0], &Peer::name);
-  if (words.size() < 5 || words.size() > 6 || peer == known.end() || !figures.contains(words[1])) {
-    std::fputs("usage: peers_bench list | SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER]\n", stderr);
+  if (words.size() < 5 || words.size() > 7 || peer == known.end() || !figures.contains(words[1])) {
+    std::fputs(
+        "usage: peers_bench list | SERVICE FIGURE SERVERS PIDS SECONDS [NUMBER [PROGRAMS]]\n",
+        stderr);
     return 64;
   }
   std::vector<pid_t> pids;
@@ -474,7 +484,8 @@ int measure(const std::vector<std::string>& words) {
                     .servers = split(words[2]),
                     .pids = pids,
                     .length = Seconds(std::stod(words[4])),
-                    .number = words.size() == 6 ? std::stoul(words[5]) : 0};
+                    .number = words.size() > 5 ? std::stoul(words[5]) : 0,
+                    .programs = words.size() > 6 ? std::stoul(words[6]) : 1};
   figures.at(words[1])(order);
   std::fflush(stdout);
   return 0;

@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -212,6 +213,16 @@ class DexLock(Service):
 
     def command(self):
         return run_true(self.bench), self.environment()
+
+
+def fresh(ours: Service, name: str, cleaning: contextlib.ExitStack) -> DexLock:
+    """Servers without the locks of earlier rows."""
+    servers = DexLock(ours.bench, pathlib.Path(tempfile.mkdtemp(prefix=name, dir=ours.directory)))
+    cleaning.callback(servers.stop)
+    servers.start()
+    if servers.why_not is not None:
+        raise NotMeasured(servers.why_not)
+    return servers
 
 
 def with_servers(directory, servers):
