@@ -63,6 +63,7 @@ void Cluster::make_links() {
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     servers_[index].shown = options_.config.servers[index].shown;
     servers_[index].link = make_link(index);
+    size_windows(index);
   }
   add_known_addresses(options_.config.servers);
 }
@@ -109,6 +110,9 @@ void Cluster::disconnect(std::size_t index) {
   for (auto& [_, watched] : watched_) {
     watched.asked[index] = false;
   }
+  server.watch_changes = 0;
+  std::erase_if(server.lane(Traffic::ordinary).backlog,
+                [](const Pending& waiting) { return waiting.watch != nullptr; });
 }
 
 void Cluster::hand_back_connections() {
@@ -122,8 +126,8 @@ void Cluster::hand_back_connections() {
 void Cluster::forget_requests() {
   alive_.forget();
   search_.probe({});
-  for (Server& server : servers_) {
-    server.pending.clear();
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    drop_requests(index);
   }
 }
 
@@ -404,15 +408,18 @@ void Cluster::on_timer() {
                     server.shown + ": connected, but received no response from a lock server" +
                         server.link->instead_of_greeting()});
     }
-    const auto expired = static_cast<std::uint32_t>(std::ranges::count_if(
-        server.pending,
-        [now](const auto& pending) { return pending.sent && pending.expires <= now; }));
+    // A server that has answered a later renewal first is overloaded, and not silent.
+    const auto expired = static_cast<std::uint32_t>(
+        std::ranges::count_if(server.pending, [&](const Pending& pending) {
+          return pending.sent && pending.expires <= now && pending.id > server.newest_renewed;
+        }));
     fail_pending(index, true, server.shown + ": no answer in time");
     server.silent += expired;
     if (server.connected && server.silent >= kSilentMax) {
       server.silent = 0;
       on_down(index, Error{Errc::no_quorum, server.shown + ": not responding; reconnecting"});
     }
+    fill_windows(index);
   }
   if (std::ranges::any_of(servers_, &Server::opening)) {
     follow_group();  // A connection may have become too slow to wait for.

@@ -5,10 +5,13 @@
 // Invariants:  a server that is down, dark or hung delays nobody: each has its own queue and
 //              deadlines;
 //              only answers of active members of the group reach a reply handler as Answer;
-//              a request gets exactly one reply.
+//              a request gets exactly one reply;
+//              each server has one window for renewals and one for all other traffic. What does not
+//              fit waits here, in order, so a renewal never waits behind more than one window.
 // Threads:     the event loop's.
 #pragma once
 
+#include <array>
 #include <chrono>
 #include <deque>
 #include <functional>
@@ -48,7 +51,7 @@ struct ClusterOptions {
   std::chrono::milliseconds request_limit{5000};    // then the reply is Fault: unreachable
   std::chrono::milliseconds greeting_limit{15000};  // from opening a link to its greeting
   // What may wait for one server: a dark one must not cost memory without bound.
-  std::size_t pending_max = 32768;
+  std::size_t pending_max = 32768;  // Renewals and other requests are counted separately.
   // The configured list, if `config` has a later one. Its addresses are tried for missing members.
   std::vector<ServerEntry> listed = {};
   std::optional<Epoch> known_epoch = {};  // The epoch in which `config` got that later list.
@@ -129,6 +132,9 @@ class Cluster {
   struct Asker {
     std::string name;
     std::function<void(std::size_t index, AttemptId, const Reply&)> on_reply;
+    // The cluster keeps these two, to decide whether a change is needed to keep a lease.
+    mutable bool renewal_refused = false;
+    mutable std::uint64_t latest_post = 0;
   };
   void request(std::shared_ptr<const Asker> asker, const Send& send);
 
@@ -142,6 +148,14 @@ class Cluster {
                std::shared_ptr<const ManyBeats> beats);
   // All servers are native ones, and none has refused such a request.
   [[nodiscard]] bool takes_many_beats() const;
+
+  // These tell Admission when more work can start. Each is about a majority of the servers.
+  [[nodiscard]] bool has_room() const;
+  [[nodiscard]] bool keeps_up_with_renewals() const;
+  // Counts the replies of all servers, except those to renewals.
+  [[nodiscard]] std::uint64_t replies() const { return replies_; }
+  // `handler` is called when requests have left a window. It must not change the cluster.
+  void on_progress(std::function<void()> handler) { on_progress_ = std::move(handler); }
 
   // How long the holders of a lock have shown no life, by the clock of one server. No answer comes
   // from one that is down or hangs.
@@ -202,25 +216,48 @@ class Cluster {
   // A server that has left one epoch and has not begun the next is reconnected after this long.
   static constexpr std::chrono::milliseconds kBetweenEpochs{100};
 
+  using LockAndClient = std::pair<std::string, ClientId>;
+  enum class Traffic : std::uint8_t { renewal, ordinary };
+  struct WatchChange {
+    LockAndClient key;
+    bool starts = false;
+  };
   struct Pending {
     std::shared_ptr<const Asker> asker;
     AttemptId attempt = 0;
     bool reads = false;
     std::unique_ptr<Request> request;        // if it cannot be sent at once
     std::shared_ptr<const ManyBeats> beats;  // instead of the above
-    std::uint64_t id = 0;
+    std::unique_ptr<WatchChange> watch;      // This is only set in a backlog, and has no asker.
+    Traffic traffic = Traffic::ordinary;
+    std::size_t cost = 1;  // It takes up this much of its window.
+    std::uint64_t id = 0;  // The ID and the deadline are set again when it enters the window.
     Clock::time_point expires;
     bool sent = false;
     // Set if the connection that carried the request has ended. The fault is held back until it is
     // known whether the group has changed, because the caller then retries instead of giving up.
     std::unique_ptr<Fault> held_back;
   };
+  struct Lane {
+    std::size_t window = 0;
+    std::size_t used = 0;  // This is the total cost of the lane's entries in `pending`.
+    std::deque<Pending> backlog;
+    [[nodiscard]] bool has_room() const { return backlog.empty() && used < window; }
+  };
   struct Watched {
-    NewsHandler handler;
-    std::vector<bool> asked;  // of each server, on its present connection
+    std::shared_ptr<const NewsHandler> handler;  // A link keeps only a weak reference.
+    std::vector<bool> asked;                     // of each server, on its present connection
   };
   struct Server : Connection {
-    bool refuses_many_beats = false;      // an older version
+    [[nodiscard]] Lane& lane(Traffic traffic) { return lanes[std::to_underlying(traffic)]; }
+    [[nodiscard]] const Lane& lane(Traffic traffic) const {
+      return lanes[std::to_underlying(traffic)];
+    }
+
+    std::array<Lane, 2> lanes;
+    std::size_t watch_changes = 0;     // These were sent after the latest ordinary request.
+    std::uint64_t newest_renewed = 0;  // This is the highest ID of a renewal that it has answered.
+    bool refuses_many_beats = false;   // an older version
     std::map<std::string, Fault> faults;  // by lock: why it could not do the latest change
     std::deque<Pending> pending;          // by id, which is the order in which they expire
     std::uint32_t failures = 0;           // in a row
@@ -274,7 +311,6 @@ class Cluster {
   void on_greeting(std::size_t index, const LinkGreeting& greeting);
   void on_down(std::size_t index, Error why);
   void take_steps(std::vector<GroupStep> steps);
-  using LockAndClient = std::pair<std::string, ClientId>;
 
   void open(Server& server);
   void greet_anew(std::size_t index, std::chrono::milliseconds pause);
@@ -286,10 +322,8 @@ class Cluster {
   // It greeted in an earlier epoch than the others, or is no member of theirs.
   [[nodiscard]] bool is_left_behind(std::size_t index) const;
   [[nodiscard]] bool takes_requests(std::size_t index) const;
-  void enqueue(std::size_t index, Pending&& asked, const Request* request);
   void flush(std::size_t index);
   void send(std::size_t index, Pending& pending, const Request* request);
-  void send(std::size_t index, const LockAndClient& key, Watched& watched);
   [[nodiscard]] Where place(std::size_t index) const;
   // Nothing: its deadline has passed, and it was told as unknown already.
   [[nodiscard]] std::optional<Pending> take_pending(std::size_t index, std::uint64_t id);
@@ -300,6 +334,17 @@ class Cluster {
   void schedule_timer();
   void on_timer();
   void check();
+
+  // These are in cluster_windows.cpp.
+  void size_windows(std::size_t index);
+  [[nodiscard]] Traffic traffic_of(const Asker& asker, const Send& send) const;
+  void enqueue(std::size_t index, Pending&& asked, const Request* request);
+  void enter_window(std::size_t index, Pending&& asked, const Request* request);
+  void change_watch(std::size_t index, WatchChange change);
+  void send(std::size_t index, const WatchChange& change);
+  void fill_windows(std::size_t index);
+  void fail_backlog(std::size_t index, bool only_expired, const std::string& why);
+  void drop_requests(std::size_t index);
 
   Runtime& runtime_;
   ClusterOptions options_;
@@ -324,6 +369,8 @@ class Cluster {
   std::uint32_t completions_ = 0;                 // The attempts for the current change.
   Timer timer_;
   std::uint64_t next_id_ = 1;
+  std::uint64_t replies_ = 0;
+  std::function<void()> on_progress_;
   bool told_ready_ = false;
   bool told_fatal_ = false;
   Alive alive_;  // last: it ends first

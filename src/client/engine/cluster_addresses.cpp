@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/engine/cluster.hpp"
+#include "register/abandonment.hpp"
 
 namespace dexlock {
 namespace {
@@ -185,6 +186,7 @@ void Cluster::replace_address(std::size_t index, ServerEntry entry) {
   has_replaced_addresses_ = true;
   // The old link may be in its handler.
   former_link_ = std::exchange(server.link, make_link(index));
+  size_windows(index);
   open(server);
   search_addresses();
   schedule_timer();

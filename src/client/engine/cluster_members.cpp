@@ -150,7 +150,7 @@ void Cluster::tell_epoch(bool moved) {
     return;
   }
   for (std::size_t index = 0; index < servers_.size(); ++index) {
-    servers_[index].pending.clear();
+    drop_requests(index);
     servers_[index].member.clear();
     servers_[index].reconnected = false;
     if (servers_[index].connected && !assembly_.votes(index)) {

@@ -1,4 +1,4 @@
-// How a cluster queues requests, sends them, and passes on their replies.
+// How a cluster sends the requests in its windows, and passes on their replies.
 #include <algorithm>
 #include <utility>
 
@@ -13,39 +13,6 @@ constexpr std::size_t kFaultsMax = 1024;
 
 }  // namespace
 
-void Cluster::request(std::shared_ptr<const Asker> asker, const Send& send) {
-  const bool reads = std::holds_alternative<Read>(send.request);
-  enqueue(send.server, {.asker = std::move(asker), .attempt = send.attempt, .reads = reads},
-          &send.request);
-}
-
-void Cluster::request(std::shared_ptr<const Asker> asker, std::size_t index,
-                      std::shared_ptr<const ManyBeats> beats) {
-  enqueue(index, {.asker = std::move(asker), .beats = std::move(beats)}, nullptr);
-}
-
-void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request) {
-  Server& server = servers_.at(index);
-  if (server.pending.size() >= options_.pending_max) {
-    fail_later(index, asked,
-               {FaultKind::busy, server.shown + ": too many requests are pending for this server"});
-    return;
-  }
-  // The id tells the server too: then the handler for the link needs no memory of its own.
-  asked.id = next_id_++ * kServersMax + index;
-  const bool first = server.pending.empty();  // else one that expires sooner has set the timer
-  Pending& pending = server.pending.emplace_back(std::move(asked));
-  pending.expires = runtime_.steady_now() + options_.request_limit;
-  if (takes_requests(index)) {
-    send(index, pending, request);
-  } else if (request != nullptr) {
-    pending.request = std::make_unique<Request>(*request);
-  }
-  if (first) {
-    schedule_timer();
-  }
-}
-
 bool Cluster::takes_many_beats() const {
   return std::ranges::none_of(servers_, &Server::refuses_many_beats) &&
          has_only(ServerEntry::Kind::socket);
@@ -53,8 +20,11 @@ bool Cluster::takes_many_beats() const {
 
 bool Cluster::has_answered(std::uint64_t asked) const {
   const auto done = std::ranges::count_if(servers_, [asked](const Server& server) {
-    return server.connected &&
-           (server.pending.empty() || server.pending.front().id / kServersMax >= asked);
+    const auto is_later = [asked](const std::deque<Pending>& queue) {
+      return queue.empty() || queue.front().id / kServersMax >= asked;
+    };
+    return server.connected && is_later(server.pending) &&
+           is_later(server.lane(Traffic::renewal).backlog);
   });
   return static_cast<std::size_t>(done) >= majority(servers_.size());
 }
@@ -86,9 +56,11 @@ void Cluster::flush(std::size_t index) {
   }
   for (auto& [key, watched] : watched_) {
     if (!watched.asked[index]) {
-      send(index, key, watched);
+      watched.asked[index] = true;
+      change_watch(index, {.key = key, .starts = true});
     }
   }
+  fill_windows(index);
 }
 
 Where Cluster::place(std::size_t index) const {
@@ -99,6 +71,11 @@ Where Cluster::place(std::size_t index) const {
 void Cluster::send(std::size_t index, Pending& pending, const Request* request) {
   const std::uint64_t id = pending.id;
   pending.sent = true;
+  if (request == nullptr && !pending.beats) {
+    servers_[index].link->ask(
+        Ping{}, [this, index, id](const Told&) { static_cast<void>(take_pending(index, id)); });
+    return;
+  }
   if (request == nullptr) {
     servers_[index].link->ask(BriefBeats{place(index), pending.beats->list},
                               [this, index, id](const Told& told) { on_noted(index, id, told); });
@@ -109,25 +86,17 @@ void Cluster::send(std::size_t index, Pending& pending, const Request* request) 
       [this, id](const Reply& reply) { on_reply(id % kServersMax, id, reply); });
 }
 
-void Cluster::send(std::size_t index, const LockAndClient& key, Watched& watched) {
-  watched.asked[index] = true;
-  servers_[index].link->watch(place(index), key.first, key.second,
-                              [this, index, handler = watched.handler](const Answer& answer) {
-                                if (answer.state.promised.epoch == group()->epoch.value) {
-                                  handler(index, answer);
-                                }
-                              });
-}
-
 void Cluster::watch(const std::string& name, const ClientId& client, NewsHandler handler) {
   unwatch(name, client);
   const auto at = watched_
                       .emplace(LockAndClient(name, client),
-                               Watched{std::move(handler), std::vector<bool>(servers_.size())})
+                               Watched{std::make_shared<const NewsHandler>(std::move(handler)),
+                                       std::vector<bool>(servers_.size())})
                       .first;
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     if (takes_requests(index)) {
-      send(index, at->first, at->second);
+      at->second.asked[index] = true;
+      change_watch(index, {.key = at->first, .starts = true});
     }
   }
 }
@@ -139,7 +108,7 @@ void Cluster::unwatch(const std::string& name, const ClientId& client) {
   }
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     if (at->second.asked[index]) {
-      servers_[index].link->unwatch(name, client);
+      change_watch(index, {.key = at->first, .starts = false});
     }
   }
   watched_.erase(at);
@@ -155,6 +124,14 @@ std::optional<Cluster::Pending> Cluster::take_pending(std::size_t index, std::ui
   }
   Pending taken = std::move(*at);
   pending.erase(at);
+  Server& server = servers_[index];
+  server.lane(taken.traffic).used -= taken.cost;
+  if (taken.traffic == Traffic::renewal) {
+    server.newest_renewed = std::max(server.newest_renewed, id);
+  } else {
+    ++replies_;
+  }
+  fill_windows(index);
   return taken;
 }
 
@@ -201,10 +178,12 @@ void Cluster::fail_held_back(std::size_t index) {
         server.faults[pending.asker->name] = *pending.held_back;
       }
       fail_later(index, pending, *pending.held_back);
+      server.lane(pending.traffic).used -= pending.cost;
     }
   }
   std::erase_if(server.pending,
                 [](const Pending& pending) { return pending.held_back != nullptr; });
+  fill_windows(index);
 }
 
 void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) {
@@ -219,7 +198,8 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
     return;
   }
   const Pending& pending = *taken;
-  const auto& [name, tell] = *pending.asker;
+  const std::string& name = pending.asker->name;
+  const auto& tell = pending.asker->on_reply;
   const auto* answer = std::get_if<Answer>(&reply);
   if (answer != nullptr && answer->state.promised.epoch != group()->epoch.value) {
     tell(index, pending.attempt,
@@ -240,6 +220,10 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
              known != server.faults.end() &&
              (!pending.reads || known->second.kind == FaultKind::denied)) {
     server.faults.erase(known);
+  }
+  if (answer != nullptr &&
+      (answer->verdict == Verdict::fenced || answer->verdict == Verdict::behind)) {
+    pending.asker->renewal_refused = true;
   }
   tell(index, pending.attempt, reply);
 }
@@ -265,9 +249,14 @@ void Cluster::fail_later(std::size_t index, const Pending& pending, Fault fault)
 void Cluster::fail_pending(std::size_t index, bool only_expired, const std::string& why) {
   auto& pending = servers_[index].pending;
   const auto now = runtime_.steady_now();
+  const std::size_t before = pending.size();
   while (!pending.empty() && (!only_expired || pending.front().expires <= now)) {
     fail_later(index, pending.front(), {FaultKind::unreachable, why});
+    servers_[index].lane(pending.front().traffic).used -= pending.front().cost;
     pending.pop_front();
+  }
+  if (!only_expired || (pending.size() < before && !takes_requests(index))) {
+    fail_backlog(index, only_expired, why);
   }
 }
 

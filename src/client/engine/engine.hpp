@@ -15,6 +15,7 @@
 #include <string>
 
 #include "client/config/client_context.hpp"
+#include "client/engine/admission.hpp"
 #include "client/engine/cluster.hpp"
 #include "client/engine/renewal_schedule.hpp"
 #include "client/engine/runtime.hpp"
@@ -59,6 +60,8 @@ class Engine final : private Cluster::Follower {
 
   [[nodiscard]] Cluster& cluster() { return cluster_; }
   [[nodiscard]] RenewalSchedule& renewals() { return renewals_; }
+  [[nodiscard]] Admission& admission() { return admission_; }
+  [[nodiscard]] std::size_t users() const { return users_.size(); }
 
   // Any thread may call these.
   [[nodiscard]] Runtime& runtime() const { return runtime_; }
@@ -82,6 +85,7 @@ class Engine final : private Cluster::Follower {
   SeenLocks seen_;
   Cluster cluster_;
   RenewalSchedule renewals_{cluster_};
+  Admission admission_{cluster_};
   bool opened_ = false;
   bool ready_ = false;
   std::optional<Error> fatal_;

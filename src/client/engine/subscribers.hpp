@@ -4,6 +4,7 @@
 // Threads: one.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 
@@ -37,6 +38,8 @@ class Subscribers {
       subscriber.number_ = 0;
     }
   }
+
+  [[nodiscard]] std::size_t size() const { return all_.size(); }
 
   // `notify` may add and remove subscribers. The ones that it adds are not notified.
   template <class Notify>
