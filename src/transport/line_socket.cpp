@@ -98,13 +98,16 @@ class LineSocket::Impl final : public SocketStream::User {
     }
   }
 
-  void adopt(Plain socket) { start(std::move(socket)); }
+  void adopt(Plain socket) {
+    is_adopted_ = true;
+    start(std::move(socket));
+  }
 
   void write(std::string_view bytes) {
     if (ended_) {
       return;
     }
-    if (unsent() + bytes.size() > kSocketQueueMax) {
+    if (!is_adopted_ && unsent() + bytes.size() > kSocketQueueMax) {
       end_later(
           Error{Errc::io,
                 fmt::format(
@@ -407,6 +410,7 @@ class LineSocket::Impl final : public SocketStream::User {
   std::unique_ptr<SocketStream> stream_;  // once there is a connection
   std::unique_ptr<TlsSession> secure_;
   std::optional<Error> trouble_;  // of the peer, told after its last line
+  bool is_adopted_ = false;
   bool read_all_ = false;
   bool open_ = false;
   bool ended_ = false;

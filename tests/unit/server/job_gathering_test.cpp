@@ -9,6 +9,7 @@
 #include <boost/asio/local/connect_pair.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/post.hpp>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -78,6 +79,52 @@ TEST_F(JobGatheringTest, DoesNotWaitForMoreThanACommitTakes) {
   loop_.run();
   ASSERT_GE(turns_.size(), 3U);
   EXPECT_LE(turns_.front(), EmbeddedStore::kItemsMax + 1);
+}
+
+StoreJob job_of(ConnectionId connection, std::uint32_t id, Request request) {
+  return {connection, NumberedRequest{id, KeyRequest{{}, "job", std::move(request)}}};
+}
+
+TEST_F(JobGatheringTest, ServesRenewalsAndQuietConnectionsAheadOfABacklog) {
+  constexpr std::uint32_t kFlood = 5000;
+  std::vector<std::vector<std::uint32_t>> turns;
+  gathering_.emplace(loop_, [&](const std::vector<StoreJob>& jobs) {
+    auto& ids = turns.emplace_back();
+    for (const StoreJob& job : jobs) {
+      ids.push_back(std::get<NumberedRequest>(job.what).id);
+    }
+    if (turns.size() == 1) {
+      EXPECT_FALSE(gathering_->empty());
+      gathering_->add(job_of(2, kFlood + 1, Read{}));
+      gathering_->add(job_of(1, kFlood + 2, Heartbeat{}));
+      gathering_->add({1, NumberedRequest{kFlood + 3, BriefBeats{}}});
+    }
+  });
+  for (std::uint32_t id = 1; id <= kFlood; ++id) {
+    gathering_->add(job_of(1, id, Read{}));
+  }
+  loop_.run();
+  ASSERT_EQ(turns.size(), 5U);
+  EXPECT_EQ(turns[0].size(), JobGathering::kTurnJobs);
+  EXPECT_EQ(std::vector(turns[1].begin(), turns[1].begin() + 3),
+            (std::vector{kFlood + 2, kFlood + 3, kFlood + 1}));
+  std::uint32_t expected = 1;
+  for (const auto& turn : turns) {
+    for (const std::uint32_t id : turn) {
+      ASSERT_TRUE(id > kFlood || id == expected++);
+    }
+  }
+  EXPECT_EQ(expected, kFlood + 1);
+  EXPECT_TRUE(gathering_->empty());
+}
+
+TEST_F(JobGatheringTest, TakesALargerTurnToKeepTheBacklogWithinItsLimit) {
+  for (std::size_t count = 0; count < JobGathering::kBacklogMax + 3000; ++count) {
+    gathering_->add({count % 100, Greet{}});
+  }
+  loop_.run();
+  EXPECT_EQ(turns_.at(0), 3000U);
+  EXPECT_EQ(turns_.size(), 1 + JobGathering::kBacklogMax / JobGathering::kTurnJobs);
 }
 
 TEST_F(JobGatheringTest, TakesNoTurnAfterItsEnd) {
