@@ -2,17 +2,42 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <ctime>
 #include <functional>
+#include <tuple>
 
 #include "cli/text/shown_text.hpp"
 #include "failover/cluster_view.hpp"
+#include "package/package_records.hpp"
 #include "server/metrics_writer.hpp"
 
 namespace dexlock {
 namespace {
 
 std::string label_text(std::string_view raw) { return shown_text(raw, true); }
+
+// A job that takes a lock for each file would otherwise add two time series for every file.
+constexpr std::size_t kFreeLocksExportedMax = 500;
+
+// Returns all locks that are in use, and the free locks that have been granted most often.
+std::vector<const LockStatus*> exported_locks(const std::vector<LockStatus>& locks) {
+  std::vector<const LockStatus*> exported;
+  std::vector<const LockStatus*> unused;
+  const std::string packages = lock_of("");
+  for (const LockStatus& lock : locks) {
+    const bool is_in_use =
+        lock.is_held() || !lock.waiters.empty() || lock.name.starts_with(packages);
+    (is_in_use ? exported : unused).push_back(&lock);
+  }
+  std::ranges::sort(unused, [](const LockStatus* a, const LockStatus* b) {
+    return std::tie(b->last_token, a->name) < std::tie(a->last_token, b->name);
+  });
+  unused.resize(std::min(unused.size(), kFreeLocksExportedMax));
+  exported.insert(exported.end(), unused.begin(), unused.end());
+  std::ranges::sort(exported, {}, &LockStatus::name);
+  return exported;
+}
 
 class FailoverMetrics {
  public:
@@ -71,7 +96,11 @@ class FailoverMetrics {
     }
   }
 
-  void write_locks(const std::vector<LockStatus>& locks) {
+  void write_locks(const std::vector<LockStatus>& all) {
+    const std::vector<const LockStatus*> locks = exported_locks(all);
+    out_.single("locks_omitted", MetricKind::gauge,
+                "Number of free locks that have no series of their own.",
+                all.size() - locks.size());
     of_locks("lock_held", "1 if the lock is held and its lease has not expired.", locks,
              [](const LockStatus& lock) {
                return std::ranges::all_of(lock.holders, &HolderStatus::lapsed) ? 0 : 1;
@@ -119,11 +148,11 @@ class FailoverMetrics {
   }
 
   template <class Value>
-  void of_locks(std::string_view name, std::string_view help, const std::vector<LockStatus>& locks,
-                Value value) {
+  void of_locks(std::string_view name, std::string_view help,
+                const std::vector<const LockStatus*>& locks, Value value) {
     out_.begin(name, MetricKind::gauge, help);
-    for (const LockStatus& lock : locks) {
-      out_.sample("", metric_labels({{"lock", label_text(lock.name)}}), value(lock));
+    for (const LockStatus* lock : locks) {
+      out_.sample("", metric_labels({{"lock", label_text(lock->name)}}), value(*lock));
     }
   }
 
