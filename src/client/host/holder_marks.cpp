@@ -17,7 +17,6 @@ namespace dexlock {
 namespace {
 
 constexpr const char* kFormat = "dex-lock-holder 1";
-constexpr auto kOld = std::chrono::hours(24);  // any lease that was not renewed so long is over
 
 // `own`: of this process.
 std::optional<ProcessMark> mark_of(pid_t pid, const ProcessMark& own) {
@@ -52,19 +51,6 @@ std::filesystem::path mark_file(const std::filesystem::path& state_dir, const Cl
   return state_dir / "holders" / std::string_view(client.text);
 }
 
-void remove_old_marks(const std::filesystem::path& directory) {
-  std::error_code error;
-  const auto now = std::filesystem::file_time_type::clock::now();
-  for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
-       at.increment(error)) {
-    std::error_code ignored;
-    const auto written = at->last_write_time(ignored);
-    if (!ignored && now - written > kOld) {
-      std::filesystem::remove(at->path(), ignored);
-    }
-  }
-}
-
 std::optional<HolderMark> read_holder_mark(const std::filesystem::path& state_dir,
                                            const ClientId& client) {
   std::ifstream file(mark_file(state_dir, client));
@@ -95,7 +81,6 @@ void write_holder_mark(const std::filesystem::path& state_dir, const ClientId& c
   }
   const auto file_path = mark_file(state_dir, client);
   ::mkdir(file_path.parent_path().c_str(), 0700);
-  remove_old_marks(file_path.parent_path());
   // Nobody looks for it yet: this client holds nothing.
   const std::string text = std::string(kFormat) + '\n' + mark_text(*holder) + '\n' +
                            mark_text(*filler) + '\n' + work.cgroup + '\n';

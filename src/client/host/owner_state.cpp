@@ -7,42 +7,21 @@
 
 #include <cerrno>
 #include <cstring>
-#include <functional>
 #include <system_error>
 
+#include "client/host/owner_files.hpp"
 #include "client/host/state_file.hpp"
 #include "system/clock.hpp"
 
 namespace dexlock {
-namespace {
 
 namespace fs = std::filesystem;
-
-// Turns are shared by owners whose keys collide, so that their files do not add up for ever; all
-// that a collision costs is that two unrelated calls take turns.
-constexpr std::size_t kTurnFiles = 256;
-
-// A given name never ends as a program does, and each job may have a new one.
-constexpr std::chrono::hours kNameKept{1};
-
-bool holds_nothing(const fs::path& file) {
-  const auto text = read_state_file(file);
-  const auto begin = text ? text->find('\n') : std::string::npos;
-  const auto saved =
-      begin != std::string::npos && text->ends_with('\n') && begin + 1 < text->size()
-          ? parse_saved(std::string_view(*text).substr(begin + 1, text->size() - begin - 2))
-          : std::nullopt;
-  return saved && saved->token.value == 0 && !saved->maybe_listed && !saved->place;
-}
-
-}  // namespace
 
 OwnerState::OwnerState(const StatePath& state_dir, const std::string& lock_file,
                        const std::string& owner)
     : file_(state_dir / "owners" / lock_file / owner),
       whose_("owner " + owner + " of " + lock_file + '\n'),
-      turn_file_(state_dir.path() / "turns" /
-                 std::to_string(std::hash<std::string>{}(lock_file + '/' + owner) % kTurnFiles)) {}
+      turn_file_(owner_turn_file(state_dir.path(), lock_file, owner)) {}
 
 Result<void> OwnerState::take_turn(std::chrono::milliseconds limit) {
   std::error_code ignored;
@@ -84,13 +63,8 @@ bool OwnerState::is_in_place() const {
 }
 
 void OwnerState::remove_stale() const {
-  remove_stale_state_files(
-      file_.path().parent_path(),
-      [view = view_of_processes()](const fs::path& file, std::chrono::seconds age) {
-        const std::string name = file.filename();
-        return has_ended(name, view) ||
-               (name.starts_with("env-") && age > kNameKept && holds_nothing(file));
-      });
+  remove_expired_owners(file_.path().parent_path(), {fs::file_time_type::clock::now(), now().boot},
+                        view_of_processes(), [](fs::file_time_type) { return true; });
 }
 
 std::optional<Saved> OwnerState::load() const {

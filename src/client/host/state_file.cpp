@@ -8,13 +8,16 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::size_t kStateBytesMax = 256 * 1024;
+constexpr std::string_view kStateFormat = "dex-lock-state 1 ";
 constexpr std::string_view kEnd = "end\n";
 constexpr int kStaleLooksMax = 64;
 
 // Longer than the longest lease there can be (2^31 ms).
 constexpr std::chrono::hours kStaleAge{26 * 24};
 
-std::string header(const HostState& host) { return "dex-lock-state 1 " + host.boot_id() + '\n'; }
+std::string header(const HostState& host) {
+  return std::string(kStateFormat) + host.boot_id() + '\n';
+}
 
 }  // namespace
 
@@ -26,6 +29,21 @@ std::optional<std::string> read_state_file(const StatePath& file) {
     return std::nullopt;
   }
   return text->substr(head.size(), text->size() - head.size() - kEnd.size());
+}
+
+std::optional<InspectedState> inspect_state_file(const StatePath& file) {
+  const auto text = file.read(kStateBytesMax);
+  if (!text || !text->starts_with(kStateFormat) || !text->ends_with(kEnd)) {
+    return std::nullopt;
+  }
+  const std::size_t begin = text->find('\n') + 1;
+  if (begin + kEnd.size() > text->size()) {
+    return std::nullopt;
+  }
+  const std::string& boot = file.host().boot_id();
+  return InspectedState{
+      text->substr(begin, text->size() - begin - kEnd.size()),
+      text->starts_with(std::string(kStateFormat) + boot.substr(0, boot.find(' ')))};
 }
 
 Result<void> write_state_file(const StatePath& file, std::string_view content) {

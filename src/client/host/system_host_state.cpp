@@ -12,7 +12,9 @@
 
 #include "client/host/holder_marks.hpp"
 #include "client/host/host_state.hpp"
+#include "client/host/state_expiry.hpp"
 #include "store/machine.hpp"
+#include "system/clock.hpp"
 #include "system/of_this_process.hpp"
 #include "system/small_file.hpp"
 #include "system/unique_fd.hpp"
@@ -96,6 +98,16 @@ Result<void> replace_unsynced(const fs::path& file, std::string_view text, bool 
   return {};
 }
 
+// Every use of a lock that leaves files behind also writes `seen/LOCK`, so these writes pace the
+// expiry. It also runs after a failed write, because it may free the space that was missing.
+Result<void> replace_seen(const fs::path& file, std::string_view text) {
+  const bool is_new_name = ::access(file.c_str(), F_OK) != 0;
+  auto written = replace_unsynced(file, text, true);
+  expire_after_write(file.parent_path().parent_path(), is_new_name,
+                     {fs::file_time_type::clock::now(), now().boot});
+  return written;
+}
+
 Result<void> replace_synced(const fs::path& file, std::string_view text) {
   std::error_code ignored;
   fs::create_directories(file.parent_path(), ignored);
@@ -136,6 +148,9 @@ class SystemHostState final : public HostState {
   }
 
   Result<void> replace(const Path& file, std::string_view text, Lifetime lifetime) override {
+    if (lifetime == Lifetime::until_reboot && file.parent_path().filename() == "seen") {
+      return replace_seen(file, text);
+    }
     return lifetime == Lifetime::permanent
                ? replace_synced(file, text)
                : replace_unsynced(file, text, lifetime == Lifetime::until_reboot);

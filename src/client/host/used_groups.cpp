@@ -10,6 +10,7 @@
 #include "client/host/group_members.hpp"
 #include "client/host/host_memory.hpp"
 #include "client/host/known_tokens.hpp"
+#include "client/host/used_names.hpp"
 #include "store/files/shell_acceptor.hpp"
 
 namespace dexlock {
@@ -120,7 +121,8 @@ bool has_used_lock(const LocalPaths& paths, const UsedGroup& group, const std::s
   // No tokens are saved for etcd, and version 0.1.0 saved none. The group that this file names is
   // still correct after a reboot, unlike the rest of the file.
   const auto seen = (paths.state() / "seen" / lock_file).read(kSeenFileBytesMax);
-  return !moved && seen && seen->contains("\ngroup " + group.id + ' ');
+  return !moved && ((seen && seen->contains("\ngroup " + group.id + ' ')) ||
+                    is_used_name(paths.state(), group.id, lock_file));
 }
 
 Result<void> note_group_moved(const LocalPaths& paths, const std::string& from,

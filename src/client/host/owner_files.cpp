@@ -1,0 +1,115 @@
+#include "client/host/owner_files.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include "client/host/owner.hpp"
+#include "client/host/state_file.hpp"
+#include "client/host/try_flock.hpp"
+#include "session/saved.hpp"
+
+namespace dexlock {
+namespace {
+
+namespace fs = std::filesystem;
+
+// Owners whose keys collide share a turn file, which limits the number of these files. A collision
+// only makes two unrelated calls take turns.
+constexpr std::size_t kTurnFiles = 256;
+constexpr std::size_t kOwnersExaminedMax = 64;
+// A named owner never exits as a program does, and each job may use a new name.
+constexpr std::chrono::hours kNameKept{1};
+// This is longer than the longest lease (2^31 ms).
+constexpr std::chrono::hours kOwnerKept{26 * 24};
+
+enum class OwnerUse { needed, idle, expired };
+
+struct OwnerFile {
+  fs::path path;
+  OwnerUse use = OwnerUse::needed;
+  fs::file_time_type written{};
+};
+
+std::optional<Saved> saved_in(std::string_view content) {
+  const auto begin = content.find('\n');
+  return content.ends_with('\n') && begin + 1 < content.size()
+             ? parse_saved(content.substr(begin + 1, content.size() - begin - 2))
+             : std::nullopt;
+}
+
+OwnerUse use_of_owner_file(const OwnerFile& file, const FileMoment& now, const ProcessView& view) {
+  const std::string owner = file.path.filename();
+  const auto state = inspect_state_file(file.path);
+  if ((state && !state->is_of_this_boot) || has_ended(owner, view)) {
+    return OwnerUse::expired;
+  }
+  const auto age = now.wall - file.written;
+  const auto saved = state ? saved_in(state->content) : std::nullopt;
+  if (saved && saved->token.value == 0 && !saved->maybe_listed && !saved->place) {
+    return owner.starts_with("env-") && age > kNameKept ? OwnerUse::expired : OwnerUse::idle;
+  }
+  // Both clocks must agree, so that setting the date never costs an owner its lock.
+  const Nanoseconds active =
+      saved ? std::max(saved->start.boot, saved->place.value_or(SavedPlace{}).refused.boot)
+            : Nanoseconds{};
+  return age > kOwnerKept && now.boot - active > kOwnerKept ? OwnerUse::expired : OwnerUse::needed;
+}
+
+OwnerFile examine_owner_file(const fs::path& path, const FileMoment& now, const ProcessView& view) {
+  std::error_code error;
+  OwnerFile file{.path = path, .written = fs::last_write_time(path, error)};
+  file.use = error ? OwnerUse::needed : use_of_owner_file(file, now, view);
+  return file;
+}
+
+bool remove_owner_file(const OwnerFile& file, const FileMoment& now, const ProcessView& view) {
+  const fs::path directory = file.path.parent_path();
+  const fs::path turn_file = owner_turn_file(directory.parent_path().parent_path(),
+                                             directory.filename(), file.path.filename());
+  std::error_code ignored;
+  fs::create_directory(turn_file.parent_path(), ignored);
+  const TryFlock turn(turn_file);
+  if (!turn) {
+    return false;
+  }
+  const OwnerFile again = examine_owner_file(file.path, now, view);
+  return again.use == file.use && again.written == file.written && fs::remove(file.path, ignored);
+}
+
+}  // namespace
+
+fs::path owner_turn_file(const fs::path& state_dir, const std::string& lock_file,
+                         const std::string& owner) {
+  return state_dir / "turns" /
+         std::to_string(std::hash<std::string>{}(lock_file + '/' + owner) % kTurnFiles);
+}
+
+int remove_expired_owners(const fs::path& directory, const FileMoment& now, const ProcessView& view,
+                          const KeepsIdleOwner& keeps_idle) {
+  std::vector<OwnerFile> files;
+  std::error_code error;
+  fs::directory_iterator at(directory, error);
+  for (; !error && at != fs::directory_iterator() && files.size() < kOwnersExaminedMax;
+       at.increment(error)) {
+    files.push_back(examine_owner_file(at->path(), now, view));
+  }
+  // A program without a file can be mistaken for its parent (owner.hpp). Its file therefore stays
+  // while another program may hold the lock.
+  const bool may_be_held = at != fs::directory_iterator() ||
+                           std::ranges::count(files, OwnerUse::needed, &OwnerFile::use) != 0;
+  int removed = 0;
+  for (const OwnerFile& file : files) {
+    const bool is_spare = file.use == OwnerUse::idle &&
+                          (!may_be_held || file.path.filename().native().starts_with("env-"));
+    if (file.use == OwnerUse::expired || (is_spare && !keeps_idle(file.written))) {
+      removed += remove_owner_file(file, now, view) ? 1 : 0;
+    }
+  }
+  return removed;
+}
+
+}  // namespace dexlock
