@@ -107,6 +107,10 @@ void LeaseLoop::acquire(Done done) {
                 "native servers or local directories"));
     return;
   }
+  if (engine_.users() >= kLeasesMax) {
+    settle(std::unexpected(too_many_leases()));
+    return;
+  }
   engine_.enter(*this);
   if (!driver_) {
     on_change(0);  // what is known of the servers already may suffice
@@ -134,6 +138,7 @@ void LeaseLoop::close() {
   dead_.reset();
   engine_.leave(*this);
   renewal_.leave();
+  admission_.leave();
   quiet_.reset();
   addressing_.reset();
   driver_.reset();
@@ -144,6 +149,10 @@ void LeaseLoop::close() {
 }
 
 void LeaseLoop::on_ready() {
+  engine_.admission().acquire(admission_, [this] { start_driver(); });
+}
+
+void LeaseLoop::start_driver() {
   if (options_.try_once && !options_.wait && acquiring_) {
     acquiring_->cancel_expiry();
   }
@@ -358,6 +367,15 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
   given_up_ = true;
   renewal_.leave();
   on_stored(unknown_value());
+  if (!taken_) {
+    admission_.leave();
+    send_release(job_done);
+  } else if (!admission_.waits()) {
+    engine_.admission().release(admission_, [this, job_done] { send_release(job_done); });
+  }
+}
+
+void LeaseLoop::send_release(bool job_done) {
   if (driver_ && job_done && !job_done_) {
     job_done_ = true;
     keys_to_drop_ = keys_dropped_by(driver_->session(), job_.once);

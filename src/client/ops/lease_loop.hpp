@@ -54,6 +54,8 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void on_fatal(const Error& error) override { settle(std::unexpected(error)); }
   void on_change(std::size_t server) override;
   bool settle_refusal();
+  void start_driver();
+  void send_release(bool job_done);
   void ask();
 
   // These are in lease_replace.cpp.
@@ -115,6 +117,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   LockDriverOptions prepared_;
   std::optional<LockDriver> driver_;
   RenewalSchedule::Entry renewal_;
+  Admission::Entry admission_;
   std::unique_ptr<DeadHolders> dead_;    // once it has found the lock held
   std::unique_ptr<QuietHolders> quiet_;  // the latest question to the servers
   bool outlasts_ = false;                // it tries once, but the holder seems to be dead

@@ -140,6 +140,9 @@ Error LeaseLoop::not_in_time() {
   if (!cluster_.group()) {
     return Error{Errc::no_quorum, cluster_.assembly().waiting_for()};
   }
+  if (admission_.waits()) {
+    return not_admitted_in_time();
+  }
   const Session* const session = driver_ ? &driver_->session() : nullptr;
   std::size_t usable = 0;
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
