@@ -1,8 +1,8 @@
 // Gathers jobs for the store's next turn: that comes behind everything that is ready now, so what
 // has arrived on all connections shares one commit. A few jobs go without another look for more.
 //
-// When more jobs have arrived than one turn takes, renewals go first. The other jobs form a backlog,
-// which the connections share equally.
+// When more jobs have arrived than one turn takes, renewals go first. The other jobs form a
+// backlog, which the connections share equally.
 //
 // Invariants:  the jobs of a connection keep their order, except that a renewal may go ahead;
 //              a turn is never empty. It waits for no more than a turn can commit at once, and for

@@ -14,6 +14,10 @@ using std::chrono::nanoseconds;
 constexpr milliseconds kEndLimit{60'000};    // for what nobody waits for any more
 constexpr std::size_t kDeadlinesMax = 1000;  // in one event
 
+// These limits bound the agent's memory. See docs/limits.md.
+constexpr std::size_t kAgentLocksMax = 200'000;
+constexpr std::size_t kAgentCallsMax = 30'000;
+
 // Locks of one timeout are looked at together, and told of in one event.
 constexpr int kLooks = 5;          // in each timeout
 constexpr int kLooksTogether = 2;  // those that are due within this part of the time between
@@ -32,13 +36,42 @@ void AgentLocks::obey(AgentRequest request) {
   std::visit([this, id = request.id](auto& what) { carry_out(id, std::move(what)); }, request.what);
 }
 
-void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
+bool AgentLocks::admit_locks(AgentId id, std::size_t count) {
   if (locks_.contains(id) || observed_.contains(id)) {
     output_.put(refused_event(id, {Errc::bad_argument, "this id is already in use"}));
+    return false;
+  }
+  if (names_ + observed_.size() + count > kAgentLocksMax) {
+    output_.put(refused_event(
+        id, {Errc::store_busy, "a program can hold, wait for or observe at most " +
+                                   std::to_string(kAgentLocksMax) +
+                                   " locks at a time; release some, and then try again"}));
+    return false;
+  }
+  return true;
+}
+
+bool AgentLocks::admit_call(AgentId id) {
+  if (calls_ + reads_ >= kAgentCallsMax) {
+    output_.put(refused_event(
+        id, {Errc::store_busy, "a program can have at most " + std::to_string(kAgentCallsMax) +
+                                   " reads and writes in progress; wait for some to finish, and "
+                                   "then try again"}));
+    return false;
+  }
+  return true;
+}
+
+void AgentLocks::carry_out(AgentId id, AcquireRequest request) {
+  const std::size_t names = std::max(request.any.size(), request.also.size() + 1);
+  if (!admit_locks(id, names)) {
     return;
   }
   LeaseOptions& lease = request.lease;
   Lock& lock = locks_[id];
+  lock.serial = ++serials_;
+  lock.names = names;
+  names_ += names;
   lock.timeout = lease.timeout;
   lock.reports_exit = request.reports_exit;
   lock.has_stop_timeout = lease.stop_timeout.count() > 0;
@@ -108,11 +141,38 @@ void AgentLocks::on_acquired(AgentId id, Outcome outcome) {
   }
   const TimeLeft left = left_of(*lock.lease);
   lock.deadline = left.deadline;
-  output_.put(held_event(id, *lock.lease, left));
+  output_.put(
+      held_event(id, *lock.lease, left),
+      [this, id, serial = lock.serial](std::string& event) { on_announced(id, serial, event); });
   if (!lock.early_loss.empty()) {
     output_.put(lost_event(id, lock.early_loss));
+  }
+}
+
+// The `held` event may have waited for a slow reader, so its deadline may be out of date. Renewals
+// are reported from now on, which keeps them from going ahead of this event.
+void AgentLocks::on_announced(AgentId id, std::uint64_t serial, std::string& event) {
+  const auto found = locks_.find(id);
+  if (found == locks_.end() || found->second.serial != serial || !found->second.lease) {
+    return;
+  }
+  Lock& lock = found->second;
+  const TimeLeft left = left_of(*lock.lease);
+  if (left.remaining.count() > 0 && left.deadline > lock.deadline + lock.timeout / 100) {
+    lock.deadline = left.deadline;
+    event = held_event(id, *lock.lease, left);
+  }
+  look_later(id, lock);
+}
+
+void AgentLocks::on_leader(AgentId id, const std::optional<Leader>& leader) {
+  if (!observed_.contains(id)) {
+    return;
+  }
+  if (output_.full() || postponed_.contains(id)) {
+    postponed_[id] = leader_event(id, leader);
   } else {
-    look_later(id, lock);
+    output_.put(leader_event(id, leader));
   }
 }
 
@@ -146,6 +206,7 @@ AgentLocks::Lock* AgentLocks::held(AgentId id, AgentId lock) {
 
 void AgentLocks::forget(AgentId id) {
   guarded_ -= locks_.at(id).reports_exit ? 1U : 0U;
+  names_ -= locks_.at(id).names;
   locks_.erase(id);
 }
 
@@ -220,6 +281,9 @@ void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
 
 void AgentLocks::carry_out(AgentId id, const CancelRequest& request) {
   if (observed_.erase(request.request) > 0) {
+    if (const auto latest = postponed_.extract(request.request)) {
+      output_.put(latest.mapped());  // It may be the reply to the request.
+    }
     output_.put(plain_event("cancelled", id));
     return;
   }
@@ -260,6 +324,9 @@ void AgentLocks::carry_out(AgentId id, const AnswerRequest& request) {
 }
 
 void AgentLocks::carry_out(AgentId id, const ReadValueRequest& request) {
+  if (!admit_call(id)) {
+    return;
+  }
   ++reads_;
   async_read_value(
       request.name, request.limit, here_,
@@ -270,17 +337,12 @@ void AgentLocks::carry_out(AgentId id, const ReadValueRequest& request) {
 }
 
 void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
-  if (locks_.contains(id) || observed_.contains(id)) {
-    output_.put(refused_event(id, {Errc::bad_argument, "this id is already in use"}));
+  if (!admit_locks(id, 1)) {
     return;
   }
   auto observed = Election::observe(request.name,
                                     [this, id, here = here_](const std::optional<Leader>& leader) {
-                                      here([this, id, leader] {
-                                        if (observed_.contains(id)) {
-                                          output_.put(leader_event(id, leader));
-                                        }
-                                      });
+                                      here([this, id, leader] { on_leader(id, leader); });
                                     });
   if (observed) {
     observed_.emplace(id, std::move(*observed));
@@ -292,12 +354,14 @@ void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
 void AgentLocks::use_lease(AgentId id, AgentId lock, std::string event,
                            const std::function<void(Lease&, ResultHandler)>& start) {
   Lock* const used = held(id, lock);
-  if (used == nullptr) {
+  if (used == nullptr || !admit_call(id)) {
     return;
   }
+  ++calls_;
   ++used->calls;
   start(*used->lease, [this, id, lock, event = std::move(event)](const Result<void>& done) {
     output_.put(done ? plain_event(event, id) : refused_event(id, done.error()));
+    --calls_;
     Lock& after = locks_.at(lock);
     if (--after.calls == 0 && after.afterwards) {
       std::exchange(after.afterwards, {})();
@@ -315,7 +379,10 @@ void AgentLocks::look_later(AgentId id, const Lock& lock) {
 std::optional<nanoseconds> AgentLocks::tell_deadlines() {
   std::vector<std::pair<AgentId, milliseconds>> deadlines;
   const nanoseconds now = boot_time();
-  while (!looks_.empty() && looks_.begin()->first <= now) {
+  while (!postponed_.empty() && !output_.full()) {
+    output_.put(postponed_.extract(postponed_.begin()).mapped());
+  }
+  while (!looks_.empty() && looks_.begin()->first <= now && output_.has_room_ahead()) {
     const AgentId id = looks_.begin()->second;
     looks_.erase(looks_.begin());
     const auto lock = locks_.find(id);
@@ -324,19 +391,20 @@ std::optional<nanoseconds> AgentLocks::tell_deadlines() {
     }
     const milliseconds deadline = left_of(*lock->second.lease).deadline;
     // Without a renewal it moves as well, by the drift of clocks that time has taken back.
-    if (deadline > lock->second.deadline + lock->second.timeout / 100 && !output_.full()) {
+    if (deadline > lock->second.deadline + lock->second.timeout / 100) {
       lock->second.deadline = deadline;
       deadlines.emplace_back(id, deadline);
     }
     look_later(id, lock->second);
     if (deadlines.size() == kDeadlinesMax) {
-      output_.put(renewed_event(std::exchange(deadlines, {})));
+      output_.put_ahead(renewed_event(std::exchange(deadlines, {})));
     }
   }
   if (!deadlines.empty()) {
-    output_.put(renewed_event(deadlines));
+    output_.put_ahead(renewed_event(deadlines));
   }
-  return looks_.empty() ? std::nullopt : std::optional(looks_.begin()->first);
+  return looks_.empty() || !output_.has_room_ahead() ? std::nullopt
+                                                     : std::optional(looks_.begin()->first);
 }
 
 void AgentLocks::end() {

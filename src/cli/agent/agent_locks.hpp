@@ -7,6 +7,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -37,7 +39,7 @@ class AgentLocks {
   void obey(AgentRequest request);
 
   // Tells which locks are held for longer than it was told. When it should be called next, by
-  // boot_time().
+  // boot_time(). It must also be called after the output has been written.
   std::optional<std::chrono::nanoseconds> tell_deadlines();
 
   // Returns true if the program has promised to report a normal exit, has a lock, and has not
@@ -55,6 +57,8 @@ class AgentLocks {
     std::stop_source stop;                // ends the wait for it
     std::optional<AgentId> cancelled_by;  // with the answer to that still to come
     std::unique_ptr<Lease> lease;         // nothing: it is waited for, or being given back
+    std::uint64_t serial = 0;             // Unlike its ID, this is never used again.
+    std::size_t names = 1;
     std::chrono::milliseconds timeout{};
     bool reports_exit = false;
     bool has_stop_timeout = false;
@@ -82,9 +86,14 @@ class AgentLocks {
 
   void on_wait(AgentId id, const Waiting& waiting);
   void on_acquired(AgentId id, Outcome outcome);
+  void on_announced(AgentId id, std::uint64_t serial, std::string& event);
+  void on_leader(AgentId id, const std::optional<Leader>& leader);
   void on_wanted(AgentId id, const Wanted& wanted);
   void on_lost(AgentId id, const std::string& why);
 
+  // These return false after refusing the request `id`.
+  bool admit_locks(AgentId id, std::size_t count);
+  bool admit_call(AgentId id);
   // The lock that is held, or nothing after a refusal.
   Lock* held(AgentId id, AgentId lock);
   void forget(AgentId id);
@@ -106,6 +115,11 @@ class AgentLocks {
   std::map<AgentId, Lock> locks_;
   std::map<AgentId, std::unique_ptr<Election>> observed_;
   std::set<std::pair<std::chrono::nanoseconds, AgentId>> looks_;  // when to look at which deadline
+  // While the output is full, only the latest event of each observer is kept.
+  std::map<AgentId, std::string> postponed_;
+  std::uint64_t serials_ = 0;
+  std::size_t names_ = 0;    // This counts the names of all entries in `locks_`.
+  std::size_t calls_ = 0;    // This counts the requests that are using a lease.
   std::size_t reads_ = 0;    // This counts the values that are being read.
   std::size_t guarded_ = 0;  // This counts the locks with `reports_exit`.
   bool exiting_ = false;

@@ -7,12 +7,15 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <utility>
 
 namespace dexlock {
 namespace {
 
 // Room for the answers to some ten thousand requests that are written before any is read.
 constexpr std::size_t kOutputMax = 8 * 1024 * 1024;
+// A line that goes ahead waits for about this many bytes of other lines.
+constexpr std::size_t kPartBytes = 4 * 1024;
 
 }  // namespace
 
@@ -44,36 +47,67 @@ bool AgentInput::read(const Take& take) {
   return true;
 }
 
-void AgentOutput::put(std::string_view line) {
+void AgentOutput::put(std::string_view line, Refresh refresh) {
   if (closed_) {
     return;
   }
-  waiting_ += line;
-  waiting_ += '\n';
+  backlog_bytes_ += line.size() + 1;
+  if (refresh || backlog_.empty() || backlog_.back().refresh ||
+      backlog_.back().text.size() >= kPartBytes) {
+    backlog_.push_back({std::string(line), std::move(refresh)});
+  } else {
+    backlog_.back().text.append(1, '\n').append(line);
+  }
 }
 
-bool AgentOutput::full() const { return waiting_.size() - written_ > kOutputMax; }
+void AgentOutput::put_ahead(std::string_view line) {
+  if (!closed_) {
+    ahead_.append(line).append(1, '\n');
+  }
+}
+
+bool AgentOutput::has_room_ahead() const { return ahead_.size() < kPartBytes; }
+
+bool AgentOutput::full() const { return backlog_bytes_ > kOutputMax; }
+
+// Both queues get a share, so neither can keep the other from being written.
+void AgentOutput::take_next_parts() {
+  writing_.swap(ahead_);
+  const std::size_t enough = writing_.size() + kPartBytes;
+  while (!backlog_.empty() && writing_.size() < enough) {
+    Part part = std::move(backlog_.front());
+    backlog_.pop_front();
+    backlog_bytes_ -= part.text.size() + 1;
+    if (part.refresh) {
+      part.refresh(part.text);
+    }
+    writing_.append(part.text).append(1, '\n');
+  }
+}
 
 void AgentOutput::write() {
-  while (written_ < waiting_.size()) {
+  while (!empty()) {
     pollfd to{.fd = fd_, .events = POLLOUT, .revents = 0};
     if (::poll(&to, 1, 0) <= 0) {
       break;
     }
+    if (writing_.empty()) {
+      take_next_parts();
+    }
     // Where poll() sees room, so much fits for sure.
-    const std::size_t size = std::min<std::size_t>(waiting_.size() - written_, PIPE_BUF);
-    const ssize_t done = ::write(fd_, waiting_.data() + written_, size);
+    const std::size_t size = std::min<std::size_t>(writing_.size() - written_, PIPE_BUF);
+    const ssize_t done = ::write(fd_, writing_.data() + written_, size);
     if (done < 0 && errno != EINTR && errno != EAGAIN) {
       closed_ = true;
-      written_ = waiting_.size();
-      break;
+      ahead_.clear();
+      backlog_.clear();
+      backlog_bytes_ = 0;
     }
     written_ += done < 0 ? 0 : static_cast<std::size_t>(done);
-  }
-  // What is written is let go in large pieces: moving the rest each time would take long.
-  if (written_ == waiting_.size() || written_ > kOutputMax) {
-    waiting_.erase(0, written_);
-    written_ = 0;
+    if (closed_ || written_ == writing_.size()) {
+      writing_.clear();
+      written_ = 0;
+    }
   }
 }
 
