@@ -283,6 +283,26 @@ TEST_F(Membership, AHostFindsTheGroupAlthoughItsServerEnteredAnAbandonedChange) 
   EXPECT_TRUE((*lease)->release(5s));
 }
 
+TEST_F(Membership, AHostFindsTheGroupThroughAServerThatNeverBeganAnOldEpoch) {
+  const Servers first = start_group(3);
+  Servers second = start_servers(2);
+  second.push_back(first[2]);
+  const Servers third{second[0]};
+  first[1]->stop();
+  Process& process = start_process(second);
+  process.on_group_step = [&](const GroupStep& step) {
+    if (step.kind == GroupStep::Kind::begin && first[2]->is_up()) {
+      first[2]->stop();
+    }
+  };
+  ASSERT_TRUE(run_reconfigure(process, first, second, true));
+  ASSERT_TRUE(run_reconfigure(start_process(third), second, third, true));
+  first[0]->lose();
+  first[1]->start();  // It still votes in the first epoch.
+  first[2]->start();
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{3}, 1).value);
+}
+
 TEST_F(Membership, AHostFindsTheGroupAlthoughAllItsServersWaitInAnAbandonedChange) {
   const Servers first = start_group(1);
   const Servers second = start_servers(1);

@@ -56,7 +56,7 @@ bool Cluster::has_lost_majority() const {
 
 // Members that never begin to vote, or that have no stores, may belong to an abandoned change.
 std::optional<Group> Cluster::possibly_abandoned() const {
-  const auto entered = voters() == 0 ? assembly_.half_entered() : std::nullopt;
+  const auto entered = voters() == 0 || completions_ > 0 ? assembly_.half_entered() : std::nullopt;
   if (!entered) {
     return assembly_.lost_majority().empty() ? std::nullopt : group();
   }
@@ -78,6 +78,10 @@ void Cluster::search_addresses() {
   const auto change = possibly_abandoned();
   if (change) {  // Its predecessors know the outcome.
     add_known_addresses(parse_server_entries(change->before).value_or(std::vector<ServerEntry>()));
+  }
+  if (change && completions_ > 0) {  // It may have been completed, and followed by others.
+    add_known_addresses(
+        parse_server_entries(change->addresses).value_or(std::vector<ServerEntry>()));
   }
   std::vector<ServerEntry> spare = known_addresses_;
   bool missing = change.has_value();
