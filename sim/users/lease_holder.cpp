@@ -101,7 +101,10 @@ void LeaseHolder::release(bool job_done) {
   if (job_done) {
     lease_->note_job_done();
   }
-  lease_->start_release(2 * terms_.lease, while_current([this, job_done](const Result<void>& done) {
+  // A set releases its members one by one, so it has to exist even if its process is killed.
+  const auto set = clients_.size() > 1 ? lease_ : nullptr;
+  lease_->start_release(2 * terms_.lease,
+                        while_current([this, job_done, set](const Result<void>& done) {
                           on_release_outcome(done, job_done);
                         }));
 }

@@ -63,7 +63,7 @@ class LeaseHolder : public User {
 
   void track_lease() override;
 
-  LeasePointer lease_;
+  std::shared_ptr<AsyncLease> lease_;
 
  private:
   Tokens believed() const override;
