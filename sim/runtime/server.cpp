@@ -84,6 +84,7 @@ Result<Group> Server::change_group(const GroupStep& step) {
       store_.identity.active = group.id;
     }
     watches_.clear();
+    queues_.clear();
   }
   if (store_.identity.active && !before.active) {
     is_impaired_ = false;
@@ -106,7 +107,8 @@ void Server::accept(const std::shared_ptr<Connection>& connection, bool creates)
                     .proposed = identity.proposed,
                     .active = std::nullopt,
                     .sealed = identity.sealed,
-                    .directory = "/store"};
+                    .directory = "/store",
+                    .queue = kind_ == ServerType::native && !is_released_version_};
   if (identity.proposed && identity.active) {
     greeting.active = Where{*identity.active, identity.incarnation, identity.proposed->epoch};
   }
@@ -115,6 +117,8 @@ void Server::accept(const std::shared_ptr<Connection>& connection, bool creates)
 
 void Server::forget(std::uint64_t connection) {
   watches_.remove_all(connection);
+  queues_.disconnect(connection);
+  push_queue_changes();
   // The client has closed it, but its requests may still arrive until the server resets it.
   std::erase_if(connections_, [](const auto& one) { return one.second.use_count() == 1; });
 }

@@ -43,12 +43,15 @@ class Server {
   // A hung server keeps its connections, and reads from them when it continues.
   void set_hung(bool is_hung);
   void set_full(bool is_full) { is_full_ = is_full; }
+  // From the next connection on, the server keeps all tickets in its store, as version 0.2.0 does.
+  void act_as_released_version() { is_released_version_ = true; }
   void reset_connections();
   // Replaces the disk with an empty one.
   void wipe();
   // Makes the record of one lock unreadable.
   void damage(const std::string& name);
 
+  [[nodiscard]] const WaitQueues& queues() const { return queues_; }
   [[nodiscard]] bool is_up() const { return is_up_; }
   [[nodiscard]] bool is_hung() const { return is_hung_; }
   [[nodiscard]] bool refuses_connections() const { return refuses_connections_; }
@@ -94,6 +97,7 @@ class Server {
   // Runs `change` unless the disk fails. The server may crash before or after it.
   Response write(Call& call, const std::function<ServerReply()>& change);
   void push(const std::string& name, const State& state, Nanoseconds took);
+  void push_queue_changes();
 
   // These are in server_votes.cpp.
   [[nodiscard]] std::optional<Reply> vote(const KeyRequest& asked);
@@ -102,8 +106,8 @@ class Server {
   Step apply_planted(StoredLock& lock, const Request& request);
   void commit(StoredLock& lock, const Request& request, const Step& step);
   void tear(const std::string& name);
-  [[nodiscard]] Answer answer_for(const std::string& name, const StoredLock& lock,
-                                  Verdict verdict) const;
+  [[nodiscard]] Answer answer_for(const StoredLock& lock, Verdict verdict) const;
+  void show_queue(const std::string& name, State& state, bool brief, const Request* request) const;
   void plant_tickets(const std::string& name, std::vector<Ticket>& shown) const;
   void lose_volatile_state();
 
@@ -138,6 +142,8 @@ class Server {
   bool refuses_connections_ = true;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
   Watches watches_{SIZE_MAX, SIZE_MAX};
+  WaitQueues queues_{{SIZE_MAX, SIZE_MAX}};
+  bool is_released_version_ = false;
 };
 
 // Returns the first address of each server.

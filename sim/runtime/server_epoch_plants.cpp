@@ -61,7 +61,7 @@ std::optional<Answer> Server::answer_as_former_member(const KeyRequest& asked) {
   former.durable.promised = zero_ballot(asked.where.epoch);
   former.soft.promised.reset();
   const Step step = apply(former.durable, former.soft, boot_, asked.request);
-  return answer_for(asked.key, former, step.verdict);
+  return answer_for(former, step.verdict);
 }
 
 }  // namespace dexlock::sim

@@ -22,6 +22,7 @@ Fault not_a_member() {
 
 void Server::serve(Connection& connection, const NumberedRequest& request) {
   Call call{connection, request.id, std::chrono::microseconds(1)};
+  queues_.heard(connection.number(), sim_.now());
   Response response = std::visit([&](const auto& asked) { return on(call, asked); }, request.line);
   sim_.trace([&] {
     const auto* asked = std::get_if<KeyRequest>(&request.line);
@@ -37,6 +38,7 @@ void Server::serve(Connection& connection, const NumberedRequest& request) {
   if (response) {
     connection.reply(request.id, std::move(*response), call.took);
   }
+  push_queue_changes();
 }
 
 Server::Response Server::on(Call& call, const KeyRequest& asked) {
@@ -58,7 +60,22 @@ Server::Response Server::on(Call& call, const KeyRequest& asked) {
     sim_.counts.add(Seen::forming_votes);
     sim_.checkers.forming.on_vote(index_, asked.where.group, sim_.now());
   }
-  auto reply = vote(asked);
+  const auto* post = std::get_if<Post>(&asked.request);
+  if (post != nullptr && post->connected && asked.brief && !call.connection.is_open()) {
+    return std::nullopt;  // A real server would remove the ticket again at once.
+  }
+  const bool is_kept = post != nullptr && post->remove && sim_.planted(Plant::tickets_kept);
+  auto instead =
+      is_kept ? WaitQueues::Instead() : queues_.apply(call.connection.number(), asked, sim_.now());
+  if (auto* fault = std::get_if<Fault>(&instead)) {
+    return std::move(*fault);
+  }
+  const auto* other = std::get_if<Request>(&instead);
+  auto reply = vote(other != nullptr ? KeyRequest{asked.where, asked.key, *other} : asked);
+  if (StoredLock& lock = lock_named(asked.key);
+      other != nullptr && post != nullptr && !lock.is_damaged) {
+    commit(lock, asked.request, Step{.soft_changed = true});
+  }
   if (!reply) {
     return std::nullopt;
   }
@@ -72,14 +89,26 @@ Server::Response Server::on(Call& call, const KeyRequest& asked) {
   if (answer->verdict == Verdict::accepted) {
     push(asked.key, answer->state, call.took);
   }
+  show_queue(asked.key, answer->state, asked.brief, &asked.request);
   return std::move(*answer);
 }
 
+void Server::push_queue_changes() {
+  for (const std::string& name : queues_.take_changed()) {
+    if (is_up_ && store_.identity.active && watches_.watched(name) &&
+        !lock_named(name).is_damaged) {
+      push(name, answer_for(lock_named(name), Verdict::state).state, {});
+    }
+  }
+}
+
 void Server::push(const std::string& name, const State& state, Nanoseconds took) {
-  for (const auto& [connection, id] : watches_.concerned(name, state)) {
-    if (const auto at = connections_.find(connection); at != connections_.end()) {
+  for (const Watches::Id& id : watches_.concerned(name, state, queues_)) {
+    if (const auto at = connections_.find(id.first); at != connections_.end()) {
       sim_.counts.add(Seen::pushes);
-      at->second->reply(id, Answer{Verdict::state, state}, took);
+      Answer news{Verdict::state, state};
+      show_queue(name, news.state, watches_.is_brief(id), nullptr);
+      at->second->reply(id.second, std::move(news), took);
     }
   }
 }
@@ -88,7 +117,7 @@ Server::Response Server::on(Call& call, const Watch& asked) {
   if (store_.is_at(asked.where) && call.connection.is_open()) {
     static_cast<void>(watches_.add({call.connection.number(), call.id}, asked));
   }
-  return on(call, KeyRequest{asked.where, asked.key, Read{}});
+  return on(call, KeyRequest{asked.where, asked.key, Read{}, asked.brief});
 }
 
 Server::Response Server::on(Call& call, const Unwatch& asked) {

@@ -36,7 +36,7 @@ std::optional<Reply> Server::vote(const KeyRequest& asked) {
     return Fault{FaultKind::corrupt, "the record of lock " + asked.key + " is damaged"};
   }
   if (std::holds_alternative<Read>(request)) {
-    return answer_for(asked.key, lock, Verdict::state);
+    return answer_for(lock, Verdict::state);
   }
   if (!lock.is_written && !store_.closed_to.empty()) {
     return closed_to_new_names(store_.closed_to);
@@ -64,7 +64,7 @@ std::optional<Reply> Server::vote(const KeyRequest& asked) {
     return Fault{FaultKind::full, "cannot write to the store"};
   }
   commit(lock, request, step);
-  Answer answer = answer_for(asked.key, lock, step.verdict);
+  Answer answer = answer_for(lock, step.verdict);
   if (has_failed) {
     lock = *before;
   }
@@ -172,7 +172,7 @@ void Server::tear(const std::string& name) {
   is_lost_ = happens(sim_.random, 500'000);
 }
 
-Answer Server::answer_for(const std::string& name, const StoredLock& lock, Verdict verdict) const {
+Answer Server::answer_for(const StoredLock& lock, Verdict verdict) const {
   Answer answer{verdict, state_of(lock.durable, lock.soft, boot_,
                                   {.lost = lock.generation < store_.generation})};
   State& state = answer.state;
@@ -180,21 +180,28 @@ Answer Server::answer_for(const std::string& name, const StoredLock& lock, Verdi
     state.copied = state.accepted.fast != 0;
   } else if (sim_.planted(Plant::copies_counted)) {
     state.copied = false;
-  } else if (sim_.planted(Plant::queue_jumped)) {
-    for (Ticket& ticket : state.tickets) {
-      ticket.number = kRoundMax - ticket.number;
-    }
   } else if (sim_.planted(Plant::terms_shortened) && verdict != Verdict::promise &&
              verdict != Verdict::accepted && state.value) {
     for (Holder& holder : state.value.edit().holders) {
       holder.terms.lease /= 2;
       holder.terms.stop /= 2;
     }
+  }
+  return answer;
+}
+
+void Server::show_queue(const std::string& name, State& state, bool brief,
+                        const Request* request) const {
+  queues_.show(name, state, brief, request);
+  if (sim_.planted(Plant::queue_jumped)) {
+    for (Ticket& ticket : state.tickets) {
+      ticket.number = kRoundMax - ticket.number;
+    }
   } else if (sim_.planted(Plant::ticket_of_one_server) ||
              sim_.planted(Plant::ticket_of_all_servers)) {
     plant_tickets(name, state.tickets);
+    state.queue = state.tickets.empty() ? std::nullopt : state.queue;
   }
-  return answer;
 }
 
 // Each server shows the tickets that any server lists, or only those that all servers list.
@@ -204,7 +211,9 @@ void Server::plant_tickets(const std::string& name, std::vector<Ticket>& shown) 
     if (!server->is_up_ || lock == server->store_.records.end()) {
       continue;
     }
-    const std::vector<Ticket>& listed = lock->second.soft.tickets;
+    State all{.tickets = lock->second.soft.tickets};
+    server->queues_.show(name, all, false);
+    const std::vector<Ticket>& listed = all.tickets;
     if (sim_.planted(Plant::ticket_of_one_server)) {
       shown.insert(shown.end(), listed.begin(), listed.end());
     } else {

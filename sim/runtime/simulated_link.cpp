@@ -35,7 +35,8 @@ class SimulatedLink final : public Link, private Connection::Client {
       session_->request(where, name, request, std::move(handler));
     } else if (session_) {
       requests_.emplace_back(++last_id_, std::move(handler));
-      connection_->send({last_id_, KeyRequest{where, name, request}});
+      connection_->send(
+          {last_id_, KeyRequest{where, name, request, brief_ && wants_brief_answer(request)}});
     }
   }
 
@@ -66,7 +67,7 @@ class SimulatedLink final : public Link, private Connection::Client {
     } else if (session_ && pushes_) {
       unwatch(name, client);
       watches_.push_back({++last_id_, name, client, std::move(handler)});
-      connection_->send({last_id_, Watch{where, name, client}});
+      connection_->send({last_id_, Watch{where, name, client, brief_}});
     }
   }
 
@@ -125,8 +126,10 @@ class SimulatedLink final : public Link, private Connection::Client {
     }
     const auto greeting = parse_greeting_line(line);
     INVARIANT(greeting.has_value());
+    brief_ = greeting->queue;
     session_ = make_native_session(
-        [connection = connection_](const std::string& text) { connection->write(text); }, address_);
+        [connection = connection_](const std::string& text) { connection->write(text); }, address_,
+        {}, brief_);
     handlers_.on_greeting(told_greeting(*greeting));
   }
 
@@ -156,6 +159,7 @@ class SimulatedLink final : public Link, private Connection::Client {
   std::string address_;
   bool pushes_;
   bool uses_text_;
+  bool brief_ = false;
   Handlers handlers_;
   std::shared_ptr<Connection> connection_;
   std::shared_ptr<Conversation> session_;

@@ -15,8 +15,10 @@ Instant nth_latest(std::vector<Instant> instants, std::size_t n) {
 
 }  // namespace
 
-void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now) {
+void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now,
+                    const std::optional<QueueSummary>& summary) {
   INVARIANT(server < lists_.size());
+  note_rest(server, tickets, summary);
   looked_[server] = now;
   latest_.at(server) = ++received_;
   std::vector<Listed>& listed = lists_[server];
@@ -44,6 +46,55 @@ void QueueView::saw(std::size_t server, const std::vector<Ticket>& tickets, Inst
     seen.since = is_news ? now : recalled->second.since;
   }
   std::erase_if(seen_, [](const auto& seen) { return seen.second.on.none(); });
+}
+
+void QueueView::note_rest(std::size_t server, const std::vector<Ticket>& tickets,
+                          const std::optional<QueueSummary>& summary) {
+  if (!summary || tickets.empty()) {
+    rests_.erase(server);
+    return;
+  }
+  Rest& rest = rests_[server];
+  rest.last_listed = tickets.back();
+  rest.length = summary->length;
+  rest.position = summary->position.value_or(rest.position);
+  highest_number_ = std::max(highest_number_, summary->last_number);
+}
+
+void QueueView::forget_position() {
+  for (auto& [_, rest] : rests_) {
+    rest.position = UINT32_MAX;
+  }
+}
+
+bool QueueView::lists_me(std::size_t server) const {
+  return std::ranges::find(lists_[server], me_, &Listed::first) != lists_[server].end();
+}
+
+// Only the majority that has replied last counts, because any other server may have stopped.
+std::size_t QueueView::unlisted_ahead() const {
+  std::size_t most = 0;
+  for (const auto& [server, rest] : rests_) {
+    const std::uint64_t received = latest_.at(server);
+    const auto newer = std::ranges::count_if(
+        latest_, [received](std::uint64_t other) { return other > received; });
+    const std::size_t ahead = std::min(rest.position, rest.length);
+    if (static_cast<std::size_t>(newer) < majority(lists_.size()) && !lists_me(server)) {
+      most = std::max(most, ahead - std::min(ahead, lists_[server].size()));
+    }
+  }
+  return most;
+}
+
+bool QueueView::is_behind_head() const {
+  std::size_t behind = 0;
+  for (const auto& [server, rest] : rests_) {
+    if (lists_me(server) && latest_.at(server) == received_) {
+      return false;
+    }
+    behind += lists_[server].size() <= kQueueHead && !lists_me(server) ? 1U : 0U;
+  }
+  return behind >= majority(lists_.size());
 }
 
 std::vector<TicketSighting> QueueView::sightings() const {
@@ -95,7 +146,10 @@ bool QueueView::is_incomplete(const Seen& seen) const {
   std::size_t denying = 0;
   for (std::size_t server = 0; server < lists_.size(); ++server) {
     const bool is_newer = latest_.at(server) > seen.list;
-    denying += is_newer && !seen.on[server] && has_room(lists_[server].size()) ? 1U : 0U;
+    const auto rest = rests_.find(server);
+    const bool would_list = rest != rests_.end() ? senior(seen.ticket, rest->second.last_listed)
+                                                 : has_room(lists_[server].size());
+    denying += is_newer && !seen.on[server] && would_list ? 1U : 0U;
   }
   return standing(denying, denying, lists_.size()) == Standing::incomplete;
 }

@@ -11,6 +11,7 @@
 #include <bitset>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -34,7 +35,10 @@ class QueueView {
       : me_(std::move(me)), lists_(servers), looked_(servers) {}
 
   // Server `server` showed `tickets`, received at `now`.
-  void saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now);
+  void saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now,
+           const std::optional<QueueSummary>& summary = {});
+  // This client's ticket is gone, and its next one will have another position.
+  void forget_position();
 
   // For other processes of this host, which begin with what this one has seen.
   [[nodiscard]] std::vector<TicketSighting> sightings() const;
@@ -53,6 +57,11 @@ class QueueView {
   // The others' tickets that were left behind, or are used up.
   [[nodiscard]] std::vector<Ticket> left_behind() const;
 
+  // Returns the number of tickets ahead of this client that the replies have left out.
+  [[nodiscard]] std::size_t unlisted_ahead() const;
+  // Returns true if a majority keeps a long queue whose head does not include this client. Those
+  // servers notify the client when it reaches the head.
+  [[nodiscard]] bool is_behind_head() const;
   // A new ticket's number must be greater [Lamport 1974].
   [[nodiscard]] std::uint32_t highest_number() const { return highest_number_; }
 
@@ -65,12 +74,22 @@ class QueueView {
     std::uint64_t list = 0;       // the number of the first list that showed this refresh
   };
 
+  struct Rest {  // A server's queue continues behind its list.
+    Ticket last_listed;
+    std::uint32_t length = 0;
+    std::uint32_t position = UINT32_MAX;  // This is an upper bound for this client's position.
+  };
+
+  void note_rest(std::size_t server, const std::vector<Ticket>& tickets,
+                 const std::optional<QueueSummary>& summary);
+  [[nodiscard]] bool lists_me(std::size_t server) const;
   [[nodiscard]] bool is_left_behind(const Seen& seen, const Instant& complete) const;
   [[nodiscard]] bool is_incomplete(const Seen& seen) const;
   [[nodiscard]] std::vector<Ticket> others(bool left_behind) const;
 
   ClientId me_;
   std::vector<std::vector<Listed>> lists_;  // by server
+  std::map<std::size_t, Rest> rests_;       // by server
   std::map<ClientId, Seen> seen_;
   std::map<ClientId, TicketSighting> recalled_;
   std::map<ClientId, std::uint32_t> granted_;        // the refresh numbers, of the latest clients

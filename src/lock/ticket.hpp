@@ -28,6 +28,20 @@ struct Ticket {
 };
 
 inline constexpr std::size_t kTicketsPerReplyMax = 64;
+// A brief reply lists this many tickets. The waiters behind them sleep until they move up.
+inline constexpr std::size_t kQueueHead = 8;
+
+// A long list shows this lifetime for the tickets behind the head, which are not being refreshed.
+inline constexpr std::chrono::milliseconds kTicketOfSleeper{INT32_MAX};
+
+// A reply has this summary if it lists only the first tickets of the queue.
+struct QueueSummary {
+  std::uint32_t length = 0;
+  std::uint32_t last_number = 0;
+  std::optional<std::uint32_t> position;  // The reply to a post counts the tickets ahead of it.
+
+  friend bool operator==(const QueueSummary&, const QueueSummary&) = default;
+};
 
 // True if `a` is senior to `b`.
 [[nodiscard]] bool senior(const Ticket& a, const Ticket& b);

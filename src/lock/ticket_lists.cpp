@@ -19,13 +19,16 @@ Standing standing(std::size_t denying, std::size_t heard, std::size_t servers) {
 }
 
 Standing TicketLists::standing_of(const Ticket& ticket) const {
-  const auto denying = std::ranges::count_if(
-      lists_, [&](const auto* list) { return has_room(list->size()) && !shows(*list, ticket); });
+  const auto denying = std::ranges::count_if(lists_, [&](const auto& one) {
+    const auto& [list, is_head] = one;
+    return (is_head ? senior(ticket, list->back()) : has_room(list->size())) &&
+           !shows(*list, ticket);
+  });
   return standing(static_cast<std::size_t>(denying), lists_.size(), servers_);
 }
 
 bool TicketLists::any_shows(const Ticket& ticket) const {
-  return std::ranges::any_of(lists_, [&](const auto* list) { return shows(*list, ticket); });
+  return std::ranges::any_of(lists_, [&](const auto& one) { return shows(*one.first, ticket); });
 }
 
 }  // namespace dexlock

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 #include "lock/ticket.hpp"
@@ -34,15 +35,17 @@ class TicketLists {
  public:
   explicit TicketLists(std::size_t servers) : servers_(servers) {}
 
-  // That of one more server. It must outlive this object.
-  void add(const std::vector<Ticket>& list) { lists_.push_back(&list); }
+  // The list must outlive this object. `is_head` means that the server has left out later tickets.
+  void add(const std::vector<Ticket>& list, bool is_head = false) {
+    lists_.push_back({&list, is_head});
+  }
 
   [[nodiscard]] Standing standing_of(const Ticket& ticket) const;
   [[nodiscard]] bool any_shows(const Ticket& ticket) const;
 
  private:
   std::size_t servers_;
-  std::vector<const std::vector<Ticket>*> lists_;
+  std::vector<std::pair<const std::vector<Ticket>*, bool>> lists_;
 };
 
 }  // namespace dexlock

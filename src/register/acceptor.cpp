@@ -107,8 +107,8 @@ Step on(Durable& durable, SoftState& soft, const BootId&, const Fast& fast) {
   }
   const bool open = durable.open && !durable.copied && durable.accepted.fast == 0 &&
                     durable.promised == durable.accepted && base.is_free();
-  if (!open || durable.accepted.round >= kRoundMax || waited_for(soft, fast.asker) ||
-      comes_late(base, Epoch{durable.promised.epoch}, fast.asker)) {
+  if (!open || durable.accepted.round >= kRoundMax || fast.others_wait ||
+      waited_for(soft, fast.asker) || comes_late(base, Epoch{durable.promised.epoch}, fast.asker)) {
     return Step{.verdict = Verdict::low};
   }
   Change change = acquire(base, AcquireSpec{.claim = claim,

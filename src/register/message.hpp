@@ -50,6 +50,7 @@ struct Accept {
 struct Fast {
   Ticket asker;  // who, and for what; its number: how many grants there were by the one it had last
   OpId op;
+  bool others_wait = false;  // A server sets this for the waiters that it keeps in memory.
 };
 
 // A sign of life of one holder: volatile, never synced, outside consensus.
@@ -68,13 +69,16 @@ struct BriefBeat {
 };
 
 struct Read {
-  bool durable = false;  // the answer is to count as a vote: it must not be undone by a crash
+  bool durable = false;     // the answer is to count as a vote: it must not be undone by a crash
+  bool long_queue = false;  // The answer lists as many tickets as possible, not just the head.
 };
 
 // Sets, refreshes or removes a ticket.
 struct Post {
   Ticket ticket;
   bool remove = false;
+  // The ticket lasts as long as the connection. Stores that cannot do that treat it like any other.
+  bool connected = false;
 };
 
 using Request = std::variant<Prepare, Accept, Heartbeat, Read, Post, Fast>;
@@ -107,6 +111,7 @@ struct State {
   Beats beats;
   BootId boot;
   std::vector<Ticket> tickets;
+  std::optional<QueueSummary> queue;
 };
 
 struct Answer {

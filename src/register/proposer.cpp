@@ -230,8 +230,9 @@ ProposerOutput Proposer::settle_fast() {
   INVARIANT(phase_ == Phase::fast);
   const bool in_the_way = std::ranges::any_of(replies_, [&](const auto& reply) {
     const Answer* answer = answer_of(reply);
-    return answer != nullptr && answer->state.accepted == newest_accepted() &&
-           !compatible(record_of(answer->state), operation_.claim);
+    return answer != nullptr && ((operation_.joins_queue && answer->state.queue) ||
+                                 (answer->state.accepted == newest_accepted() &&
+                                  !compatible(record_of(answer->state), operation_.claim)));
   });
   return in_the_way && answers() >= majority(servers_) ? finish(refused()) : prepare();
 }
@@ -286,7 +287,7 @@ ProposerOutput Proposer::on_promises(const std::vector<State>& promises, Instant
   TicketLists lists(servers_);
   for (const auto& reply : replies_) {
     if (const Answer* answer = answer_of(reply)) {
-      lists.add(answer->state.tickets);
+      lists.add(answer->state.tickets, answer->state.queue.has_value());
     }
   }
   const Queues queues = queues_of(promises, base, lists, operation_.claim.client);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <list>
 #include <utility>
 
 #include "lock/lock_name.hpp"
@@ -103,7 +104,8 @@ LineServer::Greeted LineServer::greet(const std::filesystem::path& path) {
                     .sync = "file",
                     .proposed = identity->proposed,
                     .sealed = identity->sealed,
-                    .directory = std::filesystem::absolute(path).string()};
+                    .directory = std::filesystem::absolute(path).string(),
+                    .queue = queues_ != nullptr};
   if (identity->proposed && identity->active) {
     greeting.active = Where{*identity->active, identity->incarnation, identity->proposed->epoch};
   }
@@ -118,43 +120,92 @@ std::string LineServer::answer(std::string_view line) {
   return std::move(answer(std::span(&*parsed, 1)).front());
 }
 
-std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> requests) {
-  static const Request kLook = Read{};
-  std::vector<std::string> lines(requests.size());
-  std::vector<EmbeddedAcceptor::Asked> asked;
-  asked.reserve(std::min(requests.size(), EmbeddedStore::kItemsMax));
-  const auto serve = [&] {
-    std::vector<Reply> replies = acceptor_.serve(asked);
-    for (std::size_t i = 0; i < replies.size(); ++i) {
-      const auto line_of = [&](auto& said) {
-        return reply_line({asked[i].number, std::move(said)});
-      };
-      if (asked[i].line->empty()) {
-        *asked[i].line = std::visit(line_of, replies[i]) + '\n';
-      }
+// Collects the requests about single locks, which the store runs in one transaction.
+class LineServer::Batch {
+ public:
+  Batch(EmbeddedAcceptor& acceptor, WaitQueues* queues) : acceptor_(acceptor), queues_(queues) {}
+
+  // The arguments must stay valid until the next serve(), which writes the reply to `line`.
+  void add(std::uint32_t id, const Where& where, const std::string& key, const Request& request,
+           bool brief, std::string& line, WaitQueues::Instead instead = {}) {
+    if (auto* fault = std::get_if<Fault>(&instead)) {
+      line = reply_line({id, std::move(*fault)}) + '\n';
+      return;
     }
-    asked.clear();
-  };
-  for (std::size_t at = 0; at < requests.size(); ++at) {
-    if (const std::size_t loads = loads_in(requests.subspan(at)); loads > 0) {
-      load(requests.subspan(at, loads), std::span(lines).subspan(at, loads));
-      at += loads - 1;
-      continue;
-    }
-    if (const auto* one = std::get_if<KeyRequest>(&requests[at].line)) {
-      asked.push_back({one->where, one->key, one->request, &lines[at], requests[at].id});
-    } else if (const auto* watched = std::get_if<Watch>(&requests[at].line)) {
-      asked.push_back({watched->where, watched->key, kLook, &lines[at], requests[at].id});
-    } else {
-      lines[at] = answer_other(requests[at]);
-    }
-    if (asked.size() == EmbeddedStore::kItemsMax) {
+    auto* other = std::get_if<Request>(&instead);
+    const bool has_queue = queues_ != nullptr && queues_->has(key);
+    asked_.push_back({where, key,
+                      other != nullptr ? replaced_.emplace_back(std::move(*other)) : request,
+                      has_queue ? nullptr : &line, id});
+    replies_.push_back({&line, &request, brief});
+    if (asked_.size() == EmbeddedStore::kItemsMax) {
       serve();
     }
   }
-  if (!asked.empty()) {
-    serve();
+
+  void serve() {
+    std::vector<Reply> replies = asked_.empty() ? std::vector<Reply>() : acceptor_.serve(asked_);
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+      const auto& [line, request, brief] = replies_[i];
+      if (!line->empty()) {
+        continue;
+      }
+      if (auto* answer = std::get_if<Answer>(&replies[i]);
+          answer != nullptr && queues_ != nullptr) {
+        queues_->show(asked_[i].name, answer->state, brief, request);
+      }
+      *line = std::visit(
+                  [&](auto& said) {
+                    return reply_line({asked_[i].number, std::move(said)});
+                  },
+                  replies[i]) +
+              '\n';
+    }
+    asked_.clear();
+    replies_.clear();
+    replaced_.clear();
   }
+
+ private:
+  struct Wanted {
+    std::string* line;
+    const Request* request;
+    bool brief;
+  };
+
+  EmbeddedAcceptor& acceptor_;
+  WaitQueues* queues_;
+  std::vector<EmbeddedAcceptor::Asked> asked_;
+  std::vector<Wanted> replies_;
+  std::list<Request> replaced_;
+};
+
+std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> requests,
+                                            std::span<const std::uint64_t> from) {
+  static const Request kLook = Read{};
+  std::vector<std::string> lines(requests.size());
+  Batch batch(acceptor_, queues_);
+  const Nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+  const auto here = from.empty() ? std::nullopt : std::optional(acceptor_.place());
+  for (std::size_t at = 0; at < requests.size(); ++at) {
+    const auto& [id, line] = requests[at];
+    if (here) {
+      queues_->heard(from[at], now);
+    }
+    if (const std::size_t loads = loads_in(requests.subspan(at)); loads > 0) {
+      load(requests.subspan(at, loads), std::span(lines).subspan(at, loads));
+      at += loads - 1;
+    } else if (const auto* one = std::get_if<KeyRequest>(&line)) {
+      batch.add(id, one->where, one->key, one->request, one->brief, lines[at],
+                here && *here == one->where ? queues_->apply(from[at], *one, now)
+                                            : WaitQueues::Instead());
+    } else if (const auto* watched = std::get_if<Watch>(&line)) {
+      batch.add(id, watched->where, watched->key, kLook, watched->brief, lines[at]);
+    } else {
+      lines[at] = answer_other(requests[at]);
+    }
+  }
+  batch.serve();
   return lines;
 }
 

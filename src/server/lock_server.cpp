@@ -103,7 +103,7 @@ class Server final : public LockServer {
         gathered_(loop, [this](std::vector<StoreJob> jobs) { take_turn(std::move(jobs)); }),
         store_(options_.store, std::move(store),
                {.watches = options_.limits.watches,
-                .watches_of_one = options_.limits.requests,
+                .watches_of_one = options_.limits.watches / 2,
                 .news_bytes = options_.limits.unread_bytes},
                {.changes = static_cast<bool>(options_.on_lock),
                 .requests = options_.on_lock && options_.log_requests},

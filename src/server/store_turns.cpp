@@ -1,6 +1,7 @@
 #include "server/store_turns.hpp"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -36,7 +37,8 @@ StoreTurns::StoreTurns(std::filesystem::path path, std::shared_ptr<EmbeddedStore
       logs_(logs),
       acceptor_(std::move(store), false,
                 [this](auto transaction) { on_transaction(std::move(transaction)); }),
-      server_(acceptor_, std::move(report)),
+      queues_({limits.watches, limits.watches_of_one}),
+      server_(acceptor_, std::move(report), &queues_),
       watches_(limits.watches, limits.watches_of_one) {}
 
 // Where it fails the next server goes by the ceiling instead.
@@ -63,6 +65,9 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
       continue_listing(done.said[job.connection], std::move(*listing));
     } else if (const auto* count = std::get_if<CountSlice>(&job.what)) {
       done.counted = acceptor_.tally(count->after, count->most);
+      if (*done.counted && count->after.empty()) {
+        (*done.counted)->tickets += queues_.size();
+      }
     } else {
       LineServer::Greeted greeted = server_.greet(path_);
       Said& said = done.said[job.connection];
@@ -75,9 +80,13 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
   if (place_ && watched_in_ != place_) {
     watched_in_ = place_;
     watches_.clear();
+    queues_.clear();
   }
   answer_requests(done, requests, from);
-  std::ranges::for_each(gone, [&](ConnectionId id) { watches_.remove_all(id); });
+  std::ranges::for_each(gone, [&](ConnectionId id) {
+    watches_.remove_all(id);
+    queues_.disconnect(id);
+  });
   tell_watchers(done);
   done.watches = watches_.size();
   done.transactions = std::exchange(transactions_, {});
@@ -86,7 +95,7 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
 
 void StoreTurns::answer_requests(Done& done, const std::vector<NumberedRequest>& requests,
                                  const std::vector<ConnectionId>& from) {
-  const std::vector<std::string> lines = server_.answer(requests);
+  const std::vector<std::string> lines = server_.answer(requests, from);
   auto counted = done.requests.end();  // most are as the one before
   for (std::size_t i = 0; i < lines.size(); ++i) {
     Said& said = done.said[from[i]];
@@ -155,18 +164,34 @@ void StoreTurns::tell_watchers(Done& done) {
     }
   }
   for (const auto& [key, state] : changed) {
-    const auto concerned = watches_.concerned(key, *state);
-    if (concerned.empty()) {
-      continue;
+    notify(done, key, *state);
+  }
+  std::set<std::string> requeued = queues_.take_changed();
+  std::erase_if(requeued, [&](const std::string& key) {
+    return changed.contains(key) || !watches_.watched(key) || !place_;
+  });
+  for (const std::string& key : requeued) {
+    const Reply reply = acceptor_.serve(*place_, key, Read{});
+    if (const auto* answer = std::get_if<Answer>(&reply)) {
+      notify(done, key, answer->state);
     }
-    const std::string news_line =
-        reply_line({std::numeric_limits<std::uint32_t>::max(), Answer{Verdict::state, *state}});
-    const std::string_view unnumbered = std::string_view(news_line).substr(news_line.find(' '));
-    for (const auto& [connection, number] : concerned) {
-      std::string& news = done.said[connection].news;
-      if (news.size() < limits_.news_bytes) {
-        append(news, number, unnumbered, '\n');
-      }
+  }
+}
+
+void StoreTurns::notify(Done& done, std::string_view key, const State& stored) {
+  std::array<std::string, 2> lines;  // These are the long and the brief one, without their numbers.
+  for (const Watches::Id& id : watches_.concerned(key, stored, queues_)) {
+    const bool brief = watches_.is_brief(id);
+    std::string& line = lines.at(brief ? 1 : 0);
+    if (line.empty()) {
+      Answer answer{Verdict::state, stored};
+      queues_.show(key, answer.state, brief);
+      line = reply_line({std::numeric_limits<std::uint32_t>::max(), std::move(answer)});
+      line.erase(0, line.find(' '));
+    }
+    std::string& news = done.said[id.first].news;
+    if (news.size() < limits_.news_bytes) {
+      append(news, id.second, line, '\n');
     }
   }
 }

@@ -69,7 +69,7 @@ void count(const Done& done, ServerMetrics& metrics);
 class StoreTurns {
  public:
   struct Limits {
-    std::size_t watches = 0;
+    std::size_t watches = 0;  // The limits on watches apply to connected waiters too.
     std::size_t watches_of_one = 0;
     std::size_t news_bytes = 0;  // of one connection in one turn; what comes on top is not told
   };
@@ -99,12 +99,14 @@ class StoreTurns {
                        const std::vector<ConnectionId>& from);
   void keep_watch(ConnectionId connection, const NumberedRequest& request);
   void tell_watchers(Done& done);
+  void notify(Done& done, std::string_view key, const State& stored);
   void on_transaction(EmbeddedAcceptor::Transaction transaction);
 
   std::filesystem::path path_;
   Limits limits_;
   Logs logs_;
   EmbeddedAcceptor acceptor_;
+  WaitQueues queues_;
   LineServer server_;
   Watches watches_;
   std::optional<Where> place_;  // as of the latest turn

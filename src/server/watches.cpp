@@ -11,16 +11,10 @@ namespace {
 // So many of those in line hear of every change: if the first is dead the next are ready.
 constexpr std::size_t kNextInLine = 3;
 
-std::vector<ClientId> next_in_line(std::vector<Ticket> tickets) {
-  std::ranges::sort(tickets, senior);
-  std::vector<ClientId> next;
-  for (const Ticket& ticket : tickets) {
-    if (next.size() == kNextInLine) {
-      break;
-    }
-    next.push_back(ticket.claim.client);
-  }
-  return next;
+std::size_t index_of(const std::vector<Ticket>& tickets, const ClientId& client) {
+  const auto at = std::ranges::find(
+      tickets, client, [](const Ticket& one) -> const ClientId& { return one.claim.client; });
+  return at == tickets.end() ? SIZE_MAX : static_cast<std::size_t>(at - tickets.begin());
 }
 
 }  // namespace
@@ -32,8 +26,9 @@ bool Watches::add(const Id& id, const Watch& watch) {
     return false;
   }
   ++of_connection_[id.first];
-  watches_.emplace(id, Watcher{.key = watch.key, .client = watch.client, .told = {}});
-  by_key_[watch.key].insert(id);
+  watches_.emplace(
+      id, Watcher{.key = watch.key, .client = watch.client, .told = {}, .brief = watch.brief});
+  by_key_[watch.key].awake.insert(id);
   return true;
 }
 
@@ -43,8 +38,10 @@ void Watches::remove(const Id& id) {
     return;
   }
   const auto of_key = by_key_.find(at->second.key);
-  of_key->second.erase(id);
-  if (of_key->second.empty()) {
+  auto& [awake, asleep] = of_key->second;
+  awake.erase(id);
+  asleep.erase({at->second.client, id});
+  if (awake.empty() && asleep.empty()) {
     by_key_.erase(of_key);
   }
   watches_.erase(at);
@@ -68,31 +65,53 @@ void Watches::clear() {
   by_key_.clear();
 }
 
-std::vector<Watches::Id> Watches::concerned(std::string_view key, const State& state) {
+void Watches::wake(OfKey& watchers, const ClientId& client) {
+  for (auto at = watchers.asleep.lower_bound({client, {}});
+       at != watchers.asleep.end() && at->first == client; at = watchers.asleep.erase(at)) {
+    watchers.awake.insert(at->second);
+  }
+}
+
+std::vector<Watches::Id> Watches::concerned(std::string_view key, const State& stored,
+                                            const WaitQueues& queues) {
   std::vector<Id> told;
   const auto of_key = by_key_.find(key);
   if (of_key == by_key_.end()) {
     return told;
   }
-  const bool is_free = !state.value || state.value->holders.empty();
-  const std::vector<ClientId> next = next_in_line(state.tickets);
-  std::set<ClientId> waiting;
-  for (const Ticket& ticket : state.tickets) {
-    waiting.insert(ticket.claim.client);
+  OfKey& watchers = of_key->second;
+  State head{.tickets = stored.tickets};
+  std::ranges::sort(head.tickets, senior);
+  queues.show(key, head, true);
+  const Record& record = record_of(stored);
+  for (const Ticket& ticket : head.tickets) {
+    wake(watchers, ticket.claim.client);
   }
-  // Beyond that nobody can tell who waits from who looks on.
-  const bool all_shown = waiting.size() < kTicketsPerReplyMax;
-  for (const Id& id : of_key->second) {
+  for (const Holder& holder : record.holders) {
+    wake(watchers, holder.client);
+  }
+  // A full store has no room for some tickets, so their waiters cannot be told from other clients.
+  const bool has_all = stored.tickets.size() < kTicketsPerReplyMax;
+  for (auto at = watchers.awake.begin(); at != watchers.awake.end();) {
+    const Id id = *at++;
     Watcher& watcher = watches_.at(id);
-    const bool listed = state.value && state.value->find(watcher.client) != nullptr;
+    const bool listed = record.find(watcher.client) != nullptr;
     const bool was_listed = std::exchange(watcher.listed, listed);
-    if (watcher.told == state.accepted) {
+    const std::size_t place = index_of(head.tickets, watcher.client);
+    const bool is_connected = queues.has(key, watcher.client);
+    const bool in_head = is_connected && place != SIZE_MAX;
+    const bool has_moved_up = in_head && !watcher.in_head;
+    watcher.in_head = in_head;
+    if (is_connected && !in_head && !listed && !was_listed) {
+      watchers.awake.erase(id);
+      watchers.asleep.emplace(watcher.client, id);
       continue;
     }
-    const bool looks_on = all_shown && !waiting.contains(watcher.client);
-    if (is_free || listed || was_listed || looks_on ||
-        std::ranges::find(next, watcher.client) != next.end()) {
-      watcher.told = state.accepted;
+    const bool looks_on =
+        has_all && !is_connected && index_of(stored.tickets, watcher.client) == SIZE_MAX;
+    const bool cares = record.is_free() || listed || was_listed || looks_on || place < kNextInLine;
+    if (has_moved_up || (cares && watcher.told != stored.accepted)) {
+      watcher.told = stored.accepted;
       told.push_back(id);
     }
   }

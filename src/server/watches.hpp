@@ -1,10 +1,10 @@
-// Who wants to hear of changes of which lock, and who is told of one.
+// Keeps track of the clients that watch a lock, and decides which of them to notify.
 //
-// A change concerns those whom the lock lists or listed, those who stand next in line, those who
-// look on without waiting, and everybody once the lock is free. All others hear nothing, so that a
-// long line costs no more than a short one.
+// A new value concerns the present and former holders, the next few waiters, and the clients that
+// watch without waiting. A connected waiter is also notified when it reaches the head of the queue.
+// The waiters behind the head are not even visited, so a long queue costs no more than a short one.
 //
-// Invariants:  no more than `most` watches, and `most_of_one` of one connection.
+// Invariants:  there are at most `most` watches, and at most `most_of_one` for one connection.
 // Threads:     one at a time.
 #pragma once
 
@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "register/message.hpp"
+#include "server/wait_queues.hpp"
 #include "wire/request_line.hpp"
 
 namespace dexlock {
@@ -37,9 +37,12 @@ class Watches {
 
   [[nodiscard]] bool watched(std::string_view key) const { return by_key_.contains(key); }
   [[nodiscard]] std::size_t size() const { return watches_.size(); }
+  [[nodiscard]] bool is_brief(const Id& id) const { return watches_.at(id).brief; }
 
-  // Whom to tell that the lock's state is now `state`. Each hears of one value once.
-  [[nodiscard]] std::vector<Id> concerned(std::string_view key, const State& state);
+  // Returns the watches to notify, given the lock's state in the store and its connected waiters.
+  // Each watch is notified of a value once.
+  [[nodiscard]] std::vector<Id> concerned(std::string_view key, const State& stored,
+                                          const WaitQueues& queues);
 
  private:
   struct Watcher {
@@ -47,13 +50,21 @@ class Watches {
     ClientId client;
     Ballot told;          // the value that it heard of last
     bool listed = false;  // there as a holder
+    bool in_head = false;
+    bool brief = false;
   };
+  struct OfKey {
+    std::set<Id> awake;
+    std::set<std::pair<ClientId, Id>> asleep;  // These clients wait behind the head.
+  };
+
+  static void wake(OfKey& watchers, const ClientId& client);
 
   std::size_t most_;
   std::size_t most_of_one_;
   std::map<Id, Watcher> watches_;
   std::map<std::uint64_t, std::size_t> of_connection_;  // how many
-  std::map<std::string, std::set<Id>, std::less<>> by_key_;
+  std::map<std::string, OfKey, std::less<>> by_key_;
 };
 
 }  // namespace dexlock

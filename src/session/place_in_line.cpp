@@ -65,6 +65,7 @@ PlaceInLine::PlaceInLine(const SessionSetup& setup)
              .who = setup.who},
       queues_(setup.queues),
       step_(setup.step),
+      majority_(majority(setup.servers)),
       queue_(setup.servers, setup.claim.client) {}
 
 void PlaceInLine::take(std::uint32_t number, std::uint32_t refresh) {
@@ -86,7 +87,7 @@ std::optional<Post> PlaceInLine::keep_ticket(Instant now) {
     if (queue_.highest_number() >= kRoundMax) {
       return std::nullopt;  // without a ticket it waits all the same, after all others
     }
-    take(queue_.highest_number() + 1, 0);
+    take(arrived_after_.value_or(queue_.highest_number()) + 1, 0);
     return renew(now);
   }
   const bool due = !sent_.empty() && elapsed_for_holder(sent_.back().second, now) >= period;
@@ -104,7 +105,26 @@ std::optional<Post> PlaceInLine::renew(Instant now) {
     return elapsed_for_holder(sent.second, now) >= Nanoseconds(asker_.terms.claim);
   });
   sent_.emplace_back(refresh_, now);
-  return Post{.ticket = *ticket_, .remove = false};
+  return repeat();
+}
+
+// A client that calls again and again keeps its ticket between its connections.
+std::optional<Post> PlaceInLine::repeat() const {
+  return ticket_ ? std::optional(Post{.ticket = *ticket_, .connected = !saved_}) : std::nullopt;
+}
+
+void PlaceInLine::forget_ticket() {
+  ticket_.reset();
+  heard_.reset();
+  arrived_after_.reset();
+  queue_.forget_position();
+}
+
+std::optional<Post> PlaceInLine::disable() {
+  queues_ = false;
+  step_ = {};
+  queue_ = QueueView(2 * majority_, asker_.claim.client);
+  return drop_ticket();
 }
 
 std::optional<Post> PlaceInLine::stand_on(Instant now) {
@@ -118,6 +138,8 @@ std::optional<Post> PlaceInLine::drop_ticket() {
 
 std::optional<Post> PlaceInLine::follow(std::size_t servers, Instant now) {
   queue_ = QueueView(servers, asker_.claim.client);
+  majority_ = majority(servers);
+  heard_.reset();
   successors_.clear();
   return ticket_ ? renew(now) : std::nullopt;
 }
@@ -175,7 +197,10 @@ std::optional<Post> PlaceInLine::leave() {
 void PlaceInLine::saw(std::size_t server, const State& state, const LockView& known, Instant now) {
   if (queues_) {
     note_successors(state, known);
-    queue_.saw(server, state.tickets, now);
+    queue_.saw(server, state.tickets, now, state.queue);
+    if (!arrived_after_ && heard_.set(server).count() >= majority_) {
+      arrived_after_ = queue_.highest_number();
+    }
   }
 }
 
@@ -219,9 +244,10 @@ void PlaceInLine::note_successors(const State& state, const LockView& known) {
 }
 
 std::size_t PlaceInLine::rank(const Record& held) const {
-  return static_cast<std::size_t>(std::ranges::count_if(others(), [&](const Ticket& other) {
-    return held.find(other.claim.client) == nullptr && (!ticket_ || senior(other, *ticket_));
-  }));
+  return queue_.unlisted_ahead() +
+         static_cast<std::size_t>(std::ranges::count_if(others(), [&](const Ticket& other) {
+           return held.find(other.claim.client) == nullptr && (!ticket_ || senior(other, *ticket_));
+         }));
 }
 
 DepartedWaiters PlaceInLine::departed(Instant now) const {

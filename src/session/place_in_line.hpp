@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "lease/poll.hpp"
 #include "lease/queue_view.hpp"
 #include "session/lock_view.hpp"
 #include "session/saved.hpp"
@@ -56,7 +57,12 @@ class PlaceInLine {
   // this ticket for used.
   [[nodiscard]] std::optional<Post> stand_on(Instant now);
   [[nodiscard]] std::optional<Post> drop_ticket();
-  void forget_ticket() { ticket_.reset(); }
+  // The next ticket gets the place that the queue has when a majority has next replied.
+  void forget_ticket();
+  // Returns the current ticket again, for a server that has lost it.
+  [[nodiscard]] std::optional<Post> repeat() const;
+  // The servers keep no queue after all. Returns the removal of the ticket, if there is one.
+  [[nodiscard]] std::optional<Post> disable();
   // A waiter looks at least as often as its ticket has to be renewed.
   [[nodiscard]] Nanoseconds longest_pause(Nanoseconds poll_max) const;
   // Before that refresh left; nothing if a lease that counts from it would be over.
@@ -80,6 +86,7 @@ class PlaceInLine {
   [[nodiscard]] std::vector<Ticket> others() const { return queue_.waiting(); }
   // How many are before this one, but for those that hold the lock already.
   [[nodiscard]] std::size_t rank(const Record& held) const;
+  [[nodiscard]] bool is_behind_head() const { return queue_.is_behind_head(); }
   // Tickets of others to remove. A server keeps one that was renewed meanwhile.
   [[nodiscard]] std::vector<Ticket> left_behind() const { return queue_.left_behind(); }
   // For a question that leaves now.
@@ -98,6 +105,9 @@ class PlaceInLine {
   std::vector<std::pair<std::uint32_t, Instant>> sent_;  // when each refresh of the ticket left
   std::uint32_t refresh_ = 0;                            // the highest that may have been sent
   std::optional<SavedPlace> saved_;
+  std::size_t majority_;
+  ServerSet heard_;  // These servers have replied since the client arrived.
+  std::optional<std::uint32_t> arrived_after_;  // This was the highest number at that time.
 
   QueueView queue_;
   std::map<ClientId, Successor> successors_;

@@ -111,6 +111,7 @@ SessionOutput Session::on_reply(std::size_t server, AttemptId attempt, const Rep
   if (lapse(output, now) || (answer != nullptr && (heed(output, now) || inherit(output, now)))) {
     return output;
   }
+  check_sleep(output, server, attempt, answer != nullptr, now);
   if (attempt < kFirstSideAttempt) {
     take(output, proposer_.on_reply(server, attempt, reply, now), now);
   } else if (look_ && attempt == look_->attempt) {
@@ -144,6 +145,7 @@ SessionOutput Session::follow(std::size_t servers, Epoch epoch, Instant now) {
   if (auto* acquiring = std::get_if<Acquiring>(&task_)) {
     acquiring->retries = acquiring->insists = false;  // it looks first
     acquiring->free_since.reset();
+    acquiring->sleeps = false;
   }
   renew(output, now);
   if (!std::holds_alternative<Nothing>(task_) || (belief() && storing_)) {

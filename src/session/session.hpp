@@ -199,6 +199,10 @@ class Session {
   // What a server tells without having been asked just now.
   [[nodiscard]] SessionOutput on_news(std::size_t server, const Answer& news, Instant now);
 
+  // The connection to `server` is new, so that server may have lost the ticket.
+  [[nodiscard]] SessionOutput on_connected(std::size_t server, Instant now);
+  // One of the servers keeps no queue. Call this before any reply of that server is passed on.
+  [[nodiscard]] SessionOutput disable_queue();
   // Call at wake_at(), or later, or at any time.
   [[nodiscard]] SessionOutput on_wake(Instant now);
 
@@ -255,10 +259,13 @@ class Session {
     bool insists = false;  // what would be disturbed has ended on the server that knows best
     bool retries = false;  // after the pause; else it looks first
     std::optional<Instant> free_since;  // nobody is in the way, but it is not this one's turn
+    bool sleeps = false;            // It is far back in the queue, and waits for a notification.
+    std::optional<Poll> posting{};  // This is the latest post of its ticket.
   };
   struct HandingOver {                  // until the value leaves
     std::optional<ClientId> successor;  // nothing: who is next
     OpId op;
+    std::optional<Ticket> far_back{};  // This is the successor's ticket, if promises will omit it.
   };
   struct Releasing {
     OpId handed_over;  // the operation of a hand-over that may have been chosen
@@ -320,6 +327,11 @@ class Session {
   // session_queue.cpp: waiting in line, inheriting the lock, passing it on
   [[nodiscard]] bool in_line() const;
   void post(SessionOutput& output, const std::optional<Post>& post);
+  [[nodiscard]] bool is_far_back() const;
+  [[nodiscard]] Nanoseconds time_to_next_look(const Record& record) const;
+  void check_sleep(SessionOutput& output, std::size_t server, AttemptId attempt, bool answered,
+                   Instant now);
+  void look_within(Nanoseconds limit, Instant now);
   void sweep_queue(SessionOutput& output);
   [[nodiscard]] Nanoseconds delay_of_rank() const;
   [[nodiscard]] Nanoseconds turn(Instant now);

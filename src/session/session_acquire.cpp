@@ -80,6 +80,7 @@ void Session::start_acquire(SessionOutput& output, Instant now) {
   acquiring.evicts = false;
   const bool takes_turn = in_line() || place_.has_ticket();
   Operation operation = granting(takes_turn ? acquire_in_turn : acquire_unless_waited_for, now);
+  operation.joins_queue = in_line();
   operation.insists = std::exchange(acquiring.insists, false);
   operation.intent = operation.insists ? Intent::plain : Intent::acquire;
   std::optional<Sticky> sticky = std::exchange(sticky_, std::nullopt);
@@ -162,7 +163,7 @@ void Session::on_grant_failed(SessionOutput& output, const Refused* refused, Ins
     }
     return;
   }
-  if (refused != nullptr && !compatible(view_.record(), setup_.claim)) {
+  if (refused != nullptr && (!compatible(view_.record(), setup_.claim) || is_far_back())) {
     if (acquiring.evicts) {
       report_busy(output, view_.record(), now);  // it lives, or somebody else is evicting it
     } else {
@@ -206,6 +207,10 @@ void Session::on_grant_declined(SessionOutput& output, const DeclinedBy& decline
 }
 
 void Session::on_busy(SessionOutput& output, const Record& record, Instant now) {
+  if (is_far_back()) {  // The waiters at the head of the queue deal with the holder.
+    report_busy(output, record, now);
+    return;
+  }
   if (!compatible(record, setup_.claim)) {
     if (const auto basis = view_.dead_holder(record, delay_of_rank(), now)) {
       start_evict(output, *basis, now);
@@ -242,13 +247,13 @@ void Session::report_busy(SessionOutput& output, const Record& record, Instant n
   if (in_line()) {
     post(output, place_.keep_ticket(now));
   }
-  Nanoseconds wait =
-      std::min(place_.longest_pause(setup_.poll_max), takeover.value_or(Nanoseconds::max()));
+  acquiring.sleeps = is_far_back();
+  Nanoseconds wait = time_to_next_look(record);
+  if (takeover && !acquiring.sleeps) {
+    wait = std::min(wait, *takeover);
+  }
   if (counts_again) {
     wait = std::min(wait, 4 * round_trip_);
-  }
-  for (const Holder& holder : record.holders) {
-    wait = std::min(wait, poll_period(holder.terms));
   }
   wait = std::max(wait, kShortestPoll);
   const auto jitter = random_.below(static_cast<std::uint64_t>(wait.count()) / 4 + 1);
@@ -259,23 +264,21 @@ void Session::look(SessionOutput& output, Instant now) {
   INVARIANT(!look_);
   look_.emplace(side_attempt_++, setup_.servers);
   attempt_started_ = now.boot;
-  send_all(output, look_->attempt, Read{});
+  send_all(output, look_->attempt, Read{.long_queue = std::holds_alternative<Viewing>(task_)});
 }
 
 // Nobody is in the way any more: looks as soon as it is this one's turn, not when it next would
 // have. One that is handed the lock leaves the other servers time to tell so, too: then it has it.
 void Session::hasten(Instant now) {
   const auto* acquiring = std::get_if<Acquiring>(&task_);
-  if (acquiring == nullptr || acquiring->retries || !pause_until_ ||
+  if (acquiring == nullptr || acquiring->retries || acquiring->sleeps || !pause_until_ ||
       !compatible(view_.record(), setup_.claim)) {
     return;
   }
   const bool handed = view_.record().find(setup_.claim.client) != nullptr;
   const Nanoseconds left =
       handed ? 4 * std::max(round_trip_, kShortestPoll) : std::max(turn(now), Nanoseconds(0));
-  if (now.boot + left < *pause_until_) {
-    pause(left, now);
-  }
+  look_within(left, now);
 }
 
 void Session::on_look_reply(SessionOutput& output, std::size_t server, bool answered, Instant now) {
@@ -296,7 +299,8 @@ void Session::on_look_reply(SessionOutput& output, std::size_t server, bool answ
   sweep_queue(output);
   const Record& record = view_.record();
   const bool waits = std::get<Acquiring>(task_).patience == Patience::wait;
-  if (!compatible(record, setup_.claim) || (waits && record.gate.state == GateState::hold)) {
+  if (!compatible(record, setup_.claim) || is_far_back() ||
+      (waits && record.gate.state == GateState::hold)) {
     on_busy(output, record, now);
     return;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lock/invariant.hpp"
+#include "lock/ticket_lists.hpp"
 #include "session/session.hpp"
 
 namespace dexlock {
@@ -36,7 +37,12 @@ SessionOutput Session::hand_over(std::optional<ClientId> successor, Instant now)
   if (lapse(output, now) || !belief()) {  // Without a belief, Lost has already been reported.
     return output;
   }
-  task_ = HandingOver{std::move(successor), draw_op()};
+  const std::vector<Ticket> waiting = others_waiting();
+  const auto named = std::ranges::find_if(
+      waiting, [&](const Ticket& one) { return one.claim.client == successor; });
+  const bool is_far = named != waiting.end() && named->ttl == kTicketOfSleeper;
+  task_ =
+      HandingOver{std::move(successor), draw_op(), is_far ? std::optional(*named) : std::nullopt};
   conflicts_ = 0;
   start_hand_over(output, now);
   return output;
@@ -47,8 +53,12 @@ void Session::start_hand_over(SessionOutput& output, Instant now) {
   sticky_.reset();
   plain_sticky_.reset();
   output.save = true;
-  const auto& [successor, op] = std::get<HandingOver>(task_);
-  const auto change = [to = successor, token = token_](const Record& base, ReleaseSpec spec) {
+  const auto& [successor, op, far_back] = std::get<HandingOver>(task_);
+  const auto change = [to = successor, far = far_back, token = token_](const Record& base,
+                                                                       ReleaseSpec spec) {
+    if (far && !shows(spec.waiting, *far)) {
+      spec.waiting.push_back(*far);
+    }
     spec.token = token;
     return dexlock::hand_over(base, to, std::move(spec));
   };

@@ -13,6 +13,14 @@ namespace {
 constexpr Nanoseconds kShortestTurn = std::chrono::milliseconds(100);
 constexpr std::size_t kRanksMax = 8;
 
+// A waiter that is far back is notified when it reaches the head. It polls only to report its
+// position, and in case a notification is lost. The interval grows with the position, so all the
+// waiters together send few requests. Servers skip a connection that is silent for much longer.
+constexpr Nanoseconds kSleepPerPosition = std::chrono::milliseconds(100);
+constexpr Nanoseconds kLongestSleep = std::chrono::seconds(20);
+// Without notifications, each group of this many positions adds one interval between polls.
+constexpr std::size_t kPositionsPerPoll = 4;
+
 }  // namespace
 
 bool Session::in_line() const {
@@ -28,13 +36,81 @@ void Session::post(SessionOutput& output, const std::optional<Post>& post) {
   if (!post->remove) {
     listed_ = Listed::for_good;
     output.save = true;
+    if (auto* acquiring = std::get_if<Acquiring>(&task_)) {
+      acquiring->posting.emplace(side_attempt_, setup_.servers);
+    }
   }
   send_all(output, side_attempt_++, *post);
 }
 
+bool Session::is_far_back() const {
+  return in_line() && place_.is_behind_head() &&
+         view_.record().find(setup_.claim.client) == nullptr;
+}
+
+Nanoseconds Session::time_to_next_look(const Record& record) const {
+  const std::size_t ahead = in_line() ? rank() : 0;
+  if (is_far_back()) {
+    return std::min(kLongestSleep,
+                    kSleepPerPosition * static_cast<std::int64_t>(std::max(ahead, kQueueHead)));
+  }
+  Nanoseconds wait = setup_.poll_max;
+  for (const Holder& holder : record.holders) {
+    wait = std::min(wait, poll_period(holder.terms));
+  }
+  return place_.longest_pause(wait * static_cast<std::int64_t>(1 + ahead / kPositionsPerPoll));
+}
+
+void Session::look_within(Nanoseconds limit, Instant now) {
+  if (pause_until_ && now.boot + limit < *pause_until_) {
+    pause(limit, now);
+  }
+}
+
+// A sleeping waiter that reaches the head refreshes its ticket at once, because the lease of a
+// handover counts from that refresh.
+void Session::check_sleep(SessionOutput& output, std::size_t server, AttemptId attempt,
+                          bool answered, Instant now) {
+  auto* acquiring = std::get_if<Acquiring>(&task_);
+  if (acquiring == nullptr || !acquiring->sleeps) {
+    return;
+  }
+  if (!is_far_back()) {
+    acquiring->sleeps = false;
+    post(output, place_.keep_ticket(now));
+    look_within(place_.longest_pause(setup_.poll_max), now);
+  } else if (auto& posting = acquiring->posting;
+             !answered && posting && posting->attempt == attempt) {
+    posting->failed.set(server);
+    if (posting->is_hopeless()) {
+      look_within(setup_.poll_max, now);
+    }
+  }
+}
+
+SessionOutput Session::on_connected(std::size_t server, Instant now) {
+  SessionOutput output;
+  if (const auto ticket = in_line() ? place_.repeat() : std::nullopt) {
+    output.sends.push_back(Send{server, side_attempt_++, *ticket});
+  }
+  const auto* acquiring = std::get_if<Acquiring>(&task_);
+  if (acquiring == nullptr || !acquiring->sleeps) {
+    look_within({}, now);  // The pause may have followed an attempt without a majority.
+  }
+  return output;
+}
+
+SessionOutput Session::disable_queue() {
+  SessionOutput output;
+  if (std::exchange(setup_.queues, false)) {
+    post(output, place_.disable());
+  }
+  return output;
+}
+
 void Session::sweep_queue(SessionOutput& output) {
   constexpr std::size_t kSweepers = 3;  // those next in line, so that not all do the same
-  if (!in_line() || rank() < kSweepers) {
+  if (!in_line() || is_far_back() || rank() < kSweepers) {
     for (const Ticket& left : place_.left_behind()) {
       post(output, Post{.ticket = left, .remove = true});
     }

@@ -87,8 +87,8 @@ bool read_into(std::string& value, std::optional<std::string> parsed) {
   return parsed.has_value();
 }
 
-constexpr std::array<std::string_view, 8> kKeys{"inc",    "boot", "sync",   "proposed",
-                                                "active", "at",   "before", "sealed"};
+constexpr std::array<std::string_view, 9> kKeys{"inc", "boot",   "sync",   "proposed", "active",
+                                                "at",  "before", "sealed", "queue"};
 constexpr std::size_t kNeeded = 5;  // of them, the first
 
 // `group`: where the members are and were.
@@ -109,6 +109,10 @@ bool read_field(std::string_view key, std::string_view value, Greeting& greeting
     const auto addresses = parse_addresses(value);
     (key == "at" ? group.addresses : group.before) = addresses.value_or(std::vector<std::string>{});
     return addresses.has_value();
+  }
+  if (key == "queue") {
+    greeting.queue = value == "1";
+    return true;
   }
   if (key == "sealed") {
     return read_optional(value, greeting.sealed, parse_epoch);
@@ -180,7 +184,7 @@ std::string greeting_line(const Greeting& greeting) {
       " boot=" + (greeting.boot ? greeting.boot->text : "-") + " sync=" + greeting.sync +
       " proposed=" + (greeting.proposed ? proposed_text(*greeting.proposed) : "-") +
       " active=" + (greeting.active ? where_text(*greeting.active) : "-") + later_fields(greeting) +
-      ' ' + std::string(kDirectory);
+      (greeting.queue ? " queue=1 " : " ") + std::string(kDirectory);
   return line + printable(greeting.directory).substr(0, kLineBytesMax - line.size());
 }
 

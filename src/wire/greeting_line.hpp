@@ -8,6 +8,7 @@
 //   GROUP      group:epoch:member,member,... or -       WHERE   group.incarnation.eEPOCH, or -
 //              in a later epoch also: at=ADDRESS,... and before=ADDRESS,..., of the members of
 //              GROUP and of those before (group_text.hpp), and sealed=EPOCH
+//   queue=1    is optional, and means that the server takes brief requests (request_line.hpp)
 //   DIRECTORY  the rest of the line, may contain blanks
 //   DETAIL     the rest of the line, for people
 //
@@ -44,6 +45,7 @@ struct Greeting {
   std::optional<Where> active;  // with this very incarnation
   std::optional<Epoch> sealed;  // what it had at the end of this one can be read
   std::string directory;
+  bool queue = false;
   friend bool operator==(const Greeting&, const Greeting&) = default;
 };
 

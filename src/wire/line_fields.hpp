@@ -46,6 +46,8 @@ class LineFields {
   // All that is left, blanks included: free text at the end of a line.
   [[nodiscard]] std::string_view remainder(std::string_view name);
 
+  [[nodiscard]] bool has_more() const { return more_ && problem_.empty(); }
+
   // True if every field was read, was good, and nothing is left.
   [[nodiscard]] bool finish();
 

@@ -46,7 +46,10 @@ void append_reply(std::string& out, const Answer& answer) {
   append_durable(out, state);
   append(out, ' ', state.boot.text, ' ', beats_text(state.beats), ' ');
   INVARIANT(out.size() < kLineBytesMax);
-  out += tickets_text(state.tickets, kLineBytesMax - out.size());
+  const std::string summary = state.queue ? ' ' + summary_text(*state.queue) : "";
+  const std::string tickets = tickets_text(
+      state.tickets, kLineBytesMax - std::min(kLineBytesMax, out.size() + summary.size()));
+  append(out, tickets, tickets == "-" ? "" : summary);
 }
 
 void append_reply(std::string& out, const Fault& fault) {
@@ -133,6 +136,9 @@ State read_state(LineFields& fields) {
   state.beats = fields.next("list of heartbeats", ParseCache<Beats, parse_beats>::read);
   state.tickets = fields.next("list of waiters",
                               ParseCache<std::vector<Ticket>, parse_tickets, kLineBytesMax>::read);
+  if (fields.has_more() && !state.tickets.empty()) {
+    state.queue = fields.next("queue summary", parse_summary);
+  }
   return state;
 }
 

@@ -2,6 +2,7 @@
 // not even the number could be read.
 //
 //   NUMBER VERDICT DURABLE BOOT BEATS TICKETS     what it knows of the lock, whatever the verdict
+//   NUMBER VERDICT ... TICKETS QUEUE              the same to a brief request, if more clients wait
 //   NUMBER fault KIND TEXT                        it could not do it; TEXT may contain blanks
 //   NUMBER group GROUP EPOCH MEMBERS              the proposal that stands, whoever made it
 //   NUMBER active WHERE                           it votes there now
@@ -18,7 +19,7 @@
 //
 //   VERDICT  promise accepted beating state low far held alive fenced behind gone two-values
 //   KIND     unreachable not-member corrupt full busy refused denied
-//   DURABLE  as in durable_text.hpp           BEATS, TICKETS  as in soft_lists.hpp
+//   DURABLE  as in durable_text.hpp           BEATS, TICKETS, QUEUE  as in soft_lists.hpp
 //
 // Invariants:  every reply fits into a line: junior tickets are left out of it until it does.
 // Threads:     pure functions. Every line is hostile until parse_reply_line has accepted it.

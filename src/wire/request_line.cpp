@@ -20,7 +20,9 @@ constexpr EnumWords<Intent, 4> kIntents({"plain", "acquire", "evict", "force"});
 constexpr EnumWords<Mode, 3> kModes({"x", "s", "p"});
 constexpr EnumWords<bool, 2> kOpen({"closed", "open"});
 constexpr EnumWords<bool, 2> kDurable({"shown", "durable"});
-constexpr EnumWords<bool, 2> kRemove({"set", "remove"});
+enum class PostMode { set, remove, wait };
+constexpr EnumWords<PostMode, 3> kPostModes({"set", "remove", "wait"});
+constexpr std::string_view kBrief = "brief ";
 constexpr EnumWords<bool, 2> kAll({"more", "end"});
 
 // Writing.
@@ -76,8 +78,9 @@ void append_rest(std::string& out, const Heartbeat& heartbeat) {
 
 void append_rest(std::string& out, const Read& read) { append(out, kDurable[read.durable]); }
 
-void append_rest(std::string& out, const Post& post) {
-  append(out, kRemove[post.remove], ' ');
+void append_rest(std::string& out, const Post& post, bool may_wait = false) {
+  const PostMode kept = post.connected && may_wait ? PostMode::wait : PostMode::set;
+  append(out, kPostModes[post.remove ? PostMode::remove : kept], ' ');
   append_ticket(out, post.ticket);
 }
 
@@ -101,7 +104,8 @@ void append_asked(std::string& out, const ListKeys& asked) {
 void append_asked(std::string& out, const Ping&) { append(out, "ping"); }
 
 void append_asked(std::string& out, const Watch& asked) {
-  append(out, "watch ", where_text(asked.where), ' ', asked.key, ' ', asked.client.text);
+  append(out, asked.brief ? kBrief : "", "watch ", where_text(asked.where), ' ', asked.key, ' ',
+         asked.client.text);
 }
 
 void append_asked(std::string& out, const Unwatch& asked) { append(out, "unwatch ", asked.watch); }
@@ -257,8 +261,9 @@ Request read_beat(LineFields& fields) {
 Request read_read(LineFields& fields) { return Read{fields.next("read mode", kDurable)}; }
 
 Request read_post(LineFields& fields) {
-  const bool remove = fields.next("post mode", kRemove);
-  return Post{fields.next("ticket", parse_ticket), remove};
+  const PostMode mode = fields.next("post mode", kPostModes);
+  return Post{fields.next("ticket", parse_ticket), mode == PostMode::remove,
+              mode == PostMode::wait};
 }
 
 Request read_fast(LineFields& fields) {
@@ -379,15 +384,33 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
 }
 
 void append_asked(std::string& out, const Where& where, const std::string& key,
-                  const Request& asked) {
-  append(out, kKeyVerbs[asked.index()].verb, ' ');
+                  const Request& asked, bool brief) {
+  append(out, brief ? kBrief : "", kKeyVerbs[asked.index()].verb, ' ');
   append_where(out, where);
   append(out, ' ', key, ' ');
-  std::visit([&](const auto& request) { append_rest(out, request); }, asked);
+  if (const auto* post = std::get_if<Post>(&asked)) {
+    append_rest(out, *post, brief);
+  } else {
+    std::visit([&](const auto& request) { append_rest(out, request); }, asked);
+  }
 }
 
 void append_asked(std::string& out, const KeyRequest& asked) {
-  append_asked(out, asked.where, asked.key, asked.request);
+  append_asked(out, asked.where, asked.key, asked.request, asked.brief);
+}
+
+// Returns false if the request must not be marked in this way.
+bool set_brief(ClientLine& line, bool brief) {
+  if (auto* asked = std::get_if<KeyRequest>(&line)) {
+    asked->brief = brief;
+    const auto* post = std::get_if<Post>(&asked->request);
+    return brief || post == nullptr || !post->connected;
+  }
+  auto* watch = std::get_if<Watch>(&line);
+  if (watch != nullptr) {
+    watch->brief = brief;
+  }
+  return watch != nullptr || !brief;
 }
 
 std::string numbered(std::uint32_t id) {
@@ -435,10 +458,10 @@ std::string request_line(const NumberedRequest& request) {
 }
 
 void set_request_line(std::string& line, std::uint32_t id, const Where& where,
-                      const std::string& key, const Request& request) {
+                      const std::string& key, const Request& request, bool brief) {
   line.clear();
   append(line, id, ' ');
-  append_asked(line, where, key, request);
+  append_asked(line, where, key, request, brief);
   INVARIANT(line.size() <= kLineBytesMax);
 }
 
@@ -471,9 +494,13 @@ std::expected<NumberedRequest, WireError> parse_request_line(std::string_view li
   if (auto why = trouble_with_line(line)) {
     return refuse(*why);
   }
-  const std::string verb = fields.next("verb", parse_word);
+  std::string verb = fields.next("verb", parse_word);
+  const bool brief = verb == "brief";
+  if (brief) {
+    verb = fields.next("verb", parse_word);
+  }
   auto asked = read_line(verb, fields);
-  if (!asked) {
+  if (!asked || !set_brief(*asked, brief)) {
     fields.refuse("verb", verb);
   }
   if (!fields.finish()) {

@@ -82,4 +82,27 @@ std::optional<std::vector<Ticket>> parse_tickets(std::string_view text) {
   return tickets;
 }
 
+std::string summary_text(const QueueSummary& summary) {
+  std::string out;
+  append(out, summary.length, ':', summary.last_number);
+  if (summary.position) {
+    append(out, ':', *summary.position);
+  }
+  return out;
+}
+
+std::optional<QueueSummary> parse_summary(std::string_view text) {
+  const auto parts = split_fields(text, ':', 3);
+  if (!parts || parts->size() < 2) {
+    return std::nullopt;
+  }
+  const auto length = parse_small((*parts)[0]);
+  const auto last = parse_small((*parts)[1]);
+  const auto position = parts->size() == 3 ? parse_small((*parts)[2]) : std::nullopt;
+  if (!length || !last || (parts->size() == 3 && !position)) {
+    return std::nullopt;
+  }
+  return QueueSummary{*length, *last, position};
+}
+
 }  // namespace dexlock

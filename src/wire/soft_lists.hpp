@@ -2,6 +2,7 @@
 //
 //   BEATS   = TOKEN:BEAT,TOKEN:BEAT...   by token, each once; `-` if there are none
 //   TICKETS = TICKET,TICKET...           senior first, each client once; `-` if there are none
+//   QUEUE   = LENGTH:LAST[:POSITION]     the fields of a QueueSummary
 //
 // Threads: pure functions. Hostile input yields nothing, never a guess.
 #pragma once
@@ -31,5 +32,8 @@ inline constexpr std::size_t kBeatsMax = kHoldersMax + kPastBeatsMax;
 [[nodiscard]] std::string tickets_text(const std::vector<Ticket>& tickets,
                                        std::size_t bytes_max = SIZE_MAX);
 [[nodiscard]] std::optional<std::vector<Ticket>> parse_tickets(std::string_view text);
+
+[[nodiscard]] std::string summary_text(const QueueSummary& summary);
+[[nodiscard]] std::optional<QueueSummary> parse_summary(std::string_view text);
 
 }  // namespace dexlock

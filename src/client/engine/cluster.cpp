@@ -105,6 +105,7 @@ void Cluster::disconnect(std::size_t index) {
   Server& server = servers_[index];
   server.connected = false;
   server.opening = false;
+  server.announced = false;
   server.group_steps = 0;
   server.link->close();
   for (auto& [_, watched] : watched_) {
@@ -162,8 +163,9 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
 }
 
 bool Cluster::has_files_store() const {
-  // One not heard of yet may be of that kind.
-  return has_server(options_.config, ServerEntry::Kind::ssh);
+  return std::ranges::any_of(servers_, [](const Server& server) {
+    return server.greeting && server.greeting->format == "files";
+  });
 }
 
 bool Cluster::has_only(ServerEntry::Kind kind) const {
@@ -171,8 +173,16 @@ bool Cluster::has_only(ServerEntry::Kind kind) const {
                              [kind](const ServerEntry& entry) { return entry.kind == kind; });
 }
 
+bool Cluster::lets_waiters_sleep() const {
+  return has_only(ServerEntry::Kind::socket) &&
+         std::ranges::all_of(servers_, [](const Server& server) {
+           return !server.greeting || server.greeting->queue;
+         });
+}
+
 bool Cluster::pushes() const {
-  return !has_files_store() && !has_server(options_.config, ServerEntry::Kind::dir);
+  return !has_server(options_.config, ServerEntry::Kind::ssh) &&
+         !has_server(options_.config, ServerEntry::Kind::dir);
 }
 
 bool Cluster::all_up() const {

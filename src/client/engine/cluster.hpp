@@ -107,6 +107,8 @@ class Cluster {
     virtual void on_new_members() = 0;
     // A member is now reached at another address. No server has changed its number.
     virtual void on_new_address() {}
+    // A new connection to this server takes requests. No reply has arrived on it yet.
+    virtual void on_connected(std::size_t /*index*/) {}
   };
 
   Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers);
@@ -192,8 +194,10 @@ class Cluster {
   [[nodiscard]] const std::optional<LinkGreeting>& greeting(std::size_t index) const {
     return servers_.at(index).greeting;
   }
-  // True where the number of holders of one lock is bounded by the length of a file name.
+  // Returns true if a server is known to store plain files. Such a group has no queue.
   [[nodiscard]] bool has_files_store() const;
+  // Returns true if the servers keep queues of any length, in which a waiter causes no traffic.
+  [[nodiscard]] bool lets_waiters_sleep() const;
   [[nodiscard]] bool is_local() const { return has_only(ServerEntry::Kind::dir); }
   [[nodiscard]] bool pushes() const;  // all servers tell of changes
   [[nodiscard]] bool all_up() const;  // as far as is known
@@ -267,6 +271,7 @@ class Cluster {
     Clock::time_point greet_by{};
     std::size_t group_steps = 0;  // under way
     bool kept = false;            // The connection is from the pool, so its greeting may be old.
+    bool announced = false;       // The followers know of this connection.
     bool reconnected = false;     // It has been reconnected because it refused the epoch.
     std::string member;           // The store that has this number in the current epoch, if known.
     std::optional<ServerEntry> replacement;  // Used if the current attempt to connect fails.

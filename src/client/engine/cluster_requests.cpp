@@ -54,6 +54,9 @@ void Cluster::flush(std::size_t index) {
       send(index, pending, pending.request.get());
     }
   }
+  if (!std::exchange(servers_[index].announced, true)) {
+    followers_.notify_all([index](Follower& follower) { follower.on_connected(index); });
+  }
   for (auto& [key, watched] : watched_) {
     if (!watched.asked[index]) {
       watched.asked[index] = true;

@@ -17,6 +17,7 @@
 #include "client/config/client_context.hpp"
 #include "client/engine/admission.hpp"
 #include "client/engine/cluster.hpp"
+#include "client/engine/local_queues.hpp"
 #include "client/engine/renewal_schedule.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/subscribers.hpp"
@@ -59,6 +60,7 @@ class Engine final : private Cluster::Follower {
   void with_files(Runtime::FileTask task);
 
   [[nodiscard]] Cluster& cluster() { return cluster_; }
+  [[nodiscard]] LocalQueues& local_queues() { return local_queues_; }
   [[nodiscard]] RenewalSchedule& renewals() { return renewals_; }
   [[nodiscard]] Admission& admission() { return admission_; }
   [[nodiscard]] std::size_t users() const { return users_.size(); }
@@ -86,6 +88,7 @@ class Engine final : private Cluster::Follower {
   Cluster cluster_;
   RenewalSchedule renewals_{cluster_};
   Admission admission_{cluster_};
+  LocalQueues local_queues_;
   bool opened_ = false;
   bool ready_ = false;
   std::optional<Error> fatal_;

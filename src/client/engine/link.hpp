@@ -31,6 +31,7 @@ struct LinkGreeting {
   std::string sync;    // how it makes things durable
   std::string boot;    // "-": it cannot name its boots; heartbeats are synced there
   std::string directory;
+  bool queue = false;  // The server takes brief requests.
 };
 
 // What is asked of a server by who looks on. TryCommit: how long one takes; only of a store in this

@@ -39,8 +39,10 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
   setup.proposer = cluster.runtime().new_proposer_id();
   setup.seed = cluster.runtime().random_number();
   setup.fast_ballots = cluster.config().fast_ballots;
-  if (cluster.has_files_store()) {
+  if (has_server(cluster.config(), ServerEntry::Kind::ssh)) {  // It may store plain files.
     setup.holders_max = kFilesHoldersMax;
+  }
+  if (cluster.has_files_store()) {
     setup.queues = false;
     setup.step = {};
   } else {
@@ -99,6 +101,11 @@ void LockDriver::on_new_members() {
   alive_.forget();
   ask_anew();
   carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, now_()));
+}
+
+void LockDriver::on_connected(std::size_t server) {
+  carry_out(cluster_.has_files_store() ? session_.disable_queue() : SessionOutput());
+  carry_out(session_.on_connected(server, now_()));
 }
 
 void LockDriver::acquire(Patience patience) {

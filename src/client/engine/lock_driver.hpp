@@ -67,6 +67,7 @@ class LockDriver final : private Cluster::Follower {
 
   void ask_anew();
   void on_new_members() override;
+  void on_connected(std::size_t server) override;
   [[nodiscard]] Instant now_() const { return cluster_.runtime().now(); }
   void carry_out(const SessionOutput& output);
   void watch();

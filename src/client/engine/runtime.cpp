@@ -1,7 +1,8 @@
 #include "client/engine/runtime.hpp"
 
-#include <array>
-#include <string_view>
+#include <fmt/format.h>
+
+#include <algorithm>
 
 #include "system/longest_wait.hpp"
 
@@ -67,17 +68,19 @@ ProposerId Runtime::new_proposer_id() {
   return {static_cast<std::uint32_t>(bits) & kThirtyBits, static_cast<std::uint32_t>(bits >> 34U)};
 }
 
+// An ID starts with the time, because the ID decides between waiters that draw the same number.
+// Two IDs are equal only if they have the same microsecond and the same 52 random bits.
 ClientId Runtime::new_client_id() {
-  constexpr std::size_t kBytes = 12;
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::array<std::byte, kBytes> bytes{};
-  random_bytes(bytes);
-  std::array<char, 2 * kBytes> text{};
-  for (std::size_t at = 0; at < kBytes; ++at) {
-    text[2 * at] = kDigits[std::to_integer<std::size_t>(bytes[at] >> 4U)];
-    text[2 * at + 1] = kDigits[std::to_integer<std::size_t>(bytes[at]) & 15U];
+  constexpr unsigned kTimeBits = 44;
+  constexpr unsigned kRandomBits = 52;
+  const auto since_1970 =
+      std::chrono::floor<std::chrono::microseconds>(wall_now().time_since_epoch());
+  auto time = static_cast<std::uint64_t>(since_1970.count());
+  for (std::uint64_t last = last_id_time_;
+       !last_id_time_.compare_exchange_weak(last, time = std::max(time, last + 1));) {
   }
-  return {std::string_view(text.data(), text.size())};
+  return {fmt::format("{:011x}{:013x}", time % (std::uint64_t{1} << kTimeBits),
+                      random_number() >> (64U - kRandomBits))};
 }
 
 }  // namespace dexlock

@@ -5,6 +5,7 @@
 //          clocks, random_bytes(), post(), is_running() and host_state() are thread-safe.
 #pragma once
 
+#include <atomic>
 #include <boost/intrusive/set.hpp>
 #include <chrono>
 #include <cstddef>
@@ -88,6 +89,7 @@ class Runtime {
   boost::intrusive::multiset<Timer, boost::intrusive::compare<Sooner>> timers_;
   SteadyTime wake_ = SteadyTime::max();  // It is never postponed, so moving a timer is cheap.
   std::uint64_t timers_set_ = 0;
+  std::atomic<std::uint64_t> last_id_time_ = 0;
 };
 
 }  // namespace dexlock

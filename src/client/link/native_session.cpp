@@ -16,8 +16,8 @@ namespace {
 
 class NativeSession final : public Conversation {
  public:
-  NativeSession(Write write, std::string server, const Unfinished& before)
-      : write_(std::move(write)), server_(std::move(server)), next_(before.last) {
+  NativeSession(Write write, std::string server, const Unfinished& before, bool brief)
+      : write_(std::move(write)), server_(std::move(server)), brief_(brief), next_(before.last) {
     for (const std::uint32_t id : before.expected) {
       expected_[id] = [](const ServerReply&) {};
     }
@@ -27,7 +27,7 @@ class NativeSession final : public Conversation {
                Link::ReplyHandler handler) override {
     const std::uint32_t id = next_number();
     requested_.emplace_back(id, std::move(handler));
-    set_request_line(line_, id, where, name, request);
+    set_request_line(line_, id, where, name, request, brief_ && wants_brief_answer(request));
     write_(line_);
   }
 
@@ -101,7 +101,7 @@ class NativeSession final : public Conversation {
     const std::uint32_t id = next_number();
     watched_[{name, client.text}] = id;
     watches_[id] = std::move(handler);
-    write_(request_line({id, Watch{where, name, client}}));
+    write_(request_line({id, Watch{where, name, client, brief_}}));
   }
 
   void unwatch(const std::string& name, const ClientId& client) override {
@@ -278,6 +278,7 @@ class NativeSession final : public Conversation {
 
   Write write_;
   std::string server_;
+  bool brief_;
   std::string line_;  // the latest request; its room serves the next one
   std::uint32_t next_;
   std::uint64_t progress_ = 0;
@@ -291,8 +292,8 @@ class NativeSession final : public Conversation {
 }  // namespace
 
 std::unique_ptr<Conversation> make_native_session(Conversation::Write write, std::string server,
-                                                  const Unfinished& before) {
-  return std::make_unique<NativeSession>(std::move(write), std::move(server), before);
+                                                  const Unfinished& before, bool brief) {
+  return std::make_unique<NativeSession>(std::move(write), std::move(server), before, brief);
 }
 
 }  // namespace dexlock

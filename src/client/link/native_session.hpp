@@ -10,9 +10,11 @@
 
 namespace dexlock {
 
-// `server`: for messages. `before`: of another process on this connection.
+// `server`: for messages. `before`: of another process on this connection. `brief` is true if
+// the server takes brief requests.
 [[nodiscard]] std::unique_ptr<Conversation> make_native_session(Conversation::Write write,
                                                                 std::string server,
-                                                                const Unfinished& before = {});
+                                                                const Unfinished& before = {},
+                                                                bool brief = false);
 
 }  // namespace dexlock

@@ -80,7 +80,7 @@ class SocketLink final : public ConversationLink {
           socket_->write(text);
           socket_->write("\n");
         },
-        address_.shown);
+        address_.shown, {}, greeting->queue);
     handlers_.on_greeting(told_greeting(*greeting));
   }
 

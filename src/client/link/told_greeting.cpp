@@ -33,7 +33,8 @@ LinkGreeting told_greeting(const Greeting& greeting) {
                     .format = greeting.format,
                     .sync = greeting.sync,
                     .boot = greeting.boot ? greeting.boot->text : "-",
-                    .directory = greeting.directory};
+                    .directory = greeting.directory,
+                    .queue = greeting.queue};
   if (greeting.active) {
     told.identity.active = greeting.active->group;
   }

@@ -102,8 +102,8 @@ class Handover final : public LockOperation {
       end_with(not_done("this owner acquired the lock from a different group of lock servers"));
     } else if (cluster().has_files_store()) {
       end_with(
-          not_done("a handover needs a queue, and groups with SSH servers have none; use "
-                   "release-lock instead"));
+          not_done("a handover needs a queue, and groups with SSH servers have none unless "
+                   "dex-lock is installed on all of them; use release-lock instead"));
     } else {
       LockDriver& started =
           drive(Claim{.client = lock_.saved.client}, Terms{.lease = std::chrono::milliseconds(1)},

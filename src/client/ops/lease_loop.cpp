@@ -101,12 +101,6 @@ void LeaseLoop::acquire(Done done) {
     stop_waiting();
     return;
   }
-  if (options_.fifo && cluster_.has_files_store()) {
-    settle(fail(Errc::bad_config,
-                "first-come, first-served order requires lock servers that keep a queue, such as "
-                "native servers or local directories"));
-    return;
-  }
   if (engine_.users() >= kLeasesMax) {
     settle(std::unexpected(too_many_leases()));
     return;
@@ -138,6 +132,7 @@ void LeaseLoop::close() {
   dead_.reset();
   engine_.leave(*this);
   renewal_.leave();
+  local_place_.leave();
   admission_.leave();
   quiet_.reset();
   addressing_.reset();
@@ -148,7 +143,27 @@ void LeaseLoop::close() {
   facts_.reset();
 }
 
+// A request that may be refused or may replace others has to reach the servers at once.
 void LeaseLoop::on_ready() {
+  const bool only_waits = !options_.try_once && !job_.waiting_max && !job_.replace;
+  const auto on_turn = [this] {
+    runtime_.post([self = shared_from_this()] {
+      if (self->facts_ && !self->given_up_) {
+        self->request_admission();
+      }
+    });
+  };
+  const std::size_t ahead = only_waits && !given_up_ && !cluster_.lets_waiters_sleep()
+                                ? engine_.local_queues().enter(local_place_, name_, on_turn)
+                                : 0;
+  if (ahead == 0) {
+    request_admission();
+  } else {
+    waits({.why = "queued behind other requests of this process", .before = ahead});
+  }
+}
+
+void LeaseLoop::request_admission() {
   engine_.admission().acquire(admission_, [this] { start_driver(); });
 }
 
@@ -159,13 +174,13 @@ void LeaseLoop::start_driver() {
   driver_.emplace(cluster_, prepared_, LockDriver::Handlers{.on_event = [this](const Event& event) {
                     on_event(event);
                   }});
-  if (!given_up_) {
+  if (!given_up_ && !refuses_fifo()) {
     ask();
   }
 }
 
 void LeaseLoop::on_change(std::size_t server) {
-  if (settle_refusal()) {
+  if (refuses_fifo() || settle_refusal()) {
     return;
   }
   const auto self = shared_from_this();  // what it is told may be its end
@@ -262,6 +277,7 @@ void LeaseLoop::take_over() {
   const auto& belief = driver_->session().belief();
   INVARIANT(belief);
   taken_ = true;
+  local_place_.leave();
   if (const auto& record = driver_->session().record(); record && is_unfenced(record->last)) {
     facts_->note_previous(record->last);
   }
@@ -365,6 +381,7 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
                  "becomes free when its lease expires"};
   });
   given_up_ = true;
+  local_place_.leave();
   renewal_.leave();
   on_stored(unknown_value());
   if (!taken_) {

@@ -54,8 +54,10 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void on_fatal(const Error& error) override { settle(std::unexpected(error)); }
   void on_change(std::size_t server) override;
   bool settle_refusal();
+  void request_admission();
   void start_driver();
   void send_release(bool job_done);
+  bool refuses_fifo();
   void ask();
 
   // These are in lease_replace.cpp.
@@ -117,6 +119,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   LockDriverOptions prepared_;
   std::optional<LockDriver> driver_;
   RenewalSchedule::Entry renewal_;
+  LocalQueues::Entry local_place_;
   Admission::Entry admission_;
   std::unique_ptr<DeadHolders> dead_;    // once it has found the lock held
   std::unique_ptr<QuietHolders> quiet_;  // the latest question to the servers

@@ -31,6 +31,16 @@ void LeaseLoop::has_no_majority(const std::string& why) {
   }
 }
 
+bool LeaseLoop::refuses_fifo() {
+  if (taken_ || !options_.fifo || !cluster_.has_files_store()) {
+    return false;
+  }
+  settle(fail(Errc::bad_config,
+              "first-come, first-served order requires lock servers that keep a queue, such as "
+              "native servers, local directories, or SSH hosts that have dex-lock installed"));
+  return true;
+}
+
 // Where too few servers are left that could ever agree, no waiting helps.
 bool LeaseLoop::settle_refusal() {
   if (taken_) {

@@ -129,7 +129,8 @@ void ServerQueries::change_group(std::size_t index, GroupStep step,
 void ServerQueries::read(std::size_t index, const std::string& name,
                          std::function<void(const Reply&)> handler) {
   enqueue(index, [this, index, name, handler = std::move(handler)] {
-    server(index).link->request(place(index), name, Read{}, on_answer(index, handler));
+    server(index).link->request(place(index), name, Read{.long_queue = true},
+                                on_answer(index, handler));
   });
 }
 
