@@ -47,7 +47,9 @@ void LockView::saw(std::size_t server, const State& state, Instant now) {
   recall(server, EarliestSight{state.boot, newest});
   for (auto at = observers_.begin(); at != observers_.end();) {
     const FencingToken token = at->first.token;
-    const bool moved_on = count_of(token) <= record.count && record.find(at->first) == nullptr;
+    // The count at ballot zero is the token floor, which says nothing about this grant.
+    const bool moved_on = state.accepted != zero_ballot(epoch_) &&
+                          count_of(token) <= record.count && record.find(at->first) == nullptr;
     if (moved_on && !may_be_overruled(server, state, at->first)) {
       at->second.forget(server);
     } else {
@@ -79,7 +81,10 @@ bool LockView::is_older(const State& state, const State& than) const {
   }
   const std::uint64_t count = record_of(state).count;
   const std::uint64_t known = record_of(than).count;
-  return states_.size() == 1 && count != known ? count < known : state.accepted < than.accepted;
+  // A server that has pruned the record has gone back to ballot zero, but its promise has not.
+  return states_.size() == 1 && count != known
+             ? count < known
+             : state.accepted < than.accepted && state.promised <= than.accepted;
 }
 
 // What this server holds lists the grant no longer, but a higher value does, so that the removal
