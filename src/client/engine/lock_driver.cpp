@@ -234,6 +234,9 @@ void LockDriver::carry_out(const SessionOutput& output) {
   schedule_timer();
   for (const auto alive = alive_.watch(); const Event& event : output.events) {
     const auto* closed = std::get_if<Closed>(&event);
+    if (std::holds_alternative<Released>(event)) {  // The lease may exist for much longer.
+      cluster_.unwatch(name_, client_);
+    }
     set_back_ = set_back_ || (closed != nullptr && closed->declined == Declined::set_back);
     if (std::holds_alternative<Granted>(event) && !listens_) {
       wants_news_ = false;
