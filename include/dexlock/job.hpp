@@ -33,8 +33,8 @@ struct JobOptions {
   // Done once, whoever comes for it: the key of the job, at most 100 bytes. Only for one lock that
   // is held alone.
   std::string once{};
-  // Wait only while fewer wait already, or while the holder is dead. A waiter that was killed
-  // counts for a few more renewals of the holder. SSH servers keep no queue and ignore this.
+  // Wait only while fewer wait already, or while the holder is dead. A waiter that was killed may
+  // count for a few more seconds. SSH servers without dex-lock keep no queue and ignore this.
   std::optional<std::size_t> waiting_max{};
   // Asks whoever holds the lock to stop for this job, which is newer. Only for a lock that is held
   // alone, as the next; not with `once`, `waiting_max` or `try_once`.

@@ -95,6 +95,8 @@ constexpr std::array kPlantedErrors{
     PlantedError{Plant::heirs_ballot_used, "heirs-ballot-used",
                  "who hands over proposes at the ballot that it left to its heir"},
     PlantedError{Plant::queue_jumped, "queue-jumped", "a grant goes to the junior of two waiters"},
+    PlantedError{Plant::sleepers_not_woken, "sleepers-not-woken",
+                 "a server sends no notifications while a queue is longer than its head"},
     PlantedError{Plant::release_asks_nobody, "release-asks-nobody",
                  "where the order is strict, a kept promise is used, and nobody asked who waits"},
     PlantedError{Plant::package_stop_lies, "package-stop-lies",

@@ -70,6 +70,7 @@ enum class Plant : std::uint32_t {
   ticket_taken_for_grant,
   heirs_ballot_used,
   queue_jumped,
+  sleepers_not_woken,
   release_asks_nobody,
   // what is done wrong to a package
   package_stop_lies,

@@ -108,7 +108,9 @@ void Server::push(const std::string& name, const State& state, Nanoseconds took)
       sim_.counts.add(Seen::pushes);
       Answer news{Verdict::state, state};
       show_queue(name, news.state, watches_.is_brief(id), nullptr);
-      at->second->reply(id.second, std::move(news), took);
+      if (!news.state.queue || !sim_.planted(Plant::sleepers_not_woken)) {
+        at->second->reply(id.second, std::move(news), took);
+      }
     }
   }
 }

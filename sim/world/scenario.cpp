@@ -438,6 +438,10 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::release_asks_nobody:
       need_ties(scenario);
       break;
+    case Plant::sleepers_not_woken:
+      scenario.clients = 8;  // This is doubled.
+      need_brief_holds(scenario);
+      break;
     case Plant::tickets_kept:
       need_brief_holds(scenario);
       break;

@@ -26,6 +26,11 @@ ServerType World::draw_server_kind() {
 void World::add_servers() {
   for (std::size_t i = 0; i < sim_.scenario.servers; ++i) {
     members_.push_back(&sim_.add_server(draw_server_kind()));
+    // The injected bug needs the stale tickets that only a released server keeps over a restart.
+    if (sim_.planted(Plant::ticket_of_one_server) ||
+        (sim_.plant == Plant::none && happens(sim_.random, 100'000))) {
+      members_.back()->act_as_released_version();
+    }
   }
   sim_.form_group(members_);
 }

@@ -11,7 +11,6 @@
 #include <utility>
 
 namespace dexlock {
-namespace {
 
 struct QueueEntry {
   std::string name;
@@ -39,8 +38,6 @@ struct QueueConnection {
   using result_type = std::uint64_t;
   result_type operator()(const QueueEntry& entry) const { return entry.connection; }
 };
-
-}  // namespace
 
 struct WaitQueues::Table {
   struct Owner {

@@ -128,11 +128,12 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"torn-record-blank", "ballots"}, Expected{"lost-promises-forgotten", "ballots"},
         Expected{"evict-promise-unsynced", "ballots"}, Expected{"saved-after-sending", "releases"},
         Expected{"release-asks-nobody", "queue"}, Expected{"tickets-kept", "idle"},
-        Expected{"ticket-of-one-server", "idle"}, Expected{"ticket-of-all-servers", "queue"},
-        Expected{"package-wishes-assumed", "wishes"}, Expected{"package-first-look-old", "wishes"},
-        Expected{"package-seen-by-reports", "wishes"}, Expected{"package-parts-forgotten", "holds"},
-        Expected{"done-job-forgotten", "jobs"}, Expected{"failed-job-done", "jobs"},
-        Expected{"replaced-at-work", "holds"}, Expected{"plea-takes-lock", "holds"}));
+        Expected{"sleepers-not-woken", "idle"}, Expected{"ticket-of-one-server", "idle"},
+        Expected{"ticket-of-all-servers", "queue"}, Expected{"package-wishes-assumed", "wishes"},
+        Expected{"package-first-look-old", "wishes"}, Expected{"package-seen-by-reports", "wishes"},
+        Expected{"package-parts-forgotten", "holds"}, Expected{"done-job-forgotten", "jobs"},
+        Expected{"failed-job-done", "jobs"}, Expected{"replaced-at-work", "holds"},
+        Expected{"plea-takes-lock", "holds"}));
 
 class PlantedInTheRegister : public testing::TestWithParam<const char*> {};
 

@@ -166,7 +166,9 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
     options.lease.on_wait = [told = std::move(options.lease.on_wait),
                              warned = false](const Waiting& waiting) mutable {
       if (!waiting.queues && !std::exchange(warned, true)) {
-        complain_at_once("--waiting-max has no effect because SSH servers do not keep a queue");
+        complain_at_once(
+            "--waiting-max has no effect because SSH servers do not keep a queue unless dex-lock "
+            "is installed on them");
       }
       told(waiting);
     };

@@ -29,14 +29,16 @@ Ticket ticket(const std::string& client, std::uint32_t number) {
 
 using Ids = std::vector<Watches::Id>;
 
+const WaitQueues none({});
+
 TEST(Watches, TellsEverybodyThatTheLockIsFree) {
   Watches watches(10, 10);
   ASSERT_TRUE(watches.add({kOne, 4}, watch("a", "c1")));
   ASSERT_TRUE(watches.add({kOther, 4}, watch("a", "c2")));
   ASSERT_TRUE(watches.add({kOther, 5}, watch("b", "c3")));
-  EXPECT_EQ(watches.concerned("a", held_by({}, 1)), (Ids{{kOne, 4}, {kOther, 4}}));
-  EXPECT_TRUE(watches.concerned("a", held_by({}, 1)).empty()) << "they have heard of it";
-  EXPECT_EQ(watches.concerned("a", held_by({}, 2)).size(), 2U);
+  EXPECT_EQ(watches.concerned("a", held_by({}, 1), none), (Ids{{kOne, 4}, {kOther, 4}}));
+  EXPECT_TRUE(watches.concerned("a", held_by({}, 1), none).empty()) << "they have heard of it";
+  EXPECT_EQ(watches.concerned("a", held_by({}, 2), none).size(), 2U);
 }
 
 // All of them behind three others in line, whom a change concerns in any case.
@@ -51,22 +53,23 @@ TEST(Watches, TellsHoldersNewAndOld) {
   Watches watches(10, 10);
   ASSERT_TRUE(watches.add({kOne, 1}, watch("a", "c1")));
   ASSERT_TRUE(watches.add({kOne, 2}, watch("a", "c2")));
-  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"c1"}, 1))), (Ids{{kOne, 1}}));
-  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"c2"}, 2))), (Ids{{kOne, 1}, {kOne, 2}}));
-  EXPECT_TRUE(watches.concerned("a", waited_for(held_by({"c3"}, 3))).size() == 1U);
-  EXPECT_TRUE(watches.concerned("a", waited_for(held_by({"c4"}, 4))).empty());
+  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"c1"}, 1)), none), (Ids{{kOne, 1}}));
+  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"c2"}, 2)), none),
+            (Ids{{kOne, 1}, {kOne, 2}}));
+  EXPECT_TRUE(watches.concerned("a", waited_for(held_by({"c3"}, 3)), none).size() == 1U);
+  EXPECT_TRUE(watches.concerned("a", waited_for(held_by({"c4"}, 4)), none).empty());
 }
 
 TEST(Watches, TellsWhoLooksOnOfEveryChangeWhileItCanTellWhoWaits) {
   Watches watches(10, 10);
   ASSERT_TRUE(watches.add({kOne, 1}, watch("a", "looker")));
-  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"h"}, 1))).size(), 1U);
-  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"h"}, 1))).size(), 0U);
+  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"h"}, 1)), none).size(), 1U);
+  EXPECT_EQ(watches.concerned("a", waited_for(held_by({"h"}, 1)), none).size(), 0U);
   State crowded = held_by({"h"}, 2);
   for (std::uint32_t number = 0; number < kTicketsPerReplyMax; ++number) {
     crowded.tickets.push_back(ticket("w" + std::to_string(number), number));
   }
-  EXPECT_TRUE(watches.concerned("a", crowded).empty());
+  EXPECT_TRUE(watches.concerned("a", crowded, none).empty());
 }
 
 TEST(Watches, TellsThoseNextInLineOnlyOfAHeldLock) {
@@ -77,7 +80,7 @@ TEST(Watches, TellsThoseNextInLineOnlyOfAHeldLock) {
     ASSERT_TRUE(watches.add({kOne, number}, watch("a", client)));
     state.tickets.push_back(ticket(client, number));
   }
-  EXPECT_EQ(watches.concerned("a", state), (Ids{{kOne, 1}, {kOne, 2}, {kOne, 3}}));
+  EXPECT_EQ(watches.concerned("a", state, none), (Ids{{kOne, 1}, {kOne, 2}, {kOne, 3}}));
 }
 
 TEST(Watches, ForgetsWhatEndedAndHasALimit) {
@@ -86,7 +89,7 @@ TEST(Watches, ForgetsWhatEndedAndHasALimit) {
   ASSERT_TRUE(watches.add({kOther, 1}, watch("a", "c2")));
   EXPECT_FALSE(watches.add({kOther, 2}, watch("a", "c3")));
   EXPECT_TRUE(watches.add({kOther, 1}, watch("b", "c2"))) << "in place of what it was";
-  EXPECT_EQ(watches.concerned("a", held_by({}, 1)), (Ids{{kOne, 1}}));
+  EXPECT_EQ(watches.concerned("a", held_by({}, 1), none), (Ids{{kOne, 1}}));
   watches.remove({kOne, 1});
   EXPECT_FALSE(watches.watched("a"));
   watches.remove_all(kOther);
