@@ -14,8 +14,6 @@ namespace {
 
 // After this many steps, run_until() fails in a process that has ended.
 constexpr std::uint32_t kStepsAfterEndMax = 20'000;
-// A session draws its proposer ID in the first bytes of one larger request.
-constexpr std::size_t kProposerBytes = 16;
 
 std::uint64_t draw_process_seed(Simulation& sim) {
   constexpr std::uint64_t kImages = 8;  // The processes are clones of this many memory images.
@@ -83,11 +81,15 @@ void Process::random_bytes(std::span<std::byte> bytes) {
     bits = at % sizeof bits == 0 ? random_.next() : bits;
     bytes[at] = static_cast<std::byte>(bits);
   }
-  const bool is_shared = sim().planted(Plant::proposer_id_shared);
-  if (bytes.size() > kProposerBytes && (is_shared || sim().planted(Plant::proposer_id_kept))) {
-    std::ranges::fill(bytes.first(kProposerBytes),
-                      static_cast<std::byte>(is_shared ? 7 : host_.index() + 1));
+}
+
+ProposerId Process::new_proposer_id() {
+  if (sim().planted(Plant::proposer_id_shared)) {
+    return {7, 7};
   }
+  const auto host = static_cast<std::uint32_t>(host_.index() + 1);
+  return sim().planted(Plant::proposer_id_kept) ? ProposerId{host, host}
+                                                : Runtime::new_proposer_id();
 }
 
 std::unique_ptr<Link> Process::make_link(const Config& config, std::size_t server,

@@ -36,6 +36,7 @@ class Process final : public Runtime, public std::enable_shared_from_this<Proces
   SteadyTime steady_now() const override { return host_.steady_now() + skipped_; }
   std::chrono::system_clock::time_point wall_now() const override { return host_.wall_now(); }
   void random_bytes(std::span<std::byte> bytes) override;
+  ProposerId new_proposer_id() override;
   void post(Task task) override;
   // In the body of run(), this yields to the simulation. Outside any event, as in a scripted test,
   // it runs the whole simulation for up to an hour.

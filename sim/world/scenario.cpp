@@ -439,8 +439,8 @@ void prepare_for(Plant plant, Scenario& scenario) {
       need_ties(scenario);
       break;
     case Plant::sleepers_not_woken:
-      scenario.clients = 8;  // This is doubled.
       need_brief_holds(scenario);
+      scenario.clients = 40;
       break;
     case Plant::tickets_kept:
       need_brief_holds(scenario);

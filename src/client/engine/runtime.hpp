@@ -50,7 +50,7 @@ class Runtime {
   virtual void random_bytes(std::span<std::byte> bytes) = 0;
   [[nodiscard]] std::uint64_t random_number();
   [[nodiscard]] ClientId new_client_id();
-  [[nodiscard]] ProposerId new_proposer_id();
+  [[nodiscard]] virtual ProposerId new_proposer_id();
 
   // Runs `task` on the event loop, after the tasks that were posted before it.
   virtual void post(Task task) = 0;
