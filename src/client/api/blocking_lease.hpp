@@ -17,12 +17,14 @@ namespace dexlock {
 
 // Blocks until `start` has called its completion. Refuses to block the event loop.
 template <class T, class Start>
-[[nodiscard]] Result<T> wait_outside_callback(EngineHandle& engine, const Start& start) {
+[[nodiscard]] Result<T> wait_outside_callback(
+    EngineHandle& engine, const Start& start,
+    ProgramCallbacks callbacks = ProgramCallbacks::possible) {
   if (engine.in_callback()) {
     return fail(Errc::bad_argument,
                 "this function blocks and must not be called from a dex-lock callback");
   }
-  return engine.result_of<T>(start);
+  return engine.result_of<T>(start, callbacks);
 }
 
 class BlockingLease : public AsyncLease {

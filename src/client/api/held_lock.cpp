@@ -55,6 +55,14 @@ class HeldLock final : public BlockingLease {
     }
   }
 
+  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
+  // The handle of the engine must not be shared with another lease.
+  Result<void> acquire(const std::stop_token& stop) {
+    callbacks_ = loop_->keeps_of_holder() ? ProgramCallbacks::possible : ProgramCallbacks::none;
+    return wait_outside_callback<void>(
+        *engine_, [&](auto done) { start_acquire(stop, std::move(done)); }, callbacks_);
+  }
+
   // `done` is called when the lock is granted, or when the request has failed and the servers have
   // been told that a late grant is not wanted. It may destroy this object.
   void start_acquire(const std::stop_token& stop, Completion<void> done) {
@@ -69,6 +77,7 @@ class HeldLock final : public BlockingLease {
       });
     });
   }
+  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
   void start_release(milliseconds limit, Completion<void> done) override {
     facts_->end("released");
@@ -79,7 +88,7 @@ class HeldLock final : public BlockingLease {
 
   Result<void> release(milliseconds limit) override {
     // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
-    return wait([&](auto done) {
+    const auto start = [&](auto done) {
       start_release(limit, [this, done = std::move(done)](Result<void> released) {
         // Where the holder cannot tell, the destructor need not wait for this thread once more.
         if (released && !loop_->keeps_of_holder()) {
@@ -88,7 +97,8 @@ class HeldLock final : public BlockingLease {
         }
         done(std::move(released));  // may be the end of this
       });
-    });
+    };
+    return wait_outside_callback<void>(*engine_, start, callbacks_);
     // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
   }
 
@@ -150,6 +160,7 @@ class HeldLock final : public BlockingLease {
 
  private:
   void write(LeaseLoop::SendChange send, milliseconds limit, Completion<void> done) {
+    callbacks_ = ProgramCallbacks::possible;  // `done` may belong to the program.
     post([send, limit, done](LeaseLoop& loop) { loop.write(send, limit, done); });
   }
 
@@ -166,6 +177,9 @@ class HeldLock final : public BlockingLease {
   bool has_job_;
   std::atomic<bool> job_done_ = false;
   std::atomic<bool> closed_ = false;
+  // The callbacks of lost_token() do not count here. The token is not available during acquire(),
+  // and release() ends the lease before it waits.
+  std::atomic<ProgramCallbacks> callbacks_ = ProgramCallbacks::possible;
   std::shared_ptr<LeaseFacts> facts_;
   std::shared_ptr<LeaseLoop> loop_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
@@ -191,8 +205,7 @@ void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token
 Result<LeasePointer> LeaseSource::acquire(LeaseOptions options, JobOptions job,
                                           const std::stop_token& stop) const {
   auto lock = std::make_unique<HeldLock>(*this, std::move(options), std::move(job));
-  TRY(wait_outside_callback<void>(*engine,
-                                  [&](auto done) { lock->start_acquire(stop, std::move(done)); }));
+  TRY(lock->acquire(stop));
   return lock;
 }
 

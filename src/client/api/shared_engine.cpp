@@ -1,5 +1,6 @@
 #include "client/api/shared_engine.hpp"
 
+#include <atomic>
 #include <condition_variable>
 #include <future>
 #include <utility>
@@ -56,7 +57,9 @@ struct SharedEngine::Core {
     runtime.start_file_thread();
   }
 
+  std::atomic<std::size_t> users = 0;
   SystemRuntime runtime;
+  LoopLending& lending = runtime.start_lending([this] { return users == 1; });
   Engine engine;
 };
 
@@ -65,6 +68,24 @@ bool SharedEngine::wait_for_none(std::chrono::milliseconds limit) {
 }
 
 std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, bool starts) {
+  auto shared = find_or_start(context, starts);
+  if (!shared) {
+    return nullptr;
+  }
+  SharedEngine* const engine = shared.get();
+  ++engine->core_->users;
+  return {engine, [shared = std::move(shared)](SharedEngine* used) mutable {
+            --used->core_->users;
+            shared.reset();
+          }};
+}
+
+std::shared_ptr<void> SharedEngine::keep_running(const ClientContext& context) {
+  return find_or_start(context, true);
+}
+
+std::shared_ptr<SharedEngine> SharedEngine::find_or_start(const ClientContext& context,
+                                                          bool starts) {
   auto& engines = of_this_process<SharedEngines>();
   // One of these may be the last reference, which must be dropped without the mutex.
   std::vector<std::shared_ptr<SharedEngine>> others;
@@ -92,18 +113,18 @@ SharedEngine::SharedEngine(const ClientContext& context)
     : core_(std::make_shared<Core>(context)), thread_(start_quiet_thread([core = core_]() mutable {
         of_this_process<RunningLoops>().begin();
         core->engine.open();
-        core->runtime.run();
+        core->lending.run();
         core.reset();
         of_this_process<RunningLoops>().end();
       })) {}
 
 SharedEngine::~SharedEngine() {
-  SystemRuntime& runtime = core_->runtime;
+  LoopLending& lending = core_->lending;
   if (std::this_thread::get_id() == thread_.get_id()) {
-    runtime.stop();
+    lending.stop();
     thread_.detach();
   } else {
-    runtime.post([&runtime] { runtime.stop(); });
+    core_->runtime.post([&lending] { lending.stop(); });
     thread_.join();
   }
 }
@@ -124,9 +145,13 @@ void SharedEngine::wait(const std::function<void(Runtime::Task done)>& start) {
   finished.wait();
 }
 
+void SharedEngine::wait_without_callbacks(const std::function<void(Runtime::Task done)>& start) {
+  core_->lending.wait(start);
+}
+
 Result<Client> Client::connect() {
   TRY_ASSIGN(const auto context, ClientContext::load());
-  return Client(SharedEngine::of(context));
+  return Client(SharedEngine::keep_running(context));
 }
 
 }  // namespace dexlock

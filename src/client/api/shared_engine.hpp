@@ -17,8 +17,12 @@ class SharedEngine final : public EngineHandle {
  public:
   // Returns the engine for this configuration. If none is running and `starts` is false, returns
   // null. Throws std::runtime_error if the process has run out of threads or file descriptors.
+  // Each result counts as one user of the engine, together with all its copies.
   [[nodiscard]] static std::shared_ptr<SharedEngine> of(const ClientContext& context,
                                                         bool starts = true);
+  // Keeps the engine for this configuration running. The result does not count as a user, so it
+  // does not prevent a blocking call from running the loop. Throws like of().
+  [[nodiscard]] static std::shared_ptr<void> keep_running(const ClientContext& context);
   // Waits until every background thread has finished. Returns false after `limit`.
   static bool wait_for_none(std::chrono::milliseconds limit);
   // All users must have left the engine. If this runs on the background thread, that thread
@@ -27,12 +31,16 @@ class SharedEngine final : public EngineHandle {
 
   Engine& engine() override;
   void wait(const std::function<void(Runtime::Task done)>& start) override;
+  // Runs the loop on this thread if the caller's handle is the only one, and if it can do so
+  // without waking the background thread. See LoopLending.
+  void wait_without_callbacks(const std::function<void(Runtime::Task done)>& start) override;
   // Returns true if the event loop runs a task within `limit`.
   [[nodiscard]] bool responds_within(std::chrono::milliseconds limit);
 
  private:
   struct Core;
   explicit SharedEngine(const ClientContext& context);
+  static std::shared_ptr<SharedEngine> find_or_start(const ClientContext& context, bool starts);
 
   std::shared_ptr<Core> core_;  // The thread owns it too.
   std::thread thread_;

@@ -13,6 +13,9 @@
 
 namespace dexlock {
 
+// Says whether the work that a caller waits for can call a function of the program.
+enum class ProgramCallbacks { possible, none };
+
 class EngineHandle {
  public:
   EngineHandle() = default;
@@ -26,6 +29,11 @@ class EngineHandle {
   // Calls `start` on this thread, and returns when the function that it receives has been called.
   // It returns earlier only if the runtime is stopped. Requires that in_callback() is false.
   virtual void wait(const std::function<void(Runtime::Task done)>& start) = 0;
+  // Like wait(), but the handle may run the event loop on this thread. The work must not call a
+  // function of the program, and it must call `done` from the event loop.
+  virtual void wait_without_callbacks(const std::function<void(Runtime::Task done)>& start) {
+    wait(start);
+  }
 
   // Runs `task` on the event loop, and returns afterwards.
   void call(const Runtime::Task& task) {
@@ -43,14 +51,20 @@ class EngineHandle {
 
   // Calls `start(completion)` on this thread, and returns the result that the completion receives.
   template <class T, class Start>
-  [[nodiscard]] Result<T> result_of(const Start& start) {
+  [[nodiscard]] Result<T> result_of(const Start& start,
+                                    ProgramCallbacks callbacks = ProgramCallbacks::possible) {
     std::optional<Result<T>> result;
-    wait([&](Runtime::Task done) {
+    const auto start_work = [&](Runtime::Task done) {
       start([&result, done = std::move(done)](Result<T> outcome) {
         result.emplace(std::move(outcome));
         done();
       });
-    });
+    };
+    if (callbacks == ProgramCallbacks::none) {
+      wait_without_callbacks(start_work);
+    } else {
+      wait(start_work);
+    }
     return result ? std::move(*result) : fail(Errc::outcome_unknown, "the call was interrupted");
   }
 

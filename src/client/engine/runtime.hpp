@@ -75,6 +75,10 @@ class Runtime {
   // Asks the implementation to call run_due_timers() at `time`, instead of the previous request.
   virtual void wake_at(SteadyTime time) = 0;
   void run_due_timers();
+  // Returns SteadyTime::max() if no timer is set.
+  [[nodiscard]] SteadyTime next_expiry() const {
+    return timers_.empty() ? SteadyTime::max() : timers_.begin()->expiry_;
+  }
 
  private:
   friend class Timer;

@@ -20,7 +20,25 @@ std::chrono::system_clock::time_point SystemRuntime::wall_now() const {
 
 void SystemRuntime::random_bytes(std::span<std::byte> bytes) { draw_random(bytes); }
 
-void SystemRuntime::post(Task task) { boost::asio::post(loop_, std::move(task)); }
+void SystemRuntime::post(Task task) {
+  if (lending_ && !is_running()) {
+    lending_->post(std::move(task));
+  } else {
+    boost::asio::post(loop_, std::move(task));
+  }
+}
+
+// Other links stay on the background thread. An ssh process is killed when the thread that started
+// it exits, and the requests to a plain-file store or to etcd have steps that a pause would delay.
+LoopLending& SystemRuntime::start_lending(std::function<bool()> is_unshared) {
+  return lending_.emplace(loop_,
+                          LoopLending::Conditions{.is_unshared =
+                                                      [this, is_unshared = std::move(is_unshared)] {
+                                                        return has_only_sockets_ && is_unshared();
+                                                      },
+                                                  .next_timer = [this] { return next_expiry(); },
+                                                  .run_timers = [this] { run_due_timers(); }});
+}
 
 bool SystemRuntime::run_until(const std::function<bool()>& done) {
   while (!done()) {
@@ -33,6 +51,9 @@ bool SystemRuntime::run_until(const std::function<bool()>& done) {
 
 std::unique_ptr<Link> SystemRuntime::make_link(const Config& config, std::size_t server,
                                                Link::Handlers handlers, const ServerLinkUse& use) {
+  if (config.servers.at(server).kind != ServerEntry::Kind::socket) {
+    has_only_sockets_ = false;
+  }
   return make_server_link(*this, loop_, config, server, std::move(handlers), use);
 }
 
@@ -45,6 +66,9 @@ void SystemRuntime::run_latest_file_task(const std::string& key, FileTask task) 
 void SystemRuntime::start_file_thread() { static_cast<void>(file_thread(loop_)); }
 
 void SystemRuntime::wake_at(SteadyTime time) {
+  if (lending_ && lending_->is_borrowed()) {
+    return;
+  }
   timer_.expires_at(time);
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) {

@@ -5,11 +5,15 @@
 //          run_until().
 #pragma once
 
+#include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <functional>
+#include <optional>
 
 #include "client/engine/runtime.hpp"
+#include "client/runtime/loop_lending.hpp"
 
 namespace dexlock {
 
@@ -40,6 +44,10 @@ class SystemRuntime final : public Runtime {
   // Throws std::system_error if the thread cannot be started.
   void start_file_thread();
 
+  // Prepares the loop to be lent to blocking calls. The owner must call this before it starts a
+  // thread, and must then run and stop the loop through the result.
+  [[nodiscard]] LoopLending& start_lending(std::function<bool()> is_unshared);
+
   [[nodiscard]] boost::asio::io_context& loop() { return loop_; }
 
  private:
@@ -48,6 +56,8 @@ class SystemRuntime final : public Runtime {
   boost::asio::io_context loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_running_;
   boost::asio::steady_timer timer_;
+  std::optional<LoopLending> lending_;
+  std::atomic<bool> has_only_sockets_ = true;
 };
 
 }  // namespace dexlock

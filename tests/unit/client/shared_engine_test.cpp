@@ -86,15 +86,16 @@ TEST_F(SharedEngineTest, IsClosedWithTheLastLease) {
 }
 
 TEST_F(SharedEngineTest, StaysWhileAClientLives) {
-  std::weak_ptr<SharedEngine> watched;
+  const auto running = [] { return SharedEngine::of(ClientContext::load().value(), false).get(); };
   {
     const auto client = Client::connect();
     ASSERT_TRUE(client) << client.error().text;
-    watched = connections();
+    const SharedEngine* const watched = running();
+    ASSERT_NE(watched, nullptr);
     held("job").reset();
-    EXPECT_EQ(watched.lock(), connections());
+    EXPECT_EQ(running(), watched);
   }
-  EXPECT_TRUE(watched.expired());
+  EXPECT_EQ(running(), nullptr);
 }
 
 TEST_F(SharedEngineTest, IsSeparateForOtherServers) {

@@ -1,0 +1,192 @@
+#include "client/runtime/loop_lending.hpp"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <future>
+#include <optional>
+#include <utility>
+
+#include "system/quiet_thread.hpp"
+
+namespace dexlock {
+namespace {
+
+class CancellationDisabled {
+ public:
+  CancellationDisabled() { ::pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_); }
+  ~CancellationDisabled() { ::pthread_setcancelstate(before_, &before_); }
+  CancellationDisabled(const CancellationDisabled&) = delete;
+  CancellationDisabled& operator=(const CancellationDisabled&) = delete;
+
+ private:
+  int before_ = 0;
+};
+
+}  // namespace
+
+struct LoopLending::Call {
+  Clock::time_point limit;
+  std::promise<void> may_return;
+  bool is_done = false;  // Only the thread that runs the loop uses this.
+};
+
+LoopLending::LoopLending(boost::asio::io_context& loop, Conditions conditions)
+    : loop_(loop), conditions_(std::move(conditions)) {}
+
+void LoopLending::run() {
+  while (!stopped_) {
+    may_pause_ = true;
+    loop_.run();
+    may_pause_ = false;
+    loop_.restart();
+    if (const auto call = std::exchange(finished_, nullptr)) {
+      pause_after(*call);
+      boost::asio::post(loop_, conditions_.run_timers);
+    }
+  }
+}
+
+void LoopLending::stop() {
+  stopped_ = true;
+  loop_.stop();
+}
+
+void LoopLending::post(Task task) {
+  const MutexLock lock(mutex_);
+  if (runner_ != Runner::borrower) {
+    if (runner_ == Runner::nobody) {
+      resume();
+    }
+    disturbed_ = true;
+    boost::asio::post(loop_, std::move(task));
+  } else if (borrower_ == std::this_thread::get_id()) {
+    boost::asio::post(loop_, std::move(task));
+  } else {
+    deferred_.push_back(std::move(task));
+    disturbed_ = true;
+    boost::asio::post(loop_, [] {});  // This wakes the borrower.
+  }
+}
+
+void LoopLending::wait(const std::function<void(Task done)>& start) {
+  const auto call = std::make_shared<Call>();
+  call->limit = Clock::now() + conditions_.limit;
+  const auto returns = call->may_return.get_future();
+  const Task start_call = [&] { start([this, call] { on_done(call); }); };
+  const Loan loan = borrow(*call, start_call);
+  if (loan == Loan::refused) {
+    start_call();
+  }
+  if (loan != Loan::finished) {
+    returns.wait();
+  }
+}
+
+// An exception from the loop ends the program here, as it does on the background thread.
+LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
+  std::optional<AllSignalsBlocked> blocked;
+  const CancellationDisabled uncancellable;
+  MutexLock lock(mutex_);
+  if (runner_ != Runner::nobody || !conditions_.is_unshared()) {
+    return Loan::refused;
+  }
+  blocked.emplace();
+  runner_ = Runner::borrower;
+  borrower_ = std::this_thread::get_id();
+  lock.unlock();
+
+  borrowing_ = &call;
+  start();
+  run_until_done(call);
+  const bool is_done = call.is_done;
+  const bool is_idle = is_done && run_ready_tasks(call.limit);
+  borrowing_ = nullptr;
+
+  lock.lock();
+  if (is_idle && !disturbed_) {
+    begin_pause();
+  } else {
+    for (Task& task : std::exchange(deferred_, {})) {
+      boost::asio::post(loop_, std::move(task));
+    }
+    resume();
+  }
+  return is_done ? Loan::finished : Loan::returned_early;
+}
+
+// Messages go before timers, so that a reply counts even if this thread was slow to read it.
+void LoopLending::run_until_done(const Call& call) {
+  while (!call.is_done && !disturbed_ && Clock::now() < call.limit) {
+    if (loop_.run_one_until(std::min(call.limit, conditions_.next_timer())) == 0 &&
+        loop_.poll_one() == 0) {
+      boost::asio::post(loop_, conditions_.run_timers);
+      loop_.poll_one();
+    }
+  }
+}
+
+void LoopLending::on_done(const std::shared_ptr<Call>& call) {
+  call->is_done = true;
+  if (call.get() == borrowing_) {
+    return;
+  }
+  if (may_pause_ && conditions_.is_unshared() && Clock::now() < call->limit) {
+    may_pause_ = false;
+    finished_ = call;
+    loop_.stop();
+  } else {
+    call->may_return.set_value();
+  }
+}
+
+// Returns true if no task is left. Requests that a call leaves behind are sent in this way.
+bool LoopLending::run_ready_tasks(Clock::time_point limit) {
+  while (!disturbed_ && !stopped_ && conditions_.is_unshared() && Clock::now() < limit) {
+    if (loop_.poll_one() == 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// The caller returns only after the pause has begun, or its next call could come too early.
+void LoopLending::pause_after(Call& call) {
+  MutexLock lock(mutex_);
+  disturbed_ = false;
+  lock.unlock();
+  const bool is_idle = run_ready_tasks(call.limit);
+  lock.lock();
+  if (is_idle && !disturbed_) {
+    begin_pause();
+  }
+  lock.unlock();
+  call.may_return.set_value();
+  lock.lock();
+  while (runner_ != Runner::background) {
+    const auto now = Clock::now();
+    if (runner_ == Runner::nobody && now >= pause_ends_) {
+      runner_ = Runner::background;
+    } else {
+      sleeps_until_ = runner_ == Runner::nobody ? pause_ends_ : now + conditions_.limit;
+      const auto until = sleeps_until_;
+      resumed_.wait_until(lock, until);
+    }
+  }
+}
+
+void LoopLending::begin_pause() {
+  runner_ = Runner::nobody;
+  pause_ends_ = std::min(Clock::now() + conditions_.limit, conditions_.next_timer());
+  if (pause_ends_ < sleeps_until_) {
+    resumed_.notify_one();
+  }
+}
+
+void LoopLending::resume() {
+  runner_ = Runner::background;
+  resumed_.notify_one();
+}
+
+}  // namespace dexlock
