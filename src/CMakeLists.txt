@@ -20,6 +20,7 @@ function(embed_text folder file function header)
 endfunction()
 embed_text(shell store.sh store_program store_text.hpp)
 embed_text(shell group.sh group_program store_text.hpp)
+embed_text(shell prune.sh prune_program store_text.hpp)
 
 dexlock_folder(store USES dexlock_system dexlock_wire dexlock_register dexlock_lock ${DEXLOCK_FMT} ${LMDB_LIBRARY} ${MD_LIBRARY})
 dexlock_folder(transport USES dexlock_system ${DEXLOCK_FMT} ${URING_LIBRARY} Threads::Threads)

@@ -83,6 +83,11 @@ enum class Plant : std::uint32_t {
   failed_job_done,
   replaced_at_work,
   plea_takes_lock,
+  // what a server does wrong when locks are pruned
+  floor_count_ignored,
+  floor_round_ignored,
+  floor_outvotes,
+  removed_unchecked,
   // what is done wrong when the group gets other members
   loaded_from_one,
   loaded_unsealed,
@@ -114,6 +119,11 @@ enum class Plant : std::uint32_t {
   proposal_replaced,
   group_memory_ignored,
 };
+
+// These need an operator who prunes locks.
+[[nodiscard]] constexpr bool is_prune_plant(Plant plant) {
+  return plant >= Plant::floor_count_ignored && plant <= Plant::removed_unchecked;
+}
 
 // These need a world in which the members of the group change.
 [[nodiscard]] constexpr bool is_membership_plant(Plant plant) {

@@ -51,6 +51,7 @@ struct Scenario {
   bool jobs = false;              // clients come for jobs that are done once, and replace others
   std::size_t locks = 1;          // With more, users also acquire sets and pools.
   bool freezes = false;           // An operator freezes and unfreezes the lock.
+  bool prunes = false;            // Two operators prune the locks.
   bool marks = false;             // Holders leave marks by which their host can prove them dead.
   std::uint32_t try_share = 0;    // These requests try only once.
   std::uint32_t store_share = 0;  // These holders store a value.
@@ -138,6 +139,7 @@ struct MixLimits {
   bool only_brief = false;       // in every world many want the lock for a moment
   bool only_absences = false;    // and one server is away again and again
   bool only_jobs = false;        // in every world clients come for jobs that are done once
+  bool only_pruning = false;     // Every seed prunes its locks.
   bool only_membership = false;  // Every seed changes the members of its group.
   std::string only_judge;
   Plant plant = Plant::none;

@@ -90,6 +90,11 @@ void RegisterCheckers::on_applied(std::size_t member, const Request& request, co
   }
 }
 
+void RegisterCheckers::on_removed(std::size_t member, const Durable& durable) {
+  registers.on_removed(member, Epoch{durable.promised.epoch});
+  linearizable.on_removed(durable.value);
+}
+
 LockCheckers::LockCheckers(Checkers& all)
     : holds(all.scenario.capacity, all.scenario.clocks != ClockFaults::unbounded, all.findings),
       idle(longest_idle(all.scenario), all.findings),

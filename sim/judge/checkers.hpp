@@ -41,6 +41,8 @@ class RegisterCheckers {
   // A member has applied `request`, and now has `durable`.
   void on_applied(std::size_t member, const Request& request, const Step& step,
                   const Durable& durable);
+  // A member has pruned its record, which was `durable`.
+  void on_removed(std::size_t member, const Durable& durable);
   // A member has accepted `value`. Returns true if that made it chosen.
   bool on_vote(std::size_t member, const Ballot& ballot, const Record& value);
 

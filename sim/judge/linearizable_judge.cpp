@@ -1,6 +1,7 @@
 #include "sim/judge/linearizable_judge.hpp"
 
 #include "lock/record_text.hpp"
+#include "register/token_floor.hpp"
 
 namespace dexlock::sim {
 
@@ -8,6 +9,10 @@ LinearizableJudge::LinearizableJudge(Findings& findings)
     : findings_(findings), check_(RegisterState{number_of(Record{}), 0}) {}
 
 std::uint64_t LinearizableJudge::number_of(const Record& value) {
+  const bool is_floor = std::string(value.op.text).starts_with("floor") && is_disposable(value);
+  if (is_floor || (removed_ && value == Record{})) {
+    return removed_.value_or(0);  // The empty record has the number 0.
+  }
   const auto [at, fresh] = numbers_.try_emplace(record_text(value), texts_.size());
   if (fresh) {
     texts_.push_back(at->first);

@@ -42,6 +42,9 @@ class LinearizableJudge {
   // Who proposed it was told that it is chosen.
   void on_told(std::size_t operation, const std::string& who, Nanoseconds now);
 
+  // A server has pruned this value. From now on, an absent record stands for it.
+  void on_removed(const Record& value) { removed_ = number_of(value); }
+
   // Nobody will be told any more what became of it.
   void on_given_up(std::size_t operation) { check_.give_up(operation); }
 
@@ -61,6 +64,7 @@ class LinearizableJudge {
   std::vector<std::string> texts_;
   std::vector<Step> steps_;
   std::map<std::pair<Ballot, OpId>, std::optional<std::size_t>> fast_;  // operations; told: none
+  std::optional<std::uint64_t> removed_;
   LinearizabilityCheck check_;
   std::uint64_t answers_ = 0;
   bool gave_up_ = false;

@@ -58,6 +58,13 @@ void RegisterJudge::on_made(const Record& first, Nanoseconds now) {
   chosen_.emplace(zero_ballot(Epoch{1}), &first_);
 }
 
+void RegisterJudge::on_removed(std::size_t server, Epoch epoch) {
+  pruned_in_ = std::max(pruned_in_, epoch.value);
+  if (std::vector<Floor>& floors = floors_[zero_ballot(epoch).epoch]; server < floors.size()) {
+    floors[server].accepted = floors[server].fence = zero_ballot(epoch);
+  }
+}
+
 RegisterJudge::Vote* RegisterJudge::vote_for(const Ballot& ballot, const Record& value,
                                              Nanoseconds now) {
   std::list<Vote>& votes = votes_[ballot];
@@ -137,7 +144,9 @@ void RegisterJudge::on_chosen(const Ballot& ballot, Vote& vote, Nanoseconds now)
 
 void RegisterJudge::check_descent(const Ballot& low, const Record& ancestor, const Ballot& high,
                                   const Record& value, Nanoseconds now) {
-  bool descends = value.count >= ancestor.count;
+  // The token floor ends with its epoch, because the tokens of a later epoch are higher anyway.
+  bool descends =
+      value.count >= ancestor.count || (low.epoch < high.epoch && low.epoch <= pruned_in_);
   const FencingToken given = make_token(Epoch{low.epoch}, ancestor.count);
   for (const Holder& holder : value.holders) {
     const Holder* before = ancestor.find(holder.token);

@@ -40,6 +40,9 @@ class RegisterJudge {
   // without holders, and counting from above all tokens that were ever given.
   void on_made(const Record& first, Nanoseconds now);
 
+  // `server` has pruned the record. Its vote and its fence are gone, but its promise must stay.
+  void on_removed(std::size_t server, Epoch epoch);
+
   // `server` accepted `value` at `ballot`: on its disk, or so it answered. True if that made the
   // ballot chosen.
   bool on_vote(std::size_t server, const Ballot& ballot, const Record& value, Nanoseconds now);
@@ -95,6 +98,7 @@ class RegisterJudge {
   std::map<FencingToken, Nanoseconds> fast_since_;  // of grants on fast ballots: when chosen
   std::map<ClientId, Nanoseconds> releasing_;       // since when, the latest time
   std::map<FencingToken, Holder> granted_;          // by chosen values
+  std::uint64_t pruned_in_ = 0;  // This is the latest epoch in which the record was pruned.
   std::uint64_t chosen_count_ = 0;
   std::size_t largest_record_ = 0;
 };

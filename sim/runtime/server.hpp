@@ -92,6 +92,7 @@ class Server {
   Response on(Call& call, const AskFacts& asked);
   Response on(Call& call, const AskQuiet& asked);
   Response on(Call& call, const BriefBeats& asked);
+  Response on(Call& call, const PruneRequest& asked);
   static Response on(Call& call, const Ping& asked);
   Response on_group_step(Call& call, const GroupStep& step);
   // Runs `change` unless the disk fails. The server may crash before or after it.
@@ -110,6 +111,11 @@ class Server {
   void show_queue(const std::string& name, State& state, bool brief, const Request* request) const;
   void plant_tickets(const std::string& name, std::vector<Ticket>& shown) const;
   void lose_volatile_state();
+
+  // These are in server_pruning.cpp.
+  [[nodiscard]] Durable absent_here() const;
+  void raise_floor(const TokenFloor& least);
+  bool remove(const RemoveRecords::Lock& asked);
 
   // These are in server_epoch_plants.cpp.
   void plant_before_entering(const Group& next);

@@ -20,7 +20,7 @@ StoredLock& Server::lock_named(const std::string& name) {
   const Group& group = store_.identity.proposed.value();
   auto at = store_.records.find(name);
   if (at == store_.records.end()) {
-    const StoredLock absent{.durable = absent_record(group.epoch), .is_written = false};
+    const StoredLock absent{.durable = absent_here(), .is_written = false};
     at = store_.records.emplace(name, absent).first;
   }
   if (at->second.checkers == nullptr) {
@@ -76,13 +76,15 @@ Step Server::apply_to(StoredLock& lock, const Request& request) {
       beat != nullptr && !lock.soft.beats.contains(beat->token)) {
     lock.origins[beat->token] = beat_origin(*beat, wall_time());
   }
+  TokenFloor floor = store_.floor;
+  floor.count = sim_.planted(Plant::floor_count_ignored) ? 0 : floor.count;
   if (kind_ == ServerType::ssh || !sim_.scenario.unsynced_promises) {
-    return apply(lock.durable, lock.soft, boot_, request);
+    return apply(lock.durable, lock.soft, boot_, request, floor);
   }
   const bool overlooks_loss = sim_.planted(Plant::lost_promises_accepted_below) &&
                               !std::holds_alternative<Prepare>(request);
   PromiseCeiling ceiling{.lost = lock.generation < store_.generation && !overlooks_loss};
-  const CeilingStep step = apply(lock.durable, lock.soft, boot_, request, ceiling);
+  const CeilingStep step = apply(lock.durable, lock.soft, boot_, request, ceiling, floor);
   if (step.durable_changed) {
     lock.generation = store_.generation;
   }

@@ -68,6 +68,7 @@ Result<Group> Store::enter(const Group& group) {
   loading_at.reset();
   loaded_at.reset();
   closed_to.clear();
+  floor = {};
   generation = 0;
   has_unsynced = false;
   return group;

@@ -57,6 +57,7 @@ struct Store {
   std::optional<std::chrono::milliseconds> loading_at;  // The latest load arrived at this time.
   std::optional<std::chrono::milliseconds> loaded_at;   // The last of all loads did.
   std::string closed_to;                                // See CloseToNewNames.
+  TokenFloor floor;
   std::uint32_t generation = 0;  // This counts the crashes that lost unsynced promises.
   bool has_unsynced = false;
 

@@ -157,7 +157,7 @@ Scenario draw_feature_mix(Feature feature, std::uint64_t seed, const MixLimits& 
 std::optional<Feature> feature_of_seed(std::uint64_t seed, const MixLimits& limits) {
   if (limits.plant != Plant::none || limits.etcd || limits.unbounded_clocks ||
       limits.only_forming || limits.only_brief || limits.only_absences || limits.only_jobs ||
-      limits.only_membership || limits.servers != 0 || limits.clients != 0) {
+      limits.only_membership || limits.only_pruning || limits.servers != 0 || limits.clients != 0) {
     return std::nullopt;
   }
   constexpr std::array kFeatures{Feature::deploys,  Feature::takeover,     Feature::batches,

@@ -14,7 +14,7 @@ bool is_forming_seed(std::uint64_t seed, const MixLimits& limits) {
     return is_forming_plant(limits.plant);
   }
   if (limits.etcd || limits.only_brief || limits.only_absences || limits.only_jobs ||
-      limits.only_membership) {
+      limits.only_membership || limits.only_pruning) {
     return false;
   }
   return limits.only_forming || seed % 10 == 9;

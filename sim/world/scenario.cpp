@@ -6,6 +6,7 @@
 #include "lease/timing.hpp"
 #include "sim/base/draw.hpp"
 #include "sim/world/etcd_scenario.hpp"
+#include "sim/world/pruning_scenario.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -358,6 +359,15 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::stopped_late:
       need_silent_holders(scenario);
       break;
+    case Plant::floor_count_ignored:
+    case Plant::floor_round_ignored:
+    case Plant::removed_unchecked:
+      break;                     // prepare_pruning() shapes these runs.
+    case Plant::floor_outvotes:  // A server has to miss a grant, and be back for the next prune.
+      without_faults(scenario);
+      scenario.process_restart_every = Nanoseconds(scenario.lease);
+      scenario.down_max = Nanoseconds(scenario.lease) / 2;
+      break;
     case Plant::failed_write_acknowledged:
       scenario.write_error = 200'000;
       break;
@@ -614,6 +624,8 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   }
   if (limits.etcd || is_etcd_plant(limits.plant)) {
     draw_etcd(scenario, seed, limits.plant);
+  } else if (!scenario.brief && is_pruning_seed(seed, limits)) {
+    prepare_pruning(scenario, seed);
   }
   return scenario;
 }
@@ -660,9 +672,9 @@ std::string mix_text(const Scenario& scenario) {
          field("brief", scenario.brief ? 1 : 0) + field("jobs", scenario.jobs ? 1 : 0) +
          span("hold", scenario.hold_max) + span("think", scenario.think_max) +
          span("patience", scenario.patience_max) + field("locks", scenario.locks) +
-         field("freezes", scenario.freezes ? 1 : 0) + field("marks", scenario.marks ? 1 : 0) +
-         field("try", scenario.try_share) + field("store", scenario.store_share) +
-         field("neighbors", scenario.neighbor_share) +
+         field("freezes", scenario.freezes ? 1 : 0) + field("prunes", scenario.prunes ? 1 : 0) +
+         field("marks", scenario.marks ? 1 : 0) + field("try", scenario.try_share) +
+         field("store", scenario.store_share) + field("neighbors", scenario.neighbor_share) +
          field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
          span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
          span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +

@@ -8,6 +8,7 @@
 #include "sim/users/lease_user.hpp"
 #include "sim/users/owner_script.hpp"
 #include "sim/users/package_host.hpp"
+#include "sim/users/pruner.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -63,6 +64,9 @@ void World::add_users() {
   }
   if (scenario.freezes) {
     users_.push_back(std::make_unique<Freezer>(sim_.add_host(list_for_host()), kLockName));
+  }
+  for (int left = scenario.prunes ? 2 : 0; left > 0; --left) {
+    users_.push_back(std::make_unique<Pruner>(sim_.add_host(list_for_host())));
   }
 }
 

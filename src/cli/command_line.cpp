@@ -28,6 +28,7 @@
 #include "cli/look/status_command.hpp"
 #include "cli/look/top_command.hpp"
 #include "cli/one_shot_commands.hpp"
+#include "cli/prune_command.hpp"
 #include "cli/reconfigure_command.hpp"
 #include "cli/retire_command.hpp"
 #include "cli/run/remaining_command.hpp"
@@ -57,6 +58,7 @@ constexpr std::array kCommands{
     Command{"unfreeze", unfreeze_command, false, "make a frozen lock available again"},
     Command{"hold", hold_command, false, kHidden},
     Command{"handover", handover_command, false, "hand a lock to a waiter"},
+    Command{"prune", prune_command, false, "remove unused locks from the lock servers"},
     Command{"migrate", migrate_command, false, "move locks to other lock servers"},
     Command{"reconfigure", reconfigure_command, false, "replace, add or retire lock servers"},
     Command{"retire", retire_command, false, "mark a removed lock server as retired"},

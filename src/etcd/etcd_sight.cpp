@@ -6,7 +6,7 @@
 
 #include "lock/change.hpp"
 #include "lock/fields.hpp"
-#include "lock/replacement.hpp"
+#include "register/token_floor.hpp"
 #include "wire/beat_origins.hpp"
 #include "wire/durable_text.hpp"
 
@@ -248,15 +248,6 @@ std::optional<std::chrono::milliseconds> latest_sign_of(const EtcdOutcome& outco
   return latest_sign(shown(seen), origins, seen.granted);
 }
 
-bool is_idle(const Durable& durable) {
-  if (!durable.value) {
-    return true;
-  }
-  const Record& record = *durable.value;
-  return record.is_free() && record.gate.state == GateState::open && record.note.empty() &&
-         record.data.empty() && record.data_token.value == 0 && record.done.empty() &&
-         record.later_fields.empty() && record.version == kRecordVersion &&
-         !is_unfenced(record.last) && !has_order_number(record);
-}
+bool is_idle(const Durable& durable) { return is_disposable(durable.value); }
 
 }  // namespace dexlock

@@ -1,6 +1,7 @@
 #include "register/acceptor.hpp"
 
 #include <algorithm>
+#include <type_traits>
 
 #include "lock/change.hpp"
 #include "lock/invariant.hpp"
@@ -27,12 +28,14 @@ bool forget_oldest_past_beats(const Durable& durable, SoftState& soft) {
 }
 
 std::optional<Verdict> refusal(const Durable& durable, const SoftState& soft, const BootId& boot,
-                               const Prepare& prepare) {
+                               const Prepare& prepare, const TokenFloor& floor) {
   if (prepare.ballot <= durable.promised || prepare.ballot.fast != 0 ||
       prepare.ballot.epoch != durable.promised.epoch) {
     return Verdict::low;
   }
-  if (prepare.ballot.round > std::uint64_t{durable.promised.round} + kRoundStepMax) {
+  // A member without a record of this lock demands a round above the floor.
+  const std::uint64_t known_round = std::max(durable.promised.round, floor.round);
+  if (prepare.ballot.round > known_round + kRoundStepMax) {
     return Verdict::far;
   }
   if (prepare.intent == Intent::acquire && !compatible(durable.value, prepare.claim)) {
@@ -49,9 +52,13 @@ std::optional<Verdict> refusal(const Durable& durable, const SoftState& soft, co
   return std::nullopt;
 }
 
-Step on(Durable& durable, SoftState& soft, const BootId& boot, const Prepare& prepare) {
-  if (const auto why = refusal(durable, soft, boot, prepare)) {
+Step on(Durable& durable, SoftState& soft, const BootId& boot, const Prepare& prepare,
+        const TokenFloor& floor) {
+  if (const auto why = refusal(durable, soft, boot, prepare, floor)) {
     return Step{.verdict = *why};
+  }
+  if (!durable.value && floor.count > 0) {
+    durable.value = floor_record(floor, boot);
   }
   durable.promised = prepare.ballot;
   if (prepare.intent == Intent::evict || prepare.intent == Intent::force) {
@@ -169,9 +176,10 @@ Step on(Durable&, SoftState& soft, const BootId&, const Post& post) {
 
 }  // namespace
 
-Durable absent_record(Epoch epoch) {
+Durable absent_record(Epoch epoch, const TokenFloor& floor) {
   const Ballot zero = zero_ballot(epoch);
-  return Durable{.promised = zero, .fence = zero, .accepted = zero, .value = std::nullopt};
+  const Ballot promised = floor.is_set() ? end_of_round(zero.epoch, floor.round) : zero;
+  return Durable{.promised = promised, .fence = zero, .accepted = zero, .value = std::nullopt};
 }
 
 void allow_any_round(Durable& durable, const Prepare& prepare) {
@@ -181,11 +189,19 @@ void allow_any_round(Durable& durable, const Prepare& prepare) {
   }
 }
 
-Step apply(Durable& durable, SoftState& soft, const BootId& boot, const Request& request) {
+Step apply(Durable& durable, SoftState& soft, const BootId& boot, const Request& request,
+           const TokenFloor& floor) {
   const Ballot promised_before = durable.promised;
   const Ballot accepted_before = durable.accepted;
-  const Step step =
-      std::visit([&](const auto& asked) { return on(durable, soft, boot, asked); }, request);
+  const Step step = std::visit(
+      [&]<class Asked>(const Asked& asked) {
+        if constexpr (std::is_same_v<Asked, Prepare>) {
+          return on(durable, soft, boot, asked, floor);
+        } else {
+          return on(durable, soft, boot, asked);
+        }
+      },
+      request);
   INVARIANT(durable.promised >= promised_before);
   INVARIANT(durable.accepted >= accepted_before);
   INVARIANT(durable.accepted <= durable.promised);

@@ -6,6 +6,11 @@
 
 namespace dexlock {
 
+Ballot end_of_round(std::uint32_t epoch, std::uint32_t round) {
+  constexpr auto kPartMax = static_cast<std::uint32_t>(kSmallNumberMax);
+  return Ballot{.epoch = epoch, .round = round, .proposer = {kPartMax, kPartMax}, .fast = 1};
+}
+
 std::string ballot_text(const Ballot& ballot) {
   std::string out;
   append_ballot(out, ballot);

@@ -33,6 +33,9 @@ constexpr Ballot zero_ballot(Epoch epoch) {
   return Ballot{.epoch = static_cast<std::uint32_t>(epoch.value)};
 }
 
+// Returns a ballot that is above every ballot of this round that a client can propose.
+[[nodiscard]] Ballot end_of_round(std::uint32_t epoch, std::uint32_t round);
+
 // epoch.round.high.low.fast
 [[nodiscard]] std::string ballot_text(const Ballot& ballot);
 void append_ballot(std::string& out, const Ballot& ballot);

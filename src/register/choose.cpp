@@ -44,7 +44,9 @@ Record choose(const std::vector<State>& promises, std::size_t servers, const OpI
     }
   }
   if (highest.fast == 0) {
-    return record_of(*top.front());
+    // A classic ballot has one value, except that members report their token floors at ballot zero.
+    return record_of(**std::ranges::max_element(
+        top, {}, [](const State* one) { return record_of(*one).count; }));
   }
   for (const State* candidate : top) {
     if (candidate->copied || may_be_chosen(promises, *candidate, servers)) {

@@ -2,25 +2,18 @@
 
 #include <algorithm>
 
-#include "lock/fields.hpp"
 #include "lock/invariant.hpp"
 
 namespace dexlock {
 namespace {
-
-constexpr std::uint32_t kProposerPartMax = static_cast<std::uint32_t>(kSmallNumberMax);
 
 // Neither the fence nor the accepted ballot is above the promise.
 std::uint32_t last_unsynced_round(const Durable& synced, const PromiseCeiling& ceiling) {
   return synced.promised.round + std::min(ceiling.rounds, kRoundMax - synced.promised.round);
 }
 
-// Above all ballots of the round that anybody can propose.
 Ballot ceiling_of(const Durable& synced, const PromiseCeiling& ceiling) {
-  return Ballot{.epoch = synced.promised.epoch,
-                .round = last_unsynced_round(synced, ceiling),
-                .proposer = {kProposerPartMax, kProposerPartMax},
-                .fast = 1};
+  return end_of_round(synced.promised.epoch, last_unsynced_round(synced, ceiling));
 }
 
 bool sets_a_fence(const Prepare& prepare) {
@@ -36,11 +29,11 @@ Ballot promised_in_effect(const Durable& synced, const SoftState& soft,
 }
 
 CeilingStep apply(Durable& synced, SoftState& soft, const BootId& boot, const Request& request,
-                  PromiseCeiling& ceiling) {
+                  PromiseCeiling& ceiling, const TokenFloor& floor) {
   const Ballot synced_before = synced.promised;
   const std::uint32_t last_round = last_unsynced_round(synced, ceiling);
   synced.promised = promised_in_effect(synced, soft, ceiling);
-  CeilingStep step{apply(synced, soft, boot, request)};
+  CeilingStep step{apply(synced, soft, boot, request, floor)};
   const auto* prepare = std::get_if<Prepare>(&request);
   if (step.verdict == Verdict::promise && !sets_a_fence(*prepare) &&
       prepare->ballot.round <= last_round) {

@@ -34,7 +34,8 @@ struct CeilingStep : Step {
   bool unsynced = false;  // `soft` must not be lost unnoticed
 };
 [[nodiscard]] CeilingStep apply(Durable& synced, SoftState& soft, const BootId& boot,
-                                const Request& request, PromiseCeiling& ceiling);
+                                const Request& request, PromiseCeiling& ceiling,
+                                const TokenFloor& floor = {});
 
 // Shows what is in effect.
 [[nodiscard]] State state_of(const Durable& synced, const SoftState& soft, const BootId& boot,

@@ -253,7 +253,7 @@ std::string LineServer::answer_other(const NumberedRequest& request) {
     return list_keys(request, listed->where);
   }
   if (const auto* closed = std::get_if<CloseToNewNames>(&request.line)) {
-    const auto done = acceptor_.close_to_new_names(closed->where, closed->where_to);
+    const auto done = acceptor_.close_to_new_names(*closed);
     return done ? list_keys(request, closed->where)
                 : reply_line({id, Fault{FaultKind::not_member, done.error().text}}) + '\n';
   }
@@ -266,6 +266,9 @@ std::string LineServer::answer_other(const NumberedRequest& request) {
   }
   if (const auto* asked = std::get_if<BriefBeats>(&request.line)) {
     return std::visit(line_of, acceptor_.note(*asked));
+  }
+  if (const auto* asked = std::get_if<PruneRequest>(&request.line)) {
+    return std::visit(line_of, acceptor_.prune(*asked));
   }
   if (std::holds_alternative<AskFacts>(request.line)) {
     const SelfReport report = check_health();

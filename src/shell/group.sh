@@ -47,7 +47,8 @@ enter() {                                     # GROUP EPOCH MEMBERS ADDRESSES BE
   entered="$where $key $old $field2 $field3" load='' whole='';
   for try in 1 2 3; do                        # again if a sweep from another host took it
     read_proposed && { test "$group" != "$where" || test "$epoch" -ge "$key"; } && break;
-    new_temp; mkdir "$temp" && twice "$entered end" > "$temp/e$key" && echo 'dex-lock files 2' > "$temp/format" &&
+    closed && return; new_temp; format=2; test ! -h "$dir/tmp" || format=3;
+    mkdir "$temp" && twice "$entered end" > "$temp/e$key" && echo "dex-lock files $format" > "$temp/format" &&
       flush "$temp/e$key" "$temp/format" "$temp" && mv -f "$temp/format" "$dir/format" &&
       { test -d "$dir/proposed" || mv -f "$temp" "$dir/proposed"; ln "$temp/e$key" "$dir/proposed/e$key"; };
     rm -rf "$temp" "$dir/proposed/$temp_name"; done;
@@ -66,8 +67,24 @@ leave_earlier() {
     test -d "$dir/sealed.${file##*/}" || mv -f "$file" "$dir/sealed.${file##*/}";
     test ! -d "$file" || { full "$dir"; return; }; done; };
 
+# STATE FLOOR.  Renames the floor that find_floor has found, and deletes what was made or buried under its earlier names.
+move_floor() {
+  serial=$((serial + 1)); moved=$dir/floor/f.$serial.$1.$2;
+  mv -f "$staging" "$moved" && flush "$dir/floor" "$dir/$where" || return;
+  set +f; set -- "$moved"/*; set -f;
+  for file do shift; case $file in *".s$serial") ;; *) set -- ${1+"$@"} "$file";; esac; done;
+  test $# = 0 || rm -rf "$@"; return 0; };
+
+close_pruned() {                              # $1 is the state that the floor is to have.
+  if test "$1" = closed && ! is_closed; then new_temp;
+    echo "$key" > "$temp" && flush "$temp" && mv -f "$temp" "$dir/floor/text" && flush "$dir/floor" || return; fi;
+  for try in 1 2 3 4 5; do find_floor || return;
+    case ${staging##*/} in *".$1."*) flush "$dir/floor"; return;; esac; move_floor "$1" "${floor:-0}"; done; return 1; };
+
 close_to_new_names() {                        # what was under way in tmp moves away with it, and comes to nothing
-  if test "$key" = -; then
+  find_floor || return;
+  if test -n "$serial"; then state=closed; test "$key" != - || state=open; close_pruned $state || { full "$dir"; return; };
+  elif test "$key" = -; then
     test ! -f "$dir/tmp" || { rm -f "$dir/tmp" && mkdir "$dir/tmp"; } || { full "$dir"; return; };
   else
     tries=0; while test ! -f "$dir/tmp" && tries=$((tries + 1)) && test $tries -le 100; do
@@ -102,7 +119,8 @@ tell_sealed() {
   for file do key=${file##*/};
     case $key in m.*) key=${key#m.}; test ! -d "$dir/$where/$key" || continue;; '*'|*.*) continue;; esac;
     case $key in *[!a-z0-9_%-]*) continue;; esac;
-    set +f; set -- "$file"/p.*; set -f; pointer=${1##*/p.}; content=${pointer#*.} count=$((count + 1));
+    set +f; set -- "$file"/p.*; set -f; pointer=${1##*/p.}; content=${pointer#*.};
+    if test ! -e "$1" && is_removed "$file"; then continue; fi; count=$((count + 1));
     if test $# = 1 && is_pointer "$pointer"; then content=${content%.*}; files="$files $key/c.$content"; else content=-; fi;
     echo "$id k $key $content"; test $((count % 500)) != 0 || tell_contents; done;
   tell_contents; mark_idle; answer=". $count"; };

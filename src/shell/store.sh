@@ -15,6 +15,9 @@
 #   c.CONTENT  t.OWNER           immutable content `NAME VALUE end`; a ticket, soft state
 # root/tmp/PID.CONNECTION.N      not published yet; dead as soon as PID is.  New locks are made there: a file in the
 #                                place of root/tmp says where all locks move to, and no version makes a new one any more
+# root/floor/f.SERIAL.STATE.FLOOR/  once pruned: the token floor, in the NAME.  New locks are then made here, so renaming
+#                                it stops all that were begun under the earlier floor.  root/tmp is then a dangling
+#                                link, and root/floor/tmp serves its other purposes.  x.POINTER in KEY: it was removed
 #
 # An update is one rename of the pointer: versions only grow, so a name is consumed once and never comes back.
 # Content is synced before the rename, the rename before `ok`.  `ok` is said only if the path still resolves,
@@ -65,7 +68,7 @@ if test ! -e "$root/proposed" && test ! -e "$root/records"; then
     test -z "$other" || refuse_store_in "${other%/*}"; done; fi
 read_line "$root/format"; format=$line
 case $format in
-'dex-lock files 1'|'dex-lock files 2') ;;     # 2: it has left the first epoch
+'dex-lock files '[123]) ;;                    # 2: it has left the first epoch; 3: it has been pruned
 'dex-lock lmdb '*) serve_natively; die format "$root is a native store, but dex-lock is missing or disabled on this server";;
 '') test ! -e "$root/format" || die unusable "$root/format cannot be read"
   test -e "$root/incarnation" || test -n "$nothing" || serve_natively;;
@@ -96,7 +99,7 @@ if test -z "$format"; then                    # blank: who links first decides; 
   ln "$temp/incarnation" "$dir/incarnation"; ln "$temp/format" "$dir/format"
   flush "$dir" || die unusable "sync fails in $dir"
   flush "$dir/.."; rm -rf "$temp"; read_line "$dir/format"
-  case $line in 'dex-lock files '[12]) ;;
+  case $line in 'dex-lock files '[123]) ;;
   *) die unusable "cannot create hard links in $dir, or it holds a native store";; esac; fi
 exec 2> /dev/null
 read_line "$dir/incarnation"; incarnation=$line; case $incarnation in *[!0-9a-f]*) incarnation=;; esac
@@ -132,7 +135,9 @@ reply() {
   test "$answer" != '! sync' || exit 1; }
 absent() { answer='! gone'; test ! -d "$dir/sealed.$where" || answer='! sealed'; return 1; }
 fault() { if test -d "$2"; then answer="! $1"; return 1; else absent; fi; }
-closed() { test -f "$dir/tmp" && read_line "$dir/tmp" && answer="! closed $line"; }
+is_closed() { case ${staging##*/} in *.closed.*) ;; *) return 1;; esac; }
+closed() { file=$dir/tmp; if find_floor && is_closed; then file=$dir/floor/text; fi
+  test -f "$file" && read_line "$file" && answer="! closed $line"; }
 full() { fault "write nothing can be written in $where: disk full or no permission" "$1"; }
 sync_moved() { flush "$@" || fault sync "$1"; }                        # $1: a directory that only sealing moves
 sync_shared() { flush "$@" || test ! -e "$1" || { answer='! sync'; return 1; }; }  # $1: others may have removed it
@@ -141,7 +146,25 @@ is_word() { case $1 in ''|-*|*[!!-~]*|*[\\\"\']*) return 1;; esac; }
 is_pointer() {                                # VERSION.CONTENT.BEATS, the version below 2^31
   case $1 in *[!a-z0-9_.-]*|*.*.*.*) return 1;; ?*.?*-?*.?*) ;; *) return 1;; esac
   case ${1%%.*} in *[!0-9]*|0?*|[!1]?????????*|???????????*) return 1;; esac; }
-new_temp() { temps=$((temps + 1)); temp_name=$$.$connection.$temps; temp=$dir/tmp/$temp_name; }
+new_temp() { temps=$((temps + 1)); temp_name=$$.$connection.$temps; temp=$dir/tmp/$temp_name
+  test ! -h "$dir/tmp" || temp=$dir/floor/tmp/$temp_name; }
+
+find_floor() {                                # Sets $floor, and $staging with its $serial, where new locks are made.
+  floor='' staging=$dir/tmp serial='' rereads=0; test -d "$dir/floor" || test -h "$staging" || return 0
+  while rereads=$((rereads + 1)); test $rereads -le 100; do set +f; set -- "$dir"/floor/f.*.*.*; set -f
+    if test $# != 1 || test ! -d "$1"; then continue; fi
+    test "${1##*.}" = 0 || floor=${1##*.}; test -n "$floor" || test -h "$staging" || return 0
+    staging=$1 serial=${1##*/f.}; serial=${serial%%.*}; return; done
+  answer='! corrupt the token floor is missing: floor'; return 1; }
+is_removed() { set +f; set -- "$1"/x.*; set -f; test -e "$1"; }
+unmark() { for file do shift; set -- ${1+"$@"} "${file%/*}/m.${file##*/}"; done; rm -f "$@"; }
+
+# Moves the directories of removed locks out of the way.  A paused process cannot move a newer lock of the same name: the
+# old directory occupies the destination for as long as the path to it exists, which is why the floor is read first.
+bury() {
+  find_floor || return; trash=$staging/gone.s$serial
+  for file do shift; if is_removed "$file"; then set -- ${1+"$@"} "$file"; fi; done; test $# != 0 || return 0
+  test -d "$trash" || mkdir "$trash"; unmark "$@" && flush "$dir/$where" && mv -f "$@" "$trash/."; }
 
 # Reads the lock: $pointer with its $version and $content, and what that holds: $name $value.
 look() {
@@ -154,26 +177,30 @@ look() {
         answer="no whole content c.$content"
         if { end=; read -r name value end < "$lock/c.$content"; test "$end" = end; } &&
           is_word "$name" && is_word "$value"; then answer='='; return; fi; fi
+    elif is_removed "$lock"; then find_floor && answer=-$floor; return
     elif test -d "$lock"; then answer='no pointer'
     elif test ! -d "$dir/$where"; then absent; return
     elif test -e "$dir/$where/m.$key"; then answer='the directory was removed'
-    else answer=-; return; fi; done           # no whole picture: a rename was in flight, look again
+    else find_floor && answer=-$floor; return; fi; done  # no whole picture: a rename was in flight, look again
   answer="! corrupt $answer: $where/$key"; }
 
 mark() {                                      # by which look() misses a removed directory; it proves the path, too
-  test -e "$dir/$where/m.$key" ||
-    { { true > "$dir/$where/m.$key" || full "$lock"; } && sync_moved "$dir/$where" "$dir/$where/m.$key"; }; }
+  test ! -e "$dir/$where/m.$key" || return 0; true > "$dir/$where/m.$key" || full "$lock" || return
+  set +f; set -- "$lock"/p.*; set -f          # The lock may have been pruned since it was read.
+  if test ! -e "$1" && test -h "$dir/tmp"; then unmark "$lock"; else sync_moved "$dir/$where" "$dir/$where/m.$key"; fi; }
 
-# Removes content that can never become current: $pointer was current, and versions only grow.
+# Removes content that can never become current: $pointer was current, and versions only grow.  They start again after
+# the lock has been pruned, so the listing must still show that pointer.
 clean() {
-  set +f; set -- "$lock"/*; set -f
+  set +f; set -- "$lock"/*; set -f; current=
   for file do shift; part=${file##*/}; case $part in
+    p."$pointer") current=1; continue;;
     c."$content") continue;;
     c.*-*) part=${part#c.}; part=${part%%-*}; case $part in *[!0-9]*) continue;; esac
       test "$part" -le "$version" || continue;;
     [0-9]*) ;;                                # a create that lost
     *) continue;; esac; set -- "$@" "$file"; done
-  test $# = 0 || rm -rf "$@"; }
+  test $# = 0 || test -z "$current" || rm -rf "$@"; }
 
 # Moves the pointer from $old to $1, whose content is $2: the rename decides.
 swap() {
@@ -198,13 +225,14 @@ update() {
 
 create() {
   # shellcheck disable=SC2034  # again if a sweep from another host took it
-  for try in 1 2 3; do new_temp
-    if mkdir "$temp" && write_content "$temp/c.0-$writer" && true > "$temp/p.0.0-$writer.$beats"; then
+  for try in 1 2 3; do test ! -d "$lock" || bury "$lock"
+    new_temp; temp_name=$temp_name${serial:+.s$serial}; temp=$staging/$temp_name
+    if test "-$floor" = "$old" && ! is_closed && mkdir "$temp" && write_content "$temp/c.0-$writer" && true > "$temp/p.0.0-$writer.$beats"; then
       sync_shared "$temp" "$temp/c.0-$writer" "$temp/p.0.0-$writer.$beats" || return
       test -d "$lock" || mv -f "$temp" "$lock"; fi
     look; case $answer$content in
     "=0-$writer") sync_moved "$dir/$where" && mark && answer="ok 0.0-$writer.$beats"; return;; esac
-    rm -rf "$temp" "${lock:?}/$temp_name"; test "$answer" = - || return; done
+    rm -rf "$temp" "${lock:?}/$temp_name"; test "$answer" = "$old" || return; done
   closed || full "$dir/$where"; }
 
 post_ticket() {
@@ -239,7 +267,7 @@ tell_quiet() {
   answer='! bad'; test $longest -lt 0 || answer="= $longest"; }
 
 try_write() {                                 # as a change does; `proposed` serves while tmp is a file
-  new_temp; test -d "$dir/tmp" || temp=$dir/proposed/$temp_name; answer='! write'
+  new_temp; test -d "${temp%/*}" || temp=$dir/proposed/$temp_name; answer='! write'
   test ! -d "$dir/$active" || test -w "$dir/$active" || return
   mkdir "$temp" && echo test > "$temp/c" && { test "$sync_by" = all || flush "$temp/c"; } && answer=ok; rm -rf "$temp"; }
 
@@ -259,7 +287,7 @@ is_valid() {
     test ${#owner} -le 64 && test ${#ticket} -le 800 && { test "$ticket" = - || is_word "$ticket"; };;
   esac; }
 
-set +f; set -- "$dir"/tmp/[0-9]* "$dir"/proposed/[0-9]*; set -f        # what dead connections left unpublished
+set +f; set -- "$dir"/tmp/[0-9]* "$dir"/proposed/[0-9]* "$dir"/floor/*/[0-9]*; set -f  # what dead connections left unpublished
 for file do pid=${file##*/}; pid=${pid%%.*}; case $pid in *[!0-9]*) ;;
   *) kill -0 "$pid" || { new_temp; mv -f "$file" "$temp" && rm -rf "$temp"; };; esac; done  # moved away first
 
@@ -268,16 +296,16 @@ while read -r id verb where key field1 field2 field3 field4 field5 rest; do
   case $id in ''|*[!0-9]*|??????????*) id=0 verb=;; esac
   # shellcheck disable=SC2086  # counts the fields: no globbing (set -f), split at blanks only
   set -- $where $key $field1 $field2 $field3 $field4 $field5 ${rest:+more}
-  case $verb$# in G2|Q2|D2|C7|H4|T4|L2|K1|X2|F3|A2|N0|S0|W0|[ABEFOPR]?) ;; *) echo "$id ?"; continue;; esac
+  case $verb$# in G2|Q2|D2|C7|H4|T4|L2|[KV]1|X2|F3|A2|N0|S0|W0|[ABEFOPRU]?) ;; *) echo "$id ?"; continue;; esac
   lock=$dir/$where/$key after_reply=; if is_valid; then
     case $verb in [GDCHTLQ]) look;; esac
     case $verb$answer in
     D=) sync_moved "$lock" "$dir/$where" && mark;;
     C=) test "$old" != "$pointer" || update;;
-    C-) test "$old" != - || create;;
+    C-*) test "$old" != "$answer" || create;;
     H=) test "$old" != "$pointer" || swap "$((version + 1)).$content.$beats" "$content";;
     Q=) tell_quiet;; T=) post_ticket;; L=) list_tickets;; K*) list_keys;; N*) answer=ok;; S*) tell_facts;;
-    W*) try_write;;
+    W*) try_write;; V*) find_floor && answer="= -$floor";; U*) prune;;
     P*) eval "$where $key $field1 $field2 $field3 $field4 $field5 $rest"; answer=ok;;
     [ABEFORX]*) change_group;; esac; fi
   reply; case $after_reply$answer in clean=|cleanok*) clean;; esac; done

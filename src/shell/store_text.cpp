@@ -33,6 +33,12 @@ std::string shell_word(std::string_view text) {
   return word + "'";
 }
 
+std::string lesson_of(std::string_view program) {
+  std::string text = "P " + std::string(program);
+  std::ranges::replace(text, '\n', ' ');
+  return text;
+}
+
 }  // namespace
 
 std::string_view bootstrap_script() {
@@ -41,11 +47,9 @@ std::string_view bootstrap_script() {
 
 std::string_view bootstrap_command() { return kCommand; }
 
-std::string group_lesson() {
-  std::string text = "P " + std::string(group_program());
-  std::ranges::replace(text, '\n', ' ');
-  return text;
-}
+std::string group_lesson() { return lesson_of(group_program()); }
+
+std::string prune_lesson() { return lesson_of(prune_program()); }
 
 std::string store_payload(const StoreStart& start) {
   std::string text = "root=" + shell_word(start.root) + "\nconnection=" + shell_word(start.unique);

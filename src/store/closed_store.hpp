@@ -18,4 +18,11 @@ namespace dexlock {
                                       "; switch your configuration to the new lock servers"};
 }
 
+// A migration has already read the token floor, so the floor must not rise any more.
+[[nodiscard]] inline Fault cannot_prune_closed(std::string_view where_to) {
+  return Fault{FaultKind::denied, "cannot be pruned because its locks are migrating " +
+                                      std::string(where_to) +
+                                      "; finish or undo the migration first"};
+}
+
 }  // namespace dexlock

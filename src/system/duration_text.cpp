@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "lock/fields.hpp"
 #include "lock/quoted_text.hpp"
 
 namespace dexlock {
@@ -129,6 +130,20 @@ Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits
     return refuse("too short; the minimum is " + duration_text(limits.min));
   }
   return milliseconds(ms);
+}
+
+Result<std::chrono::seconds> parse_idle_time(std::string_view text, std::chrono::seconds min,
+                                             std::string_view what) {
+  constexpr std::uint64_t kDaysMax = 3650;
+  if (text.ends_with('d')) {
+    const auto days = parse_number(text.substr(0, text.size() - 1), kDaysMax);
+    if (days && *days > 0) {
+      return std::chrono::hours(24 * *days);
+    }
+  }
+  const auto idle = parse_duration(text, {.min = min}, what);
+  return idle ? Result<std::chrono::seconds>(std::chrono::ceil<std::chrono::seconds>(*idle))
+              : std::unexpected(idle.error());
 }
 
 std::string duration_text(milliseconds duration) {

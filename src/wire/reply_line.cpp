@@ -99,6 +99,10 @@ void append_reply(std::string& out, const SealedRecords& sealed) {
 
 void append_reply(std::string& out, const BeatsNoted& noted) { append(out, "noted ", noted.marks); }
 
+void append_reply(std::string& out, const PruneReply& reply) {
+  append(out, "pruned ", prune_reply_text(reply));
+}
+
 // Reading.
 
 std::optional<std::string> parse_marks(std::string_view text) {
@@ -172,6 +176,15 @@ SealedRecords read_sealed(LineFields& fields) {
           follows == Follows::part};
 }
 
+PruneReply read_pruned(LineFields& fields) {
+  const std::string_view text = fields.remainder("result of pruning");
+  auto reply = parse_prune_reply(text);
+  if (!reply) {
+    fields.refuse("result of pruning", text);
+  }
+  return std::move(reply).value_or(PruneReply{});
+}
+
 // Nothing for a word nobody knows.
 std::optional<ServerReply> read_reply(std::string_view word, LineFields& fields) {
   if (const auto verdict = kVerdicts(word)) {
@@ -198,6 +211,9 @@ std::optional<ServerReply> read_reply(std::string_view word, LineFields& fields)
   }
   if (word == "noted") {
     return BeatsNoted{fields.next("list of heartbeat results", parse_marks)};
+  }
+  if (word == "pruned") {
+    return read_pruned(fields);
   }
   if (word == "pong") {
     return Pong{};

@@ -12,6 +12,7 @@
 //                                                 follows another such line, after `more` nothing,
 //                                                 but there is more to ask for behind the last name
 //   NUMBER noted MARKS                            for each of `beats` 1, or 0: send it as `beat`
+//   NUMBER pruned REPLY                           as in prune_text.hpp
 //   NUMBER pong                                   it lives; or it is done
 //   NUMBER history HOLDS                          as in past_hold.hpp, the newest first
 //   NUMBER facts FACTS                            as in server_facts.hpp
@@ -85,7 +86,7 @@ struct BeatsNoted {
 };
 
 using ServerReply = std::variant<Answer, Fault, GroupStands, Activated, Keys, Pong, PastHolds,
-                                 ServerFacts, Quiet, SealedRecords, BeatsNoted>;
+                                 ServerFacts, Quiet, SealedRecords, BeatsNoted, PruneReply>;
 
 struct NumberedReply {
   std::uint32_t id = 0;

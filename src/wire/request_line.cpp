@@ -122,7 +122,8 @@ void append_asked(std::string& out, const AskQuiet& asked) {
 
 void append_asked(std::string& out, const CloseToNewNames& asked) {
   const std::string text = escape_text(asked.where_to);
-  append(out, "close ", where_text(asked.where), ' ', text.empty() ? "-" : text);
+  append(out, asked.handles_floor ? "close-pruned " : "close ", where_text(asked.where), ' ',
+         text.empty() ? "-" : text);
 }
 
 void append_asked(std::string& out, const EnterGroup& asked) {
@@ -148,6 +149,10 @@ void append_asked(std::string& out, const LoadRecords& asked) {
 
 void append_asked(std::string& out, const BriefBeats& asked) {
   append(out, "beats ", where_text(asked.where), ' ', asked.list);
+}
+
+void append_asked(std::string& out, const PruneRequest& asked) {
+  append(out, "prune ", where_text(asked.where), ' ', prune_step_text(asked.step));
 }
 
 // Reading.
@@ -305,6 +310,23 @@ LoadRecords read_load(LineFields& fields) {
   return asked;
 }
 
+PruneRequest read_prune(LineFields& fields) {
+  const Where where = fields.next("place", parse_where);
+  const std::string_view text = fields.remainder("step");
+  auto step = parse_prune_step(text);
+  if (!step) {
+    fields.refuse("step", text);
+  }
+  return {where, std::move(step).value_or(ReadFloor{})};
+}
+
+CloseToNewNames read_close(std::string_view verb, LineFields& fields) {
+  CloseToNewNames asked{.where = fields.next("place", parse_where)};
+  asked.where_to = fields.next("text", parse_where_to);
+  asked.handles_floor = verb == "close-pruned";
+  return asked;
+}
+
 // Nothing for a verb nobody knows.
 std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
   for (const auto& [key_verb, read_request, parse_key_name] : kKeyVerbs) {
@@ -375,12 +397,10 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
     asked.key = fields.next("lock name", parse_name);
     return asked;
   }
-  if (verb == "close") {
-    CloseToNewNames asked{.where = fields.next("place", parse_where)};
-    asked.where_to = fields.next("text", parse_where_to);
-    return asked;
+  if (verb == "close" || verb == "close-pruned") {
+    return read_close(verb, fields);
   }
-  return std::nullopt;
+  return verb == "prune" ? std::optional<ClientLine>(read_prune(fields)) : std::nullopt;
 }
 
 void append_asked(std::string& out, const Where& where, const std::string& key,
@@ -424,8 +444,8 @@ std::string numbered(std::uint32_t id) {
 
 std::string_view verb_of(const ClientLine& line) {
   constexpr std::array<std::string_view, std::variant_size_v<ClientLine>> kVerbs{
-      "",      "propose", "activate", "keys",  "ping",  "watch",  "unwatch", "history",
-      "facts", "quiet",   "close",    "enter", "begin", "sealed", "load",    "beats"};
+      "",      "propose", "activate", "keys",  "ping",   "watch", "unwatch", "history", "facts",
+      "quiet", "close",   "enter",    "begin", "sealed", "load",  "beats",   "prune"};
   const auto* one = std::get_if<KeyRequest>(&line);
   return one != nullptr ? kKeyVerbs[one->request.index()].verb : kVerbs[line.index()];
 }
@@ -447,7 +467,8 @@ const std::string* lock_of(const ClientLine& line) {
 bool is_about_all_locks(const ClientLine& line) {
   return std::holds_alternative<ListKeys>(line) || std::holds_alternative<CloseToNewNames>(line) ||
          std::holds_alternative<EnterGroup>(line) || std::holds_alternative<BeginEpoch>(line) ||
-         std::holds_alternative<ReadSealed>(line) || std::holds_alternative<LoadRecords>(line);
+         std::holds_alternative<ReadSealed>(line) || std::holds_alternative<LoadRecords>(line) ||
+         std::holds_alternative<PruneRequest>(line);
 }
 
 std::string request_line(const NumberedRequest& request) {

@@ -70,7 +70,7 @@ TEST_P(ShellStore, RefusesWhatIsNoStore) {
     return greeting_;
   };
   EXPECT_THAT(error_of("notes", "mine"), StartsWith("dex-lock 1 error unusable "));
-  EXPECT_THAT(error_of("format", "dex-lock files 3\n"), StartsWith("dex-lock 1 error format "));
+  EXPECT_THAT(error_of("format", "dex-lock files 4\n"), StartsWith("dex-lock 1 error format "));
   EXPECT_THAT(error_of("format", "dex-lock lmdb 1\n"), StartsWith("dex-lock 1 error format "));
   EXPECT_THAT(error_of("format", "dex-lock files 1\n"), StartsWith("dex-lock 1 error corrupt "));
   fs::remove_all(root_);

@@ -53,6 +53,7 @@ TEST(Simulator, FindsNothingInTwoHundredSeeds) {
                           Seen::sets_held,
                           Seen::handovers,
                           Seen::freezes,
+                          Seen::records_pruned,
                           Seen::turned_away,
                           Seen::proven_dead,
                           Seen::packages_started,
@@ -133,7 +134,9 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"package-first-look-old", "wishes"}, Expected{"package-seen-by-reports", "wishes"},
         Expected{"package-parts-forgotten", "holds"}, Expected{"done-job-forgotten", "jobs"},
         Expected{"failed-job-done", "jobs"}, Expected{"replaced-at-work", "holds"},
-        Expected{"plea-takes-lock", "holds"}));
+        Expected{"plea-takes-lock", "holds"}, Expected{"floor-count-ignored", "chain"},
+        Expected{"floor-round-ignored", "ballots"}, Expected{"floor-outvotes", "linearizable"},
+        Expected{"removed-unchecked", "chain"}));
 
 class PlantedInTheRegister : public testing::TestWithParam<const char*> {};
 

@@ -16,6 +16,7 @@
 #include "dexlock/examination.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/maintenance.hpp"
+#include "dexlock/prune.hpp"
 #include "dexlock/reconfigure.hpp"
 #include "dexlock/retire.hpp"
 
@@ -30,6 +31,11 @@ namespace dexlock {
 // Brings the group to a later epoch with the same members, so that its tokens continue above those
 // of another group. It fails like Reconfiguration::run().
 [[nodiscard]] Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch least);
+
+// The result keeps `resources` alive, which may own the runtime.
+[[nodiscard]] Result<std::unique_ptr<Pruning>> prepare_pruning(
+    Runtime& runtime, const ClientContext& context, const PruneOptions& options,
+    std::shared_ptr<void> resources = {});
 
 [[nodiscard]] Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& context,
                                                   const std::string& server);

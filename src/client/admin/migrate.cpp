@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,10 +36,34 @@ constexpr std::chrono::milliseconds kNamesConnectLimit{10'000};
 // A plain-file store needs several seconds to list 100,000 locks.
 constexpr std::chrono::milliseconds kNamesAnswerLimit{60'000};
 
+// This is called if locks may have been pruned in that epoch.
+using OnPruned = std::function<Result<void>(Epoch)>;
+
+// Returns the servers that have reported their token floor. Released servers have none.
+Result<std::set<std::size_t>> check_floors(BlockingQueries& queries, const OnPruned& on_pruned) {
+  std::set<std::size_t> reported;
+  std::optional<Epoch> pruned_in;
+  for (const std::size_t server : on_pruned ? queries.voters() : std::vector<std::size_t>()) {
+    const Where where = queries.place(server);
+    queries.ask(server, PruneRequest{where, ReadFloor{}}, [&, server, where](const Told& told) {
+      if (const auto* reply = std::get_if<PruneReply>(&told)) {
+        reported.insert(server);
+        pruned_in = reply->floor.is_set() ? std::optional(where.epoch) : pruned_in;
+      }
+    });
+  }
+  queries.settle();
+  if (pruned_in) {
+    TRY(on_pruned(*pruned_in));
+  }
+  return reported;
+}
+
 // From now on nobody is granted a lock there that is not among those returned: see
 // docs/internals/protocol.md. `where_to` is told to who asks for one; empty: all may be had again.
 Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const ClientContext& context,
-                                                    const std::string& where_to) {
+                                                    const std::string& where_to,
+                                                    const OnPruned& on_pruned = {}) {
   if (has_server(context.config, ServerEntry::Kind::etcd)) {
     return fail(Errc::bad_config,
                 "cannot use --all, because etcd cannot stop clients from creating locks during the "
@@ -48,15 +74,21 @@ Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const Clie
                           {.answer = kNamesConnectLimit, .connect = kNamesConnectLimit});
   queries.connect();
   queries.set_limits({.answer = kNamesAnswerLimit, .connect = kNamesConnectLimit});
+  TRY_ASSIGN(const auto have_floors, check_floors(queries, on_pruned));
   std::size_t done = 0;
+  std::set<std::size_t> unchecked;  // These may have raised their floors before they closed.
   std::map<std::string, std::size_t> known;  // by so many of those that are done
   std::string troubles;
   bool too_old = false;
   for (const std::size_t server : queries.voters()) {
-    queries.ask(server, CloseToNewNames{queries.place(server), where_to}, [&](const Told& told) {
+    const CloseToNewNames close{queries.place(server), where_to, have_floors.contains(server)};
+    queries.ask(server, close, [&, server](const Told& told) {
       const auto* keys = std::get_if<Keys>(&told);
       if (keys != nullptr) {
         ++done;
+        if (have_floors.contains(server) || queries.server(server).greeting->format == "files") {
+          unchecked.insert(server);
+        }
         for (const std::string& name : keys->names) {
           ++known[name];
         }
@@ -78,6 +110,12 @@ Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const Clie
                     std::to_string(done) + " of " + std::to_string(queries.size()) +
                     " servers confirmed the change (" + std::to_string(quorum) + " needed)" +
                     troubles);
+  }
+  TRY_ASSIGN(const auto checked, check_floors(queries, on_pruned));
+  // Nothing is pruned unless all servers have a floor, so one closed server is enough to tell.
+  if (on_pruned && unchecked.size() == done &&
+      std::ranges::none_of(unchecked, [&](std::size_t one) { return checked.contains(one); })) {
+    return fail(Errc::no_quorum, "the old lock servers stopped replying; run the command again");
   }
   std::vector<std::string> names;
   for (const auto& [name, by] : known) {
@@ -399,7 +437,17 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
   Side from(runtime, source, remarks);
   Side to(runtime, target, remarks);
   TRY_ASSIGN(const auto migration, migration_between(from, to));
-  TRY_ASSIGN(auto names, close_to_new_names(runtime, source, where_to(migration)));
+  // Pruned locks are not migrated. A later epoch keeps their tokens increasing.
+  const auto on_pruned = [&to](Epoch epoch) -> Result<void> {
+    const auto raised =
+        to.group().epoch > epoch ? Result<void>() : to.raise_epoch(Epoch{epoch.value + 1});
+    return raised ? raised
+                  : fail(raised.error().code,
+                         "cannot ensure that the tokens of pruned locks keep increasing on the new "
+                         "lock servers; stop all clients, then migrate each lock by name | " +
+                             raised.error().text);
+  };
+  TRY_ASSIGN(auto names, close_to_new_names(runtime, source, where_to(migration), on_pruned));
   std::size_t handled = 0;
   for (const std::string& name : names) {
     if (const auto begun = MigrateCall(options, name, from, to).begin(); !begun) {

@@ -17,6 +17,7 @@
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_survey.hpp"
 #include "client/admin/present_group.hpp"
+#include "client/admin/sealed_cleanup.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/engine/engine_handle.hpp"
@@ -203,6 +204,9 @@ class MemberChange final : public Reconfiguration {
     if (report->locks == 0 && plan_.locks > 0) {  // Another client has finished the work.
       report->locks = plan_.locks;
       report->pause = std::chrono::ceil<milliseconds>(runtime_.steady_now() - started);
+    }
+    if (report->troubles.empty()) {
+      drop_sealed_records(runtime_, context_.config, next);
     }
     return result_of(*report);
   }

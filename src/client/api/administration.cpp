@@ -62,6 +62,12 @@ Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
   return prepare_reconfiguration(*runtime, context, options, usual_list(), runtime);
 }
 
+Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options) {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  const auto runtime = std::make_shared<SystemRuntime>();
+  return prepare_pruning(*runtime, context, options, runtime);
+}
+
 Result<RetiredServer> retire_server(const std::string& server) {
   TRY(parse_server_entry(server));
   TRY_ASSIGN(const auto context, ClientContext::load());

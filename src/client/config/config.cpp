@@ -113,20 +113,6 @@ constexpr std::string_view kKnownOptions =
     "FILE, tls_key FILE, tls_authority FILE, etcd_user_file FILE, etcd_prefix PREFIX, etcd_idle "
     "DURATION";
 
-// A number of days may be more than a duration elsewhere.
-Result<std::chrono::seconds> parse_idle(std::string_view value) {
-  constexpr std::uint64_t kDaysMax = 3650;
-  if (value.ends_with('d')) {
-    const auto days = parse_number(value.substr(0, value.size() - 1), kDaysMax);
-    if (days && *days > 0) {
-      return std::chrono::hours(24 * *days);
-    }
-  }
-  const auto idle = parse_duration(value, {.min = std::chrono::seconds(1)}, "it");
-  return idle ? Result<std::chrono::seconds>(std::chrono::ceil<std::chrono::seconds>(*idle))
-              : fail(Errc::bad_config, idle.error().text);
-}
-
 Result<void> set_option(std::string_view key, std::string_view value, Config& config) {
   for (const auto& [name, flag] : {std::pair("allow_unsynced_store", &config.allow_unsynced),
                                    std::pair("fast_ballots", &config.fast_ballots)}) {
@@ -160,7 +146,11 @@ Result<void> set_option(std::string_view key, std::string_view value, Config& co
     return {};
   }
   if (key == "etcd_idle") {
-    TRY_ASSIGN(config.etcd_idle, parse_idle(value));
+    const auto idle = parse_idle_time(value, std::chrono::seconds(1), "it");
+    if (!idle) {
+      return fail(Errc::bad_config, idle.error().text);
+    }
+    config.etcd_idle = *idle;
     return {};
   }
   return fail(Errc::bad_config, "unknown key " + quoted_text(key));

@@ -39,8 +39,9 @@ struct LinkGreeting {
 struct TryCommit {};
 // How each endpoint of an etcd cluster is; of no other server.
 struct AskEndpoints {};
-using Question = std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit,
-                              AskEndpoints, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats>;
+using Question =
+    std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit, AskEndpoints,
+                 CloseToNewNames, ReadSealed, LoadRecords, BriefBeats, PruneRequest>;
 
 struct CommitTook {
   std::chrono::nanoseconds time{};
@@ -64,7 +65,7 @@ inline constexpr std::size_t kNamesToldMax = 4'000'000;
 }
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
 using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
-                          EndpointsTold, SealedRecords, BeatsNoted>;
+                          EndpointsTold, SealedRecords, BeatsNoted, PruneReply>;
 
 // Holds the connections that Link::keep() leaves behind for later calls.
 class ConnectionPool {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/link/files_pruning.hpp"
 #include "client/link/sealed_files_reader.hpp"
 #include "lock/escape.hpp"
 #include "lock/fields.hpp"
@@ -28,7 +29,7 @@ constexpr std::uint32_t kNumberMax = 999'999'999;
 // shells end at 64 KB.
 constexpr std::size_t kLoadBytes = 40'000;
 
-// Beyond this many locks, one that was only read is not cached: a listing reads every lock once.
+// Beyond this many locks, one that was only read or has been released is not cached.
 constexpr std::size_t kLocksCachedMax = 4096;
 
 class FilesSession final : public Conversation {
@@ -50,7 +51,8 @@ class FilesSession final : public Conversation {
                                                  .key = key_file_name(name),
                                                  .boot = boot_in(where.epoch),
                                                  .writer = options_.writer,
-                                                 .server = options_.server});
+                                                 .server = options_.server,
+                                                 .writes = evicted_writes_});
       recall(where, name, *lock.acceptor);
     }
     if (name != kSuccessorKey) {
@@ -83,6 +85,8 @@ class FilesSession final : public Conversation {
       read_sealed(*sealed, std::move(handler));
     } else if (const auto* load = std::get_if<LoadRecords>(&question)) {
       load_records(*load, std::move(handler));
+    } else if (const auto* step = std::get_if<PruneRequest>(&question)) {
+      prune(*step, std::move(handler));
     } else if (std::holds_alternative<AskFacts>(question)) {
       send("S", [this, handler = std::move(handler)](std::string_view result) {
         const auto facts = facts_of(result);
@@ -185,6 +189,16 @@ class FilesSession final : public Conversation {
     }
   }
 
+  void prune(const PruneRequest& asked, Link::ToldHandler handler) {
+    if (!std::holds_alternative<ReadFloor>(asked.step) && !std::exchange(taught_pruning_, true)) {
+      teach();
+      send(prune_lesson(), {});
+    }
+    prune_files({[this](const std::string& line, Handler then) { send(line, std::move(then)); },
+                 options_.server},
+                asked, std::move(handler));
+  }
+
   // Heartbeats of one epoch say nothing of another, even where the machine has not started anew.
   [[nodiscard]] BootId boot_in(Epoch epoch) const {
     return epoch > Epoch{1} ? BootId{options_.boot.text + "-e" + std::to_string(epoch.value)}
@@ -203,10 +217,13 @@ class FilesSession final : public Conversation {
       return;
     }
     const Link::ReplyHandler handler = std::move(lock.waiting.front().handler);
+    const auto* accept = std::get_if<Accept>(&lock.waiting.front().request);
+    const bool is_unused = lock.only_read || (accept != nullptr && accept->value->is_free());
     lock.waiting.pop_front();
     if (!lock.waiting.empty()) {
       advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
-    } else if (lock.only_read && locks_.size() > kLocksCachedMax) {
+    } else if (is_unused && locks_.size() > kLocksCachedMax) {
+      evicted_writes_ = std::max(evicted_writes_, lock.acceptor->writes());
       locks_.erase(id);
     }
     handler(std::move(*output.reply));
@@ -425,8 +442,10 @@ class FilesSession final : public Conversation {
   std::uint32_t next_;
   std::uint64_t progress_ = 0;
   bool greeting_holds_ = true;
-  std::deque<Expected> expected_;  // without a handler: of another process
+  std::deque<Expected> expected_;     // without a handler: of another process
+  std::uint32_t evicted_writes_ = 0;  // No content file may ever get the name of an earlier one.
   bool taught_ = false;
+  bool taught_pruning_ = false;
   std::map<std::string, Lock> locks_;  // WHERE|NAME
   std::string latest_;                 // of them
 };

@@ -140,7 +140,7 @@ class LocalLink final : public Link {
     return names ? Told(Keys{std::move(*names), false}) : failed(names.error());
   }
   static Told answer(EmbeddedAcceptor& acceptor, const CloseToNewNames& asked) {
-    auto names = acceptor.close_to_new_names(asked.where, asked.where_to);
+    auto names = acceptor.close_to_new_names(asked);
     return names ? Told(Keys{std::move(*names), false}) : failed(names.error());
   }
   static Told answer(EmbeddedAcceptor& acceptor, const ListHolds& asked) {
@@ -153,6 +153,9 @@ class LocalLink final : public Link {
   static Told answer(EmbeddedAcceptor& acceptor, const AskQuiet& asked) {
     return std::visit([](const auto& told) { return Told(told); },
                       acceptor.quiet(asked.where, asked.key));
+  }
+  static Told answer(EmbeddedAcceptor& acceptor, const PruneRequest& asked) {
+    return std::visit([](const auto& reply) { return Told(reply); }, acceptor.prune(asked));
   }
   static Told answer(EmbeddedAcceptor&, const AskEndpoints&) { return cannot_tell(); }
   static Told answer(EmbeddedAcceptor& acceptor, const ReadSealed& asked) {

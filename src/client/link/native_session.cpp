@@ -85,6 +85,8 @@ class NativeSession final : public Conversation {
         handler(*quiet);
       } else if (const auto* noted = std::get_if<BeatsNoted>(&reply)) {
         handler(*noted);
+      } else if (const auto* pruned = std::get_if<PruneReply>(&reply)) {
+        handler(*pruned);
       } else if (std::holds_alternative<Pong>(reply) && !told) {
         handler(Pong{});
       } else {

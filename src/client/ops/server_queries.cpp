@@ -126,11 +126,10 @@ void ServerQueries::change_group(std::size_t index, GroupStep step,
   });
 }
 
-void ServerQueries::read(std::size_t index, const std::string& name,
-                         std::function<void(const Reply&)> handler) {
-  enqueue(index, [this, index, name, handler = std::move(handler)] {
-    server(index).link->request(place(index), name, Read{.long_queue = true},
-                                on_answer(index, handler));
+void ServerQueries::request(std::size_t index, const std::string& name, Request request,
+                            std::function<void(const Reply&)> handler) {
+  enqueue(index, [this, index, name, request = std::move(request), handler = std::move(handler)] {
+    server(index).link->request(place(index), name, request, on_answer(index, handler));
   });
 }
 

@@ -15,6 +15,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/engine/cluster.hpp"
@@ -53,7 +54,11 @@ class ServerQueries {
   void change_group(std::size_t index, GroupStep step,
                     std::function<void(const Result<Group>&)> handler);
   // Requires that the server votes.
-  void read(std::size_t index, const std::string& name, std::function<void(const Reply&)> handler);
+  void read(std::size_t index, const std::string& name, std::function<void(const Reply&)> handler) {
+    request(index, name, Read{.long_queue = true}, std::move(handler));
+  }
+  void request(std::size_t index, const std::string& name, Request request,
+               std::function<void(const Reply&)> handler);
 
   // Calls `then` from the event loop once `condition` holds. It may destroy this object. There is
   // one wait at a time, and servers are given up only during a wait. The condition is evaluated

@@ -20,8 +20,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Both stores have the same files; the second has left the first epoch.
-constexpr std::array<std::string_view, 2> kFilesFormats{"dex-lock files 1\n", "dex-lock files 2\n"};
+// The second format has left the first epoch, and the third has been pruned.
+constexpr std::array<std::string_view, 3> kFilesFormats{"dex-lock files 1\n", "dex-lock files 2\n",
+                                                        "dex-lock files 3\n"};
 constexpr std::size_t kContentBytesMax = 64 * 1024;
 
 // Temporary names begin with the number of the process that made them.
@@ -59,6 +60,18 @@ std::optional<std::string> pointer_of(const fs::path& lock, std::size_t& pointer
   return pointer;
 }
 
+// An interrupted prune leaves such a directory. It counts as absent.
+bool was_pruned(const fs::path& lock) {
+  std::error_code error;
+  for (fs::directory_iterator at(lock, error); !error && at != fs::directory_iterator();
+       at.increment(error)) {
+    if (at->path().filename().string().starts_with("x.")) {
+      return true;
+    }
+  }
+  return false;
+}
+
 // What is wrong with one lock's directory; nothing if it is sound.
 std::optional<std::string> damage(const fs::path& lock) {
   std::size_t pointers = 0;
@@ -93,7 +106,8 @@ bool is_files_store(const fs::path& path) {
 }
 
 Result<std::string> check_files_store(const fs::path& path) {
-  const std::size_t removed = remove_leftovers(path / "tmp") + remove_leftovers(path / "proposed");
+  const std::size_t removed = remove_leftovers(path / "tmp") + remove_leftovers(path / "proposed") +
+                              remove_leftovers(path / "floor" / "tmp");
   std::size_t locks = 0;
   std::error_code error;
   for (fs::directory_iterator epoch(path, error); !error && epoch != fs::directory_iterator();
@@ -119,7 +133,7 @@ Result<std::string> check_files_store(const fs::path& path) {
                         "replace this server with dex-lock reconfigure, and do not restore the "
                         "directory from a backup");
       }
-      if (mark) {
+      if (mark || was_pruned(directory)) {
         continue;
       }
       ++locks;

@@ -10,6 +10,7 @@
 #include "store/closed_store.hpp"
 #include "store/digest.hpp"
 #include "store/files/content_checksum.hpp"
+#include "store/files/files_floor.hpp"
 #include "wire/durable_text.hpp"
 #include "wire/line_fields.hpp"
 
@@ -163,6 +164,7 @@ ShellAcceptor::Output ShellAcceptor::start(const Request& request) {
   INVARIANT(asked_ == Asked::nothing);
   request_ = request;
   lost_ = 0;
+  has_fresh_floor_ = false;
   if (const auto* post = std::get_if<Post>(&request)) {
     return ask(Asked::post, "T " + place_.key + ' ' + post->ticket.claim.client.text + ' ' +
                                 (post->remove ? "-" : ticket_text(post->ticket)));
@@ -178,7 +180,7 @@ ShellAcceptor::Output ShellAcceptor::start(const Request& request) {
 ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
   INVARIANT(known_.has_value());
   Known next = *known_;
-  const Step step = apply(next.durable, next.soft, place_.boot, *request_);
+  const Step step = apply(next.durable, next.soft, place_.boot, *request_, floor_);
   verdict_ = step.verdict;
   if (step.durable_changed) {
     const std::size_t holders = next.durable.value ? next.durable.value->holders.size() : 0;
@@ -197,6 +199,10 @@ ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
   if (!fresh) {
     return ask(Asked::get, "G " + place_.key);
   }
+  if (step.verdict == Verdict::far && !std::exchange(has_fresh_floor_, true)) {
+    asked_ = Asked::floor;  // A higher floor may permit the round.
+    return Output{.line = "V " + where_text(place_.where), .reply = std::nullopt};
+  }
   const bool acknowledges = step.verdict == Verdict::accepted || step.verdict == Verdict::beating;
   if (acknowledges && !durable) {  // it was there already: is it durable?
     return ask(Asked::durable_get, "D " + place_.key);
@@ -205,7 +211,7 @@ ShellAcceptor::Output ShellAcceptor::evaluate(bool fresh, bool durable) {
 }
 
 std::optional<std::string> ShellAcceptor::seen() const {
-  if (!known_ || known_->pointer == "-") {
+  if (!known_ || known_->pointer.starts_with('-')) {
     return std::nullopt;
   }
   return place_.name + '|' + known_->pointer + '|' + durable_text(known_->durable) +
@@ -228,6 +234,9 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
   if (result.starts_with("! ")) {
     return on_trouble(result.substr(2));
   }
+  if (asked == Asked::floor) {
+    return on_floor(result);
+  }
   if (result.starts_with("ok")) {
     if (asked == Asked::swap || asked == Asked::beat) {
       return on_swapped(result.size() > 3 ? result.substr(3) : "");
@@ -236,9 +245,8 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
       return ask(Asked::get, "G " + place_.key);
     }
   }
-  if (asked == Asked::post &&
-      result == "-") {  // nobody ever wanted this lock: no place for a ticket
-    static_cast<void>(learn(result));
+  // A lock that does not exist has no place for a ticket.
+  if (asked == Asked::post && result.starts_with('-') && learn(result)) {
     return answer(Verdict::state);
   }
   if (fails_checksum(result)) {
@@ -259,6 +267,14 @@ ShellAcceptor::Output ShellAcceptor::on_result(std::string_view result) {
   return evaluate(true, asked == Asked::durable_get);
 }
 
+ShellAcceptor::Output ShellAcceptor::on_floor(std::string_view result) {
+  const auto floor = result.starts_with("= ")
+                         ? parse_files_floor(result.substr(2), place_.where.epoch)
+                         : std::nullopt;
+  floor_ = highest_of(floor_, floor.value_or(floor_));
+  return evaluate(true, false);
+}
+
 ShellAcceptor::Output ShellAcceptor::on_swapped(std::string_view pointer) {
   INVARIANT(proposed_.has_value());
   known_ = std::exchange(proposed_, std::nullopt);
@@ -271,12 +287,13 @@ ShellAcceptor::Output ShellAcceptor::on_swapped(std::string_view pointer) {
   return answer(verdict_);
 }
 
-// Takes over `= POINTER NAME CONTENT` or `-`. False for anything else.
+// Takes over `= POINTER NAME CONTENT` or the floor. False for anything else.
 bool ShellAcceptor::learn(std::string_view result) {
   known_.reset();
   proposed_.reset();
-  if (result == "-") {
-    known_ = Known{"-", absent_record(place_.where.epoch), {}};
+  if (const auto floor = parse_files_floor(result, place_.where.epoch)) {
+    floor_ = *floor;
+    known_ = Known{std::string(result), absent_record(place_.where.epoch, floor_), {}};
     return true;
   }
   const auto parts = split_fields(result, ' ', 4);
@@ -304,7 +321,7 @@ std::string ShellAcceptor::swap_line() {
   const std::string content =
       durable_text(proposed_->durable) + past_beats(proposed_->durable, proposed_->soft);
   return "C " + place_.key + ' ' + known_->pointer + ' ' + place_.writer + 'x' +
-         std::to_string(++writes_) + content_checksum(place_.name, content) + ' ' +
+         std::to_string(++place_.writes) + content_checksum(place_.name, content) + ' ' +
          beats_of_holders(proposed_->durable, proposed_->soft) + ' ' + place_.name + ' ' + content;
 }
 

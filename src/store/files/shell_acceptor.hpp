@@ -28,11 +28,12 @@ class ShellAcceptor {
  public:
   struct Place {
     Where where;
-    std::string name;    // the lock, stands in the content
-    std::string key;     // the lock as a file name, see key_file_name()
-    BootId boot;         // of the server's machine; a fixed text where heartbeats are synced
-    std::string writer;  // [a-z0-9]{1,12}, unique among all writers there ever are
-    std::string server;  // for messages
+    std::string name;          // the lock, stands in the content
+    std::string key;           // the lock as a file name, see key_file_name()
+    BootId boot;               // of the server's machine; a fixed text where heartbeats are synced
+    std::string writer;        // [a-z0-9]{1,12}, unique among all writers there ever are
+    std::string server;        // for messages
+    std::uint32_t writes = 0;  // Earlier acceptors of this writer have used the numbers up to this.
   };
   explicit ShellAcceptor(Place place) : place_(std::move(place)) {}
 
@@ -53,12 +54,15 @@ class ShellAcceptor {
   [[nodiscard]] std::optional<std::string> seen() const;
   void recall(std::string_view name, std::string_view seen);
   [[nodiscard]] const Where& where() const { return place_.where; }
+  [[nodiscard]] std::uint32_t writes() const { return place_.writes; }
+  // Returns the pointer of the state that was last reported.
+  [[nodiscard]] std::string pointer() const { return known_ ? known_->pointer : "-"; }
 
  private:
-  enum class Asked { nothing, get, durable_get, swap, beat, post };
+  enum class Asked { nothing, get, durable_get, swap, beat, post, floor };
 
   struct Known {
-    std::string pointer;  // "-": no such key
+    std::string pointer;  // An absent lock has the text of the floor here (files_floor.hpp).
     Durable durable;
     SoftState soft;
   };
@@ -69,6 +73,7 @@ class ShellAcceptor {
   [[nodiscard]] Output fault(FaultKind kind, std::string text);
   [[nodiscard]] Output on_trouble(std::string_view reason);
   [[nodiscard]] Output on_swapped(std::string_view pointer);
+  [[nodiscard]] Output on_floor(std::string_view result);
   [[nodiscard]] bool learn(std::string_view result);
   [[nodiscard]] std::string swap_line();
   [[nodiscard]] std::string beat_line() const;
@@ -79,7 +84,8 @@ class ShellAcceptor {
   std::optional<Known> proposed_;  // what stands once the line under way has succeeded
   Verdict verdict_ = Verdict::state;
   Asked asked_ = Asked::nothing;
-  std::uint32_t writes_ = 0;
+  TokenFloor floor_;
+  bool has_fresh_floor_ = false;  // The floor was read for the current request.
   std::uint32_t lost_ = 0;
 };
 

@@ -35,7 +35,7 @@ Result<void> check_change(const EmbeddedStore::Change& change) {
 }
 
 Result<EmbeddedStore::Cell> cell_of(std::string_view key, LmdbEnv::Txn& records, LmdbEnv::Txn& soft,
-                                    std::uint64_t generation) {
+                                    const Generation& generation) {
   auto durable = records.get(key);
   if (!durable) {
     return std::unexpected(durable.error());
@@ -54,7 +54,8 @@ Result<EmbeddedStore::Cell> cell_of(std::string_view key, LmdbEnv::Txn& records,
   return EmbeddedStore::Cell{.durable = std::move(*durable),
                              .soft = std::move(*volatile_text),
                              .boot = {},
-                             .generation = generation,
+                             .generation = generation.number,
+                             .floor = generation.floor,
                              .closed = *closed == "" ? std::nullopt : std::move(*closed)};
 }
 

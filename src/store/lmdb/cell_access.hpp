@@ -28,6 +28,6 @@ inline constexpr std::string_view kClosedName = "closed";
 [[nodiscard]] Result<void> check_change(const EmbeddedStore::Change& change);
 
 [[nodiscard]] Result<EmbeddedStore::Cell> cell_of(std::string_view key, LmdbEnv::Txn& records,
-                                                  LmdbEnv::Txn& soft, std::uint64_t generation);
+                                                  LmdbEnv::Txn& soft, const Generation& generation);
 
 }  // namespace dexlock

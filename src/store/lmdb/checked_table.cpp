@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "store/checksum.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -18,7 +19,7 @@ constexpr std::string_view kAfterChecksums{"\0$", 2};
 constexpr std::size_t kCheckedKeyBytesMax = 511 - kChecksumPrefix.size();
 // The checksums that one transaction updates must fit into the room that LmdbEnv keeps for it.
 constexpr std::size_t kUpdateBytesMax = std::size_t{2} << 20U;
-constexpr std::size_t kChecksumOverheadBytes = 20;
+constexpr std::size_t kChecksumOverheadBytes = 24;
 
 MDB_val to_lmdb(std::string_view text) {
   // LMDB does not write through this pointer. Its C interface has no const.
@@ -37,6 +38,21 @@ std::string bytes_of_number(std::uint64_t number) {
 
 std::string checksum_bytes(std::string_view key, std::string_view text) {
   return bytes_of_number(checksum_of(key, text));
+}
+
+// The time tells `dex-lock prune` how long a lock has been idle. It costs no write of its own here.
+std::string dated_checksum(std::string_view key, std::string_view text) {
+  const auto now = std::chrono::floor<std::chrono::seconds>(wall_time());
+  const auto seconds = static_cast<std::uint32_t>(now.count());
+  std::string bytes = checksum_bytes(key, text);
+  bytes.append(sizeof seconds, '\0');
+  std::memcpy(bytes.data() + sizeof(std::uint64_t), &seconds, sizeof seconds);
+  return bytes;
+}
+
+bool has_checksum_of(std::optional<std::string_view> stored, std::string_view key,
+                     std::string_view text) {
+  return stored && stored->starts_with(checksum_bytes(key, text));
 }
 
 std::string stamp_of(const std::string& commit) { return commit + checksum_bytes("", commit); }
@@ -126,12 +142,11 @@ int CheckedTable::update_checksums(std::string& next) {
     if (at.key.size() > kCheckedKeyBytesMax) {
       continue;
     }
-    const std::string checksum = checksum_bytes(at.key, *at.text);
     const std::string_view key = checksum_key(at.key);
     Found stored;
     int code = get_entry(txn_, key, stored);
-    if (code == MDB_SUCCESS && stored != checksum) {
-      code = put_entry(txn_, key, checksum);
+    if (code == MDB_SUCCESS && !has_checksum_of(stored, at.key, *at.text)) {
+      code = put_entry(txn_, key, dated_checksum(at.key, *at.text));
     }
     if (code != MDB_SUCCESS) {
       return code;
@@ -150,7 +165,7 @@ CheckedTable::Found CheckedTable::verified(std::string_view key, Found text, Fou
     return checksum ? Found(kDamagedText) : std::nullopt;
   }
   const bool intact =
-      !current_ || key.size() > kCheckedKeyBytesMax || checksum == checksum_bytes(key, *text);
+      !current_ || key.size() > kCheckedKeyBytesMax || has_checksum_of(checksum, key, *text);
   return intact ? text : kDamagedText;
 }
 
@@ -181,7 +196,51 @@ int CheckedTable::put(std::string_view key, std::string_view text) {
   const int code = put_entry(txn_, key, text);
   return code != MDB_SUCCESS || !current_ || key.size() > kCheckedKeyBytesMax
              ? code
-             : put_entry(txn_, checksum_key(key), checksum_bytes(key, text));
+             : put_entry(txn_, checksum_key(key), dated_checksum(key, text));
+}
+
+int CheckedTable::erase(std::string_view key) {
+  changed_ = true;
+  for (const std::string_view one : {key, checksum_key(key)}) {
+    MDB_val wanted = to_lmdb(one);
+    if (const int code = mdb_del(txn_, kUnnamedDb, &wanted, nullptr);
+        code != MDB_SUCCESS && code != MDB_NOTFOUND) {
+      return code;
+    }
+  }
+  return MDB_SUCCESS;
+}
+
+std::optional<std::chrono::seconds> CheckedTable::written_at(std::string_view key) {
+  Found stored;
+  std::uint32_t seconds = 0;
+  if (get_entry(txn_, checksum_key(key), stored) != MDB_SUCCESS || !stored ||
+      stored->size() != sizeof(std::uint64_t) + sizeof seconds) {
+    return std::nullopt;
+  }
+  std::memcpy(&seconds, stored->data() + sizeof(std::uint64_t), sizeof seconds);
+  return std::chrono::seconds(seconds);
+}
+
+int CheckedTable::copy_from(CheckedTable& source) {
+  std::optional<Cursor> cursor;
+  if (const int code = source.open_cursor(cursor); code != MDB_SUCCESS) {
+    return code;
+  }
+  changed_ = true;
+  current_ = source.current_;
+  auto at = move_cursor(cursor->entries_.get(), MDB_FIRST);
+  for (; at.text; at = move_cursor(cursor->entries_.get(), MDB_NEXT)) {
+    MDB_val key = to_lmdb(at.key);
+    MDB_val text = to_lmdb(*at.text);
+    const bool is_stamp = at.key == kChecksumPrefix;
+    if (const int code =
+            is_stamp ? MDB_SUCCESS : mdb_put(txn_, kUnnamedDb, &key, &text, MDB_APPEND);
+        code != MDB_SUCCESS) {
+      return code;
+    }
+  }
+  return at.code;
 }
 
 // Entries and checksums are in the same order, so one pass also finds the entries that are missing.
@@ -245,7 +304,7 @@ int CheckedTable::Cursor::replace(std::string_view key, std::string_view text) {
   return code != MDB_SUCCESS || !table_->current_ || key.size() > kCheckedKeyBytesMax
              ? code
              : replace_current(checksums_.get(), table_->checksum_key(key),
-                               checksum_bytes(key, text));
+                               dated_checksum(key, text));
 }
 
 }  // namespace dexlock

@@ -1,18 +1,19 @@
 // Reads and writes the one table of an LMDB transaction, with a checksum for every entry.
 //
-//   \0#KEY   the checksum of KEY and its text
+//   \0#KEY   the checksum of KEY and its text, followed by the time at which it was written
 //   \0#      the stamp: the number of the last commit that kept all checksums up to date
 //
 // The checksums have keys of their own for two reasons. Released programs ignore such keys, so they
-// can still use the store. And an entry that disappears leaves its checksum behind, because entries
-// are never deleted. A commit by a released program leaves the stamp behind, so its changes are not
-// mistaken for damage.
+// can still use the store. And an entry that disappears leaves its checksum behind, because only
+// erase() deletes both. A commit by a released program leaves the stamp behind, so its changes are
+// not mistaken for damage.
 //
 // Functions that return an int return LMDB's error code.
 //
 // Threads: those of the transaction.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -46,6 +47,11 @@ class CheckedTable {
   // Sets `text`, which is valid until the next change. Returns MDB_NOTFOUND if there is no entry.
   int get(std::string_view key, std::string_view& text);
   int put(std::string_view key, std::string_view text);
+  int erase(std::string_view key);
+  // Returns the seconds since 1970 at the last put(), or nothing if the entry has no checksum.
+  [[nodiscard]] std::optional<std::chrono::seconds> written_at(std::string_view key);
+  // Fills an empty table with the entries and checksums of `source`, without verifying them.
+  int copy_from(CheckedTable& source);
   // Calls `each` in key order for the keys after `after` that do not begin with a zero byte, until
   // `each` returns false.
   int walk_after(std::string_view after, const Each& each);

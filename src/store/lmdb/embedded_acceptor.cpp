@@ -10,6 +10,7 @@
 
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
+#include "lock/try.hpp"
 #include "register/promise_ceiling.hpp"
 #include "store/closed_store.hpp"
 #include "store/lmdb/cell_access.hpp"
@@ -22,6 +23,9 @@
 
 namespace dexlock {
 namespace {
+
+// Forgetting a promise that was made on sight only makes its client try again.
+constexpr std::size_t kTentativeNamesMax = 65536;
 
 struct Loaded {
   Durable durable;
@@ -48,7 +52,7 @@ StateTexts texts_of(Loaded& loaded, std::string_view boot) {
 
 // Nothing if the texts are not what this program wrote.
 std::optional<Loaded> load(const EmbeddedStore::Cell& cell, Epoch epoch) {
-  Loaded loaded{absent_record(epoch), {}, {.lost = cell.generation > 0}};
+  Loaded loaded{absent_record(epoch, cell.floor), {}, {.lost = cell.generation > 0}};
   if (cell.durable) {
     auto kept = parse_kept(*cell.durable);
     if (!kept || kept->durable.promised.epoch != epoch.value ||
@@ -129,7 +133,31 @@ Reply EmbeddedAcceptor::serve(const Where& where, const std::string& name, const
   return std::move(serve(std::span(&asked, 1)).front());
 }
 
+std::optional<State> EmbeddedAcceptor::state_in(const EmbeddedStore::Cell& cell, Epoch epoch) {
+  const auto loaded = load(cell, epoch);
+  return loaded ? std::optional(state_of(loaded->durable, loaded->soft, {}, loaded->ceiling))
+                : std::nullopt;
+}
+
+// Another process may have compacted the store. Repeating a request is always safe.
 std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
+  std::vector<Reply> replies = serve_once(asked);
+  const auto is_gone = [](const Reply& reply) {
+    const auto* fault = std::get_if<Fault>(&reply);
+    return fault != nullptr && fault->kind == FaultKind::not_member;
+  };
+  if (std::ranges::none_of(replies, is_gone) || !follow()) {
+    return replies;
+  }
+  for (const Asked& one : asked) {
+    if (one.line != nullptr) {
+      one.line->clear();
+    }
+  }
+  return serve_once(asked);
+}
+
+std::vector<Reply> EmbeddedAcceptor::serve_once(std::span<const Asked> asked) {
   std::vector<Reply> replies(asked.size(), Fault{FaultKind::refused, "not run"});
   std::vector<EmbeddedStore::Item> items;
   std::vector<std::size_t> changing;
@@ -242,14 +270,18 @@ Reply EmbeddedAcceptor::look(const std::string& name, Epoch epoch, const Request
   if (const auto* prepare = std::get_if<Prepare>(&request)) {
     allow_any_round(loaded->durable, *prepare);
   }
-  const Step step = apply(loaded->durable, loaded->soft, boot, request);
+  const Step step = apply(loaded->durable, loaded->soft, boot, request, cell->floor);
   if (const auto* prepare = std::get_if<Prepare>(&request);
       prepare != nullptr && step.verdict == Verdict::promise) {
+    if (tentative_.size() >= kTentativeNamesMax) {
+      tentative_.clear();
+    }
     auto& promised = tentative_[name];
     std::erase_if(promised, [&](const auto& entry) {  // too low, or passed by this very one
       return entry.first < before.promised || entry.first.proposer == prepare->ballot.proposer;
     });
-    promised.insert_or_assign(prepare->ballot, Tentative{*prepare, cell->durable.value_or("")});
+    promised.insert_or_assign(prepare->ballot,
+                              Tentative{*prepare, cell->durable.value_or(""), cell->floor});
   }
   return Answer{step.verdict, step.verdict == Verdict::promise
                                   ? state_of(loaded->durable, loaded->soft, boot)
@@ -304,11 +336,12 @@ EmbeddedStore::Change EmbeddedAcceptor::change_of(const Asked& asked,
     return change;
   }
   if (tentative) {
-    const bool same = cell.durable.value_or("") == tentative->durable_seen;
+    const bool same = cell.durable.value_or("") == tentative->durable_seen &&
+                      (cell.durable || cell.floor == tentative->floor_seen);
     allow_any_round(durable, tentative->prepare);
     text.clear();
-    if (!same ||
-        apply(durable, soft, boot, tentative->prepare, ceiling).verdict != Verdict::promise) {
+    if (!same || apply(durable, soft, boot, tentative->prepare, ceiling, cell.floor).verdict !=
+                     Verdict::promise) {
       reply = Answer{Verdict::low, state_of(durable, soft, boot, ceiling)};
       return change;
     }
@@ -316,8 +349,8 @@ EmbeddedStore::Change EmbeddedAcceptor::change_of(const Asked& asked,
   const bool told = accept != nullptr || std::holds_alternative<Fast>(asked.request);
   Value before = told ? durable.value : Value();
   const Heartbeat* first_beat = first_beat_in(asked.request, soft);
-  const CeilingStep step = apply(durable, soft, boot, asked.request, ceiling);
-  if (step.durable_changed) {
+  const CeilingStep step = apply(durable, soft, boot, asked.request, ceiling, cell.floor);
+  if (step.durable_changed || (step.unsynced && cell.floor.is_set())) {
     text.clear();
   }
   if (step.soft_changed) {  // a post changes tickets alone, and nothing else does
@@ -366,6 +399,7 @@ Result<void> EmbeddedAcceptor::sync_promises() {
 }
 
 Result<std::vector<std::string>> EmbeddedAcceptor::names(const Where& where) {
+  static_cast<void>(identity());  // This follows records that another process has replaced.
   if (const auto here = check_place(where); !here) {
     return std::unexpected(here.error());
   }
@@ -380,6 +414,7 @@ Result<std::vector<std::string>> EmbeddedAcceptor::names(const Where& where) {
 Result<std::vector<std::string>> EmbeddedAcceptor::names_after(const Where& where,
                                                                std::string_view after,
                                                                std::size_t most) {
+  static_cast<void>(identity());
   if (const auto here = check_place(where); !here) {
     return std::unexpected(here.error());
   }
@@ -399,15 +434,22 @@ Result<std::vector<std::string>> EmbeddedAcceptor::names_after(const Where& wher
   return names;
 }
 
-Result<std::vector<std::string>> EmbeddedAcceptor::close_to_new_names(const Where& where,
-                                                                      const std::string& why) {
-  if (auto here = names(where); !here) {
-    return here;
-  }
-  if (auto done = store_->close_to_new_keys(why); !done) {
-    return std::unexpected(done.error());
-  }
-  return names(where);  // whatever came to be known until it was closed
+Result<std::vector<std::string>> EmbeddedAcceptor::close_to_new_names(
+    const CloseToNewNames& asked) {
+  const auto check_floor = [&]() -> Result<void> {
+    TRY_ASSIGN(const auto floor, store_->floor());
+    return !floor.is_set() || asked.handles_floor || asked.where_to.empty()
+               ? Result<void>()
+               : fail(Errc::bad_config,
+                      "this server has been pruned, and your version of dex-lock would repeat the "
+                      "tokens of pruned locks on the new servers; upgrade dex-lock on the host "
+                      "that runs migrate");
+  };
+  TRY(names(asked.where));
+  TRY(check_floor());
+  TRY(store_->close_to_new_keys(asked.where_to));
+  TRY(check_floor());  // Another process may have raised the floor just before the store closed.
+  return names(asked.where);  // whatever came to be known until it was closed
 }
 
 Result<std::vector<PastHold>> EmbeddedAcceptor::holds(const Where& where, const std::string& name) {

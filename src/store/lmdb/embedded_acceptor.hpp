@@ -107,9 +107,10 @@ class EmbeddedAcceptor {
                                                              std::size_t most);
 
   // From now on this store takes part in nothing about a lock that it has never heard of: the
-  // answer is `why`. If that is empty it does again. The names of all locks that it has heard of.
-  [[nodiscard]] Result<std::vector<std::string>> close_to_new_names(const Where& where,
-                                                                    const std::string& why);
+  // answer is `where_to`. If that is empty it does again. The names of all locks that it has heard
+  // of.
+  [[nodiscard]] Result<std::vector<std::string>> close_to_new_names(const CloseToNewNames& asked);
+  [[nodiscard]] std::variant<Fault, PruneReply> prune(const PruneRequest& asked);
 
   // Who had the lock, the newest first, as far as that is kept here.
   [[nodiscard]] Result<std::vector<PastHold>> holds(const Where& where, const std::string& name);
@@ -144,8 +145,19 @@ class EmbeddedAcceptor {
   struct Tentative {  // promised on sight, to be made true together with the value
     Prepare prepare;
     std::string durable_seen;
+    TokenFloor floor_seen;  // The lock may have been used and removed again since.
   };
 
+  // Returns nothing if the cell is damaged.
+  [[nodiscard]] static std::optional<State> state_in(const EmbeddedStore::Cell& cell, Epoch epoch);
+  [[nodiscard]] std::vector<Reply> serve_once(std::span<const Asked> asked);
+  // These are in embedded_pruning.cpp.
+  Result<PruneReply> take_step(const Where& where, const ReadFloor& step);
+  Result<PruneReply> take_step(const Where& where, const RaiseFloor& step);
+  Result<PruneReply> take_step(const Where& where, const ReadIdleTimes& step);
+  Result<PruneReply> take_step(const Where& where, const RemoveRecords& step);
+  Result<PruneReply> take_step(const Where& where, const CompactStore& step);
+  Result<PruneReply> take_step(const Where& where, const DropSealed& step);
   [[nodiscard]] std::optional<Tentative> take_tentative(const Asked& asked);
   [[nodiscard]] EmbeddedStore::Change change_of(const Asked& asked, const EmbeddedStore::Cell& cell,
                                                 std::string_view boot_text, Reply& reply,

@@ -350,8 +350,10 @@ Result<void> EmbeddedStore::edit_soft(std::span<const std::string_view> keys,
 Result<void> EmbeddedStore::change(Writing& writing, Generation& generation, ParsedCells* parsed,
                                    const Item& item, Changed& changed) {
   auto known = parsed != nullptr ? parsed->find(item.key) : nullptr;
-  const auto cell = known ? Cell{.generation = generation.number, .parsed = std::move(known)}
-                          : cell_of(item.key, writing.records, writing.soft, generation.number);
+  const auto cell = known ? Cell{.generation = generation.number,
+                                 .floor = generation.floor,
+                                 .parsed = std::move(known)}
+                          : cell_of(item.key, writing.records, writing.soft, generation);
   if (!cell) {
     return std::unexpected(cell.error());
   }

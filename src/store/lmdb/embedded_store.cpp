@@ -7,7 +7,9 @@
 #include <chrono>
 #include <set>
 
+#include "lock/fields.hpp"
 #include "lock/invariant.hpp"
+#include "lock/try.hpp"
 #include "store/lmdb/cell_access.hpp"
 #include "store/lmdb/open_stores.hpp"
 #include "store/lmdb/sequence.hpp"
@@ -17,6 +19,7 @@
 namespace dexlock {
 namespace {
 
+constexpr std::string_view kReplacementsName = "replacements";
 constexpr std::string_view kTriedName = "tried";  // written by try_commit(), read by nobody
 // As much as any record: where this fits, what clients ask for does.
 constexpr std::size_t kTriedBytes = std::size_t{16} * 1024;
@@ -66,17 +69,18 @@ Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open_again() const {
   const auto replaced = [&](const std::filesystem::path& away) {
     return directory_.still_there(away / "data.mdb", records_->identity());
   };
-  const auto same = sequence(
-      [&] { return directory_.still_there(); },
-      [&] {
-        return replaced(directory_.dropped()) ? Result<void>() : replaced(directory_.sealed());
-      });
-  if (!same) {
-    return std::unexpected(same.error());
-  }
+  TRY(directory_.still_there());
+  const auto kept = replaced(directory_.dropped()) ? Result<void>() : replaced(directory_.sealed());
   Options options = options_;
   options.path = directory_.path();
-  return open(std::move(options));
+  auto next = open(std::move(options));
+  // These records may have been deleted after they were replaced.
+  const bool is_later = next && (*next)->replacements_ > replacements_;
+  return kept || is_later ? next : std::unexpected(kept.error());
+}
+
+std::pair<std::string, std::string> EmbeddedStore::replacements_fact() const {
+  return {std::string(kReplacementsName), std::to_string(replacements_ + 1)};
 }
 
 Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open_anew(Options options,
@@ -166,6 +170,8 @@ Result<void> EmbeddedStore::look_at_records() {
                                                  records_->data_file().native(),
                                                  (directory_.path() / "incarnation").native()));
   }
+  TRY_ASSIGN(const auto replacements, txn->get_own(kReplacementsName));
+  replacements_ = parse_number(replacements.value_or("0"), kSmallNumberMax).value_or(0);
   const auto log = find_log(*txn);
   return log ? Result<void>() : std::unexpected(log.error());
 }
@@ -275,7 +281,7 @@ Result<EmbeddedStore::Cell> EmbeddedStore::read(std::string_view key) {
         if (!generation) {
           return std::unexpected(generation.error());
         }
-        cell = cell_of(key, records, soft, generation->number);
+        cell = cell_of(key, records, soft, *generation);
         if (cell) {
           cell->boot = boot;
         }
@@ -348,7 +354,7 @@ Result<std::vector<EmbeddedStore::Named>> EmbeddedStore::cells_after(std::string
           return walked;
         }
         for (Named& named : found) {
-          auto cell = cell_of(named.key, records, soft, generation->number);
+          auto cell = cell_of(named.key, records, soft, *generation);
           if (!cell) {
             return std::unexpected(cell.error());
           }

@@ -22,6 +22,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "dexlock/error.hpp"
@@ -55,6 +56,7 @@ class EmbeddedStore {
     std::optional<std::string> soft;
     std::string boot;                   // of one that was read; a change is told it beside the cell
     std::uint64_t generation = 0;       // of the store: rises with each loss of what was `unsynced`
+    TokenFloor floor{};                 // of the store
     std::optional<std::string> closed;  // nothing is kept under this key, nor may be: why not
     // What the last change has left as its `parsed`, instead of the two texts: nobody has changed
     // them since. May be changed in place, if it is returned with texts that say the same.
@@ -79,7 +81,8 @@ class EmbeddedStore {
   //   store_damaged  parts are missing or contradict each other
   //   store_busy     somebody else has been writing for longer than lock_wait
   static Result<std::shared_ptr<EmbeddedStore>> open(Options options);
-  // After store_gone: the same store, if its records were sealed. store_gone: it is another one.
+  // After store_gone: the same store, if its records were sealed or compacted. store_gone: it is
+  // another one.
   [[nodiscard]] Result<std::shared_ptr<EmbeddedStore>> open_again() const;
   EmbeddedStore(const EmbeddedStore&) = delete;
   EmbeddedStore& operator=(const EmbeddedStore&) = delete;
@@ -176,6 +179,24 @@ class EmbeddedStore {
   // as it is; with an empty `why` it is open again.
   Result<void> close_to_new_keys(const std::string& why);
 
+  [[nodiscard]] Result<TokenFloor> floor();
+  // Raises the token floor durably and returns it. From then on, older versions refuse the store.
+  //   bad_config  the store is closed to new keys
+  Result<TokenFloor> raise_floor(const TokenFloor& least);
+  // Removes everything under those keys that `allows` approves, in one commit.
+  using RemovalCheck = std::function<bool(std::size_t number, const Cell& cell)>;
+  Result<void> remove(std::span<const std::string_view> keys, const RemovalCheck& allows);
+  // Returns the wall-clock time at which each record was last written, if there is a record.
+  Result<std::vector<std::optional<std::chrono::seconds>>> write_times(
+      std::span<const std::string> keys);
+  [[nodiscard]] bool is_worth_compacting();
+  // Replaces the records with a copy that has no free pages, and discards the volatile table.
+  // Afterwards this object reports store_gone, as after seal().
+  Result<void> compact();
+  Result<void> remove_sealed();
+  // Deletes replaced records that nobody reads. remove_sealed() does this too.
+  Result<void> remove_dropped();
+
   // Whether a synced commit is possible now: makes one that changes nothing of the callers'.
   Result<void> try_commit();
 
@@ -194,6 +215,7 @@ class EmbeddedStore {
 
   Result<void> start();
   Result<void> look_at_records();
+  [[nodiscard]] std::pair<std::string, std::string> replacements_fact() const;
   [[nodiscard]] Result<void> usable() const;
   [[nodiscard]] Result<void> still_there() const;
   [[nodiscard]] std::shared_ptr<SoftTable> table() const EXCLUDES(table_mutex_);
@@ -235,7 +257,8 @@ class EmbeddedStore {
   std::shared_ptr<SoftTable> table_ GUARDED_BY(table_mutex_);
   std::shared_ptr<RedoLog> log_ GUARDED_BY(table_mutex_);
   bool keeps_lock_ = false;
-  ParsedCells parsed_;                 // of the last batch
+  std::uint64_t replacements_ = 0;  // This counts how often the records were sealed or compacted.
+  ParsedCells parsed_;              // of the last batch
   std::unique_ptr<WriteBatch> batch_;  // last: it ends first
 };
 

@@ -32,7 +32,7 @@ Result<bool> EmbeddedStore::seal(std::string_view name, std::string_view used,
                 fmt::format("the locks in {} are migrating {}; finish or undo the migration first",
                             directory_.path().native(), **closed));
   }
-  StoreDirectory::Facts facts{{own, **text}};
+  StoreDirectory::Facts facts{{own, **text}, replacements_fact()};
   if (*checkpoint) {
     facts.push_back(checkpoint_fact(**checkpoint + 1));
   }
@@ -84,7 +84,7 @@ Result<bool> EmbeddedStore::sync_some(Writing& writing, const Generation& genera
   Result<void> done;
   const auto each = [&](std::string_view key, std::string_view) {
     after = key;
-    const auto cell = cell_of(key, writing.records, writing.soft, generation.number);
+    const auto cell = cell_of(key, writing.records, writing.soft, generation);
     if (!cell) {
       done = std::unexpected(cell.error());
       return false;

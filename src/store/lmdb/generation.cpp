@@ -3,23 +3,41 @@
 #include <fmt/format.h>
 
 #include "lock/fields.hpp"
+#include "lock/try.hpp"
 #include "store/lmdb/store_directory.hpp"
+#include "wire/prune_text.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::string_view kUnsyncedName = "unsynced";
 constexpr std::string_view kNoTable = "-";
+constexpr std::string_view kFloorName = "floor";
+
+Result<TokenFloor> floor_in(LmdbEnv::Txn& records) {
+  TRY_ASSIGN(const auto text, records.get_own(kFloorName));
+  if (!text) {
+    return TokenFloor{};
+  }
+  const auto parts = split_fields(*text, ' ', 2);
+  const auto floor =
+      parts && parts->size() == 2 ? parse_floor((*parts)[0], (*parts)[1]) : std::nullopt;
+  return floor ? Result<TokenFloor>(*floor)
+               : fail(Errc::store_damaged,
+                      "the store's token floor is damaged; check the disk, then replace this "
+                      "server with dex-lock reconfigure");
+}
 
 }  // namespace
 
 Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table) {
+  TRY_ASSIGN(const auto floor, floor_in(records));
   const auto text = records.get_own(kUnsyncedName);
   if (!text) {
     return std::unexpected(text.error());
   }
   if (!*text) {
-    return Generation{};  // written by nobody who left a promise unsynced
+    return Generation{.floor = floor};  // written by nobody who left a promise unsynced
   }
   const auto parts = split_fields(**text, ' ', 2);
   const auto number =
@@ -31,12 +49,16 @@ Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table) 
   }
   const std::string_view noted = (*parts)[1];
   const bool lost = noted != kNoTable && noted != table;
-  return Generation{.number = *number + (lost ? 1 : 0), .unsynced = noted == table};
+  return Generation{.number = *number + (lost ? 1 : 0), .unsynced = noted == table, .floor = floor};
 }
 
 Result<void> note_unsynced(LmdbEnv::Txn& records, std::uint64_t generation,
                            std::string_view table) {
   return records.put_own(kUnsyncedName, fmt::format("{} {}", generation, table));
+}
+
+Result<void> note_floor(LmdbEnv::Txn& records, const TokenFloor& floor) {
+  return records.put_own(kFloorName, floor_text(floor));
 }
 
 Result<void> note_all_synced(LmdbEnv::Txn& records, std::uint64_t generation) {

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "dexlock/error.hpp"
+#include "register/token_floor.hpp"
 #include "store/lmdb/lmdb_env.hpp"
 
 namespace dexlock {
@@ -20,6 +21,7 @@ namespace dexlock {
 struct Generation {
   std::uint64_t number = 0;
   bool unsynced = false;  // noted of the table in use
+  TokenFloor floor{};     // It also applies to the whole store, so it is read at the same time.
 };
 
 // As these records have it. `table`: the id of the one that they name.
@@ -28,5 +30,6 @@ struct Generation {
                                          std::string_view table);
 // Requires: all promises that the table in use holds are synced, at the latest with this.
 [[nodiscard]] Result<void> note_all_synced(LmdbEnv::Txn& records, std::uint64_t generation);
+[[nodiscard]] Result<void> note_floor(LmdbEnv::Txn& records, const TokenFloor& floor);
 
 }  // namespace dexlock

@@ -217,6 +217,16 @@ std::size_t LmdbEnv::last_commit() const {
   return info.me_last_txnid;
 }
 
+LmdbEnv::Space LmdbEnv::space() const {
+  MDB_envinfo info{};
+  MDB_stat stat{};
+  mdb_env_info(env_, &info);
+  mdb_env_stat(env_, &stat);
+  return {
+      .live = (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) * stat.ms_psize,
+      .taken = (info.me_last_pgno + 1) * stat.ms_psize};
+}
+
 // By the places that readers have: each process reserves one when it opens the environment.
 bool LmdbEnv::is_shared() {
   bool shared = reader_ == nullptr;
@@ -406,6 +416,22 @@ Result<void> LmdbEnv::Txn::put(std::string_view key, std::string_view text) {
 Result<void> LmdbEnv::Txn::put_own(std::string_view name, std::string_view text) {
   return put_raw(own_key(name), text);
 }
+
+Result<void> LmdbEnv::Txn::erase(std::string_view key) {
+  const int code = entries_.erase(key);
+  return code == MDB_SUCCESS ? Result<void>()
+                             : std::unexpected(env_->error_of("cannot write to it", code));
+}
+
+Result<void> LmdbEnv::Txn::erase_own(std::string_view name) { return erase(own_key(name)); }
+
+Result<void> LmdbEnv::Txn::copy_from(Txn& source) {
+  const int code = entries_.copy_from(source.entries_);
+  return code == MDB_SUCCESS ? Result<void>()
+                             : std::unexpected(env_->error_of("cannot copy the locks to it", code));
+}
+
+std::size_t LmdbEnv::Txn::bytes_for_copy() const { return env_->space().live + 2 * kRoomBytes; }
 
 Result<LmdbEnv::Txn::Cursor> LmdbEnv::Txn::cursor() {
   std::optional<CheckedTable::Cursor> opened;

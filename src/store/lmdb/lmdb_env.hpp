@@ -16,6 +16,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <filesystem>
 #include <functional>
@@ -69,6 +70,17 @@ class LmdbEnv {
     Result<std::optional<std::string>> get_own(std::string_view name);
     Result<void> put(std::string_view key, std::string_view text);
     Result<void> put_own(std::string_view name, std::string_view text);
+    // The redo log does not record these two, so a batch must not use them.
+    Result<void> erase(std::string_view key);
+    Result<void> erase_own(std::string_view name);
+    // Returns the wall-clock time at which the text was put. It is only a hint.
+    [[nodiscard]] std::optional<std::chrono::seconds> written_at(std::string_view key) {
+      return entries_.written_at(key);
+    }
+    // Fills an empty environment with all entries of `source`. Damaged entries stay damaged.
+    Result<void> copy_from(Txn& source);
+    // Returns the map size that an environment needs for copy_from() this transaction.
+    [[nodiscard]] std::size_t bytes_for_copy() const;
     // Calls `each` with every key of the callers' and its text, in order.
     Result<void> walk(const std::function<void(std::string_view key, std::string_view text)>& each);
     // The same from behind the key `after`, which may be empty, as long as `each` returns true.
@@ -140,6 +152,11 @@ class LmdbEnv {
   static constexpr std::size_t kReservedBytes = std::size_t{1} << 20U;
   // The number of the last commit, by whatever process. Requires the write lock.
   [[nodiscard]] std::size_t last_commit() const;
+  struct Space {
+    std::size_t live = 0;   // These bytes are in pages that hold entries.
+    std::size_t taken = 0;  // These also include the free pages.
+  };
+  [[nodiscard]] Space space() const;  // Requires the write lock.
   // Another process has it open. Requires the write lock.
   [[nodiscard]] bool is_shared();
   // Frees what killed readers pinned. Requires the write lock.

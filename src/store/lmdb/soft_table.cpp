@@ -68,6 +68,10 @@ void SoftTable::move_to(const Place& from, const fs::path& sealed) const {
   fs::rename(directory_of(from.store, id_), directory_of(sealed, id_), ignored);
 }
 
+std::pair<std::string, std::string> SoftTable::no_table_fact() {
+  return {std::string(kTableName), "-"};
+}
+
 std::string SoftTable::name(const Place& place) const {
   return id_ + ' ' + place.machine_boot + ' ' + text_of(env_->identity());
 }

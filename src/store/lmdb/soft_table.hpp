@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "dexlock/error.hpp"
 #include "store/lmdb/lmdb_env.hpp"
@@ -38,6 +39,8 @@ class SoftTable {
   static std::unique_ptr<LmdbEnv> open_sealed(LmdbEnv& records, const Place& place);
   // Takes the table along when its store's records are sealed.
   void move_to(const Place& from, const std::filesystem::path& sealed) const;
+  // Returns a name and a text with which records name no table.
+  static std::pair<std::string, std::string> no_table_fact();
   // Removes all tables but this one.
   static void remove_others(const std::filesystem::path& store, const std::string& id);
 

@@ -25,7 +25,9 @@ namespace fs = std::filesystem;
 constexpr std::string_view kLmdbFormat = "dex-lock lmdb 1";
 constexpr std::string_view kLoggedFormat = "dex-lock lmdb 2";
 constexpr std::string_view kSealedFormat = "dex-lock lmdb 3";
-constexpr std::array kFormats{kLmdbFormat, kLoggedFormat, kSealedFormat};
+constexpr std::string_view kPrunedFormat = "dex-lock lmdb 4";
+constexpr std::array kFormats{kLmdbFormat, kLoggedFormat, kSealedFormat, kPrunedFormat};
+constexpr char kPrunedMark = '+';
 constexpr std::string_view kNewMark = ".new-";
 constexpr std::string_view kNewRecords = "records.new";
 constexpr std::size_t kIdBytes = 12;
@@ -47,6 +49,14 @@ std::string line_of(std::string text) {
   return text;
 }
 
+std::string incarnation_in(std::string text) {
+  std::string id = line_of(std::move(text));
+  if (id.ends_with(kPrunedMark)) {
+    id.pop_back();
+  }
+  return id;
+}
+
 Result<void> rename_to(const fs::path& from, const fs::path& to) {
   if (::rename(from.c_str(), to.c_str()) != 0) {
     return std::unexpected(os_error(to, "cannot move the new file into place", errno));
@@ -61,15 +71,20 @@ Result<void> make_directory(const fs::path& path) {
   return {};
 }
 
-// Records that hold nothing but these facts, synced.
-Result<void> make_records(const fs::path& place, const StoreDirectory::Facts& facts) {
+// Makes synced records that hold these facts, on top of a copy of `source` unless that is null.
+Result<void> make_records(const fs::path& place, const StoreDirectory::Facts& facts,
+                          LmdbEnv::Txn* source = nullptr) {
   if (auto done = make_directory(place); !done) {
     return done;
   }
-  auto records = LmdbEnv::open({.directory = place});
+  auto records = LmdbEnv::open(
+      {.directory = place, .map_bytes = source != nullptr ? source->bytes_for_copy() : 0});
   auto txn = records ? (*records)->begin_write() : std::unexpected(records.error());
   if (!txn) {
     return std::unexpected(txn.error());
+  }
+  if (auto done = source != nullptr ? txn->copy_from(*source) : Result<void>(); !done) {
+    return done;
   }
   for (const auto& [name, text] : facts) {
     if (auto done = txn->put_own(name, text); !done) {
@@ -307,7 +322,7 @@ Result<void> StoreDirectory::read() {
   incarnation_fd_ = open_small(incarnation_file_);
   const auto identity = identity_of(incarnation_fd_.get());
   incarnation_identity_ = identity.value_or(FileIdentity{});
-  incarnation_ = line_of(read_small(incarnation_fd_.get(), kIdLineBytes).value_or(""));
+  incarnation_ = incarnation_in(read_small(incarnation_fd_.get(), kIdLineBytes).value_or(""));
   if (!identity || !is_store_id(incarnation_)) {
     return refuse(Errc::store_damaged, incarnation_file_,
                   "is missing or does not contain a valid ID; remove the whole directory and "
@@ -352,7 +367,7 @@ Result<void> StoreDirectory::still_there() const {
   const auto incarnation = now == incarnation_identity_
                                ? read_small(incarnation_fd_.get(), kIdLineBytes)
                                : read_small(incarnation_file_, kIdLineBytes);
-  if (!incarnation || line_of(*incarnation) != incarnation_) {
+  if (!incarnation || incarnation_in(*incarnation) != incarnation_) {
     return refuse(Errc::store_gone, path_,
                   "was replaced with a different store while it was in use; restart the program");
   }
@@ -389,21 +404,64 @@ Result<void> StoreDirectory::set_format(std::string_view format) const {
 
 // The format comes first: a program that does not know of sealed records must not find the new
 // ones. In between there are no records, and whoever comes then finds the new ones whole.
-Result<void> StoreDirectory::replace_records(Facts facts, const fs::path& away) const {
+Result<void> StoreDirectory::replace_records(Facts facts, const fs::path& away,
+                                             LmdbEnv::Txn* source) const {
   const fs::path made = path_ / kNewRecords;
   std::error_code ignored;
   fs::remove_all(made, ignored);  // of somebody who was killed
   facts.emplace_back(kIncarnationName, incarnation_);
-  return sequence(
-      [&] { return make_records(made, facts); }, [&] { return share(path_, made / "data.mdb"); },
-      [&] { return share(path_, made / "lock.mdb"); }, [&] { return share(path_, made); },
-      [&] { return set_format(kSealedFormat); }, [&] { return sync_directory(path_); },
-      [&] {
-        fs::remove_all(dropped(), ignored);
-        fs::remove_all(away, ignored);
-        return rename_to(records(), away);
-      },
-      [&] { return take_new_records(); });
+  if (auto done = make_records(made, facts, source); !done) {
+    fs::remove_all(made, ignored);  // The disk may be full.
+    return done;
+  }
+  return sequence([&] { return share(path_, made / "data.mdb"); },
+                  [&] { return share(path_, made / "lock.mdb"); },
+                  [&] { return share(path_, made); }, [&] { return set_format(kSealedFormat); },
+                  [&] { return sync_directory(path_); },
+                  [&] {
+                    fs::remove_all(dropped(), ignored);
+                    fs::remove_all(away, ignored);
+                    return rename_to(records(), away);
+                  },
+                  [&] { return take_new_records(); });
+}
+
+// Older versions read the format only when they open the store, but they compare the incarnation
+// before every change. The mark makes that comparison fail.
+Result<void> StoreDirectory::mark_as_pruned() const {
+  const std::string marked = incarnation_ + kPrunedMark + '\n';
+  const fs::path made = path_ / "incarnation.new";
+  ::unlink(made.c_str());
+  return sequence([&] { return set_format(kPrunedFormat); },
+                  [&] {
+                    return is_pruned()
+                               ? Result<void>()
+                               : sequence([&] { return write_synced(made, marked); },
+                                          [&] { return share(path_, made); },
+                                          [&] { return rename_to(made, incarnation_file_); });
+                  },
+                  [&] { return sync_directory(path_); });
+}
+
+bool StoreDirectory::is_pruned() const {
+  return read_small(incarnation_file_, kSmallFileBytesMax).value_or("").contains(kPrunedMark);
+}
+
+// The rename keeps a crash from leaving a part of the sealed records in place.
+Result<void> StoreDirectory::remove_sealed() const {
+  remove_dropped();
+  const auto done = identity_of(sealed()) ? sequence([&] { return rename_to(sealed(), dropped()); },
+                                                     [&] { return sync_directory(path_); })
+                                          : Result<void>();
+  if (done) {
+    remove_dropped();
+  }
+  return done;
+}
+
+void StoreDirectory::remove_dropped() const {
+  std::error_code ignored;
+  fs::remove_all(dropped(), ignored);
 }
 
 // If there are no others; whoever else does the same meanwhile.

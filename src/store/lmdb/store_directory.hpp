@@ -2,8 +2,9 @@
 // leads to it.
 //
 //   PATH/format        "dex-lock lmdb 1": who may read the rest; 2 once there is a log; 3 once
-//                      records have been sealed
-//   PATH/incarnation   the random id of this store: 24 lower-case hexadecimal digits
+//                      records have been sealed; 4 once it has been pruned
+//   PATH/incarnation   the random id of this store: 24 lower-case hexadecimal digits, and a
+//                      + once it has been pruned
 //   PATH/turn          the lock file of those who write (write_lock.hpp)
 //   PATH/records/      durable, every commit synced
 //   PATH/soft.<id>/    heartbeats and tickets, never synced; of one boot (soft_table.hpp)
@@ -17,7 +18,8 @@
 //              directory that holds something else or only a part was made or damaged by somebody
 //              else and is refused.
 // Threads:     any, for the constant parts.
-// Never does:  creates anything in an existing store, but for add_log() and replace_records().
+// Never does:  creates anything in an existing store, except in add_log(), replace_records() and
+//              mark_as_pruned().
 #pragma once
 
 #include <filesystem>
@@ -27,6 +29,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "store/lmdb/lmdb_env.hpp"
 #include "system/small_file.hpp"
 
 namespace dexlock {
@@ -49,10 +52,18 @@ class StoreDirectory {
   // Makes the log, and keeps programs away that know of none. Requires the write lock.
   [[nodiscard]] Result<void> add_log() const;
   // The records go to `away`, sealed() or dropped(), and new ones take their place that hold
-  // nothing but these facts, each a name and a text. Who has the old ones open hears store_gone
-  // from then on, whatever its version. Requires the write lock, and an empty log.
+  // nothing but these facts, each a name and a text, on top of a copy of `source` if there is one.
+  // Who has the old ones open hears store_gone from then on, whatever its version. Requires the
+  // write lock, and an empty log.
   using Facts = std::vector<std::pair<std::string, std::string>>;
-  [[nodiscard]] Result<void> replace_records(Facts facts, const std::filesystem::path& away) const;
+  [[nodiscard]] Result<void> replace_records(Facts facts, const std::filesystem::path& away,
+                                             LmdbEnv::Txn* source = nullptr) const;
+  // Locks out versions that do not know the token floor, including processes that have the store
+  // open. The next three functions require the write lock.
+  [[nodiscard]] Result<void> mark_as_pruned() const;
+  [[nodiscard]] Result<void> remove_sealed() const;
+  void remove_dropped() const;
+  [[nodiscard]] bool is_pruned() const;
   // Removes what crashes have left beside `path`: stores whose creation never came to its rename.
   static void remove_leftovers(const std::filesystem::path& path);
 

@@ -130,6 +130,11 @@ void expect_same(const SealedRecords& a, const SealedRecords& b) {
 
 void expect_same(const BeatsNoted& a, const BeatsNoted& b) { EXPECT_EQ(a.marks, b.marks); }
 
+void expect_same(const PruneReply& a, const PruneReply& b) {
+  EXPECT_EQ(a.floor, b.floor);
+  EXPECT_EQ(a.numbers, b.numbers);
+}
+
 void expect_same(const Pong&, const Pong&) {}
 
 void expect_same(const PastHolds& a, const PastHolds& b) { EXPECT_EQ(a.holds, b.holds); }

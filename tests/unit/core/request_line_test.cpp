@@ -183,6 +183,11 @@ void expect_same(const BriefBeats& a, const BriefBeats& b) {
   EXPECT_EQ(std::tie(a.where, a.list), std::tie(b.where, b.list));
 }
 
+void expect_same(const PruneRequest& a, const PruneRequest& b) {
+  EXPECT_EQ(a.where, b.where);
+  EXPECT_EQ(prune_step_text(a.step), prune_step_text(b.step));
+}
+
 void expect_same(const Ping&, const Ping&) {}
 
 void expect_same(const AskFacts&, const AskFacts&) {}

@@ -314,7 +314,7 @@ TEST_F(EmbeddedAcceptorTest, ClosedToNewNamesItTakesPartInThoseItKnowsOnly) {
     open(sole, keeps_lock);
     ASSERT_EQ(prepare(known, 1), Verdict::promise);
     ASSERT_EQ(ask(known, Accept{ballot(1), held_by("a"), {}, false}).verdict, Verdict::accepted);
-    const auto names = acceptor_->close_to_new_names(where_, "to group g2: b1");
+    const auto names = acceptor_->close_to_new_names({where_, "to group g2: b1"});
     ASSERT_TRUE(names);
     EXPECT_TRUE(std::ranges::count(*names, known) == 1 && std::ranges::count(*names, other) == 0);
     const Ticket ticket{.number = 1, .claim = {.client = {"t"}}, .refresh = 1, .ttl = 30s};
@@ -332,7 +332,7 @@ TEST_F(EmbeddedAcceptorTest, ClosedToNewNamesItTakesPartInThoseItKnowsOnly) {
     EXPECT_EQ(ask(known, Heartbeat{{1}, 1, ballot(1)}).verdict, Verdict::beating);
     open(sole, keeps_lock);  // by another process
     EXPECT_TRUE(std::holds_alternative<Fault>(acceptor_->serve(where_, other, kFast)));
-    ASSERT_TRUE(acceptor_->close_to_new_names(where_, ""));
+    ASSERT_TRUE(acceptor_->close_to_new_names({where_, ""}));
     EXPECT_EQ(prepare(other, 1), Verdict::promise);
   }
 }
@@ -352,6 +352,35 @@ TEST_F(EmbeddedAcceptorTest, TellsHowLongAHolderIsSilentWhoeverTookItsHeartbeats
   Where elsewhere = where_;
   elsewhere.group = "g2";
   EXPECT_TRUE(std::holds_alternative<Fault>(acceptor_->quiet(elsewhere, "job")));
+}
+
+TEST_F(EmbeddedAcceptorTest, APromiseOnSightDoesNotOutliveAPrune) {
+  open(true);
+  const Record used{.count = 1, .op = {"used"}};
+  const Ballot late{1, 50, {2, 2}, 0};
+  ASSERT_EQ(ask("a", Prepare{.ballot = late}).verdict, Verdict::promise);
+  ASSERT_EQ(prepare("a", 1), Verdict::promise);
+  ASSERT_EQ(ask("a", Accept{ballot(1), used}).verdict, Verdict::accepted);
+  const auto removed = [&] {
+    return std::get<PruneReply>(acceptor_->prune({where_, RemoveRecords{{{"a", ballot(1)}}}}))
+        .numbers.at(0);
+  };
+  EXPECT_EQ(removed(), 0U) << "there is no floor yet";
+  ASSERT_TRUE(store_->raise_floor({.count = 1, .round = 1}));
+  EXPECT_EQ(removed(), 1U);
+  EXPECT_EQ(ask("a", Accept{late, held_by("c")}).verdict, Verdict::low);
+  reboot(true);
+  EXPECT_EQ(ask("a", Prepare{.ballot = ballot(200)}).state.value->count, 1U);
+}
+
+TEST_F(EmbeddedAcceptorTest, FollowsAStoreThatAnotherUserHasCompacted) {
+  ASSERT_EQ(ask("a", Accept{ballot(1), held_by("c")}).verdict, Verdict::accepted);
+  ASSERT_EQ(prepare("a", 5), Verdict::promise);
+  ASSERT_TRUE(store_->raise_floor({.count = 9, .round = 3}));
+  ASSERT_TRUE(store_->compact());
+  EXPECT_EQ(ask("a", Read{}).state.value, held_by("c"));
+  EXPECT_EQ(prepare("a", 4), Verdict::low) << "the unsynced promise is still in effect";
+  EXPECT_EQ(ask("b", Prepare{.ballot = ballot(200)}).state.value->count, 9U);
 }
 
 }  // namespace

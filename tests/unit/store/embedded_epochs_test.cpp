@@ -251,9 +251,9 @@ TEST_F(EmbeddedEpochsTest, AreLeftForGoodByWhoIsNoMemberAnyMore) {
 
 TEST_F(EmbeddedEpochsTest, DoNotEndWhileAllLocksMoveElsewhere) {
   form();
-  ASSERT_TRUE(acceptor_->close_to_new_names(where(1), "to b:7000"));
+  ASSERT_TRUE(acceptor_->close_to_new_names({where(1), "to b:7000"}));
   expect_refused(step(GroupStep::Kind::enter, second_), Errc::bad_config, "migrating to b:7000");
-  ASSERT_TRUE(acceptor_->close_to_new_names(where(1), ""));
+  ASSERT_TRUE(acceptor_->close_to_new_names({where(1), ""}));
   EXPECT_TRUE(step(GroupStep::Kind::enter, second_));
 }
 

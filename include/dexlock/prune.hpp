@@ -1,0 +1,64 @@
+// Removes unused locks from the lock servers. A removed lock can be used again, and its fencing
+// tokens keep increasing. These are the calls behind `dex-lock prune`.
+//
+// Threads: one at a time for each object; the calls block.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "dexlock/api.hpp"
+#include "dexlock/error.hpp"
+
+namespace dexlock {
+
+struct PruneOptions {
+  // A lock is kept if it has changed more recently than this, by any server's clock.
+  std::chrono::seconds idle = std::chrono::days(7);
+  // This is called often during run(), on the calling thread.
+  std::function<void(std::size_t done, std::size_t total)> on_progress = {};
+};
+
+struct PrunePlan {
+  std::size_t unused = 0;      // These locks will be removed.
+  std::size_t recent = 0;      // These are free, but have not been idle for long enough.
+  std::size_t in_use = 0;      // These have holders or waiters.
+  std::size_t with_state = 0;  // These have a value, done keys, a freeze or similar state.
+  std::vector<std::string> examples = {};  // These are the first few names that will be removed.
+  // Pruning changes the store format. Afterwards, versions 0.1.0 and 0.2.0 cannot open the stores.
+  bool changes_format = false;
+  // This is set for an etcd cluster, which removes unused locks by itself after this time.
+  std::optional<std::chrono::seconds> expiry = {};
+  std::vector<std::string> warnings = {};
+};
+
+struct Pruned {
+  std::size_t removed = 0;
+  std::size_t skipped = 0;  // These were used after the plan was made, or could not be read.
+  std::vector<std::string> warnings = {};
+};
+
+class DEXLOCK_API Pruning {
+ public:
+  // Reads all locks and changes nothing. Every server of the group must take part.
+  //   no_quorum   a server cannot be reached or has no vote
+  //   bad_config  a server is too old, or denies access to the list of locks
+  [[nodiscard]] static Result<std::unique_ptr<Pruning>> prepare(const PruneOptions& options);
+
+  Pruning() = default;
+  Pruning(const Pruning&) = delete;
+  Pruning& operator=(const Pruning&) = delete;
+  virtual ~Pruning() = default;
+
+  [[nodiscard]] virtual const PrunePlan& plan() const = 0;
+  // Removes the locks, and the copies that earlier reconfigurations have left. Call this once. If
+  // it fails or is interrupted, all locks keep working, and a later prune does the rest.
+  [[nodiscard]] virtual Result<Pruned> run() = 0;
+};
+
+}  // namespace dexlock

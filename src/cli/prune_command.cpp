@@ -1,0 +1,142 @@
+#include "cli/prune_command.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <chrono>
+#include <iostream>
+#include <vector>
+
+#include "cli/args/parse.hpp"
+#include "cli/text/complain.hpp"
+#include "cli/text/progress_line.hpp"
+#include "cli/text/status_of.hpp"
+#include "dexlock/exit_status.hpp"
+#include "dexlock/prune.hpp"
+#include "system/duration_text.hpp"
+
+namespace dexlock {
+namespace {
+
+std::string locks_counted(std::size_t number) {
+  return fmt::format("{} {}", number, number == 1 ? "lock" : "locks");
+}
+
+std::string prune_plan_text(const PrunePlan& plan, std::chrono::seconds idle) {
+  if (plan.expiry) {
+    return fmt::format(
+        "nothing to do: etcd removes each unused lock by itself after {}\n"
+        "to change that time, set etcd_idle in the options file\n",
+        duration_text(*plan.expiry));
+  }
+  std::string text = "to remove: " + locks_counted(plan.unused);
+  if (!plan.examples.empty()) {
+    text += fmt::format(" ({}{})", fmt::join(plan.examples, " "),
+                        plan.unused > plan.examples.size() ? " ..." : "");
+  }
+  text += fmt::format(
+      "\nto keep:   {} held or awaited, {} with a value, done keys or other state, {} used in the "
+      "last {}\n",
+      plan.in_use, plan.with_state, plan.recent, duration_text(idle));
+  if (plan.changes_format) {
+    text +=
+        "warning: after pruning, dex-lock 0.1.0 and 0.2.0 can no longer open these stores\n"
+        "  upgrade all clients that use plain SSH servers, dir: entries or local locks first\n"
+        "  older clients of dex-lock serve keep working, but the servers cannot be downgraded\n";
+  }
+  return text;
+}
+
+bool confirms_pruning() {
+  if (::isatty(STDIN_FILENO) == 0) {
+    complain("stdin is not a terminal; pass --yes to confirm");
+    return false;
+  }
+  complain("continue? [y/N]");
+  std::string answer;
+  if (std::getline(std::cin, answer) && (answer == "y" || answer == "Y" || answer == "yes")) {
+    return true;
+  }
+  complain("canceled; no locks were removed");
+  return false;
+}
+
+int prune_locks(PruneOptions options, bool yes, bool dry_run) {
+  ProgressLine progress;
+  options.on_progress = [&progress](std::size_t done, std::size_t total) {
+    progress.show("removing", done, total);
+  };
+  const auto pruning = Pruning::prepare(options);
+  if (!pruning) {
+    return failed_by(pruning.error());
+  }
+  const PrunePlan& plan = (*pruning)->plan();
+  for (const std::string& warning : plan.warnings) {
+    complain(warning);
+  }
+  if (const int status = print(prune_plan_text(plan, options.idle));
+      status != 0 || dry_run || plan.expiry) {
+    return status;
+  }
+  if (plan.unused > 0 && !yes && !confirms_pruning()) {
+    return static_cast<int>(ExitStatus::usage);
+  }
+  const auto pruned = (*pruning)->run();
+  progress.clear();
+  if (!pruned) {
+    return failed_by(pruned.error());
+  }
+  for (const std::string& warning : pruned->warnings) {
+    complain(warning);
+  }
+  return print(
+      "removed " + locks_counted(pruned->removed) +
+      (pruned->skipped == 0
+           ? "\n"
+           : fmt::format("; skipped {} that changed meanwhile or could not be updated on every "
+                         "server\n",
+                         pruned->skipped)));
+}
+
+}  // namespace
+
+int prune_command(std::span<const std::string> words) {
+  CLI::App app(
+      "Removes unused locks from the lock servers. A lock is kept if it has a holder, waiters, a "
+      "value, done keys, a freeze or a holder that still has to be fenced. You can use a removed "
+      "name again, and its fencing tokens keep increasing. All servers must be reachable, and "
+      "locks keep working while the command runs. If it is interrupted, run it again.",
+      "dex-lock prune");
+  app.group("Manage locks and servers");
+  app.footer(R"(examples:
+  # show how many locks have not been used for a week
+  dex-lock prune --dry-run
+  # remove the locks that have not been used for a day, for example from cron
+  dex-lock prune --idle 1d --yes
+)");
+  std::string idle;
+  bool yes = false;
+  bool dry_run = false;
+  const auto* idle_option =
+      app.add_option("--idle", idle, "keep locks that were used within this time (default: 7d)")
+          ->type_name("DURATION");
+  app.add_flag("--dry-run", dry_run, "show the plan without changing anything");
+  app.add_flag("--yes", yes, "do not ask for confirmation");
+  if (const auto status = parse_words(app, words)) {
+    return *status;
+  }
+  PruneOptions options;
+  if (idle_option->count() > 0) {
+    const auto given = parse_idle_time(idle, std::chrono::seconds(0), "--idle");
+    if (!given) {
+      complain(given.error().text);
+      return static_cast<int>(ExitStatus::usage);
+    }
+    options.idle = *given;
+  }
+  return prune_locks(options, yes, dry_run);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,289 @@
+// prune: aligns the records of unused locks, raises the token floor on all members, and only then
+// removes the records. See "Removing unused locks" in docs/internals/protocol.md.
+#include "dexlock/prune.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <utility>
+#include <variant>
+
+#include "client/admin/admin.hpp"
+#include "client/admin/blocking_queries.hpp"
+#include "client/admin/lock_scan.hpp"
+#include "client/admin/record_alignment.hpp"
+#include "client/admin/sealed_cleanup.hpp"
+#include "lock/try.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::seconds kPruneConnectLimit{15};
+// A plain-file store is silent while it lists, syncs or deletes all its locks.
+constexpr std::chrono::seconds kPruneAnswerLimit{120};
+constexpr std::size_t kExampleNames = 5;
+
+class PruneRun final : public Pruning {
+ public:
+  PruneRun(Runtime& runtime, const ClientContext& context, PruneOptions options,
+           std::shared_ptr<void> resources)
+      : resources_(std::move(resources)),
+        options_(std::move(options)),
+        queries_(runtime, context.present_config(), context.memory,
+                 {.answer = kPruneConnectLimit, .connect = kPruneConnectLimit}) {}
+
+  Result<void> make_plan() {
+    queries_.connect();
+    if (const AssemblyProblem* problem = queries_.assembly().fatal_problem()) {
+      return fail(Errc::bad_config, problem->text);
+    }
+    if (has_never_been_used()) {
+      return {};
+    }
+    TRY(check_members());
+    if (has_server(queries_.config(), ServerEntry::Kind::etcd)) {
+      plan_.expiry = queries_.config().etcd_idle;
+      return {};
+    }
+    group_ = queries_.assembly().group();
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      connected_at_.push_back(queries_.server(server).opened);
+    }
+    TRY_ASSIGN(const auto floors, ask_all(ReadFloor{}));
+    queries_.set_limits({.answer = kPruneAnswerLimit, .connect = kPruneConnectLimit});
+    TRY(find_unused());
+    TRY(keep_recent());
+    plan_.unused = unused_.size();
+    plan_.changes_format = !unused_.empty() && !lowest_of(floors).is_set();
+    for (std::size_t at = 0; at < std::min(unused_.size(), kExampleNames); ++at) {
+      plan_.examples.push_back(unused_[at].name);
+    }
+    return {};
+  }
+
+  [[nodiscard]] const PrunePlan& plan() const override { return plan_; }
+
+  Result<Pruned> run() override {
+    if (!group_) {
+      return pruned_;
+    }
+    TRY(check_members());
+    pruned_.warnings = drop_sealed_records(queries_, *group_);
+    if (const auto done = remove_unused(); !done) {
+      return fail(done.error().code,
+                  fmt::format("{} | {} locks were removed, and all others keep working",
+                              done.error().text, pruned_.removed));
+    }
+    pruned_.skipped = plan_.unused - pruned_.removed;
+    if (const auto compacted = ask_all(CompactStore{}); !compacted) {
+      pruned_.warnings.push_back("some disk space was not freed: " + compacted.error().text);
+    }
+    return pruned_;
+  }
+
+ private:
+  using Replies = std::vector<PruneReply>;
+
+  [[nodiscard]] bool has_never_been_used() const {
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const Cluster::Connection& one = queries_.server(server);
+      if (!one.connected || one.greeting->identity.proposed) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  // A new connection may lead to a server that has crashed and lost what it had shown unsynced.
+  [[nodiscard]] Result<void> check_members() const {
+    std::string missing;
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const Cluster::Connection& one = queries_.server(server);
+      if (!one.connected || (!connected_at_.empty() && one.opened != connected_at_[server])) {
+        missing += " | " + (one.down ? one.down->text : one.shown + ": no answer");
+      } else if (!queries_.voter(server)) {
+        missing += " | " + one.shown + ": it is not a voting member of the group";
+      }
+    }
+    const auto& group = queries_.assembly().group();
+    if (missing.empty() && (!group || group->members.size() != queries_.size())) {
+      missing = " | lock_servers does not list all of them";
+    }
+    return missing.empty() ? Result<void>()
+                           : fail(Errc::no_quorum,
+                                  "prune needs every lock server of the group" + missing +
+                                      " | start the missing servers or replace them with dex-lock "
+                                      "reconfigure, then run prune again");
+  }
+
+  static Error error_of(const Fault& fault) {
+    const bool is_permanent = fault.kind == FaultKind::refused || fault.kind == FaultKind::denied;
+    return {is_permanent ? Errc::bad_config : Errc::no_quorum,
+            "a lock server cannot take part in pruning | " + fault.text};
+  }
+
+  // Succeeds only if every member has taken the step. Each reply has `numbers` numbers.
+  Result<Replies> ask_all(const PruneStep& step, std::size_t numbers = 0) {
+    TRY(check_members());
+    Replies replies;
+    std::optional<Fault> fault;
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const Where where{group_->id, queries_.place(server).incarnation, group_->epoch};
+      queries_.ask(server, PruneRequest{where, step}, [&](const Told& told) {
+        if (const auto* reply = std::get_if<PruneReply>(&told)) {
+          if (reply->numbers.size() == numbers) {
+            replies.push_back(*reply);
+          }
+        } else if (const auto* refusal = std::get_if<Fault>(&told)) {
+          fault = *refusal;
+        }
+      });
+    }
+    queries_.settle();
+    if (fault) {
+      return std::unexpected(error_of(*fault));
+    }
+    TRY(check_members());
+    if (replies.size() < queries_.size()) {
+      return fail(Errc::no_quorum, "a lock server did not reply as expected; run prune again");
+    }
+    return replies;
+  }
+
+  static TokenFloor lowest_of(const Replies& replies) {
+    return std::ranges::min(replies, {}, [](const PruneReply& one) { return one.floor.round; })
+        .floor;
+  }
+
+  void classify(const std::string& name, const std::vector<ShownState>& shown) {
+    std::vector<State> states(shown.size());
+    std::ranges::transform(shown, states.begin(), &ShownState::state);
+    const Record& newest = record_of(*std::ranges::max_element(states, {}, &State::accepted));
+    UnusedLock lock = describe_unused(name, states, queries_.size());
+    if (!newest.is_free() ||
+        std::ranges::any_of(states, [](const State& one) { return !one.tickets.empty(); })) {
+      ++plan_.in_use;
+    } else if (!is_disposable(newest) || highest_of(lock.floor, kFloorMax) != kFloorMax) {
+      ++plan_.with_state;
+    } else {
+      unused_.push_back(std::move(lock));
+    }
+  }
+
+  Result<void> find_unused() {
+    const auto scans =
+        scan_locks(queries_, "*",
+                   [this](const std::string& name, const auto& shown) { classify(name, shown); });
+    TRY(check_members());
+    for (const ServerScan& scan : scans) {
+      if (!scan.listed) {
+        return std::unexpected(error_of(scan.faults.empty()
+                                            ? Fault{.text = "it did not list its locks"}
+                                            : scan.faults.front()));
+      }
+      if (!scan.faults.empty()) {
+        plan_.warnings.push_back(fmt::format("{} locks cannot be read and will be kept | {}",
+                                             scan.failures, scan.faults.front().text));
+      }
+    }
+    return {};
+  }
+
+  [[nodiscard]] std::span<UnusedLock> batch_at(std::size_t first) {
+    return std::span(unused_).subspan(first, std::min(kPruneBatchMax, unused_.size() - first));
+  }
+
+  Result<void> keep_recent() {
+    if (options_.idle.count() <= 0) {
+      return {};
+    }
+    for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
+      const std::span<UnusedLock> batch = batch_at(first);
+      ReadIdleTimes step{std::vector<std::string>(batch.size())};
+      std::ranges::transform(batch, step.names.begin(), &UnusedLock::name);
+      TRY_ASSIGN(const auto replies, ask_all(step, batch.size()));
+      for (std::size_t at = 0; at < batch.size(); ++at) {
+        if (std::ranges::any_of(replies, [&](const PruneReply& reply) {
+              return std::chrono::seconds(reply.numbers[at]) < options_.idle;
+            })) {
+          batch[at].name.clear();
+        }
+      }
+    }
+    plan_.recent = std::erase_if(unused_, [](const UnusedLock& one) { return one.name.empty(); });
+    return {};
+  }
+
+  Result<void> raise_floor(const TokenFloor& target) {
+    TRY_ASSIGN(auto floors, ask_all(ReadFloor{}));
+    do {
+      TRY_ASSIGN(floors, ask_all(RaiseFloor{next_floor(lowest_of(floors), target)}));
+    } while (lowest_of(floors).round < target.round);
+    return {};
+  }
+
+  Result<void> remove_unused() {
+    for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
+      report_progress(0);
+      TRY(check_members());
+      align_records(queries_, batch_at(first));
+    }
+    std::erase_if(unused_, [](const UnusedLock& lock) { return !lock.is_aligned; });
+    TokenFloor target;
+    for (const UnusedLock& lock : unused_) {
+      target = highest_of(target, lock.floor);
+    }
+    if (target.is_set()) {
+      // A promise that was made since the alignment may be above the limit. That record stays.
+      TRY(raise_floor({target.count, std::min(target.round, kFloorMax.round)}));
+    }
+    for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
+      report_progress(first);
+      TRY(remove(batch_at(first)));
+    }
+    return check_members();
+  }
+
+  Result<void> remove(std::span<const UnusedLock> batch) {
+    RemoveRecords step;
+    for (const UnusedLock& lock : batch) {
+      step.locks.push_back({lock.name, lock.accepted});
+    }
+    TRY_ASSIGN(const auto replies, ask_all(step, batch.size()));
+    for (std::size_t at = 0; at < batch.size(); ++at) {
+      const auto has_removed = [at](const PruneReply& reply) { return reply.numbers[at] != 0; };
+      pruned_.removed += std::ranges::all_of(replies, has_removed) ? 1U : 0U;
+    }
+    return {};
+  }
+
+  void report_progress(std::size_t done) const {
+    if (options_.on_progress) {
+      options_.on_progress(done, unused_.size());
+    }
+  }
+
+  const std::shared_ptr<void> resources_;
+  const PruneOptions options_;
+  BlockingQueries queries_;
+  std::optional<Group> group_;  // This is empty if there is nothing to do.
+  std::vector<SteadyTime> connected_at_;
+  std::vector<UnusedLock> unused_;
+  PrunePlan plan_;
+  Pruned pruned_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Pruning>> prepare_pruning(Runtime& runtime, const ClientContext& context,
+                                                 const PruneOptions& options,
+                                                 std::shared_ptr<void> resources) {
+  auto pruning = std::make_unique<PruneRun>(runtime, context, options, std::move(resources));
+  TRY(pruning->make_plan());
+  return pruning;
+}
+
+}  // namespace dexlock
