@@ -124,13 +124,14 @@ const Record& LockView::record() const {
   return newest != nullptr ? record_of(*newest) : kFree;
 }
 
+std::ptrdiff_t LockView::votes_for(const State& vote) const {
+  return std::ranges::count_if(states_, [&](const auto& state) {
+    return state && state->accepted == vote.accepted && state->value == vote.value;
+  });
+}
+
 // Of two values of one fast ballot, the one that choose() would rather build on.
 bool LockView::is_likelier(const State& a, const State& b) const {
-  const auto votes_for = [&](const State& one) {
-    return std::ranges::count_if(states_, [&](const auto& state) {
-      return state && state->accepted == one.accepted && state->value == one.value;
-    });
-  };
   const auto for_a = votes_for(a);
   const auto for_b = votes_for(b);
   return for_a > for_b || (for_a == for_b && record_of(a).op < record_of(b).op);
@@ -143,8 +144,15 @@ FencingToken LockView::highest_token() const {
 
 bool LockView::is_undecided() const {
   const State* newest = this->newest();
-  if (newest == nullptr || newest->accepted.fast == 0) {
+  if (newest == nullptr) {
     return false;
+  }
+  // A rival's attempt to decide the ballot may have reached a single server, which then failed.
+  if (newest->accepted.fast == 0) {
+    return surely_chosen(states_) == nullptr && votes_for(*newest) == 1 &&
+           std::ranges::any_of(states_, [this](const auto& state) {
+             return state && state->accepted.fast != 0 && record_of(*state).find(me_) != nullptr;
+           });
   }
   std::vector<State> known;
   for (const auto& state : states_) {

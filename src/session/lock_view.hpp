@@ -36,7 +36,8 @@ class LockView {
   [[nodiscard]] FencingToken highest_token() const;
   // The newest value was voted for on a fast ballot and cannot be chosen there, and this client can
   // decide who gets the lock: it has a vote, or some server shows what was voted on
-  // (register/choose.hpp).
+  // (register/choose.hpp). A ballot with a vote for this client also counts as undecided while only
+  // one server has a newer value.
   [[nodiscard]] bool is_undecided() const;
 
   // The proof that a holder in `record` is dead, after a silence of the observation time and of
@@ -50,6 +51,7 @@ class LockView {
   [[nodiscard]] bool is_older(const State& state, const State& than) const;
   [[nodiscard]] bool may_be_overruled(std::size_t server, const State& state,
                                       const GrantId& grant) const;
+  [[nodiscard]] std::ptrdiff_t votes_for(const State& vote) const;
   [[nodiscard]] bool is_likelier(const State& a, const State& b) const;
   [[nodiscard]] const Observer* observer_of(const Holder& holder) const;
   [[nodiscard]] ObservationTimes needed_for(const Holder& holder, Nanoseconds later) const;

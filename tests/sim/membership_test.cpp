@@ -322,5 +322,21 @@ TEST_F(Membership, AHostFindsTheGroupAlthoughAllItsServersWaitInAnAbandonedChang
   EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{5}, 3).value);
 }
 
+TEST_F(Membership, AWaiterFinishesAShrinkThatOnlyTheRemainingMemberHasEntered) {
+  const Servers first = start_group(3);
+  Servers second = start_servers(1);
+  second.insert(second.end(), {first[1], first[0]});
+  Process& client = start_process(first);
+  EXPECT_NE(acquire_and_release(client), 0U);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  EXPECT_NE(acquire_and_release(client), 0U);
+  first[1]->lose();
+  advance(10s);
+  Group shrink = change_to(second, {first[0]});
+  shrink.epoch = Epoch{3};
+  ASSERT_TRUE(first[0]->change_group({.kind = GroupStep::Kind::enter, .group = shrink}));
+  EXPECT_EQ(acquire_and_release(client), make_token(Epoch{3}, 3).value);
+}
+
 }  // namespace
 }  // namespace dexlock::sim

@@ -323,7 +323,7 @@ class Cluster {
   void tell_epoch(bool moved);
   void complete_change();
   void on_completion_ended();
-  [[nodiscard]] bool has_majority() const { return voters() >= majority(size()); }
+  [[nodiscard]] bool has_majority() const;  // A voter that is down does not count.
   // It greeted in an earlier epoch than the others, or is no member of theirs.
   [[nodiscard]] bool is_left_behind(std::size_t index) const;
   [[nodiscard]] bool takes_requests(std::size_t index) const;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/engine/cluster.hpp"
+#include "lock/quorum.hpp"
 
 namespace dexlock {
 namespace {
@@ -82,6 +83,14 @@ std::size_t Cluster::voters() const {
     votes += assembly_.votes(index) ? 1U : 0U;
   }
   return votes;
+}
+
+bool Cluster::has_majority() const {
+  std::size_t votes = 0;
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    votes += assembly_.votes(index) && !servers_[index].down ? 1U : 0U;
+  }
+  return votes >= majority(servers_.size());
 }
 
 bool Cluster::is_left_behind(std::size_t index) const {

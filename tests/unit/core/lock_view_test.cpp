@@ -69,6 +69,19 @@ TEST_F(LockViewTest, OnlyARivalWithAVoteDecidesASplitFastBallot) {
   EXPECT_TRUE(view_.is_undecided());
 }
 
+TEST_F(LockViewTest, ASplitBallotStaysUndecidedIfOnlyOneServerHasTheDecision) {
+  State mine = held(1, "me");
+  mine.accepted.fast = 1;
+  State rival = held(1, "a");
+  rival.accepted.fast = 1;
+  view_.saw(0, mine, at(0));
+  view_.saw(1, rival, at(0));
+  view_.saw(2, held(2, "b"), at(0));
+  EXPECT_TRUE(view_.is_undecided());
+  view_.saw(1, held(2, "b"), at(1));
+  EXPECT_FALSE(view_.is_undecided());
+}
+
 TEST_F(LockViewTest, OrWhoIsShownTheValueThatWasVotedOn) {
   State vote = held(2, "a", 2);
   vote.accepted.fast = 1;
