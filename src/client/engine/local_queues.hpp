@@ -1,5 +1,5 @@
-// Queues the waiters of one process for each lock, where the servers cannot let a waiter sleep. Only
-// the first few contact the servers, so their traffic does not grow with the number of waiters.
+// Queues the waiters of one process for each lock, where the servers cannot let a waiter sleep.
+// Only the first few contact the servers, so traffic does not grow with the number of waiters.
 //
 // Threads: the event loop's.
 #pragma once
