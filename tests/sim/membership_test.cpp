@@ -58,8 +58,9 @@ class Membership : public Scripted {
     return sim.counts.of(Seen::requests) + sim.counts.of(Seen::replies);
   }
 
+  // Requires a member of the first epoch. It may have deleted its sealed records since.
   static bool has_sealed(const Server* server) {
-    return server->store().identity.sealed.has_value();
+    return server->store().identity.proposed->epoch > Epoch{1};
   }
 };
 
