@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,8 +31,6 @@ struct PrunePlan {
   std::vector<std::string> examples = {};  // These are the first few names that will be removed.
   // Pruning changes the store format. Afterwards, versions 0.1.0 and 0.2.0 cannot open the stores.
   bool changes_format = false;
-  // This is set for an etcd cluster, which removes unused locks by itself after this time.
-  std::optional<std::chrono::seconds> expiry = {};
   std::vector<std::string> warnings = {};
 };
 

@@ -25,12 +25,6 @@ std::string locks_counted(std::size_t number) {
 }
 
 std::string prune_plan_text(const PrunePlan& plan, std::chrono::seconds idle) {
-  if (plan.expiry) {
-    return fmt::format(
-        "nothing to do: etcd removes each unused lock by itself after {}\n"
-        "to change that time, set etcd_idle in the options file\n",
-        duration_text(*plan.expiry));
-  }
   std::string text = "to remove: " + locks_counted(plan.unused);
   if (!plan.examples.empty()) {
     text += fmt::format(" ({}{})", fmt::join(plan.examples, " "),
@@ -76,8 +70,7 @@ int prune_locks(PruneOptions options, bool yes, bool dry_run) {
   for (const std::string& warning : plan.warnings) {
     complain(warning);
   }
-  if (const int status = print(prune_plan_text(plan, options.idle));
-      status != 0 || dry_run || plan.expiry) {
+  if (const int status = print(prune_plan_text(plan, options.idle)); status != 0 || dry_run) {
     return status;
   }
   if (plan.unused > 0 && !yes && !confirms_pruning()) {

@@ -63,6 +63,21 @@ within() {
   [ "$(dex-lock history --json x | json 'len(d["holds"])')" -eq 20 ]
 }
 
+@test "prune removes unused locks with their history, and tokens keep increasing" {
+  token=$(dex-lock run old -- printenv DEXLOCK_TOKEN)
+  dex-lock run valued -- dex-lock value valued --set 7
+  get-lock held 600
+  run -0 dex-lock prune --yes
+  [[ $output == *"1 held or awaited, 1 with a value"*"1 used in the last 7 d"*"removed 0 locks" ]]
+  run -0 dex-lock prune --idle 0 --yes
+  [[ $output == "to remove: 1 lock (old)"*"removed 1 lock" && $output != *warning* ]]
+  [ "$(ctl get --prefix --keys-only /dex-lock/v1/ | grep -c /old)" -eq 0 ]
+  [ "$(on_host other dex-lock run old -- printenv DEXLOCK_TOKEN)" -gt "$token" ]
+  dex-lock run old -- true # This host remembers the removed record.
+  [ "$(dex-lock value valued)" = 7 ]
+  run -1 on_host other get-lock held
+}
+
 @test "run holds while its command works, and counters do not race" {
   echo 0 >"$BATS_TEST_TMPDIR/count"
   for i in 1 2 3 4; do

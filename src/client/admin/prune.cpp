@@ -44,20 +44,20 @@ class PruneRun final : public Pruning {
       return {};
     }
     TRY(check_members());
-    if (has_server(queries_.config(), ServerEntry::Kind::etcd)) {
-      plan_.expiry = queries_.config().etcd_idle;
-      return {};
-    }
     group_ = queries_.assembly().group();
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       connected_at_.push_back(queries_.server(server).opened);
     }
-    TRY_ASSIGN(const auto floors, ask_all(ReadFloor{}));
+    bool sets_first_floor = false;
+    if (needs_floor()) {
+      TRY_ASSIGN(const auto floors, ask_all(ReadFloor{}));
+      sets_first_floor = !lowest_of(floors).is_set();
+    }
     queries_.set_limits({.answer = kPruneAnswerLimit, .connect = kPruneConnectLimit});
     TRY(find_unused());
     TRY(keep_recent());
     plan_.unused = unused_.size();
-    plan_.changes_format = !unused_.empty() && !lowest_of(floors).is_set();
+    plan_.changes_format = !unused_.empty() && sets_first_floor;
     for (std::size_t at = 0; at < std::min(unused_.size(), kExampleNames); ++at) {
       plan_.examples.push_back(unused_[at].name);
     }
@@ -71,13 +71,18 @@ class PruneRun final : public Pruning {
       return pruned_;
     }
     TRY(check_members());
-    pruned_.warnings = drop_sealed_records(queries_, *group_);
+    if (needs_floor()) {
+      pruned_.warnings = drop_sealed_records(queries_, *group_);
+    }
     if (const auto done = remove_unused(); !done) {
       return fail(done.error().code,
                   fmt::format("{} | {} locks were removed, and all others keep working",
                               done.error().text, pruned_.removed));
     }
     pruned_.skipped = plan_.unused - pruned_.removed;
+    if (!needs_floor()) {
+      return pruned_;
+    }
     if (const auto compacted = ask_all(CompactStore{}); !compacted) {
       pruned_.warnings.push_back("some disk space was not freed: " + compacted.error().text);
     }
@@ -86,6 +91,11 @@ class PruneRun final : public Pruning {
 
  private:
   using Replies = std::vector<PruneReply>;
+
+  // On etcd, a new record counts from the cluster's revision. There are no epochs either.
+  [[nodiscard]] bool needs_floor() const {
+    return !has_server(queries_.config(), ServerEntry::Kind::etcd);
+  }
 
   [[nodiscard]] bool has_never_been_used() const {
     for (std::size_t server = 0; server < queries_.size(); ++server) {
@@ -225,7 +235,7 @@ class PruneRun final : public Pruning {
     return {};
   }
 
-  Result<void> remove_unused() {
+  Result<void> cover_with_floor() {
     for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
       report_progress(0);
       TRY(check_members());
@@ -239,6 +249,13 @@ class PruneRun final : public Pruning {
     if (target.is_set()) {
       // A promise that was made since the alignment may be above the limit. That record stays.
       TRY(raise_floor({target.count, std::min(target.round, kFloorMax.round)}));
+    }
+    return {};
+  }
+
+  Result<void> remove_unused() {
+    if (needs_floor()) {
+      TRY(cover_with_floor());
     }
     for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
       report_progress(first);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/link/etcd/etcd_calls.hpp"
+#include "client/link/etcd/etcd_pruning.hpp"
 #include "client/link/etcd/etcd_requests.hpp"
 #include "client/link/etcd/etcd_trouble.hpp"
 #include "client/link/etcd/etcd_watcher.hpp"
@@ -165,6 +166,8 @@ class EtcdLink final : public Link {
                  [this, handler](const EtcdOutcome& outcome) { handler(quiet_of(outcome)); });
     } else if (std::holds_alternative<AskEndpoints>(question)) {
       ask_endpoints(handler);
+    } else if (const auto* prune = std::get_if<PruneRequest>(&question)) {
+      take_prune_step(*prune, handler);
     } else {
       post([this, handler] { handler(cannot_tell()); });
     }
@@ -201,6 +204,17 @@ class EtcdLink final : public Link {
     return latest
                ? Told(Quiet{std::max(calls_->wall_time() - *latest, std::chrono::milliseconds(0))})
                : cannot_tell();
+  }
+
+  void take_prune_step(const PruneRequest& request, const ToldHandler& handler) {
+    const SteadyTime until = runtime_.steady_now() + kEtcdAskLimit;
+    if (const auto* idle = std::get_if<ReadIdleTimes>(&request.step)) {
+      read_etcd_idle_times(*calls_, said_of(), *idle, until, handler);
+    } else if (const auto* remove = std::get_if<RemoveRecords>(&request.step)) {
+      remove_etcd_records(*calls_, said_of(), request.where.epoch, *remove, until, handler);
+    } else {
+      post([this, handler] { handler(cannot_tell()); });
+    }
   }
 
   // On the loop, unless the link is closed before.
