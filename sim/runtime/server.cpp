@@ -84,6 +84,11 @@ Result<Group> Server::change_group(const GroupStep& step) {
       store_.identity.active = group.id;
     }
     watches_.clear();
+    for (const std::uint64_t number : queues_.connections_with_tickets()) {
+      if (const auto connection = connections_.extract(number)) {
+        connection.mapped()->reset("closed the connection");
+      }
+    }
     queues_.clear();
   }
   if (store_.identity.active && !before.active) {

@@ -72,27 +72,40 @@ bool QueueView::lists_me(std::size_t server) const {
 }
 
 // Only the majority that has replied last counts, because any other server may have stopped.
+bool QueueView::is_recent(std::size_t server) const {
+  const auto newer = std::ranges::count_if(
+      latest_, [received = latest_.at(server)](std::uint64_t other) { return other > received; });
+  return static_cast<std::size_t>(newer) < majority(lists_.size());
+}
+
 std::size_t QueueView::unlisted_ahead() const {
   std::size_t most = 0;
   for (const auto& [server, rest] : rests_) {
-    const std::uint64_t received = latest_.at(server);
-    const auto newer = std::ranges::count_if(
-        latest_, [received](std::uint64_t other) { return other > received; });
     const std::size_t ahead = std::min(rest.position, rest.length);
-    if (static_cast<std::size_t>(newer) < majority(lists_.size()) && !lists_me(server)) {
+    if (is_recent(server) && !lists_me(server)) {
       most = std::max(most, ahead - std::min(ahead, lists_[server].size()));
     }
   }
   return most;
 }
 
+bool QueueView::lacks_position() const {
+  return std::ranges::any_of(rests_, [this](const auto& one) {
+    return one.second.position == UINT32_MAX && is_recent(one.first) && !lists_me(one.first);
+  });
+}
+
 bool QueueView::is_behind_head() const {
+  // A server with a longer list has timed tickets, which expire unless somebody stays awake.
+  if (std::ranges::any_of(lists_, [](const auto& list) { return list.size() > kQueueHead; })) {
+    return false;
+  }
   std::size_t behind = 0;
   for (const auto& [server, rest] : rests_) {
     if (lists_me(server) && latest_.at(server) == received_) {
       return false;
     }
-    behind += lists_[server].size() <= kQueueHead && !lists_me(server) ? 1U : 0U;
+    behind += lists_me(server) ? 0U : 1U;
   }
   return behind >= majority(lists_.size());
 }

@@ -59,6 +59,8 @@ class QueueView {
 
   // Returns the number of tickets ahead of this client that the replies have left out.
   [[nodiscard]] std::size_t unlisted_ahead() const;
+  // Returns true if that number assumes that this client is last, for lack of a reply to a post.
+  [[nodiscard]] bool lacks_position() const;
   // Returns true if a majority keeps a long queue whose head does not include this client. Those
   // servers notify the client when it reaches the head.
   [[nodiscard]] bool is_behind_head() const;
@@ -82,6 +84,7 @@ class QueueView {
 
   void note_rest(std::size_t server, const std::vector<Ticket>& tickets,
                  const std::optional<QueueSummary>& summary);
+  [[nodiscard]] bool is_recent(std::size_t server) const;
   [[nodiscard]] bool lists_me(std::size_t server) const;
   [[nodiscard]] bool is_left_behind(const Seen& seen, const Instant& complete) const;
   [[nodiscard]] bool is_incomplete(const Seen& seen) const;

@@ -469,6 +469,8 @@ class Server final : public LockServer {
       if (said.end) {
         refused("store");
         complain("refused a client: " + said.text.substr(0, said.text.size() - 1));
+      }
+      if (said.end || said.must_reconnect) {
         at->second.socket->hold_reading(true);
         ending_.push_back(id);
       }

@@ -76,7 +76,12 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
     }
   }
   const auto here = acceptor_.place();
-  place_ = here ? std::optional(*here) : std::nullopt;
+  const auto before = std::exchange(place_, here ? std::optional(*here) : std::nullopt);
+  if (before && before != place_) {
+    for (const ConnectionId id : queues_.connections_with_tickets()) {
+      done.said[id].must_reconnect = true;
+    }
+  }
   if (place_ && watched_in_ != place_) {
     watched_in_ = place_;
     watches_.clear();
@@ -84,6 +89,9 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
   }
   answer_requests(done, requests, from);
   std::ranges::for_each(gone, [&](ConnectionId id) {
+    if (queues_.has_tickets(id)) {
+      done.said[id].must_reconnect = true;  // It is still open if its permissions have changed.
+    }
     watches_.remove_all(id);
     queues_.disconnect(id);
   });

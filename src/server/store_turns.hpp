@@ -49,6 +49,8 @@ struct Said {
   std::size_t replies = 0;
   std::string news;  // of what it watches: not worth memory if it does not read
   bool end = false;
+  // The connection's tickets are gone. Closing it makes its sleeping waiters post them again.
+  bool must_reconnect = false;
   std::vector<NameListing> listings;  // These requests are not counted in `replies` yet.
   bool continued = false;             // The NameListing job of this connection was run.
 };

@@ -209,7 +209,12 @@ void WaitQueues::show(std::string_view name, State& state, bool brief,
         static_cast<std::uint32_t>(stored);
   }
 
-  const std::size_t most = brief ? kQueueHead : kTicketsPerReplyMax;
+  // Timed tickets expire only while a client sees them, so a head without a connected waiter would
+  // otherwise be cleared eight tickets at a time.
+  const auto timed_ahead = std::ranges::count_if(
+      tickets, [&](const Ticket& stored) { return senior(stored, first->ticket); });
+  const std::size_t most =
+      brief && std::cmp_less(timed_ahead, kQueueHead) ? kQueueHead : kTicketsPerReplyMax;
   const std::size_t limit = tickets.size() + most;
   for (auto at = first; at != end && tickets.size() < limit; ++at) {
     tickets.push_back(at->ticket);
@@ -235,6 +240,21 @@ bool WaitQueues::has(std::string_view name) const {
 
 bool WaitQueues::has(std::string_view name, const ClientId& client) const {
   return table_->find(name, client) != nullptr;
+}
+
+bool WaitQueues::has_tickets(std::uint64_t connection) const {
+  const auto at = table_->owners.find(connection);
+  return at != table_->owners.end() && at->second.tickets > 0;
+}
+
+std::vector<std::uint64_t> WaitQueues::connections_with_tickets() const {
+  std::vector<std::uint64_t> connections;
+  for (const auto& [connection, owner] : table_->owners) {
+    if (owner.tickets > 0) {
+      connections.push_back(connection);
+    }
+  }
+  return connections;
 }
 
 std::size_t WaitQueues::size() const { return table_->entries.size(); }

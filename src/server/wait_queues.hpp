@@ -53,6 +53,8 @@ class WaitQueues {
   [[nodiscard]] bool has(std::string_view name) const;
   [[nodiscard]] bool has(std::string_view name, const ClientId& client) const;
   [[nodiscard]] std::size_t size() const;
+  [[nodiscard]] bool has_tickets(std::uint64_t connection) const;
+  [[nodiscard]] std::vector<std::uint64_t> connections_with_tickets() const;
 
  private:
   struct Table;

@@ -1,6 +1,6 @@
 // Keeps track of the clients that watch a lock, and decides which of them to notify.
 //
-// A new value concerns the present and former holders, the next few waiters, and the clients that
+// A new value concerns the current and former holders, the next few waiters, and the clients that
 // watch without waiting. A connected waiter is also notified when it reaches the head of the queue.
 // The waiters behind the head are not even visited, so a long queue costs no more than a short one.
 //

@@ -137,6 +137,12 @@ bool LockView::is_likelier(const State& a, const State& b) const {
   return for_a > for_b || (for_a == for_b && record_of(a).op < record_of(b).op);
 }
 
+bool LockView::any_lists_me() const {
+  return std::ranges::any_of(states_, [this](const auto& state) {
+    return state && record_of(*state).find(me_) != nullptr;
+  });
+}
+
 FencingToken LockView::highest_token() const {
   const State* chosen = surely_chosen(states_);
   return chosen != nullptr ? make_token(epoch_, record_of(*chosen).count) : FencingToken{};

@@ -32,6 +32,8 @@ class LockView {
   }
   [[nodiscard]] const State* newest() const;   // null: no server has answered
   [[nodiscard]] const Record& record() const;  // the newest; none is as good as a free one
+  // Returns true if any server has shown a record in which this client is a holder.
+  [[nodiscard]] bool any_lists_me() const;
   // The highest token that a majority shows to have been granted.
   [[nodiscard]] FencingToken highest_token() const;
   // The newest value was voted for on a fast ballot and cannot be chosen there, and this client can

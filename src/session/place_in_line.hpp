@@ -87,6 +87,8 @@ class PlaceInLine {
   // How many are before this one, but for those that hold the lock already.
   [[nodiscard]] std::size_t rank(const Record& held) const;
   [[nodiscard]] bool is_behind_head() const { return queue_.is_behind_head(); }
+  // Returns true if this client has a ticket, and rank() is only an upper bound for its position.
+  [[nodiscard]] bool lacks_position() const { return ticket_ && queue_.lacks_position(); }
   // Tickets of others to remove. A server keeps one that was renewed meanwhile.
   [[nodiscard]] std::vector<Ticket> left_behind() const { return queue_.left_behind(); }
   // For a question that leaves now.

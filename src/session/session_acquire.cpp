@@ -238,14 +238,17 @@ void Session::report_busy(SessionOutput& output, const Record& record, Instant n
     return;
   }
   acquiring.free_since.reset();
-  if (in_line() && setup_.waiting_max && rank() >= *setup_.waiting_max) {
+  const bool seems_over_limit = in_line() && setup_.waiting_max && rank() >= *setup_.waiting_max;
+  if (seems_over_limit && !place_.lacks_position()) {
     give_up(output, Crowded{}, now);
     return;
   }
   // Of several that come at one moment each counts the others once their tickets stand.
-  const bool counts_again = setup_.waiting_max && !place_.has_ticket();
+  const bool counts_again = seems_over_limit || (setup_.waiting_max && !place_.has_ticket());
   if (in_line()) {
-    post(output, place_.keep_ticket(now));
+    // The reply to a post has the ticket's position.
+    const auto refresh = place_.keep_ticket(now);
+    post(output, refresh || !seems_over_limit ? refresh : place_.repeat());
   }
   acquiring.sleeps = is_far_back();
   Nanoseconds wait = time_to_next_look(record);

@@ -67,8 +67,8 @@ void Session::look_within(Nanoseconds limit, Instant now) {
   }
 }
 
-// A sleeping waiter that reaches the head refreshes its ticket at once, because the lease of a
-// handover counts from that refresh.
+// A sleeping waiter that reaches the head refreshes its ticket immediately, because the lease of
+// a handover counts from that refresh.
 void Session::check_sleep(SessionOutput& output, std::size_t server, AttemptId attempt,
                           bool answered, Instant now) {
   auto* acquiring = std::get_if<Acquiring>(&task_);

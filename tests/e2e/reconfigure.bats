@@ -43,6 +43,10 @@ for lock in json.load(sys.stdin)["locks"]:
     print(lock)'
 }
 
+shows() {
+  diff <(echo "$1") <(locks)
+}
+
 # history: who had the lock job, but for the time
 history() {
   dex-lock history --json job | json '[(h["token"], h["who"], h["how"]) for h in d["holds"]]'
@@ -101,7 +105,7 @@ replaced() {
   run -0 dex-lock status
   [[ $output == *"replace it in lock_servers, then run dex-lock reconfigure"* ]]
   reconfigured "$1" "$2" "$4"
-  diff <(echo "$before") <(locks)
+  eventually shows "$before" # The waiters post their tickets again when they have reconnected.
   diff <(echo "$was") <(history)
   lost "$1" # the other two are a majority
   undisturbed

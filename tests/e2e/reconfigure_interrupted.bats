@@ -40,7 +40,9 @@ paused_before_sealing() {
   touch slow{a,b,c}.sock.resume
   kill -CONT "${PID[paused]}"
   [ "$(status_of paused)" != 0 ]
-  DEXLOCK_CONF=$PLACE/first run ! on_host second dex-lock run --wait 4 other -- true
+  # The servers of the abandoned epoch grant nothing. They lead the client to epoch 3.
+  DEXLOCK_CONF=$PLACE/first run -0 --separate-stderr on_host second dex-lock run other -- printenv DEXLOCK_TOKEN
+  [ "$output" = $((2 * 2 ** 40 + 1)) ]
   run -1 operator get-lock --owner other job 600
   [ "$(get-lock --owner me --print-token job 600)" = 1 ]
 }

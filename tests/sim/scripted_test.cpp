@@ -49,11 +49,12 @@ TEST_F(Scripted, AKilledProcessFreesItsEngineWhileItWaits) {
   waiter.run(
       [&] { EXPECT_FALSE(waiter.lease_source().acquire({.name = "a"}, {}, waiter.ended())); });
   advance(1s);
+  const std::uint64_t requests = sim.counts.of(Seen::requests);
   waiter.kill();
   advance(1ms);
   EXPECT_TRUE(engine.expired());
-  // Nothing has removed its ticket, because a killed process sends nothing.
-  EXPECT_EQ(servers[0]->store().records.at("a").soft.tickets.size(), 1U);
+  // A killed process sends nothing, not even the removal of its ticket.
+  EXPECT_EQ(sim.counts.of(Seen::requests), requests);
 }
 
 TEST_F(Scripted, ALinkFailsWhenOneTransferExceedsItsQueue) {

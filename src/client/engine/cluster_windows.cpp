@@ -93,7 +93,10 @@ void Cluster::request(std::shared_ptr<const Asker> asker, std::size_t index,
 void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request) {
   Server& server = servers_.at(index);
   Lane& lane = server.lane(asked.traffic);
-  if (!asked.watch && lane.used + lane.backlog.size() >= options_.pending_max) {
+  // Nobody retries the removal of a ticket, and a connected ticket does not expire.
+  const auto* post = std::get_if<Post>(request);
+  const bool may_refuse = !asked.watch && (post == nullptr || !post->remove);
+  if (may_refuse && lane.used + lane.backlog.size() >= options_.pending_max) {
     fail_later(index, asked,
                {FaultKind::busy, server.shown + ": too many requests are pending for this server"});
   } else if (lane.has_room()) {

@@ -143,7 +143,7 @@ void LeaseLoop::close() {
   facts_.reset();
 }
 
-// A request that may be refused or may replace others has to reach the servers at once.
+// A request that may be refused or may replace others has to reach the servers immediately.
 void LeaseLoop::on_ready() {
   const bool only_waits = !options_.try_once && !job_.waiting_max && !job_.replace;
   const auto on_turn = [this] {

@@ -1,5 +1,6 @@
 // Long queues: their order, their cost, and what restarts, pauses and older servers do to them.
 #include "engine_fixture.hpp"
+#include "sim/users/reconfigurer.hpp"
 
 namespace dexlock::sim::queue_test {
 namespace {
@@ -128,6 +129,52 @@ TEST_F(LongQueue, TheLimitOnWaitersIsExact) {
   advance(30s);
   EXPECT_EQ(std::ranges::count(waiters, Errc::line_full, &LeaseRequest::error), 30);
   EXPECT_EQ(servers[0]->queues().size(), 70U);
+}
+
+TEST_F(LongQueue, WaitersWithinTheLimitStayWhenTheServersRestart) {
+  add_waiters(20, nullptr, {.waiting_max = 20});
+  for (Server* server : servers) {
+    restart(*server);
+    advance(5s);
+  }
+  EXPECT_THAT(serve_all(), IsBetween(0ms, 50ms));
+}
+
+TEST_F(LongQueue, ManyWaitersGiveUpTogetherWithoutDelayingTheOthers) {
+  Process& crowd = new_client();
+  add_waiters(1);
+  add_waiters(300, &crowd);
+  add_waiters(1);
+  const std::uint64_t before = messages();
+  for (std::size_t at = 1; at <= 300; ++at) {
+    waiters[at]->stop.request_stop();
+  }
+  advance(1s);
+  EXPECT_EQ(std::ranges::count_if(waiters, [](auto* one) { return one->error.has_value(); }), 300);
+  EXPECT_EQ(servers[0]->queues().size(), 2U);
+  EXPECT_LT(messages() - before, 300U * 15);
+  waiters.erase(waiters.begin() + 1, waiters.end() - 1);
+  EXPECT_THAT(serve_all(), IsBetween(0ms, 50ms));
+}
+
+TEST_F(LongQueue, SleepingWaitersReturnToTheirPlacesAfterAMembershipChange) {
+  add_waiters(60);
+  std::vector<Server*> next = start_servers(1);
+  next.insert(next.end(), {servers[0], servers[1]});
+  ASSERT_TRUE(run_reconfigure(start_process(next), servers, next, true));
+  advance(1s);
+  EXPECT_EQ(next[0]->queues().size(), 60U);
+  EXPECT_THAT(serve_all(), IsBetween(0ms, 300ms));
+}
+
+TEST_F(LongQueue, NobodySleepsWhileAnOlderServerHasTheTicketsToo) {
+  servers[0]->act_as_released_version();
+  restart(*servers[0]);
+  advance(1s);
+  add_waiters(62);
+  advance(20s);
+  EXPECT_EQ(servers[1]->queues().size(), 62U);
+  EXPECT_THAT(serve_all(), IsBetween(0ms, 600ms));
 }
 
 TEST_F(LongQueue, PermitsAreGrantedInOrder) {

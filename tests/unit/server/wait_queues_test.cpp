@@ -64,6 +64,15 @@ TEST_F(WaitQueuesTest, OlderClientsSeeALongListWithoutASummaryAndNoExpiringSleep
   EXPECT_EQ(state.tickets[kQueueHead].ttl, kTicketOfSleeper);
 }
 
+TEST_F(WaitQueuesTest, AHeadOfTimedTicketsIsListedInFullSoThatTheyExpireTogether) {
+  std::vector<Ticket> timed;
+  for (std::uint32_t number = 1; number <= 60; ++number) {
+    timed.push_back(ticket(number));
+  }
+  join(1, 61, 61);
+  EXPECT_EQ(shown(true, timed).tickets.size(), 61U);
+}
+
 TEST_F(WaitQueuesTest, ATicketFollowsItsWaiterToANewConnection) {
   join(1, 1, 2);
   join(2, 2, 2);
