@@ -78,12 +78,14 @@ bool QueueView::is_recent(std::size_t server) const {
   return static_cast<std::size_t>(newer) < majority(lists_.size());
 }
 
-std::size_t QueueView::unlisted_ahead() const {
-  std::size_t most = 0;
+// The servers may list different heads after a restart, so `listed` can exceed the size of a list.
+std::size_t QueueView::all_ahead(std::size_t listed) const {
+  std::size_t most = listed;
   for (const auto& [server, rest] : rests_) {
     const std::size_t ahead = std::min(rest.position, rest.length);
-    if (is_recent(server) && !lists_me(server)) {
-      most = std::max(most, ahead - std::min(ahead, lists_[server].size()));
+    const std::size_t size = lists_[server].size();
+    if (is_recent(server) && !lists_me(server) && ahead > size) {
+      most = std::max(most, ahead - size + std::min(listed, size));
     }
   }
   return most;

@@ -57,8 +57,8 @@ class QueueView {
   // The others' tickets that were left behind, or are used up.
   [[nodiscard]] std::vector<Ticket> left_behind() const;
 
-  // Returns the number of tickets ahead of this client that the replies have left out.
-  [[nodiscard]] std::size_t unlisted_ahead() const;
+  // Returns the number of waiters ahead of this client, given how many of them the replies list.
+  [[nodiscard]] std::size_t all_ahead(std::size_t listed) const;
   // Returns true if that number assumes that this client is last, for lack of a reply to a post.
   [[nodiscard]] bool lacks_position() const;
   // Returns true if a majority keeps a long queue whose head does not include this client. Those

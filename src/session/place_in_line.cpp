@@ -244,10 +244,10 @@ void PlaceInLine::note_successors(const State& state, const LockView& known) {
 }
 
 std::size_t PlaceInLine::rank(const Record& held) const {
-  return queue_.unlisted_ahead() +
-         static_cast<std::size_t>(std::ranges::count_if(others(), [&](const Ticket& other) {
-           return held.find(other.claim.client) == nullptr && (!ticket_ || senior(other, *ticket_));
-         }));
+  const auto listed = std::ranges::count_if(others(), [&](const Ticket& other) {
+    return held.find(other.claim.client) == nullptr && (!ticket_ || senior(other, *ticket_));
+  });
+  return queue_.all_ahead(static_cast<std::size_t>(listed));
 }
 
 DepartedWaiters PlaceInLine::departed(Instant now) const {

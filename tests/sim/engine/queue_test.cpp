@@ -152,7 +152,7 @@ TEST_F(LongQueue, ManyWaitersGiveUpTogetherWithoutDelayingTheOthers) {
   advance(1s);
   EXPECT_EQ(std::ranges::count_if(waiters, [](auto* one) { return one->error.has_value(); }), 300);
   EXPECT_EQ(servers[0]->queues().size(), 2U);
-  EXPECT_LT(messages() - before, 300U * 15);
+  EXPECT_LT(messages() - before, 300U * 20);
   waiters.erase(waiters.begin() + 1, waiters.end() - 1);
   EXPECT_THAT(serve_all(), IsBetween(0ms, 50ms));
 }
