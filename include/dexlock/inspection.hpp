@@ -98,9 +98,11 @@ struct LockStatus {
   std::optional<LastHolderStatus> last;
   std::optional<std::string> value;  // stored with the lock; any bytes
   std::uint64_t value_token = 0;
-  std::size_t shown_by = 0;  // so many servers show this very record
+  std::size_t shown_by = 0;          // so many servers show this very record
+  std::size_t unlisted_waiters = 0;  // These wait behind `waiters`, which lists about 64 at most.
 
   [[nodiscard]] bool is_held() const { return !holders.empty(); }
+  [[nodiscard]] std::size_t waiter_count() const { return waiters.size() + unlisted_waiters; }
 };
 
 // What one server shows of one lock.

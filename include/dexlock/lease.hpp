@@ -51,6 +51,7 @@ struct Waiting {
   std::string name{};                    // of the lock
   std::vector<std::uint64_t> holders{};  // their fencing tokens, as far as is known
   bool queues = false;                   // the lock servers keep a line
+  bool short_queue = false;  // A server has an older version, whose queue ends at 64 waiters.
 };
 
 struct LeaseOptions {

@@ -35,8 +35,7 @@ class SimulatedLink final : public Link, private Connection::Client {
       session_->request(where, name, request, std::move(handler));
     } else if (session_) {
       requests_.emplace_back(++last_id_, std::move(handler));
-      connection_->send(
-          {last_id_, KeyRequest{where, name, request, brief_ && wants_brief_answer(request)}});
+      connection_->send({last_id_, KeyRequest{where, name, request, brief_}});
     }
   }
 

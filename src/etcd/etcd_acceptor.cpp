@@ -147,6 +147,13 @@ EtcdAcceptor::Output EtcdAcceptor::evaluate(const EtcdSight& seen, bool fresh) {
       return settle(Verdict::low, seen, fresh);
     }
   }
+  if (const auto* post = std::get_if<Post>(&request_);
+      post != nullptr && std::ssize(soft.tickets) < kEtcdTicketsMax) {
+    // Each ticket has its own key, so the others do not count toward the limit of a table.
+    std::erase_if(soft.tickets, [&](const Ticket& other) {
+      return other.claim.client != post->ticket.claim.client;
+    });
+  }
   const Step step = apply(durable, soft, boot, request_);
   if (std::holds_alternative<Fast>(request_) && step.durable_changed && is_overtaken()) {
     return settle(Verdict::low, seen, fresh);
@@ -391,7 +398,13 @@ EtcdAcceptor::Output EtcdAcceptor::look() const {
 }
 
 EtcdAcceptor::Output EtcdAcceptor::answer(Verdict verdict, const EtcdSight& seen) const {
-  return Output{.reply = Answer{verdict, shown(seen)}};
+  State state = shown(seen);
+  if (const auto* post = std::get_if<Post>(&request_);
+      state.queue && post != nullptr && !post->remove) {
+    state.queue->position = static_cast<std::uint32_t>(std::ranges::count_if(
+        seen.soft.tickets, [&](const Ticket& other) { return senior(other, post->ticket); }));
+  }
+  return Output{.reply = Answer{verdict, std::move(state)}};
 }
 
 EtcdAcceptor::Output EtcdAcceptor::fault(FaultKind kind, const std::string& text) const {

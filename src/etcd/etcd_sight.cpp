@@ -13,7 +13,7 @@
 namespace dexlock {
 namespace {
 
-// More is not ours: one lock has kHoldersMax holders, and keeps kTicketsPerReplyMax tickets.
+// More is not ours: one lock has kHoldersMax holders.
 constexpr std::int64_t kKeysMax = 256;
 
 std::string behind_hash(const std::string& key) { return key.substr(key.find('#') + 1); }
@@ -116,13 +116,15 @@ std::vector<EtcdRange> sight_ranges(const EtcdKeys& keys) {
   std::vector<EtcdRange> ranges{
       {.key = keys.record()}, keys.beats(), keys.tickets(), {.key = keys.mark()}};
   ranges[1].limit = kKeysMax;
-  ranges[2].limit = kKeysMax;
+  ranges[2].limit = kEtcdTicketsMax;
   return ranges;
 }
 
 State shown(const EtcdSight& seen) {
   State state = state_of(seen.durable, seen.soft, seen.boot());
   if (state.tickets.size() > kTicketsPerReplyMax) {
+    state.queue = QueueSummary{static_cast<std::uint32_t>(state.tickets.size()),
+                               state.tickets.back().number, std::nullopt};
     state.tickets.resize(kTicketsPerReplyMax);
   }
   return state;
@@ -132,7 +134,7 @@ void learn_tickets(const EtcdKeys& keys, const std::vector<EtcdKeyValue>& kvs, E
   sight.soft.tickets.clear();
   sight.ticket_revisions.clear();
   sight.tickets_revision = sight.revision;
-  sight.all_tickets = std::ssize(kvs) != kKeysMax;
+  sight.all_tickets = std::ssize(kvs) != kEtcdTicketsMax;
   for (const EtcdKeyValue& kv : kvs) {
     sight.ticket_revisions[behind_hash(kv.key)] = kv.mod_revision;
     auto ticket = parse_ticket(kv.value);  // what cannot be read waits for nothing

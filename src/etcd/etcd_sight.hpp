@@ -33,6 +33,9 @@
 
 namespace dexlock {
 
+// Every request reads all tickets of its lock, so their number is limited.
+inline constexpr std::int64_t kEtcdTicketsMax = 1024;
+
 struct EtcdKeys {
   std::string prefix;
   std::string name;

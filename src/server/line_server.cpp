@@ -10,6 +10,7 @@
 
 #include "lock/lock_name.hpp"
 #include "server/vote_problem.hpp"
+#include "store/lmdb/overflow_access.hpp"
 #include "wire/greeting_line.hpp"
 #include "wire/line_fields.hpp"
 #include "wire/reply_line.hpp"
@@ -105,7 +106,7 @@ LineServer::Greeted LineServer::greet(const std::filesystem::path& path) {
                     .proposed = identity->proposed,
                     .sealed = identity->sealed,
                     .directory = std::filesystem::absolute(path).string(),
-                    .queue = queues_ != nullptr};
+                    .queue = true};
   if (identity->proposed && identity->active) {
     greeting.active = Where{*identity->active, identity->incarnation, identity->proposed->epoch};
   }
@@ -116,6 +117,18 @@ std::string LineServer::answer(std::string_view line) {
   auto parsed = parse_request_line(line);
   if (!parsed) {
     return reply_line(refusal(parsed.error())) + '\n';
+  }
+  if (const auto* one = std::get_if<KeyRequest>(&parsed->line)) {
+    Reply reply = serve_with_overflow(acceptor_, one->where, one->key, one->request);
+    if (auto* answered = std::get_if<Answer>(&reply); answered != nullptr && !one->brief) {
+      answered->state.queue.reset();  // Older clients cannot read a summary.
+    }
+    return std::visit(
+               [&](auto& said) {
+                 return reply_line({parsed->id, std::move(said)});
+               },
+               reply) +
+           '\n';
   }
   return std::move(answer(std::span(&*parsed, 1)).front());
 }

@@ -213,8 +213,10 @@ void WaitQueues::show(std::string_view name, State& state, bool brief,
   // otherwise be cleared eight tickets at a time.
   const auto timed_ahead = std::ranges::count_if(
       tickets, [&](const Ticket& stored) { return senior(stored, first->ticket); });
+  const auto* read = std::get_if<Read>(request);
+  const bool wants_head = brief && (read == nullptr || !read->long_queue);
   const std::size_t most =
-      brief && std::cmp_less(timed_ahead, kQueueHead) ? kQueueHead : kTicketsPerReplyMax;
+      wants_head && std::cmp_less(timed_ahead, kQueueHead) ? kQueueHead : kTicketsPerReplyMax;
   const std::size_t limit = tickets.size() + most;
   for (auto at = first; at != end && tickets.size() < limit; ++at) {
     tickets.push_back(at->ticket);

@@ -19,7 +19,8 @@ namespace {
 constexpr EnumWords<Intent, 4> kIntents({"plain", "acquire", "evict", "force"});
 constexpr EnumWords<Mode, 3> kModes({"x", "s", "p"});
 constexpr EnumWords<bool, 2> kOpen({"closed", "open"});
-constexpr EnumWords<bool, 2> kDurable({"shown", "durable"});
+enum class ReadMode { shown, durable, long_queue };
+constexpr EnumWords<ReadMode, 3> kReadModes({"shown", "durable", "long"});
 enum class PostMode { set, remove, wait };
 constexpr EnumWords<PostMode, 3> kPostModes({"set", "remove", "wait"});
 constexpr std::string_view kBrief = "brief ";
@@ -76,7 +77,10 @@ void append_rest(std::string& out, const Heartbeat& heartbeat) {
   append_ballot(out, heartbeat.granted);
 }
 
-void append_rest(std::string& out, const Read& read) { append(out, kDurable[read.durable]); }
+void append_rest(std::string& out, const Read& read, bool brief = false) {
+  const ReadMode shown = read.long_queue && brief ? ReadMode::long_queue : ReadMode::shown;
+  append(out, kReadModes[read.durable ? ReadMode::durable : shown]);
+}
 
 void append_rest(std::string& out, const Post& post, bool may_wait = false) {
   const PostMode kept = post.connected && may_wait ? PostMode::wait : PostMode::set;
@@ -263,7 +267,10 @@ Request read_beat(LineFields& fields) {
   return heartbeat;
 }
 
-Request read_read(LineFields& fields) { return Read{fields.next("read mode", kDurable)}; }
+Request read_read(LineFields& fields) {
+  const ReadMode mode = fields.next("read mode", kReadModes);
+  return Read{mode == ReadMode::durable, mode == ReadMode::long_queue};
+}
 
 Request read_post(LineFields& fields) {
   const PostMode mode = fields.next("post mode", kPostModes);
@@ -410,6 +417,8 @@ void append_asked(std::string& out, const Where& where, const std::string& key,
   append(out, ' ', key, ' ');
   if (const auto* post = std::get_if<Post>(&asked)) {
     append_rest(out, *post, brief);
+  } else if (const auto* read = std::get_if<Read>(&asked)) {
+    append_rest(out, *read, brief);
   } else {
     std::visit([&](const auto& request) { append_rest(out, request); }, asked);
   }
@@ -424,7 +433,9 @@ bool set_brief(ClientLine& line, bool brief) {
   if (auto* asked = std::get_if<KeyRequest>(&line)) {
     asked->brief = brief;
     const auto* post = std::get_if<Post>(&asked->request);
-    return brief || post == nullptr || !post->connected;
+    const auto* read = std::get_if<Read>(&asked->request);
+    return brief ||
+           ((post == nullptr || !post->connected) && (read == nullptr || !read->long_queue));
   }
   auto* watch = std::get_if<Watch>(&line);
   if (watch != nullptr) {

@@ -30,7 +30,7 @@ shows() {
 }
 
 tickets() {
-  dex-lock show-lock job | sed -n 's/.* waiting: \([0-9]*\).*/\1/p'
+  dex-lock show-lock job | sed -n 's/.* waiting: \([0-9]*\).*/\1/p' | sort -n | head -n 1
 }
 
 somebody_waits() {
@@ -224,4 +224,31 @@ waits_on_all() {
   release-lock --owner first job
   [ "$(status_of next)" -eq 0 ]
   [ "$(<next.out)" = 2 ]
+}
+
+serves_70_in_order() {
+  local number
+  get-lock --owner first job 3600
+  for number in $(seq 70); do
+    echo "$number" >>names
+    in_line "$number"
+  done
+  run -119 within 60 dex-lock run --waiting-max 70 job -- true
+  [[ $(dex-lock show --json job) == *'"unlisted_waiters":6'* ]]
+  release-lock --owner first job
+  for number in $(seq 70); do
+    [ "$(status_of "$number")" -eq 0 ]
+  done
+  diff names order
+}
+
+# bats test_tags=long
+@test "70 commands keep their order in a directory, and are all counted" {
+  serves_70_in_order
+}
+
+# bats test_tags=long
+@test "70 commands keep their order on native servers, and are all counted" {
+  three_sockets
+  serves_70_in_order
 }

@@ -78,3 +78,16 @@ share_a_full_record() {
     run -1 python3 -B -c 'import dexlock; dexlock.Lock("site", replace=True, order=1).acquire()'
   [[ $output == *"order needs a dex-lock program newer than 0.2.0"* ]]
 }
+
+@test "run warns that servers of 0.2.0 cannot enforce --waiting-max above 64" {
+  PATH=$DEXLOCK_RELEASED_BIN:$PATH three_sockets
+  get-lock --owner first job 600
+  beside high dex-lock run --waiting-max 65 job -- true
+  beside low dex-lock run --verbose --waiting-max 64 job -- true
+  eventually grep -q 'above 64 may have no effect' high.err
+  eventually grep -q 'waiting: held by' low.err
+  release-lock --owner first job
+  [ "$(status_of high)" -eq 0 ]
+  [ "$(status_of low)" -eq 0 ]
+  run ! grep -q 'no effect' low.err
+}

@@ -219,7 +219,7 @@ Table locks_table(const DashboardLook& look) {
       waiting += (waiting.empty() ? "" : ", ") + waiter.who;
     }
     const Cell waits{
-        lock.waiters.empty() ? "-" : fmt::format("{}: {}", lock.waiters.size(), waiting), ""};
+        lock.waiters.empty() ? "-" : fmt::format("{}: {}", lock.waiter_count(), waiting), ""};
     for (const HolderStatus& holder : lock.holders) {
       table.rows.push_back({{lock.name, ""},
                             {holder.lapsed ? "lapsed" : "held", holder.lapsed ? "bad" : "good"},

@@ -106,7 +106,7 @@ class FailoverMetrics {
                return std::ranges::all_of(lock.holders, &HolderStatus::lapsed) ? 0 : 1;
              });
     of_locks("lock_waiters", "Number of waiters in the lock's queue.", locks,
-             [](const LockStatus& lock) { return lock.waiters.size(); });
+             [](const LockStatus& lock) { return lock.waiter_count(); });
   }
 
   [[nodiscard]] std::string take() { return out_.take(); }

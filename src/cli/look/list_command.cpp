@@ -28,7 +28,7 @@ std::string table(const std::vector<LockStatus>& locks) {
   };
   row("LOCK", "STATE", "TOKEN", "BEAT", "WAIT", "HOLDER");
   for (const LockStatus& lock : locks) {
-    const std::string waiting = std::to_string(lock.waiters.size());
+    const std::string waiting = std::to_string(lock.waiter_count());
     const std::string closed = lock.closed.empty() ? "" : "(" + shown_text(lock.closed) + ")";
     for (const HolderStatus& holder : lock.holders) {
       const std::string lapse = holder.lapsed ? " (" + holder.lapse() + ")" : "";

@@ -64,7 +64,7 @@ void add_servers(Paper& paper, const ServersStatus& servers, const TopLook& look
 void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const TopLook& look) {
   for (const HolderStatus& holder : lock.holders) {
     paper.line(fmt::format("{:<{}}  {:>6}  {:>8}  {:>4}  {}", cut_text(lock.name, width), width,
-                           holder.token, shown_time(holder.heartbeat_age), lock.waiters.size(),
+                           holder.token, shown_time(holder.heartbeat_age), lock.waiter_count(),
                            shown_text(holder.who, look.utf8) +
                                (holder.lapsed ? " (" + holder.lapse() + ")" : "")),
                holder.lapsed ? Ink::bad : Ink::plain);
@@ -75,9 +75,9 @@ void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const Top
         "{:<{}}  {:>22}  {} {}", "", width, "",
         look.utf8 ? "\u2514" : "waiting:", shown_text(lock.waiters[at].who, look.utf8)));
   }
-  if (shown < lock.waiters.size()) {
+  if (shown < lock.waiter_count()) {
     paper.line(
-        fmt::format("{:<{}}  {:>22}  and {} more", "", width, "", lock.waiters.size() - shown));
+        fmt::format("{:<{}}  {:>22}  and {} more", "", width, "", lock.waiter_count() - shown));
   }
 }
 

@@ -28,6 +28,8 @@
 namespace dexlock {
 namespace {
 
+constexpr std::size_t kShortQueueMax = 64;  // See Waiting::short_queue.
+
 constexpr int kShowAgainMs = 500;
 constexpr std::chrono::seconds kSilentWait{1};     // the next in line mostly has it by then
 constexpr std::chrono::seconds kSilentOutage{10};  // a restart of a lock server is no news
@@ -164,11 +166,17 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   }
   if (options.job.waiting_max) {
     options.lease.on_wait = [told = std::move(options.lease.on_wait),
+                             limit = *options.job.waiting_max,
                              warned = false](const Waiting& waiting) mutable {
       if (!waiting.queues && !std::exchange(warned, true)) {
         complain_at_once(
             "--waiting-max has no effect because SSH servers do not keep a queue unless dex-lock "
             "is installed on them");
+      }
+      if (waiting.short_queue && limit > kShortQueueMax && !std::exchange(warned, true)) {
+        complain_at_once(
+            "--waiting-max above 64 may have no effect because a lock server runs dex-lock 0.2.0 "
+            "or older, which queues only 64 waiters; upgrade the lock servers");
       }
       told(waiting);
     };

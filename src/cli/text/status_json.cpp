@@ -66,6 +66,9 @@ std::string json_of(const LockStatus& lock) {
       .add_if("closed", lock.closed)
       .add_json("holders", json_list(lock.holders))
       .add_json("waiters", json_list(lock.waiters));
+  if (lock.unlisted_waiters > 0) {
+    object.add("unlisted_waiters", lock.unlisted_waiters);
+  }
   if (lock.last) {
     object.add_json("last", JsonObject()
                                 .add("token", lock.last->token)

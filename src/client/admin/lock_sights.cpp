@@ -121,13 +121,17 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
   }
   std::vector<Ticket> tickets;
   TicketLists lists(servers);
+  std::size_t longest = 0;
   for (const ShownState& one : shown) {
     const State& state = one.state;
     lists.add(state.tickets);
+    longest = std::max<std::size_t>(longest, state.queue ? state.queue->length : 0);
     tickets.insert(tickets.end(), state.tickets.begin(), state.tickets.end());
     sight.shown_by += state.accepted == newest.accepted && state.value == newest.value ? 1U : 0U;
   }
-  for (const Ticket& ticket : merge_tickets(std::move(tickets))) {
+  tickets = merge_tickets(std::move(tickets));
+  sight.unlisted_waiters = longest - std::min(longest, tickets.size());
+  for (const Ticket& ticket : tickets) {
     const bool has_it = record.find(ticket.claim.client) != nullptr;
     if (!has_it && lists.standing_of(ticket) != Standing::incomplete) {
       sight.waiters.push_back({.number = ticket.number,

@@ -36,7 +36,7 @@ std::string lock_text(const LockStatus& lock) {
     text += "    " + one_line(lock.closed) + '\n';
   }
   if (!lock.waiters.empty()) {
-    text += fmt::format("    waiting: {}\n", lock.waiters.size());
+    text += fmt::format("    waiting: {}\n", lock.waiter_count());
   }
   for (const WaiterStatus& waiter : lock.waiters) {
     text += fmt::format("      {} {}\n", waiter.number, one_line(waiter.who));

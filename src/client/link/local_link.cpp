@@ -15,6 +15,7 @@
 #include "client/link/server_link.hpp"
 #include "lock/try.hpp"
 #include "store/lmdb/embedded_acceptor.hpp"
+#include "store/lmdb/overflow_access.hpp"
 #include "system/alive.hpp"
 #include "transport/side_thread.hpp"
 #include "wire/sealed_text.hpp"
@@ -63,7 +64,7 @@ class LocalLink final : public Link {
                ReplyHandler handler) override {
     run([acceptor = acceptor_, where, name, request, handler = std::move(handler),
          shown = options_.shown]() -> Answering {
-      Reply reply = (*acceptor)->serve(where, name, request);
+      Reply reply = serve_with_overflow(**acceptor, where, name, request);
       if (auto* fault = std::get_if<Fault>(&reply)) {
         fault->text = shown + ": " + fault->text;
       }
@@ -188,7 +189,8 @@ class LocalLink final : public Link {
 
   static Result<LinkGreeting> open_store(std::unique_ptr<EmbeddedAcceptor>& acceptor,
                                          const LocalLinkOptions& options, bool creates) {
-    LinkGreeting greeting{.format = "lmdb", .sync = "commit", .directory = options.path.string()};
+    LinkGreeting greeting{
+        .format = "lmdb", .sync = "commit", .directory = options.path.string(), .queue = true};
     if (!creates) {
       TRY_ASSIGN(const bool missing, StoreDirectory::is_missing(options.path));
       if (missing) {

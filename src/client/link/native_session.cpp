@@ -27,7 +27,7 @@ class NativeSession final : public Conversation {
                Link::ReplyHandler handler) override {
     const std::uint32_t id = next_number();
     requested_.emplace_back(id, std::move(handler));
-    set_request_line(line_, id, where, name, request, brief_ && wants_brief_answer(request));
+    set_request_line(line_, id, where, name, request, brief_);
     write_(line_);
   }
 

@@ -408,7 +408,8 @@ class SshLink final : public ConversationLink {
                                                  .server = options_.target.shown,
                                                  .before = std::exchange(before_, {})});
     } else {
-      conversation_ = make_native_session(write, options_.target.shown, std::exchange(before_, {}));
+      conversation_ = make_native_session(write, options_.target.shown, std::exchange(before_, {}),
+                                          greeting.queue);
     }
     if (kept && greeting.active) {
       doubt(greeting);

@@ -139,6 +139,8 @@ void LeaseLoop::waits(Waiting waiting) {
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto view = cluster_.view(server, name_);
     waiting.answering += view.greeting && !view.down ? 1U : 0U;
+    waiting.short_queue |=
+        view.greeting && view.greeting->format == "lmdb" && !view.greeting->queue;
   }
   if (driver_) {
     waiting.before = driver_->session().rank();

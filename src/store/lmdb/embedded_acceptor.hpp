@@ -140,6 +140,7 @@ class EmbeddedAcceptor {
   // Returns where all locks are moving to. The result is empty if the store accepts new names.
   [[nodiscard]] std::string migration_target();
   [[nodiscard]] const EmbeddedStore& store() const { return *store_; }
+  [[nodiscard]] EmbeddedStore& store() { return *store_; }
 
  private:
   struct Tentative {  // promised on sight, to be made true together with the value

@@ -11,6 +11,7 @@
 #include "store/lmdb/cell_access.hpp"
 #include "store/lmdb/embedded_acceptor.hpp"
 #include "store/lmdb/embedded_store.hpp"
+#include "store/lmdb/overflow_access.hpp"
 #include "system/wall_time.hpp"
 
 namespace dexlock {
@@ -63,6 +64,7 @@ Result<void> EmbeddedStore::remove(std::span<const std::string_view> keys,
       TRY(writing.records.erase(key));
       TRY(writing.soft.erase(key));
       TRY(writing.soft.erase_own(aside_name(key)));
+      TRY(writing.soft.erase_own(aside_name(overflow_key(std::string(key)))));
     }
   }
   return finish(writing, changed, changed);

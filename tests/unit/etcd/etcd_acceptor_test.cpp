@@ -454,13 +454,22 @@ TEST_F(EtcdAcceptorTest, RenewsATicketBehindManyOthersAndShowsTheFirst) {
   seen.succeeded = true;
   const auto answer = acceptor.on_outcome(seen);
   EXPECT_EQ(std::get<Answer>(answer.reply.value()).state.tickets.size(), kTicketsPerReplyMax);
+  EXPECT_EQ(std::get<Answer>(answer.reply.value()).state.queue,
+            (QueueSummary{kLast, kLast, kLast - 1}));
+
+  EtcdAcceptor newcomer = serve(Post{.ticket = ticket(kLast + 1, 1)});
+  const auto posting = newcomer.start();
+  ASSERT_TRUE(posting.txn);
+  EXPECT_EQ(posting.txn->puts.at(0).value, ticket_text(ticket(kLast + 1, 1)));
+  EXPECT_EQ(
+      std::get<Answer>(newcomer.on_outcome({true, seen.cluster, 10, {}}).reply.value()).state.queue,
+      (QueueSummary{kLast + 1, kLast + 1, kLast}));
 }
 
 // etcd tells no more at once; the rest are there all the same.
 TEST_F(EtcdAcceptorTest, RemovesATicketThatIsHiddenBehindTooManyOthers) {
-  constexpr int kToldAtOnce = 256;
   EtcdOutcome many = told(9, {made()});
-  for (int i = 0; i < kToldAtOnce; ++i) {
+  for (int i = 0; i < kEtcdTicketsMax; ++i) {
     many.ranges[2].push_back({"/p/wait/x#a" + std::to_string(i), "", 8});
   }
   EtcdAcceptor acceptor = serve(Post{.ticket = {.claim = {.client = {"z"}}}, .remove = true});

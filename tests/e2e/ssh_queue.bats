@@ -1,0 +1,62 @@
+# SSH servers keep a queue if dex-lock is installed on all of them.
+bats_require_minimum_version 1.5.0
+
+setup() {
+  load locks.bash
+  locks_setup
+  cd "$BATS_TEST_TMPDIR" || return
+  WAITERS=()
+}
+
+teardown() {
+  kill "${WAITERS[@]}" 2>/dev/null || true
+  locks_teardown
+}
+
+install_on() {
+  local server
+  for server; do
+    echo "PATH=$DEXLOCK_BIN:\$PATH" | server_profile "$server"
+  done
+  init-lock x
+}
+
+has_waiters() {
+  dex-lock show-lock x | grep -q "waiting: $1\$"
+}
+
+# enqueue NAME starts a run on its own host, and returns when that run is in the queue.
+enqueue() {
+  DEXLOCK_STATE=$PWD/host.$1 dex-lock run --fifo x -- sh -c "echo $1 >>order" 3>&- 4>&- &
+  WAITERS+=($!)
+  wait_for 180 has_waiters "${#WAITERS[@]}"
+}
+
+@test "waiters are served in order after a handover, and --waiting-max counts them" {
+  install_on 1 2 3
+  get-lock x 600
+  enqueue a
+  enqueue b
+  enqueue c
+  run -119 within 60 dex-lock run --waiting-max 3 x -- true
+  [[ $output != *"no effect"* ]]
+  within 60 dex-lock handover x
+  wait "${WAITERS[@]}"
+  [ "$(xargs <order)" = "a b c" ]
+}
+
+@test "a group has no queue if one server stores plain files" {
+  install_on 1 2
+  sshd_stop 1 # Every majority now includes the server with plain files.
+  run -125 within 60 dex-lock run --fifo x -- true
+  [[ $output == *"keep a queue"* ]]
+  get-lock x 600
+  run -1 within 60 dex-lock handover x
+  [[ $output == *"a handover needs a queue"* ]]
+  dex-lock run --verbose --waiting-max 0 x -- touch ran 2>said 3>&- 4>&- &
+  WAITERS+=($!)
+  wait_for 180 grep -q 'has no effect' said
+  release-lock x
+  wait "${WAITERS[@]}"
+  [ -e ran ]
+}
