@@ -72,7 +72,8 @@ void try_plant(Plant plant, std::uint64_t seed, PlantTrial& trial, const std::st
   const MixLimits limits{.only_judge = judge, .plant = plant};
   const RunReport report = run_seed(seed, limits, false);
   ++trial.seeds;
-  if (report.finding) {
+  // A run that stalls is always reported, but says nothing about the requested judge.
+  if (report.finding && (judge.empty() || report.finding->judge == judge)) {
     trial.caught = report.finding;
     trial.seed = seed;
   }

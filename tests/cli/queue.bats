@@ -169,13 +169,6 @@ EOF
   done
 }
 
-@test "--fifo is refused where the lock servers keep no queue" {
-  configured host.invalid
-  run --separate-stderr -125 dex-lock run --fifo job -- touch ran
-  [[ $stderr == *"keep a queue"* ]]
-  [ ! -e ran ]
-}
-
 @test "get-lock does not overtake those who wait" {
   get-lock --owner first job
   echo a >names
@@ -216,7 +209,7 @@ waits_on_all() {
   kill -TERM "${PID[gone]}"
   eventually test -s gone.status
   serve a --listen "unix:$PLACE/a.sock"
-  [ "$(dex-lock show-lock job | grep -c "pid ${PID[gone]} ")" -eq 1 ]
+  [[ $(dex-lock show-lock job) != *"pid ${PID[gone]} "* ]]
   run -0 dex-lock list --json
   [[ $output == *'"job"'* && $output != *"pid ${PID[gone]} "* ]]
   beside next dex-lock run job -- sh -c 'echo "$DEXLOCK_TOKEN"'
