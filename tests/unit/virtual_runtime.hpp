@@ -17,7 +17,7 @@
 
 #include "client/engine/runtime.hpp"
 
-namespace dexlock::testing {
+namespace dexlock {
 
 class VirtualRuntime final : public Runtime {
  public:
@@ -89,4 +89,4 @@ class VirtualRuntime final : public Runtime {
   bool running_ = false;
 };
 
-}  // namespace dexlock::testing
+}  // namespace dexlock
