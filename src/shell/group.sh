@@ -67,7 +67,7 @@ leave_earlier() {
     test -d "$dir/sealed.${file##*/}" || mv -f "$file" "$dir/sealed.${file##*/}";
     test ! -d "$file" || { full "$dir"; return; }; done; };
 
-# STATE FLOOR.  Renames the floor that find_floor has found, and deletes what was made or buried under its earlier names.
+# STATE FLOOR.  Renames the floor that find_floor has found, and deletes what was made under its earlier names.
 move_floor() {
   serial=$((serial + 1)); moved=$dir/floor/f.$serial.$1.$2;
   mv -f "$staging" "$moved" && flush "$dir/floor" "$dir/$where" || return;
@@ -155,3 +155,26 @@ begin() {                                     # GROUP EPOCH
     mv -f "$load" "$group_dir"; rm -rf "${group_dir:?}/${load##*/}"; fi;
   if test -d "$group_dir"; then sync_moved "$dir" && answer="ok $where";
   elif test -d "$load"; then full "$dir"; else absent; fi; };
+
+# The requests T, L and K are here because they are rare, and store.sh must stay small.
+post_ticket() {
+  file=$lock/t.$owner; if test "$ticket" = -; then test ! -e "$file" || rm -f "$file";
+  else set +f; set -- "$lock"/t.*; set -f;
+    test $# -lt 64 || test -e "$file" || { answer='! write 64 tickets are enough'; return; };
+    new_temp; { echo "$ticket" > "$temp" && mv -f "$temp" "$file"; } || { rm -f "$temp"; full "$lock"; return; };
+  fi; answer=ok; };
+
+list_tickets() {
+  set +f; set -- "$lock"/t.*; set -f; answer=-; tickets='='; count=0;
+  for file do owner=${file##*/t.}; read_line "$file";
+    case $owner in *[!a-z0-9_-]*) ;; *) is_word "$line" && tickets="$tickets $owner:$line" count=$((count + 1));; esac;
+    case $count:${#tickets} in 64:*|*:1[5-9]???) break;; esac; done;
+  test $count = 0 || answer=$tickets; };
+
+list_keys() {
+  set +f; set -- "$dir/$where"/*; set -f;
+  for file do key=${file##*/};
+    case $key in m.*) key=${key#m.}; test ! -d "$dir/$where/$key" || continue;; *) test -d "$file" || continue;; esac;
+    if test "$verb" = X && is_removed "$file"; then continue; fi;
+    case $key in *[!a-z0-9_%-]*) ;; *) echo "$id k $key";; esac; done;
+  if test -d "$dir/$where"; then answer=.; else absent; fi; };

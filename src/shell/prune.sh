@@ -1,5 +1,5 @@
 # The steps of `dex-lock prune`, behind the verb U.  The client sends this after group.sh, in the same way, so a blank
-# must be able to replace every newline.  The client decides what may be removed.  This program only renames.
+# must be able to replace every newline.  The client decides what may be removed.  This program only carries it out.
 #
 # root/dropped/   sealed epochs that are being deleted
 
@@ -58,7 +58,7 @@ remove_locks() {
   for item do shift; key=${item%%:*} old=${item#*:}; lock=$dir/$where/$key;
     case $key in *[!a-z0-9_%-]*|'') continue;; esac;
     if is_pointer "$old" && mv -f "$lock/p.$old" "$lock/x.$old"; then echo "$id v $key"; set -- ${1+"$@"} "$lock"; fi; done;
-  test $# = 0 || bury "$@"; find_floor || return; state=${staging%.*}; move_floor "${state##*.}" "$floor"; answer=ok; };
+  test $# = 0 || bury "$@"; answer=ok; };
 
 drop_sealed() {
   set +f; set -- "$dir/sealed.${where%.e*}.e"*; set -f;

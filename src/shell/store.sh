@@ -156,15 +156,22 @@ find_floor() {                                # Sets $floor, and $staging with i
     test "${1##*.}" = 0 || floor=${1##*.}; test -n "$floor" || test -h "$staging" || return 0
     staging=$1 serial=${1##*/f.}; serial=${serial%%.*}; return; done
   answer='! corrupt the token floor is missing: floor'; return 1; }
-is_removed() { set +f; set -- "$1"/x.*; set -f; test -e "$1"; }
+
+# LOCK [OTHER PATH TO IT].  A removed lock has x.POINTER, or has lost both its pointer and its marker.  A listing can miss
+# a pointer that is being renamed, but each rename is followed by mark(), so that cannot happen every time.
+is_removed() {
+  marker=${1%/*}/m.${1##*/} place=${2-$1} misses=0; test -h "$dir/tmp" || return
+  set +f; set -- "$place"/x.*; set -f; test ! -e "$1" || return 0
+  while misses=$((misses + 1)); test $misses -le 100; do set +f; set -- "$place"/p.*; set -f
+    test "$1" = "$place/p.*" && test ! -e "$marker" && test -d "$place" || return; done; }
 unmark() { for file do shift; set -- ${1+"$@"} "${file%/*}/m.${file##*/}"; done; rm -f "$@"; }
 
-# Moves the directories of removed locks out of the way.  A paused process cannot move a newer lock of the same name: the
-# old directory occupies the destination for as long as the path to it exists, which is why the floor is read first.
+# Deletes the directories of removed locks.  A paused process cannot harm a newer lock of the same name, because cd keeps
+# it in the directory that it has checked, and rmdir fails on a live lock.
 bury() {
-  find_floor || return; trash=$staging/gone.s$serial
-  for file do shift; if is_removed "$file"; then set -- ${1+"$@"} "$file"; fi; done; test $# != 0 || return 0
-  test -d "$trash" || mkdir "$trash"; unmark "$@" && flush "$dir/$where" && mv -f "$@" "$trash/."; }
+  for file do shift; if is_removed "$file"; then set -- ${1+"$@"} "$file"; fi; done
+  test $# != 0 && unmark "$@" && flush "$dir/$where" "$@" || return
+  for file do (cd "$file" && is_removed "$file" . && test ! -e "$marker" && set +f && exec rm -rf ./*); done; rmdir "$@"; }
 
 # Reads the lock: $pointer with its $version and $content, and what that holds: $name $value.
 look() {
@@ -184,10 +191,13 @@ look() {
     else find_floor && answer=-$floor; return; fi; done  # no whole picture: a rename was in flight, look again
   answer="! corrupt $answer: $where/$key"; }
 
-mark() {                                      # by which look() misses a removed directory; it proves the path, too
-  test ! -e "$dir/$where/m.$key" || return 0; true > "$dir/$where/m.$key" || full "$lock" || return
-  set +f; set -- "$lock"/p.*; set -f          # The lock may have been pruned since it was read.
-  if test ! -e "$1" && test -h "$dir/tmp"; then unmark "$lock"; else sync_moved "$dir/$where" "$dir/$where/m.$key"; fi; }
+# The marker lets look() detect a deleted directory, and proves the path.  It is a link to the pointer, so it cannot
+# appear after the lock has been pruned.
+mark() {
+  tries=0; until test -e "$dir/$where/m.$key"; do set +f; set -- "$lock"/p.*; set -f
+    if ln "$1" "$dir/$where/m.$key"; then sync_moved "$dir/$where" "$dir/$where/m.$key"; return; fi
+    if is_removed "$lock" || { test ! -d "$lock" && test -h "$dir/tmp"; }; then test -d "$dir/$where" || absent; return; fi
+    tries=$((tries + 1)); test $tries -le 20 || full "$lock" || return; done; }
 
 # Removes content that can never become current: $pointer was current, and versions only grow.  They start again after
 # the lock has been pruned, so the listing must still show that pointer.
@@ -234,27 +244,6 @@ create() {
     "=0-$writer") sync_moved "$dir/$where" && mark && answer="ok 0.0-$writer.$beats"; return;; esac
     rm -rf "$temp" "${lock:?}/$temp_name"; test "$answer" = "$old" || return; done
   closed || full "$dir/$where"; }
-
-post_ticket() {
-  file=$lock/t.$owner; if test "$ticket" = -; then test ! -e "$file" || rm -f "$file"
-  else set +f; set -- "$lock"/t.*; set -f
-    test $# -lt 64 || test -e "$file" || { answer='! write 64 tickets are enough'; return; }
-    new_temp; { echo "$ticket" > "$temp" && mv -f "$temp" "$file"; } || { rm -f "$temp"; full "$lock"; return; }
-  fi; answer=ok; }
-
-list_tickets() {
-  set +f; set -- "$lock"/t.*; set -f; answer=-; tickets='='; count=0
-  for file do owner=${file##*/t.}; read_line "$file"
-    case $owner in *[!a-z0-9_-]*) ;; *) is_word "$line" && tickets="$tickets $owner:$line" count=$((count + 1));; esac
-    case $count:${#tickets} in 64:*|*:1[5-9]???) break;; esac; done
-  test $count = 0 || answer=$tickets; }
-
-list_keys() {
-  set +f; set -- "$dir/$where"/*; set -f
-  for file do key=${file##*/}
-    case $key in m.*) key=${key#m.}; test ! -d "$dir/$where/$key" || continue;; *) test -d "$file" || continue;; esac
-    case $key in *[!a-z0-9_%-]*) ;; *) echo "$id k $key";; esac; done
-  if test -d "$dir/$where"; then answer=.; else absent; fi; }
 
 # Reports the seconds since the last heartbeat or grant.  Both rename the pointer, but so do refused clients.  The empty
 # file q.GRANTS.BEATS therefore records when this state was first reported, and the older of the two files counts.

@@ -79,20 +79,80 @@ TEST_P(ShellStorePruningStops, APausedCreationDoesNotBringALockBack) {
   EXPECT_EQ(late->answer("5"), "-1-5-9");
 }
 
+// GNU mv opens a target directory before it renames, so the tools here pause with theirs open.
 TEST_P(ShellStorePruningStops, APausedRemovalDoesNotTakeANewLock) {
+  const std::string pause = R"(test ! -e "$DIR/armed" || { rm "$DIR/armed"; echo > "$DIR/there"
+    read -r x < "$DIR/fifo"; })";
+  const std::string mv = "case $* in */.) for last do :; done; cd \"$last\"\n" + pause +
+                         "\nexec $REAL \"$1\" \"$2\" .;; esac; exec $REAL \"$@\"";
+  for (const std::string paused : {"*/m.k", "*/c.0-w*", "*/k"}) {
+    SCOPED_TRACE(paused);
+    fs::remove_all(root_);
+    const auto store = open_pruner();
+    raise(*store);
+    const StoppedTool stopped(scratch_.path());
+    const std::string script = "case $* in " + paused + ") " + pause + ";; esac; exec $REAL \"$@\"";
+    Connecting how = with_tool("mv", mv);
+    for (const char* tool : {"rm", "rmdir"}) {
+      const std::string path = with_tool(tool, script).path;
+      how.path.insert(0, path.substr(0, path.find(':') + 1));
+    }
+    const auto late = open(how);
+    teach(*late);
+    std::ofstream(scratch_.path() / "armed") << "";
+    late->send("5 " + on('U', "remove k:0.0-w.0") + "\n");
+    stopped.wait_until_there();
+    EXPECT_EQ(store->ask(on('U', "raise -1-5-9 1-6-9")), "= -1-6-9");
+    EXPECT_EQ(store->ask(on('G')), "-1-6-9");
+    EXPECT_EQ(store->ask(on('C', "k -1-6-9 w2 0 K v2")), "ok 0.0-w2.0");
+    stopped.go();
+    EXPECT_EQ(late->answer("5"), "v k");
+    EXPECT_EQ(late->answer("5"), "ok");
+    EXPECT_EQ(store->ask(on('G')), "= 0.0-w2.0 K v2");
+  }
+}
+
+TEST_P(ShellStorePruning, WhatAKilledRemovalLeavesCountsAsAbsent) {
   const auto store = open_pruner();
   raise(*store);
-  const StoppedTool stopped(scratch_.path());
-  const auto late = open(with_tool("mv", StoppedTool::script("/gone.s")));
-  teach(*late);
-  late->send("5 " + on('U', "remove k:0.0-w.0") + "\n");
-  stopped.wait_until_there();
-  EXPECT_EQ(store->ask(on('G')), "-1-5-9");
-  EXPECT_EQ(store->ask(on('C', "k -1-5-9 w2 0 K v2")), "ok 0.0-w2.0");
-  stopped.go();
-  EXPECT_EQ(late->answer("5"), "v k");
-  EXPECT_EQ(late->answer("5"), "ok");
-  EXPECT_EQ(store->ask(on('G')), "= 0.0-w2.0 K v2");
+  fs::rename(lock() / "p.0.0-w.0", lock() / "x.0.0-w.0");
+  fs::create_directory(lock("empty"));
+  fs::create_directory(lock("late"));
+  std::ofstream(lock("late") / "c.1-late") << "K v end\n";
+  store->send("7 K " + where_ + "\n");
+  for (const char* line : {"k empty", "k k", "k late", "."}) EXPECT_EQ(store->answer("7"), line);
+  ASSERT_EQ(store->ask(on('X', "away")), ".") << "a closed store cannot migrate these locks";
+  ASSERT_EQ(store->ask(on('X', "-")), ".");
+  for (const std::string key : {"k", "empty", "late"}) {
+    EXPECT_EQ(store->ask(on('G', key)), "-1-5-9");
+    EXPECT_EQ(store->ask(on('C', key + " -1-5-9 w2 0 K v2")), "ok 0.0-w2.0");
+    EXPECT_EQ(names_in(lock(key)), (std::vector<std::string>{"c.0-w2", "p.0.0-w2.0"}));
+  }
+  fs::remove(lock() / "p.0.0-w2.0");
+  EXPECT_THAT(store->ask(on('G')), ::testing::StartsWith("! corrupt no pointer"));
+}
+
+// Only a tool can create the marker on the condition that the lock still exists.
+TEST_P(ShellStorePruningStops, ALateMarkerFollowsTheLock) {
+  for (const bool is_pruned : {false, true}) {
+    fs::remove_all(root_);
+    const auto store = open_pruner();
+    raise(*store);
+    const fs::path marker = root_ / where_ / "m.k";
+    fs::remove(marker);
+    const StoppedTool stopped(scratch_.path());
+    const auto late = open(with_tool("ln", StoppedTool::script("/m.k")));
+    late->send("5 " + on('D') + "\n");
+    ASSERT_NO_FATAL_FAILURE(stopped.wait_until_there());
+    if (is_pruned) {
+      remove(*store);
+    } else {
+      fs::rename(lock() / "p.0.0-w.0", lock() / "p.1.0-w.1");
+    }
+    stopped.go();
+    EXPECT_EQ(late->answer("5"), "= 0.0-w.0 K v1");
+    EXPECT_EQ(fs::exists(marker), !is_pruned);
+  }
 }
 
 }  // namespace

@@ -75,6 +75,7 @@ class FilesSession final : public Conversation {
 
   void ask(const Question& question, Link::ToldHandler handler) override {
     if (const auto* listed = std::get_if<ListKeys>(&question)) {
+      teach();
       list_keys("K " + where_text(listed->where), listed->where, std::move(handler));
     } else if (const auto* closed = std::get_if<CloseToNewNames>(&question)) {
       const std::string text = escape_text(closed->where_to);
@@ -207,6 +208,9 @@ class FilesSession final : public Conversation {
 
   void advance(const std::string& id, Lock& lock, ShellAcceptor::Output output) {
     if (output.line) {
+      if (output.line->starts_with("T ")) {
+        teach();
+      }
       send(*output.line, [this, id](std::string_view result) {
         Lock& same = locks_.at(id);
         advance(id, same, same.acceptor->on_result(result));

@@ -61,8 +61,13 @@ std::optional<std::string> pointer_of(const fs::path& lock, std::size_t& pointer
 }
 
 // An interrupted prune leaves such a directory. It counts as absent.
-bool was_pruned(const fs::path& lock) {
+bool was_pruned(const fs::path& store, const fs::path& lock) {
   std::error_code error;
+  std::size_t pointers = 0;
+  if (fs::is_symlink(store / "tmp", error) && !pointer_of(lock, pointers) &&
+      !fs::exists(lock.parent_path() / ("m." + lock.filename().string()), error)) {
+    return true;
+  }
   for (fs::directory_iterator at(lock, error); !error && at != fs::directory_iterator();
        at.increment(error)) {
     if (at->path().filename().string().starts_with("x.")) {
@@ -133,7 +138,7 @@ Result<std::string> check_files_store(const fs::path& path) {
                         "replace this server with dex-lock reconfigure, and do not restore the "
                         "directory from a backup");
       }
-      if (mark || was_pruned(directory)) {
+      if (mark || was_pruned(path, directory)) {
         continue;
       }
       ++locks;
