@@ -19,6 +19,9 @@ namespace dexlock {
 struct PruneOptions {
   // A lock is kept if it has changed more recently than this, by any server's clock.
   std::chrono::seconds idle = std::chrono::days(7);
+  // Also deletes the old copies of the locks that a reconfiguration has kept. They may be the only
+  // record of a damaged lock's holder, value and done keys.
+  bool delete_old_copies = false;
   // This is called often during run(), on the calling thread.
   std::function<void(std::size_t done, std::size_t total)> on_progress = {};
 };
@@ -29,6 +32,7 @@ struct PrunePlan {
   std::size_t in_use = 0;      // These have holders or waiters.
   std::size_t with_state = 0;  // These have a value, done keys, a freeze or similar state.
   std::vector<std::string> examples = {};  // These are the first few names that will be removed.
+  std::size_t servers_with_old_copies = 0;
   // Pruning changes the store format. Afterwards, versions 0.1.0 and 0.2.0 cannot open the stores.
   bool changes_format = false;
   std::vector<std::string> warnings = {};
@@ -53,8 +57,8 @@ class DEXLOCK_API Pruning {
   virtual ~Pruning() = default;
 
   [[nodiscard]] virtual const PrunePlan& plan() const = 0;
-  // Removes the locks, and the copies that earlier reconfigurations have left. Call this once. If
-  // it fails or is interrupted, all locks keep working, and a later prune does the rest.
+  // Carries out the plan. Call this once. If it fails or is interrupted, all locks keep working,
+  // and a later prune does the rest.
   [[nodiscard]] virtual Result<Pruned> run() = 0;
 };
 

@@ -17,7 +17,8 @@ void Pruner::on_own_timer() {
 }
 
 void Pruner::run_command(Process& process) {
-  const auto pruning = prepare_pruning(process, host_.context(), {.idle = std::chrono::seconds(0)});
+  const auto pruning = prepare_pruning(
+      process, host_.context(), {.idle = std::chrono::seconds(0), .delete_old_copies = true});
   if (pruning && process.alive() && chance(300'000)) {
     process.sleep(between(sim_.random, kAtOnce, sim_.scenario.think_max));  // The operator reads.
   }

@@ -24,7 +24,7 @@ std::string locks_counted(std::size_t number) {
   return fmt::format("{} {}", number, number == 1 ? "lock" : "locks");
 }
 
-std::string prune_plan_text(const PrunePlan& plan, std::chrono::seconds idle) {
+std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) {
   std::string text = "to remove: " + locks_counted(plan.unused);
   if (!plan.examples.empty()) {
     text += fmt::format(" ({}{})", fmt::join(plan.examples, " "),
@@ -33,7 +33,16 @@ std::string prune_plan_text(const PrunePlan& plan, std::chrono::seconds idle) {
   text += fmt::format(
       "\nto keep:   {} held or awaited, {} with a value, done keys or other state, {} used in the "
       "last {}\n",
-      plan.in_use, plan.with_state, plan.recent, duration_text(idle));
+      plan.in_use, plan.with_state, plan.recent, duration_text(options.idle));
+  if (const std::size_t servers = plan.servers_with_old_copies; servers > 0) {
+    text += fmt::format(
+        "{} the old copies of all locks from before the last reconfigure, on {} {}\n"
+        "  if that change reported damaged locks or lost servers, you may need them for "
+        "recovery\n{}",
+        options.delete_old_copies ? "to remove:" : "to keep:  ", servers,
+        servers == 1 ? "server" : "servers",
+        options.delete_old_copies ? "" : "  to delete them, pass --old-copies\n");
+  }
   if (plan.changes_format) {
     text +=
         "warning: after pruning, dex-lock 0.1.0 and 0.2.0 can no longer open these stores\n"
@@ -70,10 +79,11 @@ int prune_locks(PruneOptions options, bool yes, bool dry_run) {
   for (const std::string& warning : plan.warnings) {
     complain(warning);
   }
-  if (const int status = print(prune_plan_text(plan, options.idle)); status != 0 || dry_run) {
+  if (const int status = print(prune_plan_text(plan, options)); status != 0 || dry_run) {
     return status;
   }
-  if (plan.unused > 0 && !yes && !confirms_pruning()) {
+  const bool deletes_copies = options.delete_old_copies && plan.servers_with_old_copies > 0;
+  if ((plan.unused > 0 || deletes_copies) && !yes && !confirms_pruning()) {
     return static_cast<int>(ExitStatus::usage);
   }
   const auto pruned = (*pruning)->run();
@@ -109,18 +119,20 @@ int prune_command(std::span<const std::string> words) {
   # remove the locks that have not been used for a day, for example from cron
   dex-lock prune --idle 1d --yes
 )");
+  PruneOptions options;
   std::string idle;
   bool yes = false;
   bool dry_run = false;
   const auto* idle_option =
       app.add_option("--idle", idle, "keep locks that were used within this time (default: 7d)")
           ->type_name("DURATION");
+  app.add_flag("--old-copies", options.delete_old_copies,
+               "also delete the old copies of the locks that reconfigure has kept");
   app.add_flag("--dry-run", dry_run, "show the plan without changing anything");
   app.add_flag("--yes", yes, "do not ask for confirmation");
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
-  PruneOptions options;
   if (idle_option->count() > 0) {
     const auto given = parse_idle_time(idle, std::chrono::seconds(0), "--idle");
     if (!given) {

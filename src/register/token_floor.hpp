@@ -35,7 +35,7 @@ inline constexpr TokenFloor kFloorMax{.count = kTokenCountMax / 2, .round = kRou
 [[nodiscard]] TokenFloor floor_for(const State& state);
 
 // Returns the free record that a server reports when it promises a ballot for a lock without a
-// value. Its operation ID depends on the server, so that released clients never conclude that a
+// value. Its operation ID depends on the server, so that older clients never conclude that a
 // majority has chosen it.
 [[nodiscard]] Record floor_record(const TokenFloor& floor, const BootId& boot);
 

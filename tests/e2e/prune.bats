@@ -112,6 +112,23 @@ keeps_tokens_through_reconfigure() {
   lock-server-init "$(server_home 1)/locks"
 }
 
+@test "the old copies survive --from-minority, and prune deletes them only on request" {
+  group_of d1 d2 d3
+  group=$(dex-lock status --json | json 'd["group"]')
+  lost d2
+  lost d3
+  listed new d1
+  operator dex-lock reconfigure --yes --from-minority "$group" --longest-timeout 1s
+  [ -d d1/sealed ]
+  run -0 operator dex-lock prune --yes
+  [[ $output == *"to keep:   the old copies"*"on 1 server"*--old-copies* ]]
+  run -64 operator dex-lock prune --old-copies </dev/null
+  [[ $output == *"to remove: the old copies"*"pass --yes"* ]]
+  [ -d d1/sealed ]
+  operator dex-lock prune --old-copies --yes
+  [ ! -e d1/sealed ]
+}
+
 migrates_above_the_floor() {
   dex-lock run old -- true
   dex-lock run kept -- dex-lock value kept --set 7
@@ -127,6 +144,25 @@ migrates_above_the_floor() {
 @test "migrate --all keeps the tokens of pruned locks increasing" {
   group_of d1
   migrates_above_the_floor
+}
+
+# bats test_tags=long
+@test "migrate --all skips the directories that a killed prune has left" {
+  sshd_setup 1
+  touch ssh
+  group_of s1
+  dex-lock run first -- true
+  dex-lock prune --idle 0 --yes
+  # A killed prune leaves such directories.
+  local epoch=("$(server_home 1)"/locks/*.e1)
+  mkdir "${epoch[0]}"/{renamed,emptied}
+  touch "${epoch[0]}"/{m.renamed,renamed/x.0.0-w.0}
+  lock-server-init "$(server_home 1)/locks"
+  dex-lock run old -- true
+  listed new d5
+  operator init-lock
+  dex-lock migrate --all --to new
+  [ "$(DEXLOCK_CONF=$PLACE/new token_of first)" -gt 1 ]
 }
 
 # bats test_tags=long

@@ -151,6 +151,8 @@ in_use_by_default() {
   listed new s1 s2 s4
   run -0 operator dex-lock reconfigure --yes
   [[ $output == *"will be frozen: second"*"dex-lock unfreeze second"* ]]
+  operator dex-lock prune --yes
+  ls "$(server_home 1)"/locks/sealed.*.e3/second/c.*
   run -1 operator get-lock --owner other job 600
   operator dex-lock run --wait 60 first -- true
   run -124 operator dex-lock run --try second -- true

@@ -39,7 +39,7 @@ constexpr std::chrono::milliseconds kNamesAnswerLimit{60'000};
 // This is called if locks may have been pruned in that epoch.
 using OnPruned = std::function<Result<void>(Epoch)>;
 
-// Returns the servers that have reported their token floor. Released servers have none.
+// Returns the servers that have reported their token floor. Older servers have none.
 Result<std::set<std::size_t>> check_floors(BlockingQueries& queries, const OnPruned& on_pruned) {
   std::set<std::size_t> reported;
   std::optional<Epoch> pruned_in;
@@ -438,13 +438,20 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
   Side to(runtime, target, remarks);
   TRY_ASSIGN(const auto migration, migration_between(from, to));
   // Pruned locks are not migrated. A later epoch keeps their tokens increasing.
-  const auto on_pruned = [&to](Epoch epoch) -> Result<void> {
+  const auto on_pruned = [&to, &target](Epoch epoch) -> Result<void> {
+    if (has_server(target.config, ServerEntry::Kind::etcd)) {
+      return fail(Errc::bad_config,
+                  "cannot use --all, because the old lock servers have been pruned and etcd cannot "
+                  "continue the tokens of pruned locks | stop all clients, then migrate each lock "
+                  "by name | dex-lock list does not show pruned locks: also name each one whose "
+                  "tokens must keep increasing, or its tokens may start lower on etcd");
+    }
     const auto raised =
         to.group().epoch > epoch ? Result<void>() : to.raise_epoch(Epoch{epoch.value + 1});
     return raised ? raised
                   : fail(raised.error().code,
                          "cannot ensure that the tokens of pruned locks keep increasing on the new "
-                         "lock servers; stop all clients, then migrate each lock by name | " +
+                         "lock servers; fix the problem below, then run the command again | " +
                              raised.error().text);
   };
   TRY_ASSIGN(auto names, close_to_new_names(runtime, source, where_to(migration), on_pruned));

@@ -47,6 +47,7 @@ class PruneRun final : public Pruning {
     group_ = queries_.assembly().group();
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       connected_at_.push_back(queries_.server(server).opened);
+      plan_.servers_with_old_copies += queries_.server(server).greeting->identity.sealed ? 1U : 0U;
     }
     bool sets_first_floor = false;
     if (needs_floor()) {
@@ -71,7 +72,8 @@ class PruneRun final : public Pruning {
       return pruned_;
     }
     TRY(check_members());
-    if (needs_floor()) {
+    // If no server has old copies, this only completes a deletion that was interrupted.
+    if (needs_floor() && (options_.delete_old_copies || plan_.servers_with_old_copies == 0)) {
       pruned_.warnings = drop_sealed_records(queries_, *group_);
     }
     if (const auto done = remove_unused(); !done) {

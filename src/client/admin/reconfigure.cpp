@@ -111,7 +111,12 @@ struct ChangeRequest {
   ReconfigurationOptions options = {};
   std::vector<std::string> usual_list = {};
   NewEpoch new_epoch = NewEpoch::if_needed;
+  bool follows_damage = false;  // An earlier change of this command could not copy some locks.
 };
+
+bool has_damaged_locks(const Reconfigured& done) {
+  return !done.frozen.empty() || !done.lost.empty();
+}
 
 class MemberChange;
 Result<std::unique_ptr<MemberChange>> prepared(const ChangeRequest& request);
@@ -201,14 +206,23 @@ class MemberChange final : public Reconfiguration {
     if (auto noted = context_.memory.remember_group(next); !noted) {
       report->troubles.push_back(noted.error().text);
     }
-    if (report->locks == 0 && plan_.locks > 0) {  // Another client has finished the work.
+    const bool copied_by_another = report->locks == 0 && plan_.locks > 0;
+    if (copied_by_another) {
       report->locks = plan_.locks;
       report->pause = std::chrono::ceil<milliseconds>(runtime_.steady_now() - started);
     }
-    if (report->troubles.empty()) {
+    Reconfigured done = result_of(*report);
+    // Only the client that copies the locks learns which of them are damaged.
+    if (!copied_by_another && !needs_sealed_records(done)) {
       drop_sealed_records(runtime_, context_.config, next);
     }
-    return result_of(*report);
+    return done;
+  }
+
+  // After damage or a loss, they may be the only record of a lock's holder, value and done keys.
+  [[nodiscard]] bool needs_sealed_records(const Reconfigured& done) const {
+    return !done.troubles.empty() || options_.from_minority || request_.follows_damage ||
+           has_damaged_locks(done) || std::ranges::any_of(plan_.completed, has_damaged_locks);
   }
 
   [[nodiscard]] const ServerIdentity& identity(std::size_t server) const {
@@ -297,6 +311,7 @@ class MemberChange final : public Reconfiguration {
     }
     ChangeRequest again = request_;
     again.new_epoch = NewEpoch::if_needed;
+    again.follows_damage = request_.follows_damage || has_damaged_locks(result_of(*done));
     again.options.from = fmt::format("{}", fmt::join(addresses_, " "));
     TRY_ASSIGN(const auto change, prepared(again));
     TRY_ASSIGN(auto changed, change->run());

@@ -17,7 +17,7 @@ namespace dexlock {
 // handshakes show that all members of `group` have begun its epoch. Returns the servers' errors.
 std::vector<std::string> drop_sealed_records(BlockingQueries& queries, const Group& group);
 
-// Connects to the members and the former members first. A later prune makes up for any failure.
+// Connects to the members and the former members first. If this fails, prune can delete them.
 void drop_sealed_records(Runtime& runtime, Config config, const Group& group);
 
 }  // namespace dexlock

@@ -107,8 +107,7 @@ class EmbeddedAcceptor {
                                                              std::size_t most);
 
   // From now on this store takes part in nothing about a lock that it has never heard of: the
-  // answer is `where_to`. If that is empty it does again. The names of all locks that it has heard
-  // of.
+  // answer is `where_to`. An empty `where_to` reopens the store. Returns all its lock names.
   [[nodiscard]] Result<std::vector<std::string>> close_to_new_names(const CloseToNewNames& asked);
   [[nodiscard]] std::variant<Fault, PruneReply> prune(const PruneRequest& asked);
 
