@@ -145,7 +145,11 @@ bool LockView::any_lists_me() const {
 
 FencingToken LockView::highest_token() const {
   const State* chosen = surely_chosen(states_);
-  return chosen != nullptr ? make_token(epoch_, record_of(*chosen).count) : FencingToken{};
+  // The count at ballot zero is the token floor, which may be above this lock's tokens.
+  const bool is_floor =
+      chosen != nullptr && chosen->value && chosen->accepted == zero_ballot(epoch_);
+  return chosen != nullptr && !is_floor ? make_token(epoch_, record_of(*chosen).count)
+                                        : FencingToken{};
 }
 
 bool LockView::is_undecided() const {

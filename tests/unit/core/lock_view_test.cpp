@@ -47,6 +47,16 @@ TEST_F(LockViewTest, AHolderIsDeadAfterAMajorityHasSeenNoHeartbeatForALease) {
   EXPECT_FALSE(is_dead(state, 1300));
 }
 
+// Plain-file stores without a boot ID report identical floor records.
+TEST_F(LockViewTest, TheTokenFloorIsNoGrant) {
+  State floor;
+  floor.accepted = zero_ballot(Epoch{1});
+  floor.value = Record{.count = 100, .op = {"floor"}};
+  view_.saw(0, floor, at(0));
+  view_.saw(1, floor, at(0));
+  EXPECT_EQ(view_.highest_token(), FencingToken{});
+}
+
 TEST_F(LockViewTest, WatchesEverybodyButItself) {
   view_.saw(0, held(1, "me"), at(0));
   EXPECT_TRUE(view_.observers().empty());
