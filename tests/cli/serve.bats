@@ -314,7 +314,7 @@ listener = socket.socket(socket.AF_UNIX); listener.bind(sys.argv[2]); listener.l
 print("up", flush=True)
 def carry(source, sink):
     for line in source.makefile("rb"):
-        if line.split()[1:2] != [b"beat"]:
+        if b"beat" not in line.split()[1:3]:
             sink.sendall(line)
 while True:
     client, _ = listener.accept()

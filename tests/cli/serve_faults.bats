@@ -273,7 +273,7 @@ import re, socket, sys, time
 s = socket.socket(socket.AF_UNIX); s.settimeout(60); s.connect(sys.argv[1])
 f = s.makefile("rb")
 where = re.search(rb"active=(\S+)", f.readline()).group(1).decode()
-for first in range(1, 20001, 500):
+for first in range(1, 130001, 500):
     s.sendall("".join(f"{i} watch {where} job w{i}\n" for i in range(first, first + 500)).encode())
     for _ in range(500):
         assert f.readline().split()[1] == b"state"
@@ -281,7 +281,7 @@ print("flooded", flush=True)
 time.sleep(3600)' "$PLACE/a.sock"
   eventually grep -qx flooded flood.out
   run -0 curl -sS --max-time "$PATIENCE" --unix-socket "$PLACE/pages" http://localhost/metrics
-  grep -qx 'dexlock_watches 1024' <<<"$output"
+  grep -qx 'dexlock_watches 125000' <<<"$output"
   release-lock --owner me job
   get-lock --owner you job 600
   run -1 get-lock --owner me job 600

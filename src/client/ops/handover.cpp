@@ -100,10 +100,6 @@ class Handover final : public LockOperation {
   void on_group_known() {
     if (lock_.saved.group != cluster().group()->id) {
       end_with(not_done("this owner acquired the lock from a different group of lock servers"));
-    } else if (cluster().has_files_store()) {
-      end_with(
-          not_done("a handover needs a queue, and groups with SSH servers have none unless "
-                   "dex-lock is installed on all of them; use release-lock instead"));
     } else {
       LockDriver& started =
           drive(Claim{.client = lock_.saved.client}, Terms{.lease = std::chrono::milliseconds(1)},
@@ -135,6 +131,13 @@ class Handover final : public LockOperation {
   }
 
   void on_viewed() {
+    // The type of a store is only known once its server has replied.
+    if (cluster().has_files_store()) {
+      end_with(
+          not_done("a handover needs a queue, and groups with SSH servers have none unless "
+                   "dex-lock is installed on all of them; use release-lock instead"));
+      return;
+    }
     std::optional<ClientId> heir;
     if (to_) {
       const auto found = find_waiter(driver()->session().others_waiting(), *to_);
