@@ -121,6 +121,9 @@ class SocketRing::Stream final : public SocketStream {
     sends_ = false;
     failed_ = result < 0 ? -result : 0;
     sending_.erase(0, failed_ != 0 ? std::string::npos : static_cast<std::size_t>(result));
+    if (sending_.empty()) {
+      sending_.shrink_to_fit();  // Most connections of a server are idle, and need no buffer.
+    }
   }
 
   void tell_sent() {
