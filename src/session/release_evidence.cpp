@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "lock/quorum.hpp"
-
 namespace dexlock {
 
 void ReleaseEvidence::on_proposed(AttemptId attempt, const Record& value, std::size_t servers) {
@@ -16,9 +14,6 @@ void ReleaseEvidence::on_reply(std::size_t server, AttemptId attempt, const Answ
   const auto proposal = std::ranges::find(proposals_, attempt, &Proposal::attempt);
   if (proposal != proposals_.end() && answer.verdict == Verdict::low) {
     proposal->refused_by.insert(server);
-    const Record& shown = record_of(answer.state);
-    proposal->came_too_late |=
-        shown.find(token_) == nullptr && shown.last && shown.last->token > token_;
   } else if (proposal != proposals_.end() && answer.verdict == Verdict::accepted) {
     proposal->accepted = true;
   }
@@ -29,9 +24,7 @@ bool ReleaseEvidence::was_taken_away(const Record& chosen) const {
     return chosen.last->how == EndKind::broken;
   }
   return std::ranges::all_of(proposals_, [](const Proposal& proposal) {
-    const std::size_t needed =
-        proposal.came_too_late ? majority(proposal.servers) : proposal.servers;
-    return !proposal.accepted && proposal.refused_by.size() >= needed;
+    return proposal.refused_by.size() == proposal.servers && !proposal.accepted;
   });
 }
 

@@ -3,8 +3,8 @@
 // A release succeeds if the holder is no longer in the record, whoever removed it. The record shows
 // who did only until the next holder leaves. After that, the servers' replies are the only
 // evidence. Another client removed the holder if all servers refused every proposal that would have
-// removed it. A server that has not replied may have accepted the proposal, so a majority is enough
-// only if one refusal shows that a later holder had already come and gone.
+// removed it. A server that has not replied may have accepted the proposal, and another client may
+// have completed it, so a majority of refusals proves nothing.
 //
 // The result is only reported to the holder. No grant depends on it.
 //
@@ -41,7 +41,6 @@ class ReleaseEvidence {
     std::size_t servers = 0;
     std::set<std::size_t> refused_by;
     bool accepted = false;
-    bool came_too_late = false;  // A refusal showed that a later holder had left.
   };
 
   FencingToken token_;

@@ -16,9 +16,9 @@ class ReleaseEvidenceTest : public testing::Test {
     return record;
   }
 
-  static Answer answer(Verdict verdict, FencingToken last = FencingToken{6}) {
+  static Answer answer(Verdict verdict) {
     Answer made{.verdict = verdict};
-    made.state.value = left_by(last, EndKind::released);
+    made.state.value = left_by(FencingToken{6}, EndKind::released);
     return made;
   }
 
@@ -53,6 +53,7 @@ TEST_F(ReleaseEvidenceTest, LostRepliesProveNothing) {
   evidence_.on_reply(0, kAttempt, answer(Verdict::low));
   evidence_.on_reply(0, kAttempt, answer(Verdict::low));
   evidence_.on_reply(1, kAttempt + 1, answer(Verdict::low));
+  evidence_.on_reply(2, kAttempt, answer(Verdict::low));
   EXPECT_FALSE(taken_away_after_next_holder());
   evidence_.on_reply(1, kAttempt, answer(Verdict::low));
   EXPECT_TRUE(taken_away_after_next_holder());
@@ -60,10 +61,10 @@ TEST_F(ReleaseEvidenceTest, LostRepliesProveNothing) {
 
 TEST_F(ReleaseEvidenceTest, AServerThatHasNotRepliedMayHaveAcceptedTheRemoval) {
   propose_removal();
-  evidence_.on_reply(0, kAttempt, answer(Verdict::low, FencingToken{1}));
-  evidence_.on_reply(1, kAttempt, answer(Verdict::low, FencingToken{1}));
+  evidence_.on_reply(0, kAttempt, answer(Verdict::low));
+  evidence_.on_reply(1, kAttempt, answer(Verdict::low));
   EXPECT_FALSE(taken_away_after_next_holder());
-  evidence_.on_reply(2, kAttempt, answer(Verdict::low, FencingToken{1}));
+  evidence_.on_reply(2, kAttempt, answer(Verdict::low));
   EXPECT_TRUE(taken_away_after_next_holder());
 }
 
