@@ -93,6 +93,7 @@ void RegisterCheckers::on_applied(std::size_t member, const Request& request, co
 void RegisterCheckers::on_removed(std::size_t member, const Durable& durable) {
   registers.on_removed(member, Epoch{durable.promised.epoch});
   linearizable.on_removed(durable.value);
+  evictions.on_pruned(make_token(Epoch{durable.promised.epoch}, durable.value->count));
 }
 
 LockCheckers::LockCheckers(Checkers& all)

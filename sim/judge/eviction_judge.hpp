@@ -33,6 +33,8 @@ class EvictionJudge {
   // The value at `ballot` is built on `base`, on the only server. If that does not list the victim
   // any more, nobody is evicted; and there its heartbeats may be forgotten with it.
   void on_base(const Ballot& ballot, const Record& base);
+  // The lock was free with this latest token, and a server has forgotten its heartbeats.
+  void on_pruned(FencingToken latest) { beats_.erase(beats_.begin(), beats_.upper_bound(latest)); }
 
   // `ballot` was chosen, with a value that does not list the victim of its eviction, if it is one.
   void on_chosen(const Ballot& ballot, const Record& value, Nanoseconds now);

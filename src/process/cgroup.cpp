@@ -108,6 +108,19 @@ void remove_left(const std::string& parent) {
 
 }  // namespace
 
+std::vector<std::string> enclosing_cgroups() {
+  const auto mounted = mount_point();
+  const auto own = own_group();
+  if (!mounted || !own) {
+    return {};
+  }
+  std::vector<std::string> groups{*mounted};
+  for (const auto& part : std::filesystem::path(*own).relative_path()) {
+    groups.push_back(groups.back() + '/' + part.native());
+  }
+  return groups;
+}
+
 Cgroup Cgroup::at(std::string path, pid_t maker) { return {std::move(path), maker}; }
 
 Cgroup::Cgroup(Cgroup&& other) noexcept

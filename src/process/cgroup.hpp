@@ -49,4 +49,7 @@ class Cgroup {
   std::string path_;
 };
 
+// Returns the directories of this process's control group and of the groups above it.
+[[nodiscard]] std::vector<std::string> enclosing_cgroups();
+
 }  // namespace dexlock

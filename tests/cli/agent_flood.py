@@ -5,6 +5,7 @@ Usage: agent_flood.py burst COUNT | slow-reader | limits SERVER_PID
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -54,12 +55,14 @@ class Agent:
 def burst(count: int) -> None:
     agent = Agent(10_000)
     agent.send_in_background({"id": n, "do": "acquire", "name": f"n/{n}"} for n in range(count))
-    held = 0
+    held, limit = 0, LOCKS_MAX
     for _ in range(count):
         reply = agent.reply()
         assert reply["event"] == "held" or reply["error"] == "store_busy", reply
         held += reply["event"] == "held"
-    assert held == min(count, LOCKS_MAX - 1), held
+        if stated := re.search(r"at most (\d+) locks at a time under its memory limit", reply.get("text", "")):
+            limit = int(stated[1])
+    assert held == min(count, limit - 1) and limit > 10_000, (held, limit)
     agent.send([{"id": count, "do": "remaining", "lock": LEADER}])
     assert agent.reply()["remaining_ms"] > 0
     agent.input.close()

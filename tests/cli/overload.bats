@@ -51,6 +51,16 @@ END
   overload limits "${PID[a]}"
 }
 
+# bats test_tags=plain
+@test "the agent refuses the locks that would not fit under a memory cap of 600 MB" {
+  serve a --listen "unix:$PLACE/a.sock"
+  configured "unix:$PLACE/a.sock"
+  (
+    ulimit -c 0 -v $((600 * 1024))
+    overload burst 60000
+  )
+}
+
 # bats test_tags=long,plain
 @test "a million requests, ten times the documented load, cost no lock under a memory cap of 3 GB" {
   three_sockets

@@ -323,6 +323,23 @@ TEST_F(Membership, AHostFindsTheGroupAlthoughAllItsServersWaitInAnAbandonedChang
   EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{5}, 3).value);
 }
 
+TEST_F(Membership, AHostFindsTheEpochBeforeAChangeThatOnlyItsServerHasEntered) {
+  const Servers first = start_group(1);
+  Process& client = start_process(first);
+  EXPECT_NE(acquire_and_release(client), 0U);
+  const Servers second = start_servers(3);
+  ASSERT_TRUE(run_reconfigure(start_process(second), first, second, true));
+  Servers planned = start_servers(2);
+  planned.push_back(first[0]);
+  Group failed = change_to(second, planned);
+  failed.epoch = Epoch{3};
+  ASSERT_TRUE(first[0]->change_group({.kind = GroupStep::Kind::enter, .group = failed}));
+  planned[0]->wipe();
+  planned[1]->wipe();
+  EXPECT_EQ(acquire_and_release(client), make_token(Epoch{2}, 2).value);
+  EXPECT_EQ(acquire_and_release(start_process(first)), make_token(Epoch{2}, 3).value);
+}
+
 TEST_F(Membership, AWaiterFinishesAShrinkThatOnlyTheRemainingMemberHasEntered) {
   const Servers first = start_group(3);
   Servers second = start_servers(1);

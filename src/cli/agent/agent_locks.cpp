@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/text/dropped_keys_text.hpp"
+#include "process/memory_limit.hpp"
 #include "system/boot_time.hpp"
 
 namespace dexlock {
@@ -17,6 +18,18 @@ constexpr std::size_t kDeadlinesMax = 1000;  // in one event
 // These limits bound the agent's memory. See docs/limits.md.
 constexpr std::size_t kAgentLocksMax = 200'000;
 constexpr std::size_t kAgentCallsMax = 30'000;
+constexpr std::uint64_t kBytesPerLock = 28'000;  // A waiter needs more than a holder.
+constexpr std::uint64_t kBytesReserved = 400'000'000;
+
+// An agent that runs out of memory loses all its locks, so it refuses new ones before that.
+std::size_t agent_locks_max() {
+  const auto limit = memory_limit();
+  if (!limit) {
+    return kAgentLocksMax;
+  }
+  const std::uint64_t usable = *limit - std::min(*limit / 2, kBytesReserved);
+  return static_cast<std::size_t>(std::min<std::uint64_t>(kAgentLocksMax, usable / kBytesPerLock));
+}
 
 // Locks of one timeout are looked at together, and told of in one event.
 constexpr int kLooks = 5;          // in each timeout
@@ -41,11 +54,15 @@ bool AgentLocks::admit_locks(AgentId id, std::size_t count) {
     output_.put(refused_event(id, {Errc::bad_argument, "this id is already in use"}));
     return false;
   }
-  if (names_ + observed_.size() + count > kAgentLocksMax) {
+  static const std::size_t kMost = agent_locks_max();
+  if (names_ + observed_.size() + count > kMost) {
     output_.put(refused_event(
-        id, {Errc::store_busy, "a program can hold, wait for or observe at most " +
-                                   std::to_string(kAgentLocksMax) +
-                                   " locks at a time; release some, and then try again"}));
+        id,
+        {Errc::store_busy,
+         "a program can hold, wait for or observe at most " + std::to_string(kMost) +
+             " locks at a time" +
+             (kMost < kAgentLocksMax ? " under its memory limit; raise that limit, or " : "; ") +
+             "release some, and then try again"}));
     return false;
   }
   return true;

@@ -13,6 +13,8 @@ namespace {
 constexpr std::chrono::milliseconds kFirstRetry{200};
 constexpr std::chrono::milliseconds kLongestRetry{15000};
 constexpr std::uint32_t kRetryDoublings = 7;
+// Connecting to a native server is cheap, and in a rolling restart it is needed again very soon.
+constexpr std::chrono::milliseconds kLongestSocketRetry{1000};
 
 // A connection that has not answered so many requests in a row in time is given up for a fresh one.
 constexpr std::uint32_t kSilentMax = 2;
@@ -266,6 +268,7 @@ void Cluster::on_link_down(std::size_t index, Error why) {
 
 void Cluster::on_down(std::size_t index, Error why) {
   Server& server = servers_[index];
+  const bool was_connected = server.connected;
   disconnect(index);
   if (server.replacement) {
     replace_address(index, *server.replacement);
@@ -274,12 +277,17 @@ void Cluster::on_down(std::size_t index, Error why) {
     }
   }
   assembly_.on_down(index, why.text);
-  const auto wait =
-      std::min(kLongestRetry, kFirstRetry * (1U << std::min(server.failures, kRetryDoublings)));
+  const bool is_cheap =
+      options_.config.servers[index].kind == ServerEntry::Kind::socket && !must_correct(why.code);
+  const auto wait = std::min(is_cheap ? kLongestSocketRetry : kLongestRetry,
+                             kFirstRetry * (1U << std::min(server.failures, kRetryDoublings)));
   ++server.failures;
   server.failed_at = runtime_.steady_now();
   server.open_again = server.failed_at + wait;
   server.down = std::move(why);
+  if (was_connected && !has_majority()) {
+    reconnect_now();  // A server that failed earlier may be back.
+  }
   follow_group();
   // Requests wait for a better address only if they could not succeed without this server.
   std::size_t usable = 0;

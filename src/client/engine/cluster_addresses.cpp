@@ -107,9 +107,14 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
   const auto change = possibly_abandoned();
   auto id = group() ? std::optional(group()->id) : options_.remembered_group;
   auto least = group() ? std::optional(group()->epoch) : options_.known_epoch;
+  // A change that only its joining servers have entered leaves the previous epoch working.
+  const bool precedes_change = change && found.active && found.proposed &&
+                               epoch_after_change(found.proposed->epoch) == change->epoch;
   if (change) {
     id = id.value_or(change->id);
-    least = group() && !is_after_loss(change->epoch) ? least : std::max(least, {change->epoch});
+    least = (group() || precedes_change) && !is_after_loss(change->epoch)
+                ? least
+                : std::max(least, {change->epoch});
   }
   if (!id || !found.proposed || found.proposed->id != id || found.proposed->epoch == Epoch{1}) {
     return std::nullopt;
@@ -138,8 +143,9 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
         (server.greeting && server.greeting->identity.incarnation == found.incarnation)) {
       return server.connected || server.replacement ? std::nullopt : std::optional(index);
     }
-    const bool is_free = (is_missing(index) || (is_last_lead && assembly_.is_between(index))) &&
-                         !server.replacement && (server.member.empty() || is_later);
+    const bool is_free =
+        (is_missing(index) || ((is_last_lead || precedes_change) && assembly_.is_between(index))) &&
+        !server.replacement && (server.member.empty() || is_later);
     if (is_free && (server.shown == recorded || (least && !chosen))) {
       chosen = index;
     }

@@ -90,6 +90,20 @@ TEST_F(LongQueue, ARollingRestartKeepsTheOrderAndCausesNoStall) {
   EXPECT_THAT(longest, IsBetween(0ms, 450ms));
 }
 
+TEST_F(LongQueue, AServerThatWasDownForLongIsUsedAgainWhenTheNextOneStops) {
+  LeaseRequest& brief = hold({.name = "other", .timeout = 3s});
+  add_waiters(12);
+  servers[0]->stop();
+  advance(14s);
+  servers[0]->start();
+  advance(500ms);
+  servers[1]->stop();
+  advance(1s);
+  EXPECT_THAT(serve_all(), IsBetween(0ms, 450ms));
+  advance(5s);
+  EXPECT_TRUE(brief.lease->holds());
+}
+
 TEST_F(LongQueue, WaitersReturnToTheirPlacesAfterAllServersHaveRestarted) {
   add_waiters(30);
   for (Server* server : servers) {
