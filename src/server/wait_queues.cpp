@@ -16,6 +16,7 @@ struct QueueEntry {
   std::string name;
   Ticket ticket;
   std::uint64_t connection = 0;
+  mutable Nanoseconds first_since = Nanoseconds::max();  // A request has found it at the front.
 };
 
 // The two keys refer to the entry that they were made from.
@@ -93,6 +94,7 @@ WaitQueues::Instead WaitQueues::apply(std::uint64_t connection, const KeyRequest
   const auto* post = std::get_if<Post>(&asked.request);
   if (post != nullptr && post->connected && !post->remove && asked.brief) {
     auto refused = put(connection, asked.key, post->ticket, now);
+    skip_silent(asked.key, now);
     return refused ? Instead(std::move(*refused)) : Instead(Request(Read{}));
   }
   if (!has(asked.key)) {
@@ -100,9 +102,9 @@ WaitQueues::Instead WaitQueues::apply(std::uint64_t connection, const KeyRequest
   }
   if (post != nullptr && post->remove) {
     remove(asked.key, post->ticket, now);
-  } else if (std::holds_alternative<Read>(asked.request)) {
-    skip_silent(asked.key, now);
-  } else if (const auto* fast = std::get_if<Fast>(&asked.request)) {
+  }
+  skip_silent(asked.key, now);
+  if (const auto* fast = std::get_if<Fast>(&asked.request); fast != nullptr && has(asked.key)) {
     const auto first = table_->first(asked.key);
     Fast refused = *fast;
     refused.others_wait = first->ticket.claim.client != fast->asker.claim.client ||
@@ -152,10 +154,16 @@ void WaitQueues::remove(const std::string& name, const Ticket& ticket, Nanosecon
   }
 }
 
+// A waiter at the front is awake and refreshes its ticket. If its connection is silent for the
+// ticket's lifetime, the process is paused, and the waiters behind its tickets may all be asleep.
 void WaitQueues::skip_silent(const std::string& name, Nanoseconds now) {
-  for (auto at = table_->first(name); at != table_->entries.end() && at->name == name &&
-                                      now - table_->owners.at(at->connection).heard > kSilenceLimit;
+  for (auto at = table_->first(name); at != table_->entries.end() && at->name == name;
        at = table_->first(name)) {
+    at->first_since = std::min(at->first_since, now);
+    const Nanoseconds heard = table_->owners.at(at->connection).heard;
+    if (now - std::max(heard, at->first_since) <= at->ticket.ttl) {
+      return;
+    }
     set_aside(at->connection);
   }
 }

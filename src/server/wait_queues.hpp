@@ -28,9 +28,6 @@ class WaitQueues {
     std::size_t tickets = 0;
     std::size_t tickets_of_one = 0;  // This applies to each connection.
   };
-  // A waiter polls at least every 25 seconds. The tickets of a connection that has been silent for
-  // this long are set aside until it sends something again.
-  static constexpr std::chrono::seconds kSilenceLimit{45};
 
   explicit WaitQueues(const Limits& limits);
   ~WaitQueues();

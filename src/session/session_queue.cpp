@@ -15,7 +15,7 @@ constexpr std::size_t kRanksMax = 8;
 
 // A waiter that is far back is notified when it reaches the head. It polls only to report its
 // position, and in case a notification is lost. The interval grows with the position, so all the
-// waiters together send few requests. Servers skip a connection that is silent for much longer.
+// waiters together send few requests.
 constexpr Nanoseconds kSleepPerPosition = std::chrono::milliseconds(100);
 constexpr Nanoseconds kLongestSleep = std::chrono::seconds(20);
 // Without notifications, each group of this many positions adds one interval between polls.

@@ -112,9 +112,9 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
                                epoch_after_change(found.proposed->epoch) == change->epoch;
   if (change) {
     id = id.value_or(change->id);
-    least = (group() || precedes_change) && !is_after_loss(change->epoch)
-                ? least
-                : std::max(least, {change->epoch});
+    if (!group() || is_after_loss(change->epoch)) {
+      least = std::max(least, {precedes_change ? found.proposed->epoch : change->epoch});
+    }
   }
   if (!id || !found.proposed || found.proposed->id != id || found.proposed->epoch == Epoch{1}) {
     return std::nullopt;

@@ -78,15 +78,15 @@ class ClusterTest : public EngineTest {
   std::map<std::size_t, std::vector<Received>> replies;
 };
 
-TEST_F(ClusterTest, DoublesThePauseBetweenConnectionsUpToFifteenSeconds) {
+TEST_F(ClusterTest, DoublesThePauseBetweenConnectionsToANativeServerUpToOneSecond) {
   servers[0]->stop();
   connect();
-  advance(2min);
+  advance(20s);
   ASSERT_GE(opens[0].size(), 12U);
   Nanoseconds pause = 200ms;
   for (std::size_t at = 1; at < opens[0].size(); ++at) {
     EXPECT_THAT(opens[0][at] - opens[0][at - 1], IsBetween(pause, pause + 10ms)) << at;
-    pause = std::min<Nanoseconds>(2 * pause, 15s);
+    pause = std::min<Nanoseconds>(2 * pause, 1s);
   }
   EXPECT_EQ(opens[1].size(), 1U);
 }

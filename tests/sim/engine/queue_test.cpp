@@ -135,6 +135,18 @@ TEST_F(LongQueue, AProcessThatIsCutOffStallsTheQueueOnlyOnce) {
   EXPECT_THAT(serve_all(), IsBetween(0s, 20s));
 }
 
+TEST_F(LongQueue, AProcessThatIsCutOffDuringAHoldDoesNotStallTheQueue) {
+  Process& crowd = new_client();
+  add_waiters(300, &crowd);
+  waiters.clear();
+  add_waiters(2);
+  for (const Server* server : servers) {
+    cut(crowd.host(), *server);
+  }
+  advance(15s);
+  EXPECT_THAT(serve_all(), IsBetween(0ms, 50ms));
+}
+
 TEST_F(LongQueue, TheLimitOnWaitersIsExact) {
   for (int count = 0; count < 100; ++count) {
     waiters.push_back(&request(new_client(), options, {.waiting_max = 70}));

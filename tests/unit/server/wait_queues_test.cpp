@@ -97,7 +97,8 @@ TEST_F(WaitQueuesTest, TheTicketsOfAPausedProcessReturnWithItsNextRequest) {
   EXPECT_EQ(queues.size(), 1U);
   queues.heard(1, now);
   EXPECT_EQ(shown().tickets.front().number, 3U);
-  now += WaitQueues::kSilenceLimit + 1s;
+  static_cast<void>(send(2, Read{}));
+  now += 7s;
   static_cast<void>(send(2, Read{}));
   EXPECT_EQ(shown().tickets.front().number, 51U);
 }
