@@ -157,9 +157,13 @@ bool LockView::is_undecided() const {
   if (newest == nullptr) {
     return false;
   }
-  // A rival's attempt to decide the ballot may have reached a single server, which then failed.
+  // A rival's attempt to decide the ballot may have reached a single server, which has missed all
+  // later promises. If that server still responds, its value wins, and a prepare would only disturb.
   if (newest->accepted.fast == 0) {
-    return surely_chosen(states_) == nullptr && votes_for(*newest) == 1 &&
+    const auto ahead = std::ranges::count_if(states_, [newest](const auto& state) {
+      return state && state->promised > newest->promised;
+    });
+    return std::cmp_greater_equal(ahead, majority(states_.size())) && votes_for(*newest) == 1 &&
            std::ranges::any_of(states_, [this](const auto& state) {
              return state && state->accepted.fast != 0 && record_of(*state).find(me_) != nullptr;
            });

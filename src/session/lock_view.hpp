@@ -39,7 +39,7 @@ class LockView {
   // The newest value was voted for on a fast ballot and cannot be chosen there, and this client can
   // decide who gets the lock: it has a vote, or some server shows what was voted on
   // (register/choose.hpp). A ballot with a vote for this client also counts as undecided while only
-  // one server has a newer value.
+  // one server has a newer value, and that server has fallen behind.
   [[nodiscard]] bool is_undecided() const;
 
   // The proof that a holder in `record` is dead, after a silence of the observation time and of

@@ -79,7 +79,7 @@ TEST_F(LockViewTest, OnlyARivalWithAVoteDecidesASplitFastBallot) {
   EXPECT_TRUE(view_.is_undecided());
 }
 
-TEST_F(LockViewTest, ASplitBallotStaysUndecidedIfOnlyOneServerHasTheDecision) {
+TEST_F(LockViewTest, ASplitBallotStaysUndecidedIfOnlyAFailedServerHasTheDecision) {
   State mine = held(1, "me");
   mine.accepted.fast = 1;
   State rival = held(1, "a");
@@ -87,6 +87,10 @@ TEST_F(LockViewTest, ASplitBallotStaysUndecidedIfOnlyOneServerHasTheDecision) {
   view_.saw(0, mine, at(0));
   view_.saw(1, rival, at(0));
   view_.saw(2, held(2, "b"), at(0));
+  EXPECT_FALSE(view_.is_undecided()) << "that server may still be responding";
+  mine.promised.round = rival.promised.round = 3;
+  view_.saw(0, mine, at(0));
+  view_.saw(1, rival, at(0));
   EXPECT_TRUE(view_.is_undecided());
   view_.saw(1, held(2, "b"), at(1));
   EXPECT_FALSE(view_.is_undecided());
