@@ -210,6 +210,9 @@ void Connection::send_value(Direction direction, std::uint32_t id, std::size_t b
                });
   };
   if (sim_.fault(sim_.scenario.repeat)) {
+    if (direction == Direction::to_server && client_ != nullptr) {
+      process_.host().duplicated_at = sim_.now();
+    }
     launch(task);
   }
   launch(std::move(task));

@@ -59,7 +59,8 @@ class Host {
   HostFiles files;
   // Without this, the saved state disappears with the last process, as it does in a container.
   bool keeps_state = true;
-  std::set<std::string> unreachable;  // This host has no route to these addresses.
+  std::set<std::string> unreachable;               // This host has no route to these addresses.
+  Nanoseconds duplicated_at = Nanoseconds::min();  // The network last duplicated a request then.
   std::chrono::milliseconds wall_offset{};
   std::vector<std::function<void(Change)>> listeners;
 

@@ -116,6 +116,10 @@ void LeaseHolder::on_release_outcome(const Result<void>& outcome, bool job_done)
     for (const auto& [name, client] : clients_) {
       sim_.checkers.lock(name).on_released(client);
     }
+  } else if (outcome.error().code == Errc::lease_lost &&
+             host_.duplicated_at > sim_.now() - terms_.lease) {
+    // A real link never delivers the refusal of a duplicate in place of the original's reply.
+    note("may have been misled by a duplicate of its release");
   } else if (outcome.error().code == Errc::lease_lost && !job_done &&
              sim_.scenario.clocks != ClockFaults::unbounded && !sim_.scenario.expects_refusals) {
     sim_.findings.add(sim_.now(), "releases",
