@@ -53,5 +53,31 @@ TEST_F(OwnNames, AHostUsesASavedListThatNamesOneMemberTwice) {
   expect_lease(host);
 }
 
+// The listed name may begin to work just after the client has found the member at another address.
+TEST_F(OwnNames, AMemberThatAnswersAtTwoAddressesIsStillUsedAfterItReconnects) {
+  const auto first = start_group(3);
+  const std::vector<Server*> servers{first[0], start_servers(1).front(), first[2]};
+  ASSERT_TRUE(run_reconfigure(start_process(servers), first, servers, true));
+  const auto own_name = servers[2]->add_address("other");
+  servers[0]->set_hung(true);
+  LeaseOptions options{.name = "a"};
+  options.wait = std::chrono::seconds(60);
+  for (int attempt = 0; attempt < 20; ++attempt) {  // The two greetings arrive in either order.
+    Host& host = sim.add_host({servers[0]->address(), servers[1]->address(), own_name});
+    Process& process = start_process(host);
+    servers[2]->set_hung(true);
+    Timer repair(process, [&] { servers[2]->set_hung(false); });
+    repair.set(process.steady_now() + std::chrono::seconds(2));
+    for (int round = 0; round < 2; ++round) {
+      const auto lease = process.lease_source().acquire(options, {}, {});
+      ASSERT_TRUE(lease) << lease.error().text;
+      EXPECT_TRUE((*lease)->release(std::chrono::seconds(5)));
+      advance(std::chrono::seconds(20));
+      servers[2]->reset_connections();
+    }
+    process.exit();
+  }
+}
+
 }  // namespace
 }  // namespace dexlock::sim
