@@ -210,7 +210,7 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
     greet_anew(index, {});
     return;
   }
-  if (has_replaced_addresses_ && is_reached_elsewhere(index, greeting.identity.incarnation)) {
+  if (is_reached_elsewhere(index, greeting.identity.incarnation)) {
     on_down(index, Error{Errc::no_quorum,
                          server.shown + ": this is the same server as another entry in the list"});
     return;

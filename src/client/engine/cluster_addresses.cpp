@@ -215,10 +215,11 @@ void Cluster::on_search_settled() {
   }
 }
 
+// A server that the user has listed twice is a configuration error, which the assembly reports.
 bool Cluster::is_reached_elsewhere(std::size_t index, const std::string& incarnation) const {
   for (std::size_t other = 0; other < servers_.size(); ++other) {
     const Server& server = servers_[other];
-    if (other != index && !incarnation.empty() &&
+    if (other != index && !incarnation.empty() && (has_replaced_addresses_ || server.replacement) &&
         (server.member == incarnation ||
          (server.greeting && server.greeting->identity.incarnation == incarnation))) {
       return true;
