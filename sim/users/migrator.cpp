@@ -37,7 +37,7 @@ void Migrator::run_command(Process& process) {
   Nanoseconds pause = sim_.scenario.lease / 10;
   if (raises_epoch_) {
     note("raises the epoch of the old group");
-    const auto raised = raise_epoch(process, host_.context(), Epoch{2});
+    const auto raised = raise_epoch(process, host_.context(), least_epoch_);
     if (process.alive()) {
       raises_epoch_ = !raised;
       last_result_ = raised ? "" : raised.error().text;
@@ -86,6 +86,12 @@ void Migrator::migrate(Process& process) {
     if (!names) {
       last_result_ = names.error().text;
       note("gets the error: " + last_result_);
+      // As the error advises, a reconfiguration brings back a server that has missed the last one.
+      if (sim_.healed && last_result_.contains("bring the missing server back") &&
+          least_epoch_ == Epoch{2}) {
+        least_epoch_ = Epoch{3};
+        raises_epoch_ = true;
+      }
       return;
     }
     std::ranges::for_each(plan_.names, [this](const std::string& name) { announce(name); });

@@ -43,7 +43,8 @@ class Migrator final : public User {
   MigrationPlan plan_;
   bool moves_all_;
   bool raises_epoch_;  // The old group goes to a later epoch first.
-  bool freezes_;       // One lock is frozen before the migration.
+  Epoch least_epoch_{2};
+  bool freezes_;  // One lock is frozen before the migration.
   std::set<std::string> announced_;
   std::set<std::string> refused_;
   std::string last_result_;

@@ -11,10 +11,12 @@
 
 namespace dexlock {
 
+constexpr std::string_view kRefusesNewNames =
+    "refuses new lock names because its locks are migrating ";
+
 // The answer to whoever comes with such a name. `where_to`: as it was closed with.
 [[nodiscard]] inline Fault closed_to_new_names(std::string_view where_to) {
-  return Fault{FaultKind::denied, "refuses new lock names because its locks are migrating " +
-                                      std::string(where_to) +
+  return Fault{FaultKind::denied, std::string(kRefusesNewNames) + std::string(where_to) +
                                       "; switch your configuration to the new lock servers"};
 }
 

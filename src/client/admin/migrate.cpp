@@ -28,6 +28,7 @@
 #include "lock/migration.hpp"
 #include "lock/quorum.hpp"
 #include "lock/try.hpp"
+#include "store/closed_store.hpp"
 
 namespace dexlock {
 namespace {
@@ -458,7 +459,14 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
   std::size_t handled = 0;
   for (const std::string& name : names) {
     if (const auto begun = MigrateCall(options, name, from, to).begin(); !begun) {
-      return fail(begun.error().code, name + ": " + begun.error().text);
+      // A closed server does not vote on a lock that it has never stored.
+      const bool needs_others = begun.error().text.contains(kRefusesNewNames);
+      return fail(begun.error().code,
+                  name + ": " + begun.error().text +
+                      (needs_others ? " | this lock can move only when a majority of the old "
+                                      "servers that have stored it are available; bring the "
+                                      "missing server back, then run the command again"
+                                    : ""));
     }
     if (options.on_progress) {
       options.on_progress(++handled, names.size());
