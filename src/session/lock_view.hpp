@@ -22,6 +22,8 @@ class LockView {
   LockView(std::size_t servers, Epoch epoch, ClientId me, std::uint32_t drift_ppm);
 
   void saw(std::size_t server, const State& state, Instant now);
+  // From now on, every server's state counts as an observation of this grant.
+  void observe(const GrantId& grant) { observers_.try_emplace(grant, grant, states_.size()); }
   void recall(const GrantId& victim, std::size_t server, const Sighting& sighting);
   void recall(std::size_t server, const EarliestSight& sight);
 

@@ -223,6 +223,7 @@ class Session {
   [[nodiscard]] const Value& record() const { return record_; }
   // What is known about the present holders, for this and other processes of this host.
   [[nodiscard]] const std::map<GrantId, Observer>& observers() const { return view_.observers(); }
+  void observe(const GrantId& grant) { view_.observe(grant); }
   void recall(const GrantId& victim, std::size_t server, const Sighting& sighting) {
     view_.recall(victim, server, sighting);
   }

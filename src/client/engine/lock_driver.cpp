@@ -77,6 +77,10 @@ LockDriver::LockDriver(Cluster& cluster, const LockDriverOptions& options, Handl
     for (const TicketSighting& ticket : remembered_->tickets) {
       session_.recall(ticket);
     }
+    // A server that has missed a grant may reply before the servers that know of it are connected.
+    for (const auto& sight : remembered_->sights) {
+      session_.observe(sight.grant);
+    }
   }
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     recall(server);

@@ -74,6 +74,21 @@ TEST_F(GetLockRules, ASilentHolderKeepsTheLockForItsTimeoutAndStopTimeout) {
   EXPECT_TRUE(holds(other));
 }
 
+TEST_F(GetLockRules, ASilentHolderIsEvictedAlthoughOnlyTheSlowestServerKnowsOfIt) {
+  servers[1]->stop();
+  ASSERT_TRUE(holds(me, terms(5s)));
+  servers[1]->start();
+  servers[2]->stop();
+  bool is_held = false;
+  for (int call = 0; call < 10 && !is_held; ++call) {
+    servers[0]->set_hung(true);
+    sim.after(50ms, [this] { servers[0]->set_hung(false); });
+    is_held = holds(other);
+    advance(1s);
+  }
+  EXPECT_TRUE(is_held);
+}
+
 TEST_F(GetLockRules, AHolderThatRenewsKeepsTheLockFromAWaiterWithASmallerTimeout) {
   for (int second = 0; second < 10; ++second) {
     ASSERT_EQ(get(me, terms(3s)).value().token, 1U);
