@@ -1,4 +1,5 @@
-// SHA-256, from libmd.
+// SHA-256 [FIPS 180-4]. It is implemented here because no library for it is common to all supported
+// systems, and loading OpenSSL would slow down every short command.
 //
 // Threads: pure function.
 #pragma once
