@@ -1,13 +1,8 @@
 # The one program, and the commands that are links to it: it looks at the name it was called by.
 # The same layout stands in the build tree (D/bin) and where it is installed (P/bin).
-if(DEXLOCK_STATIC)
-  set(link_options -static)
-elseif(NOT DEXLOCK_SANITIZE)
-  set(link_options -static-libstdc++ -static-libgcc)  # a short command starts in a third of the time
-endif()
 add_executable(dex-lock dex_lock_main.cpp)
 target_link_libraries(dex-lock PRIVATE dexlock_cli dexlock_server)
-target_link_options(dex-lock PRIVATE ${link_options})
+target_link_options(dex-lock PRIVATE ${DEXLOCK_PROGRAM_LINK_OPTIONS})
 foreach(plugin dexlock_tls_plugin dexlock_etcd_plugin)  # which it loads
   if(TARGET ${plugin})
     add_dependencies(dex-lock ${plugin})
@@ -21,7 +16,7 @@ install(TARGETS dex-lock RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 set(compat ${CMAKE_INSTALL_LIBEXECDIR}/dex-lock/compat)
 add_executable(dex-lock-compat dex_lock_compat_main.cpp)
 target_link_libraries(dex-lock-compat PRIVATE dexlock_compat)
-target_link_options(dex-lock-compat PRIVATE ${link_options})
+target_link_options(dex-lock-compat PRIVATE ${DEXLOCK_PROGRAM_LINK_OPTIONS})
 set_target_properties(dex-lock-compat PROPERTIES OUTPUT_NAME dex-lock
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${compat})
 install(TARGETS dex-lock-compat RUNTIME DESTINATION ${compat})

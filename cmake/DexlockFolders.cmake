@@ -19,6 +19,7 @@ endif()
 add_library(dexlock_settings INTERFACE)
 target_include_directories(dexlock_settings INTERFACE
   $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src>)
+target_include_directories(dexlock_settings SYSTEM INTERFACE ${DEXLOCK_DEPENDENCY_INCLUDES})
 target_compile_options(dexlock_settings INTERFACE ${DEXLOCK_WARNINGS})
 if(DEXLOCK_SANITIZE)
   target_compile_options(dexlock_settings INTERFACE
@@ -60,10 +61,10 @@ function(dexlock_folder name)
   endif()
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${ARG_IN}/*.cpp)
   list(FILTER sources EXCLUDE REGEX "/plugin/|/sim/main[.]cpp$")  # has a target of its own
-  if(DEXLOCK_SMALL)
-    list(FILTER sources EXCLUDE REGEX "/client/link/etcd/|/cli/agent/|/cli/dashboard/|/cli/failover/|/cli/serve_")
+  if(URING_LIBRARY)
+    list(FILTER sources EXCLUDE REGEX "/no_uring[.]cpp$")
   else()
-    list(FILTER sources EXCLUDE REGEX /small/)  # stands in for these
+    list(FILTER sources EXCLUDE REGEX "/uring[.]cpp$")
   endif()
   add_library(dexlock_${name} STATIC ${sources})
   target_link_libraries(dexlock_${name} PUBLIC dexlock_settings ${ARG_USES})

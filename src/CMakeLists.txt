@@ -22,7 +22,7 @@ embed_text(shell store.sh store_program store_text.hpp)
 embed_text(shell group.sh group_program store_text.hpp)
 embed_text(shell prune.sh prune_program store_text.hpp)
 
-dexlock_folder(store USES dexlock_system dexlock_wire dexlock_register dexlock_lock ${DEXLOCK_FMT} ${LMDB_LIBRARY} ${MD_LIBRARY})
+dexlock_folder(store USES dexlock_system dexlock_wire dexlock_register dexlock_lock ${DEXLOCK_FMT} ${LMDB_LIBRARY})
 dexlock_folder(transport USES dexlock_system ${DEXLOCK_FMT} ${URING_LIBRARY} Threads::Threads)
 dexlock_folder(tls USES ${DEXLOCK_FMT} OpenSSL::SSL)
 dexlock_folder(keeper USES dexlock_system)
@@ -59,17 +59,11 @@ target_compile_definitions(dexlock_client PRIVATE $<$<BOOL:${DEXLOCK_STATIC}>:DE
 
 dexlock_folder(package PURE USES dexlock_lock)
 dexlock_folder(server USES dexlock_store dexlock_transport dexlock_wire ${DEXLOCK_FMT} Threads::Threads)
-if(DEXLOCK_SMALL)  # only what answers over ssh
-  set_target_properties(dexlock_server PROPERTIES SOURCES
-    "${CMAKE_CURRENT_SOURCE_DIR}/server/line_server.cpp;${CMAKE_CURRENT_SOURCE_DIR}/server/vote_problem.cpp")
-endif()
 dexlock_folder(failover USES dexlock_client dexlock_package dexlock_process dexlock_system ${DEXLOCK_FMT})
 dexlock_folder(cli USES dexlock_client dexlock_keeper dexlock_process dexlock_system dexlock_server dexlock_lease CLI11::CLI11 ${DEXLOCK_FMT})
-if(NOT DEXLOCK_SMALL)
-  target_link_libraries(dexlock_cli PUBLIC dexlock_failover)
-  embed_text(cli dashboard/dashboard.css dashboard_style dashboard/dashboard_html.hpp WHOLE)
-  embed_text(cli dashboard/dashboard.js dashboard_script dashboard/dashboard_html.hpp WHOLE)
-endif()
+target_link_libraries(dexlock_cli PUBLIC dexlock_failover)
+embed_text(cli dashboard/dashboard.css dashboard_style dashboard/dashboard_html.hpp WHOLE)
+embed_text(cli dashboard/dashboard.js dashboard_script dashboard/dashboard_html.hpp WHOLE)
 target_compile_definitions(dexlock_cli PRIVATE
   DEXLOCK_VERSION="${PROJECT_VERSION}" DEXLOCK_DATE="${DEXLOCK_DATE}")
 

@@ -1,7 +1,6 @@
 # One test program per kind, each test a ctest test of its own with the kind as its label; bats files
 # and lint rules are one ctest test each. Tests share nothing (own directories, own ports), so that
 # `ctest -j` is safe.
-find_package(GTest REQUIRED)
 include(GoogleTest)
 
 # gtest_program(NAME DIRECTORY SECONDS FOLDER...) builds NAME_tests from tests/DIRECTORY/*_test.cpp and links it with

@@ -1,17 +1,6 @@
 # The plugin that talks to etcd, so that the program needs neither HTTP/2 nor protobuf: built where
 # their libraries are.
-if(DEXLOCK_ETCD STREQUAL OFF OR DEXLOCK_STATIC OR DEXLOCK_SANITIZE)
-  return()
-endif()
-find_package(Protobuf QUIET)
-find_path(DEXLOCK_NGHTTP2_HEADER nghttp2/nghttp2.h)
-find_library(DEXLOCK_NGHTTP2_LIBRARY nghttp2)
-if(NOT (TARGET protobuf::protoc AND TARGET protobuf::libprotobuf-lite AND DEXLOCK_NGHTTP2_HEADER
-        AND DEXLOCK_NGHTTP2_LIBRARY))
-  if(DEXLOCK_ETCD STREQUAL ON)
-    message(FATAL_ERROR "DEXLOCK_ETCD=ON needs libnghttp2-dev, libprotobuf-dev and protobuf-compiler")
-  endif()
-  message(STATUS "etcd: no nghttp2 or no protobuf here, so no plugin for it")
+if(NOT DEXLOCK_HAS_ETCD)
   return()
 endif()
 set(made_dir ${CMAKE_CURRENT_BINARY_DIR}/etcd_grpc)
@@ -31,5 +20,5 @@ target_compile_definitions(dexlock_etcd_plugin PRIVATE DEXLOCK_VERSION="${PROJEC
 target_include_directories(dexlock_etcd_plugin SYSTEM PRIVATE ${made_dir} ${DEXLOCK_NGHTTP2_HEADER})
 target_link_libraries(dexlock_etcd_plugin PRIVATE dexlock_settings ${DEXLOCK_NGHTTP2_LIBRARY}
   protobuf::libprotobuf-lite dexlock_tls)
-target_link_options(dexlock_etcd_plugin PRIVATE LINKER:--exclude-libs,ALL)
+target_link_options(dexlock_etcd_plugin PRIVATE ${DEXLOCK_PLUGIN_LINK_OPTIONS})
 install(TARGETS dexlock_etcd_plugin LIBRARY DESTINATION ${DEXLOCK_PLUGINS})

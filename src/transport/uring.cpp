@@ -1,5 +1,6 @@
 #include "transport/uring.hpp"
 
+#include <liburing.h>
 #include <sys/mman.h>
 
 #include <array>
@@ -42,7 +43,8 @@ Result<std::unique_ptr<Uring>> Uring::open() {
   params.flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_COOP_TASKRUN |
                  IORING_SETUP_TASKRUN_FLAG | IORING_SETUP_CQSIZE;
   params.cq_entries = kCompletions;
-  if (const int done = io_uring_queue_init_params(kRequests, &made->ring_, &params); done < 0) {
+  if (const int done = io_uring_queue_init_params(kRequests, made->ring_.get(), &params);
+      done < 0) {
     return refused(-done);
   }
   made->made_ = true;
@@ -56,7 +58,7 @@ Result<std::unique_ptr<Uring>> Uring::open() {
   group.ring_addr = reinterpret_cast<std::uint64_t>(made->memory_->ring());
   group.ring_entries = kBuffers;
   group.bgid = kGroup;
-  if (const int done = io_uring_register_buf_ring(&made->ring_, &group, 0); done < 0) {
+  if (const int done = io_uring_register_buf_ring(made->ring_.get(), &group, 0); done < 0) {
     return refused(-done);
   }
   for (unsigned i = 0; i < kBuffers; ++i) {
@@ -65,19 +67,29 @@ Result<std::unique_ptr<Uring>> Uring::open() {
   return made;
 }
 
+Uring::Uring() : ring_(std::make_unique<io_uring>()) {}
+
 Uring::~Uring() {
   if (made_) {
-    io_uring_queue_exit(&ring_);
+    io_uring_queue_exit(ring_.get());
   }
   if (memory_ != nullptr) {
     ::munmap(memory_, sizeof(Memory));
   }
 }
 
-bool Uring::has_room(unsigned requests) const { return io_uring_sq_space_left(&ring_) >= requests; }
+bool Uring::Completion::last() const { return (flags & IORING_CQE_F_MORE) == 0; }
+
+bool Uring::Completion::has_buffer() const { return (flags & IORING_CQE_F_BUFFER) != 0; }
+
+int Uring::descriptor() const { return ring_->ring_fd; }
+
+bool Uring::has_room(unsigned requests) const {
+  return io_uring_sq_space_left(ring_.get()) >= requests;
+}
 
 void Uring::receive(int fd, std::uint64_t tag) {
-  io_uring_sqe* request = io_uring_get_sqe(&ring_);
+  io_uring_sqe* request = io_uring_get_sqe(ring_.get());
   io_uring_prep_recv_multishot(request, fd, nullptr, 0, 0);
   request->flags |= IOSQE_BUFFER_SELECT;
   request->buf_group = kGroup;
@@ -85,40 +97,40 @@ void Uring::receive(int fd, std::uint64_t tag) {
 }
 
 void Uring::send(int fd, std::string_view bytes, std::uint64_t tag) {
-  io_uring_sqe* request = io_uring_get_sqe(&ring_);
+  io_uring_sqe* request = io_uring_get_sqe(ring_.get());
   io_uring_prep_send(request, fd, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_WAITALL);
   request->user_data = tag;
 }
 
 void Uring::cancel(std::uint64_t tag) {
-  io_uring_sqe* request = io_uring_get_sqe(&ring_);
+  io_uring_sqe* request = io_uring_get_sqe(ring_.get());
   io_uring_prep_cancel64(request, tag, 0);
   request->user_data = kNobody;
 }
 
 bool Uring::has_work() const {
   constexpr unsigned kToBeFetched = IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW;
-  return io_uring_sq_ready(&ring_) > 0 || io_uring_cq_ready(&ring_) > 0 ||
-         (IO_URING_READ_ONCE(*ring_.sq.kflags) & kToBeFetched) != 0;
+  return io_uring_sq_ready(ring_.get()) > 0 || io_uring_cq_ready(ring_.get()) > 0 ||
+         (IO_URING_READ_ONCE(*ring_->sq.kflags) & kToBeFetched) != 0;
 }
 
 bool Uring::exchange(std::vector<Completion>& done) {
   do {
-    const int submitted = io_uring_submit(&ring_);
+    const int submitted = io_uring_submit(ring_.get());
     if (submitted < 0 && submitted != -EINTR && submitted != -EAGAIN && submitted != -EBUSY) {
       return false;
     }
     unsigned head = 0;
     unsigned taken = 0;
     io_uring_cqe* one = nullptr;
-    io_uring_for_each_cqe(&ring_, head, one) {
+    io_uring_for_each_cqe(ring_.get(), head, one) {
       ++taken;
       if (one->user_data != kNobody) {
         done.push_back({one->user_data, one->res, one->flags});
       }
     }
-    io_uring_cq_advance(&ring_, taken);
-  } while (io_uring_sq_ready(&ring_) > 0 || io_uring_cq_has_overflow(&ring_));
+    io_uring_cq_advance(ring_.get(), taken);
+  } while (io_uring_sq_ready(ring_.get()) > 0 || io_uring_cq_has_overflow(ring_.get()));
   return true;
 }
 

@@ -9,8 +9,6 @@
 // Never does:  block.
 #pragma once
 
-#include <liburing.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -18,6 +16,8 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+
+struct io_uring;
 
 namespace dexlock {
 
@@ -28,11 +28,12 @@ class Uring {
     int result = 0;  // bytes, or the negative of an errno
     std::uint32_t flags = 0;
 
-    [[nodiscard]] bool last() const { return (flags & IORING_CQE_F_MORE) == 0; }
-    [[nodiscard]] bool has_buffer() const { return (flags & IORING_CQE_F_BUFFER) != 0; }
+    [[nodiscard]] bool last() const;
+    [[nodiscard]] bool has_buffer() const;
   };
 
-  // An error: the kernel has none for us, or too old a one (before Linux 6.0).
+  // Fails if the kernel refuses io_uring or is older than Linux 6.0, and in a build without
+  // liburing.
   static Result<std::unique_ptr<Uring>> open();
   Uring(const Uring&) = delete;
   Uring& operator=(const Uring&) = delete;
@@ -47,7 +48,7 @@ class Uring {
   void cancel(std::uint64_t tag);  // has no completion of its own
 
   // Readable when something has come.
-  [[nodiscard]] int descriptor() const { return ring_.ring_fd; }
+  [[nodiscard]] int descriptor() const;
   // There is something that exchange() would give or bring.
   [[nodiscard]] bool has_work() const;
   // Gives the kernel what has been gathered, and adds what is done to `done`. False: the ring is
@@ -59,9 +60,9 @@ class Uring {
 
  private:
   struct Memory;
-  Uring() = default;
+  Uring();
 
-  io_uring ring_{};
+  std::unique_ptr<io_uring> ring_;
   Memory* memory_ = nullptr;
   bool made_ = false;
 };

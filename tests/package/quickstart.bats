@@ -1,17 +1,34 @@
-# ./quickstart, and the small program that it builds.
+# ./quickstart, and the installation of its build.
 
 bats_require_minimum_version 1.5.0
+load ../cli/place.bash
+load ../cli/consumer.bash
 
 setup() {
   [ -n "${DEXLOCK_LONG-}" ] || skip "builds once more; DEXLOCK_LONG=1 runs it"
   TOP=$BATS_TEST_DIRNAME/../..
 }
 
-@test "the show comes out right, and what its program lacks says how to build it" {
+teardown() {
+  place_teardown
+}
+
+@test "the demo passes, and its build installs the complete product" {
   run -0 "$TOP/quickstart"
   [[ $output == *"All checks passed."* ]]
-  for command in serve dashboard failover; do
-    run -64 "$TOP/build/quickstart/bin/dex-lock" "$command"
-    [[ $output == *"does not include \"$command\"; for a full build, run: cmake "* ]]
-  done
+  local prefix=$BATS_TEST_TMPDIR/prefix
+  cmake --install "$TOP/build/quickstart" --prefix "$prefix"
+  DEXLOCK_BIN=$prefix/bin
+  place_setup
+
+  three_sockets
+  run -0 dex-lock run nightly -- sh -c 'echo "token $DEXLOCK_TOKEN"'
+  [ "${lines[-1]}" = "token 1" ]
+  compiled "$prefix" -o job
+  run -0 ./job
+  [ "$output" = "making the report, token 1" ]
+  [ -x "$prefix/libexec/dex-lock/compat/dex-show" ]
+  [ -s "$prefix/share/man/man1/dex-lock-serve.1" ]
+  [ "$(find "$prefix" -name 'libdexlock_*.so' | wc -l)" -eq 2 ]
+  finds_plugins "$prefix" ./job
 }

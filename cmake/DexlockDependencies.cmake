@@ -1,0 +1,159 @@
+# Finds everything that the build needs, and reports all missing dependencies in one message.
+#
+# Besides imported targets, this file sets:
+#   DEXLOCK_DEPENDENCY_INCLUDES   the include directories of the libraries that have no target
+#   LMDB_LIBRARY
+#   URING_LIBRARY                 empty in a build without liburing
+#   DEXLOCK_HAS_ETCD              true if the plugin for etcd is built
+include(CheckCXXSourceCompiles)
+
+set(DEXLOCK_DEPENDENCY_INCLUDES)
+set(dexlock_missing "")
+
+# dexlock_lacks(WHAT PACKAGE) adds a line to the report. PACKAGE is the name that Debian and Ubuntu use.
+macro(dexlock_lacks what package)
+  string(APPEND dexlock_missing "  ${what} (${package})\n")
+endmacro()
+
+# dexlock_needs_header(VARIABLE HEADER WHAT PACKAGE [FIND_PATH_OPTION...])
+macro(dexlock_needs_header variable header what package)
+  find_path(${variable} ${header} ${ARGN} NO_CACHE)
+  if(${variable})
+    list(APPEND DEXLOCK_DEPENDENCY_INCLUDES ${${variable}})
+  else()
+    dexlock_lacks("${what}" "${package}")
+  endif()
+endmacro()
+
+# dexlock_compiles(VARIABLE SOURCE) does not cache a failure, so the check is repeated after the user has fixed its cause.
+function(dexlock_compiles variable source)
+  if(NOT ${variable})
+    unset(${variable} CACHE)
+  endif()
+  check_cxx_source_compiles("${source}" ${variable})
+endfunction()
+
+# dexlock_optional(OPTION WHAT PACKAGES CONSEQUENCE) reports a missing dependency that only OPTION=ON requires.
+macro(dexlock_optional option what packages consequence)
+  if(${option} STREQUAL AUTO)
+    message(NOTICE "dex-lock: ${consequence}, because this dependency is missing: ${what} (${packages})")
+  elseif(DEFINED ${option})
+    dexlock_lacks("${what}, for ${option}=${${option}}" "${packages}")
+  endif()
+endmacro()
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)
+  dexlock_lacks("g++ 12 or later instead of ${CMAKE_CXX_COMPILER_VERSION}; set CXX and remove the build directory" g++-12)
+else()
+  dexlock_compiles(dexlock_has_cxx23 "
+    #include <expected>
+    #include <stop_token>
+    int main() { return std::expected<int, int>(std::stop_token().stop_requested()).value(); }")
+  if(NOT dexlock_has_cxx23)
+    dexlock_lacks("a compiler with std::expected and std::stop_token; set CXX and remove the build directory" g++)
+  endif()
+endif()
+find_package(Threads REQUIRED)
+
+# Only Boost's headers are used, and not every system installs its CMake files with them.
+dexlock_needs_header(DEXLOCK_BOOST_INCLUDE boost/version.hpp "Boost 1.77 or later" "libboost1.81-dev or libboost-dev"
+  HINTS ${Boost_INCLUDE_DIR} ${Boost_ROOT} ${BOOST_ROOT} ENV Boost_ROOT ENV BOOST_ROOT PATH_SUFFIXES include)
+if(DEXLOCK_BOOST_INCLUDE)
+  file(STRINGS ${DEXLOCK_BOOST_INCLUDE}/boost/version.hpp boost_version REGEX "^#define BOOST_LIB_VERSION ")
+  string(REGEX REPLACE ".*\"([0-9]+)_([0-9]+).*" "\\1.\\2" boost_version "${boost_version}")
+  if(boost_version VERSION_LESS 1.74 OR (boost_version VERSION_LESS 1.77 AND DEXLOCK_TESTS))
+    dexlock_lacks("Boost 1.77 or later instead of ${boost_version}" "libboost1.81-dev or libboost-dev")
+  elseif(boost_version VERSION_LESS 1.77)
+    message(WARNING "dexlock/asio.hpp needs Boost 1.77 or later, but this is ${boost_version}.")
+  endif()
+endif()
+
+if(NOT TARGET ${DEXLOCK_FMT})  # A project that includes dex-lock may have its own fmt.
+  find_package(fmt QUIET)
+endif()
+if(NOT TARGET ${DEXLOCK_FMT} AND DEXLOCK_FMT STREQUAL fmt::fmt-header-only)
+  dexlock_needs_header(DEXLOCK_FMT_INCLUDE fmt/format.h fmt libfmt-dev)
+  add_library(fmt::fmt-header-only INTERFACE IMPORTED)
+  target_compile_definitions(fmt::fmt-header-only INTERFACE FMT_HEADER_ONLY=1)
+elseif(NOT TARGET ${DEXLOCK_FMT})
+  dexlock_lacks(fmt libfmt-dev)
+endif()
+
+dexlock_needs_header(XXHASH_INCLUDE xxhash.h xxHash libxxhash-dev)
+
+if(DEXLOCK_STATIC)
+  set(OPENSSL_USE_STATIC_LIBS ON)
+  set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
+endif()
+find_package(OpenSSL QUIET)
+if(NOT OPENSSL_FOUND)
+  dexlock_lacks(OpenSSL libssl-dev)
+elseif(OPENSSL_VERSION AND OPENSSL_VERSION VERSION_LESS 3)
+  dexlock_lacks("OpenSSL 3 or later instead of ${OPENSSL_VERSION}" libssl-dev)
+endif()
+
+# The small libraries are linked statically if possible, because loading one takes a fifth of a short command's time.
+find_library(LMDB_LIBRARY NAMES liblmdb.a lmdb NO_CACHE)
+if(LMDB_LIBRARY)
+  dexlock_needs_header(LMDB_INCLUDE lmdb.h LMDB liblmdb-dev)
+else()
+  dexlock_lacks(LMDB liblmdb-dev)
+endif()
+
+set(URING_LIBRARY "")
+if(CMAKE_SYSTEM_NAME STREQUAL Linux AND (DEXLOCK_URING OR NOT DEFINED DEXLOCK_URING))
+  find_path(URING_INCLUDE liburing.h NO_CACHE)
+  find_library(uring_file NAMES liburing.a uring NO_CACHE)
+  set(uring_is_recent)
+  if(URING_INCLUDE AND uring_file)
+    # Older releases have no version macro. This function appeared in 2.3.
+    file(STRINGS ${URING_INCLUDE}/liburing.h uring_is_recent REGEX io_uring_prep_recv_multishot)
+  endif()
+  if(uring_is_recent)
+    set(URING_LIBRARY ${uring_file})
+    list(APPEND DEXLOCK_DEPENDENCY_INCLUDES ${URING_INCLUDE})
+  else()
+    dexlock_optional(DEXLOCK_URING "liburing 2.3 or later" liburing-dev "`dex-lock serve` will not use io_uring")
+  endif()
+endif()
+
+if(PROJECT_IS_TOP_LEVEL)
+  dexlock_needs_header(NLOHMANN_JSON_INCLUDE nlohmann/json.hpp nlohmann-json nlohmann-json3-dev)
+  find_package(CLI11 QUIET)
+  if(NOT TARGET CLI11::CLI11)
+    dexlock_needs_header(DEXLOCK_CLI11_INCLUDE CLI/CLI.hpp CLI11 libcli11-dev)
+    add_library(CLI11::CLI11 INTERFACE IMPORTED)
+  endif()
+endif()
+
+set(DEXLOCK_HAS_ETCD OFF)
+if(PROJECT_IS_TOP_LEVEL AND DEXLOCK_ETCD AND NOT DEXLOCK_STATIC AND NOT DEXLOCK_SANITIZE)
+  # Since version 22, protobuf depends on Abseil, and only protobuf's own CMake files say so.
+  find_package(Protobuf CONFIG QUIET)
+  if(NOT TARGET protobuf::libprotobuf-lite)
+    find_package(Protobuf QUIET)
+  endif()
+  find_path(DEXLOCK_NGHTTP2_HEADER nghttp2/nghttp2.h)
+  find_library(DEXLOCK_NGHTTP2_LIBRARY nghttp2)
+  if(TARGET protobuf::protoc AND TARGET protobuf::libprotobuf-lite AND DEXLOCK_NGHTTP2_HEADER AND DEXLOCK_NGHTTP2_LIBRARY)
+    set(DEXLOCK_HAS_ETCD ON)
+  else()
+    dexlock_optional(DEXLOCK_ETCD "nghttp2 or protobuf" "libnghttp2-dev, libprotobuf-dev, protobuf-compiler"
+                     "the plugin for etcd:// servers will not be built")
+  endif()
+endif()
+
+if(DEXLOCK_TESTS)
+  find_package(GTest QUIET)
+  if(NOT TARGET GTest::gmock)
+    dexlock_lacks("GoogleTest and GoogleMock, for DEXLOCK_TESTS=ON" "libgtest-dev, libgmock-dev")
+  endif()
+endif()
+
+if(dexlock_missing)
+  message(FATAL_ERROR
+    "dex-lock cannot be built, because these dependencies are missing (Debian's packages are in parentheses):\n"
+    "${dexlock_missing}"
+    "Run packaging/install-packages, which installs them or prints the command for your system. If they are installed "
+    "in another place, add that place to CMAKE_PREFIX_PATH.")
+endif()

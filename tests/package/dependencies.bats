@@ -1,0 +1,37 @@
+# What CMake reports when dependencies are missing. CMAKE_FIND_ROOT_PATH hides the libraries of this machine.
+
+bats_require_minimum_version 1.5.0
+
+setup() {
+  TOP=$BATS_TEST_DIRNAME/../..
+  BUILD=$BATS_TEST_TMPDIR/build
+}
+
+configure() {
+  cmake -S "$TOP" -B "$BUILD" -G Ninja "$@"
+}
+
+@test "one message names every missing dependency" {
+  run -1 configure -DCMAKE_FIND_ROOT_PATH="$BATS_TEST_TMPDIR" -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY \
+    -DDEXLOCK_TESTS=ON -DDEXLOCK_ETCD=ON
+  [ "$(grep -c 'CMake Error' <<<"$output")" -eq 1 ]
+  local package report=${output#*CMake Error}
+  for package in libboost-dev libfmt-dev libxxhash-dev libssl-dev liblmdb-dev nlohmann-json3-dev libcli11-dev \
+    libprotobuf-dev libgtest-dev; do
+    [[ $report == *"$package"* ]]
+  done
+  [[ $output == *"will not use io_uring"* && $report != *liburing* ]]
+}
+
+@test "liburing is optional, and DEXLOCK_SMALL is ignored without a warning" {
+  run -0 configure -DDEXLOCK_URING=OFF -DDEXLOCK_SMALL=ON
+  [[ $output != *Warning* ]]
+  grep -q '/no_uring\.cpp' "$BUILD/build.ninja"
+  run -1 grep -E 'liburing|-luring|/uring\.cpp' "$BUILD/build.ninja" "$BUILD/packaging/library/dexlock.pc"
+}
+
+# bats test_tags=long
+@test "a static build with glibc is refused, and the message names the replacement" {
+  run -1 configure -DDEXLOCK_STATIC=ON
+  [[ $output == *"packaging/cross-build $(uname -m)-linux-musl"* ]]
+}
