@@ -2,17 +2,18 @@
 "use strict";
 
 const {spawn} = require("node:child_process");
-const {openSync, readFileSync, readSync} = require("node:fs");
+const {readFileSync} = require("node:fs");
 const {clearTimeout, setTimeout} = require("node:timers");
 const {isMainThread} = require("node:worker_threads");
 
+const {requireSameClock, uptime} = require("./clock.cjs");
 const {DexLockError, checked} = require("./errors.cjs");
+const {PROTOCOL, cannotRun, chooseProgram} = require("./program.cjs");
 
 /** @typedef {{event: string} & Record<string, any>} AgentEvent */
 /** @typedef {(event: AgentEvent) => void} OnEvent */
 /** @typedef {import("node:net").Socket} Socket */
 
-const PROTOCOL = 1;
 const LINE_MAX = 65536; // bytes
 const TIMER_MAX = 2 ** 31 - 1; // ms
 const USUAL_ANSWER_TIME = 5000; // ms
@@ -21,25 +22,10 @@ const SILENT_PERIODS_MAX = 12;
 const EXIT_LIMIT = 2000; // ms
 const EXIT_POLL = 2; // ms
 
-/** @type {number | undefined} */
-let uptimeFile; // It stays open, because a holder must be able to read the clock when no descriptor is left.
-const uptimeText = Buffer.alloc(64);
-
-/** Returns the milliseconds since boot, rounded down to 10. Unlike Node's clocks, this one counts a suspend. */
-function uptime() {
-  uptimeFile ??= openSync("/proc/uptime", "r");
-  const length = readSync(uptimeFile, uptimeText, 0, uptimeText.length, 0);
-  return Math.round(Number.parseFloat(uptimeText.toString("latin1", 0, length)) * 1000);
-}
-
-/** @param {NodeJS.ErrnoException} error */
-function cannotRun(error) {
-  const advice = error.code === "EMFILE" || error.code === "ENFILE" ? "; too many files are open" :
-    error.code === "ENOENT" ? "; install it, and put it on PATH" : "";
-  return `cannot run dex-lock: ${error.code}${advice}`;
-}
-
-/** @param {number} pid */
+/**
+ * Returns false on systems other than Linux. They have no containers, so an agent there outlives this process.
+ * @param {number} pid
+ */
 function isRunning(pid) {
   try {
     return !/\) [ZX] /.test(readFileSync(`/proc/${pid}/stat`, "latin1"));
@@ -71,15 +57,16 @@ class Agent {
     // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help
     // in the first process of a container, which inherits all orphans.
     const detaches = !isMainThread && process.pid !== 1;
-    const env = detaches ? {...process.env, DEXLOCK_AGENT_DETACH: "1"} : process.env;
+    const program = chooseProgram();
+    const env = detaches ? {...program.env, DEXLOCK_AGENT_DETACH: "1"} : program.env;
     try {
       uptime();
       // A session of its own: what a terminal sends to this program must not end the locks.
-      this.process = spawn("dex-lock", ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env});
+      this.process = spawn(program.path, ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env});
     } catch (error) {
-      throw new DexLockError(cannotRun(/** @type {NodeJS.ErrnoException} */ (error)));
+      throw error instanceof DexLockError ? error : new DexLockError(cannotRun(program.path, error));
     }
-    this.process.on("error", (error) => this.#end(cannotRun(error)));
+    this.process.on("error", (error) => this.#end(cannotRun(program.path, error)));
     this.#input = /** @type {Socket | undefined} */ (this.process.stdin); // none if too many files are open
     this.#output = /** @type {Socket | undefined} */ (this.process.stdout);
     if (detaches) {
@@ -200,6 +187,7 @@ class Agent {
     const asked = uptime();
     const {remaining_ms: left, deadline_ms: deadline} = await this.call({do: "remaining", lock});
     if (deadline !== null) {
+      requireSameClock(asked, deadline - left);
       this.#ahead = Math.min(this.#ahead, deadline - left + 1 - asked); // 1: both are rounded down
     }
   }
@@ -277,8 +265,12 @@ class Agent {
    */
   #kill(why) {
     this.process.kill("SIGKILL");
-    if (this.#pid !== undefined && this.#pid !== this.process.pid && !this.ended && isRunning(this.#pid)) {
-      process.kill(this.#pid, "SIGKILL"); // The agent has detached itself.
+    if (this.#pid !== undefined && this.#pid !== this.process.pid && !this.ended) {
+      try {
+        process.kill(this.#pid, "SIGKILL"); // The agent has detached itself.
+      } catch {
+        // It has already exited.
+      }
     }
     this.#output?.unref();
     this.#end(why);

@@ -71,7 +71,7 @@ test("without dex-lock it says what to do", async () => {
     }
   `, {PATH: "/nowhere"});
   for (const _ of ["x", "y"]) {
-    assert.equal(await program.said(), "cannot run dex-lock: ENOENT; install it, and put it on PATH");
+    assert.match(await program.said(), /^cannot run dex-lock: ENOENT; .*npm install FILE.*quickstart.*DEXLOCK_PROGRAM/);
   }
 });
 

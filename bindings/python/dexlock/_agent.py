@@ -15,30 +15,27 @@ import posix  # eventlet makes os.read() wait.
 import subprocess
 import sys
 import threading
-import time
 import traceback
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
+from ._clock import now_ms, require_clock
 from ._errors import Error, error_of
 from ._exit import release_when_finalized
 from ._green import ready_waiter
+from ._program import PROTOCOL, cannot_run, choose_program
 from ._request_pipe import RequestPipe
 
 Event = Dict[str, Any]
 OnEvent = Callable[[Event], None]
 
-PROTOCOL = 1
 LINE_MAX = 65536  # bytes
 BACKLOG_PAUSE = 0.05  # Seconds for the agent to write more events after the pipe was emptied.
 
 
-def now_ms() -> int:
-    """By the clock of the agent's deadlines, rounded up."""
-    return -(-time.clock_gettime_ns(time.CLOCK_BOOTTIME) // 1_000_000)
-
-
 def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
     """Returns the agent, and the descriptors of its input and its output."""
+    require_clock()
+    program = choose_program()
     with contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
         try:
             stdin, requests = os.pipe()
@@ -48,10 +45,10 @@ def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
             theirs.callback(posix.close, stdout)
             ours.callback(posix.close, events)
             # A session of its own: what a terminal sends to this program must not end the locks.
-            process = subprocess.Popen(["dex-lock", "agent"], stdin=stdin, stdout=stdout, start_new_session=True)
+            process = subprocess.Popen([program.path, "agent"], stdin=stdin, stdout=stdout, env=program.environment,
+                                       start_new_session=True)
         except OSError as error:
-            advice = "; install it, and put it on PATH" if isinstance(error, FileNotFoundError) else ""
-            raise Error("cannot run dex-lock: %s%s" % (error.strerror, advice)) from error
+            raise cannot_run(program.path, error) from error
         ours.pop_all()
     os.set_blocking(events, False)
     return process, requests, events

@@ -9,9 +9,10 @@ import warnings
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
 from . import _owners
-from ._agent import Agent, Event, now_ms
+from ._agent import Agent, Event
 from ._arguments import warn
 from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly
+from ._clock import now_ms
 from ._errors import Error, Lost, error_of
 from ._outcome import has_succeeded, is_clean_exit, is_interruption
 

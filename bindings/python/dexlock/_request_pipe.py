@@ -5,12 +5,13 @@ from __future__ import annotations
 import collections
 import os
 import posix  # eventlet makes os.write() wait.
+import sys
 import threading
 from typing import Deque, Optional
 
 from ._green import ready_waiter
 
-ATOMIC_BYTES = 4096  # PIPE_BUF: a shorter write is never split.
+ATOMIC_BYTES = 4096 if sys.platform == "linux" else 512  # PIPE_BUF: a shorter write is never split.
 
 
 class RequestPipe:

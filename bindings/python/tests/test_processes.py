@@ -29,8 +29,8 @@ class ProcessTest(PlaceTest):
             self.signal_agent(signal.SIGCONT)
 
     def test_without_the_program_it_says_what_to_do(self) -> None:
-        with unittest.mock.patch.dict(os.environ, PATH=str(self.place)):
-            with self.assertRaisesRegex(dexlock.Error, "install it"):
+        with unittest.mock.patch.dict(os.environ, PATH=str(self.place)), unittest.mock.patch("sys.executable", ""):
+            with self.assertRaisesRegex(dexlock.Error, "install it.*pip install.*quickstart.*DEXLOCK_PROGRAM"):
                 dexlock.Lock("x").acquire()
 
     def test_after_a_fork_the_lock_is_the_parents_and_the_child_can_have_its_own(self) -> None:

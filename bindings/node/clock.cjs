@@ -1,0 +1,50 @@
+// The clock that leases are checked against. It must keep running while the machine sleeps.
+"use strict";
+
+const {openSync, readSync} = require("node:fs");
+
+const {DexLockError} = require("./errors.cjs");
+
+const SAME_CLOCK_TOLERANCE = 1000; // ms
+
+const {platform} = process;
+const nanoseconds = process.hrtime.bigint; // Fake timers replace the property later.
+
+/** @type {number | undefined} */
+let uptimeFile; // It stays open, because a holder must be able to read the clock when no descriptor is left.
+const uptimeText = Buffer.alloc(64);
+
+/** @param {string} why */
+function unusableClock(why) {
+  return new DexLockError(
+    `this package cannot hold locks on ${platform}, because ${why}; start your program with \`dex-lock run\` instead`,
+    "bad_config");
+}
+
+/** Returns the milliseconds since boot, rounded down by at most 10. */
+function uptime() {
+  if (platform === "darwin") {
+    return Number(nanoseconds() / 1_000_000n); // There, libuv reads mach_continuous_time(), as the agent does.
+  }
+  if (platform !== "linux") {
+    throw unusableClock("it has no clock there that counts the time during which the machine sleeps");
+  }
+  // On Linux, Node's own clocks stop during a suspend.
+  uptimeFile ??= openSync("/proc/uptime", "r");
+  const length = readSync(uptimeFile, uptimeText, 0, uptimeText.length, 0);
+  return Math.round(Number.parseFloat(uptimeText.toString("latin1", 0, length)) * 1000);
+}
+
+/**
+ * Node.js does not promise which clock it reads on macOS, so this throws unless that clock agrees with the agent's.
+ * @param {number} asked the value of uptime() before the agent read its clock
+ * @param {number} agentTime
+ */
+function requireSameClock(asked, agentTime) {
+  if (platform === "darwin" &&
+      (agentTime < asked - SAME_CLOCK_TOLERANCE || agentTime > uptime() + SAME_CLOCK_TOLERANCE)) {
+    throw unusableClock("process.hrtime differs from the clock of dex-lock agent, and may stop during sleep");
+  }
+}
+
+module.exports = {requireSameClock, uptime};

@@ -1,0 +1,168 @@
+// Chooses the dex-lock program to run. docs/install.md describes the rules.
+//
+// A program reads the `conf` directory of its own installation, so another program may use other lock servers. The
+// package therefore prefers an installed program to its own, and never replaces one that has its own configuration.
+"use strict";
+
+const {spawnSync} = require("node:child_process");
+const fs = require("node:fs");
+const os = require("node:os");
+const {dirname, join, resolve} = require("node:path");
+
+const {DexLockError} = require("./errors.cjs");
+
+const PROTOCOL = 1;
+const PROBE_LIMIT = 30_000; // ms
+const COMMAND_NOT_FOUND = 127;
+const CONFIGURATION_FILES = ["lock_servers", "remote_path", "sshopt", "options"];
+const LAUNCHER_START = "#!/bin/sh\n# dex-lock launcher";
+const USUAL_PROGRAM = "/usr/local/bin/dex-lock"; // cron leaves this directory out of PATH.
+const PLATFORM = `${os.type()}-${os.machine()}`;
+// A bundler that produces an ES module leaves __dirname undefined.
+const BUNDLED = typeof __dirname === "string" ? join(__dirname, "bundled", PLATFORM, "dex-lock") : "";
+
+/** @param {unknown} error */
+function codeOf(error) {
+  return /** @type {NodeJS.ErrnoException} */ (error).code;
+}
+
+/** @returns {{path: string, env: NodeJS.ProcessEnv}} */
+function chooseProgram() {
+  const {env} = process;
+  if (env.DEXLOCK_PROGRAM || !fs.existsSync(BUNDLED)) {
+    return {path: env.DEXLOCK_PROGRAM || "dex-lock", env};
+  }
+  const passedOver = [];
+  const onPath = (env.PATH ?? "/usr/bin:/bin").split(":").map((directory) => resolve(directory, "dex-lock"));
+  for (const path of onPath.filter(isProgram)) {
+    passedOver.push(path);
+    const start = startOf(path);
+    const isCompatible = start === LAUNCHER_START ? null : probe(path);
+    if (isCompatible) {
+      return {path, env};
+    }
+    if (isCompatible === false) {
+      if (start.startsWith("#!")) {
+        requireExplicitServers(
+          `${path} is a script that does not start a compatible agent, and it may select its own lock servers`,
+          "the configuration directory");
+      }
+      break;
+    }
+  }
+  for (const path of [...passedOver, USUAL_PROGRAM].filter((one) => fs.existsSync(one))) {
+    const directory = join(dirname(dirname(fs.realpathSync(path))), "conf");
+    if (CONFIGURATION_FILES.some((name) => mayExist(join(directory, name)))) {
+      requireExplicitServers(`${path} has its own configuration, which ${BUNDLED} would not read`, directory);
+    }
+  }
+  return {path: BUNDLED, env: environmentWithHome()};
+}
+
+/**
+ * @param {string} path
+ * @param {unknown} error
+ */
+function cannotRun(path, error) {
+  const code = codeOf(error);
+  let advice = "";
+  if (code === "EMFILE" || code === "ENFILE") {
+    advice = "; too many files are open";
+  } else if (process.env.DEXLOCK_PROGRAM) {
+    advice = "; correct or unset DEXLOCK_PROGRAM";
+  } else if (path === "dex-lock" && code === "ENOENT") {
+    advice = `; it is not on PATH, and this package includes no program for ${PLATFORM}. To install it, run ` +
+      "`npm install FILE` with the npm package for this machine from a dex-lock release, or run " +
+      "`./quickstart && sudo cmake --install build/quickstart` in the dex-lock sources. If it is already " +
+      "installed, set DEXLOCK_PROGRAM to its path";
+  }
+  return `cannot run ${path}: ${code}${advice}`;
+}
+
+/** @param {string} path */
+function isProgram(path) {
+  try {
+    fs.accessSync(path, fs.constants.X_OK);
+    return fs.statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/** @param {string} path */
+function startOf(path) {
+  const start = Buffer.alloc(LAUNCHER_START.length);
+  let file;
+  try {
+    file = fs.openSync(path, "r");
+    return start.toString("latin1", 0, fs.readSync(file, start));
+  } catch (error) {
+    if (codeOf(error) === "EACCES") {
+      return ""; // Only a compiled program can run without being readable.
+    }
+    throw new DexLockError(cannotRun(path, error));
+  } finally {
+    if (file !== undefined) {
+      fs.closeSync(file);
+    }
+  }
+}
+
+/**
+ * Returns whether the program's agent uses our protocol, or null for a pyenv-style shim without a program.
+ * @param {string} path
+ */
+function probe(path) {
+  const {error, status, stdout} = spawnSync(path, ["agent"], {
+    stdio: ["ignore", "pipe", "ignore"],
+    env: {...process.env, DEXLOCK_CONF: ""}, // With an empty DEXLOCK_CONF, the agent contacts no server.
+    encoding: "utf8",
+    timeout: PROBE_LIMIT,
+    killSignal: "SIGKILL",
+  });
+  if (error) {
+    throw new DexLockError(codeOf(error) !== "ETIMEDOUT" ? cannotRun(path, error) :
+      `${path} agent did not exit within ${PROBE_LIMIT / 1000} s of a test run; repair that program, or set ` +
+      "DEXLOCK_PROGRAM to another one");
+  }
+  try {
+    const hello = JSON.parse(stdout.split("\n")[0]);
+    return hello.event === "hello" && hello.protocol === PROTOCOL;
+  } catch {
+    return status === COMMAND_NOT_FOUND && path.endsWith("/shims/dex-lock") ? null : false;
+  }
+}
+
+/** @param {string} path */
+function mayExist(path) {
+  try {
+    fs.lstatSync(path);
+    return true;
+  } catch (error) {
+    return codeOf(error) !== "ENOENT" && codeOf(error) !== "ENOTDIR";
+  }
+}
+
+/**
+ * @param {string} why
+ * @param {string} directory
+ */
+function requireExplicitServers(why, directory) {
+  const {DEXLOCK_CONF: conf, DEXLOCK_LOCAL: local} = process.env;
+  if (conf === undefined && (!local || local === "0")) {
+    throw new DexLockError(
+      `cannot choose a dex-lock program without risking a change of lock servers: ${why}; set DEXLOCK_CONF to ` +
+      `${directory}, or set DEXLOCK_PROGRAM to the program to use`, "bad_config");
+  }
+}
+
+/** A static program cannot look up an LDAP user, so without HOME it would miss that user's configuration. */
+function environmentWithHome() {
+  try {
+    return process.env.HOME?.startsWith("/") ? process.env : {...process.env, HOME: os.userInfo().homedir};
+  } catch {
+    return process.env; // The user has no account.
+  }
+}
+
+module.exports = {PROTOCOL, cannotRun, chooseProgram};
