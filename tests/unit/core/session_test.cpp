@@ -617,6 +617,22 @@ TEST_F(SessionTest, EvictsOnWhatEarlierProcessesOfItsHostSaw) {
   EXPECT_TRUE(cluster.holds(c));
 }
 
+TEST_F(SessionTest, ARenewalThatIsBlockedWhileTheHolderViewsTheLockIsRepairedAfterward) {
+  const auto a = cluster.add("a");
+  cluster.acquire(a);
+  cluster.run_for(Nanoseconds(0), FakeCluster::to({0, 1}));
+  cluster.drop(FakeCluster::any());
+  cluster.server(2).durable.promised = Ballot{.epoch = 1, .round = 100};
+  cluster.view(a);
+  cluster.renew(a);
+  cluster.deliver_all([](const FakeCluster::Message& m) {
+    return m.server > 0 && !std::holds_alternative<Read>(m.request);
+  });
+  cluster.run_for(3 * kLease, FakeCluster::to({1, 2}));
+  EXPECT_EQ(cluster.count<Viewed>(a), 1U);
+  EXPECT_TRUE(cluster.holds(a));
+}
+
 TEST_F(SessionTest, IsSilentAboutRepliesItDidNotAskFor) {
   const auto a = holder("a");
   const Reply reply = Answer{Verdict::accepted, State{}};
