@@ -165,7 +165,7 @@ bool LockView::is_undecided() const {
     });
     return std::cmp_greater_equal(ahead, majority(states_.size())) && votes_for(*newest) == 1 &&
            std::ranges::any_of(states_, [this](const auto& state) {
-             return state && state->accepted.fast != 0 && record_of(*state).find(me_) != nullptr;
+             return state && record_of(*state).find(me_) != nullptr;
            });
   }
   std::vector<State> known;

@@ -79,6 +79,16 @@ TEST_F(LockViewTest, OnlyARivalWithAVoteDecidesASplitFastBallot) {
   EXPECT_TRUE(view_.is_undecided());
 }
 
+TEST_F(LockViewTest, AClassicVoteForThisClientCountsIfOnlyAFailedServerHasALaterOne) {
+  State mine = held(1, "me");
+  State none;
+  mine.promised.round = none.promised.round = 3;
+  view_.saw(0, mine, at(0));
+  view_.saw(1, none, at(0));
+  view_.saw(2, held(2, "b"), at(0));
+  EXPECT_TRUE(view_.is_undecided());
+}
+
 TEST_F(LockViewTest, ASplitBallotStaysUndecidedIfOnlyAFailedServerHasTheDecision) {
   State mine = held(1, "me");
   mine.accepted.fast = 1;
