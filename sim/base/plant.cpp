@@ -61,6 +61,8 @@ constexpr std::array kPlantedErrors{
                  "after a pause the clock is not read before going on"},
     PlantedError{Plant::clock_stops_in_suspend, "clock-stops-in-suspend",
                  "the holder's clocks both stand still in suspend"},
+    PlantedError{Plant::wide_drift_not_declared, "wide-drift-not-declared",
+                 "a host whose clock drifts by 6000 ppm assumes the usual 1000"},
     PlantedError{Plant::proposer_id_shared, "proposer-id-shared",
                  "all clients propose under one identity"},
     PlantedError{Plant::proposer_id_kept, "proposer-id-kept",

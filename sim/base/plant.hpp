@@ -48,6 +48,7 @@ enum class Plant : std::uint32_t {
   stopped_late,
   clock_not_read_after_pause,
   clock_stops_in_suspend,
+  wide_drift_not_declared,
   proposer_id_shared,
   proposer_id_kept,
   session_cloned,

@@ -68,6 +68,13 @@ Nanoseconds Host::when_steady_shows(SteadyTime time) const {
   return clock_.when_boot_shows(time.time_since_epoch() - kSteadyStart + slept_, sim_.now());
 }
 
+// Every third host drifts like a FreeBSD machine whose clock is being corrected.
+std::uint32_t Host::drift_ppm() const {
+  const ClockFaults faults = sim_.scenario.clocks;
+  const bool can_drift = faults == ClockFaults::drift || faults == ClockFaults::suspend;
+  return can_drift && index_ % 3 == 1 ? kWideDriftPpm : kDriftPpm;
+}
+
 ClockRates Host::draw_rates() {
   const auto within = [&](std::uint32_t ppm) {
     return static_cast<std::int64_t>(sim_.random.below(2 * std::uint64_t{ppm} + 1)) -
@@ -78,9 +85,9 @@ ClockRates Host::draw_rates() {
       break;
     case ClockFaults::drift:
     case ClockFaults::suspend: {
-      const std::int64_t both = happens(sim_.random, 300'000)   ? -std::int64_t{kDriftPpm}
-                                : happens(sim_.random, 300'000) ? std::int64_t{kDriftPpm}
-                                                                : within(kDriftPpm);
+      const std::int64_t both = happens(sim_.random, 300'000)   ? -std::int64_t{drift_ppm()}
+                                : happens(sim_.random, 300'000) ? std::int64_t{drift_ppm()}
+                                                                : within(drift_ppm());
       return ClockRates{.boot_ppm = both, .raw_ppm = both};
     }
     case ClockFaults::slew:

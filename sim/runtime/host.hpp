@@ -42,6 +42,7 @@ class Host {
 
   [[nodiscard]] const FakeClock& clock() const { return clock_; }
   [[nodiscard]] Instant now() const;
+  [[nodiscard]] std::uint32_t drift_ppm() const;
   [[nodiscard]] SteadyTime steady_now() const;
   [[nodiscard]] std::chrono::system_clock::time_point wall_now() const;
   // Returns the true time at which the steady clock will show `time`.

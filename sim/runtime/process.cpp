@@ -75,6 +75,10 @@ Instant Process::now() const {
   return {shown.boot + skipped_, shown.raw + skipped_};
 }
 
+std::uint32_t Process::drift_ppm() const {
+  return sim().plant == Plant::wide_drift_not_declared ? kDriftPpm : host_.drift_ppm();
+}
+
 void Process::random_bytes(std::span<std::byte> bytes) {
   std::uint64_t bits = 0;
   for (std::size_t at = 0; at < bytes.size(); ++at, bits >>= 8U) {

@@ -33,6 +33,7 @@ class Process final : public Runtime, public std::enable_shared_from_this<Proces
   ~Process() override;
 
   Instant now() const override;
+  std::uint32_t drift_ppm() const override;
   SteadyTime steady_now() const override { return host_.steady_now() + skipped_; }
   std::chrono::system_clock::time_point wall_now() const override { return host_.wall_now(); }
   void random_bytes(std::span<std::byte> bytes) override;

@@ -56,7 +56,7 @@ void Deployer::start_run() {
 
 // A client derives its start time from the age of its run, which a drifting clock measures.
 std::int64_t Deployer::clock_error() const {
-  return all_->are_numbered ? 0 : 1'000'000 + sim_.now().count() / 1'000'000 * 4 * kDriftPpm;
+  return all_->are_numbered ? 0 : 1'000'000 + sim_.now().count() / 1'000'000 * 4 * kWideDriftPpm;
 }
 
 void Deployer::check_that_newer_run_exists() {

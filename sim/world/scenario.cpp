@@ -386,6 +386,11 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.far_delay = milliseconds(80);
       scenario.think_max = seconds(3);
       break;
+    case Plant::wide_drift_not_declared:
+      need_orphaned_work(scenario);
+      scenario.clocks = ClockFaults::drift;
+      scenario.delay_min = scenario.delay_max = std::chrono::microseconds(100);
+      break;
     case Plant::clock_stops_in_suspend:
       scenario.clocks = ClockFaults::suspend;
       scenario.suspend_every = Nanoseconds(scenario.lease);

@@ -162,7 +162,7 @@ class LockSurvey {
   void add(Locks::iterator at, const Ballot& accepted, const Value& value) {
     for (const Holder& holder : value->holders) {
       known_.longest_lease =
-          std::max(known_.longest_lease, observation_time(holder.terms, true, kDriftPpm));
+          std::max(known_.longest_lease, observation_time(holder.terms, true, kWideDriftPpm));
     }
     Lock& lock = at->second;
     if (lock.bytes == 0 || lock.accepted < accepted) {
@@ -331,11 +331,12 @@ void plan_repairs(const BlockingQueries& present, const KnownLocks& locks, std::
   plan.changes = plan.changes || (locks.has_damage && readable >= needed);
 }
 
+// This host and the unknown holders may all have the least accurate clocks that are supported.
 milliseconds wait_for_leases(const KnownLocks& locks, const ReconfigurationOptions& options) {
   const Nanoseconds unknown_holders =
       options.longest_timeout
-          ? observation_time({.lease = *options.longest_timeout, .drift_ppm = kDriftPpm}, true,
-                             kDriftPpm)
+          ? observation_time({.lease = *options.longest_timeout, .drift_ppm = kWideDriftPpm}, true,
+                             kWideDriftPpm)
           : Nanoseconds(kLeastWait);
   return std::chrono::ceil<milliseconds>(std::max(unknown_holders, locks.longest_lease));
 }

@@ -38,6 +38,7 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
   setup.group = cluster.group()->id;
   setup.proposer = cluster.runtime().new_proposer_id();
   setup.seed = cluster.runtime().random_number();
+  setup.drift_ppm = setup.terms.drift_ppm = cluster.runtime().drift_ppm();
   setup.fast_ballots = cluster.config().fast_ballots;
   if (has_server(cluster.config(), ServerEntry::Kind::ssh)) {  // It may store plain files.
     setup.holders_max = kFilesHoldersMax;
@@ -179,7 +180,7 @@ bool LockDriver::awaits_witness(const Record& record) const {
         observer.recall(*next++, sighting);
       }
     }
-    const Nanoseconds whole = observation_time(holder.terms, true, kDriftPpm);
+    const Nanoseconds whole = observation_time(holder.terms, true, cluster_.runtime().drift_ppm());
     return observer.ready({.claimed = whole, .unclaimed = whole}, now_()).has_value();
   };
   return remembered_ && !awaited.empty() && std::ranges::any_of(record.holders, is_dead);

@@ -19,6 +19,7 @@
 #include "client/engine/link.hpp"
 #include "client/engine/timer.hpp"
 #include "client/host/host_state.hpp"
+#include "lease/timing.hpp"
 #include "lock/ids.hpp"
 #include "lock/instant.hpp"
 
@@ -43,6 +44,8 @@ class Runtime {
 
   // Leases are measured on these clocks.
   [[nodiscard]] virtual Instant now() const = 0;
+  // Returns how far the rate of these clocks may differ from real time.
+  [[nodiscard]] virtual std::uint32_t drift_ppm() const { return kDriftPpm; }
   // This clock drives timers. It stops while the machine is suspended, so no lease depends on it.
   [[nodiscard]] virtual SteadyTime steady_now() const = 0;
   [[nodiscard]] virtual std::chrono::system_clock::time_point wall_now() const = 0;

@@ -28,10 +28,10 @@ std::vector<FencingToken> holder_tokens(const Record& record) {
   return tokens;
 }
 
-std::chrono::milliseconds time_to_take_over(const Record& record) {
+std::chrono::milliseconds time_to_take_over(const Record& record, const Runtime& runtime) {
   Nanoseconds longest{};
   for (const Holder& holder : record.holders) {
-    longest = std::max(longest, observation_time(holder.terms, true, kDriftPpm));
+    longest = std::max(longest, observation_time(holder.terms, true, runtime.drift_ppm()));
   }
   return std::chrono::ceil<std::chrono::milliseconds>(longest) + kEvictionMargin;
 }
@@ -112,7 +112,8 @@ void LeaseLoop::refuse_for_full_queue() {
 void LeaseLoop::extend_short_wait(const Record& record) {
   if (!options_.wait || options_.try_once || prepared_.seen || record.is_free() ||
       record.gate.state != GateState::open || queue_ != Queue::open ||
-      std::exchange(checked_for_wait_, true) || wait_left() >= time_to_take_over(record)) {
+      std::exchange(checked_for_wait_, true) ||
+      wait_left() >= time_to_take_over(record, runtime_)) {
     return;
   }
   ask_if_dead(record, [this, record](bool dead) {
@@ -127,7 +128,7 @@ void LeaseLoop::suspend_limits(const Record& record) {
   shown_when_quiet_ = driver_->session().states();
   driver_->set_waiting_max(std::nullopt);
   if (options_.wait && !prepared_.seen) {
-    limit_wait(std::max(wait_left(), time_to_take_over(record)));
+    limit_wait(std::max(wait_left(), time_to_take_over(record, runtime_)));
   }
 }
 

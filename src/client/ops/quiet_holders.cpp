@@ -47,7 +47,7 @@ QuietHolders::QuietHolders(Cluster& cluster, const std::string& name, const Reco
       timer_(cluster.runtime(), [this] { ask_remaining(); }),
       answer_(std::move(answer)) {
   for (const Holder& holder : record.holders) {
-    lease_ = std::max(lease_, observation_time(holder.terms, true, kDriftPpm));
+    lease_ = std::max(lease_, observation_time(holder.terms, true, cluster.runtime().drift_ppm()));
   }
   cluster_.enter(*this);
   start();
