@@ -101,7 +101,7 @@ else()
 endif()
 
 set(URING_LIBRARY "")
-if(CMAKE_SYSTEM_NAME STREQUAL Linux AND (DEXLOCK_URING OR NOT DEFINED DEXLOCK_URING))
+if(DEXLOCK_PLATFORM STREQUAL linux AND (DEXLOCK_URING OR NOT DEFINED DEXLOCK_URING))
   find_path(URING_INCLUDE liburing.h NO_CACHE)
   find_library(uring_file NAMES liburing.a uring NO_CACHE)
   set(uring_is_recent)

@@ -6,7 +6,8 @@ dexlock_folder(wire PURE USES dexlock_register dexlock_lock)
 dexlock_folder(session PURE USES dexlock_register dexlock_lease dexlock_lock)
 
 # The folders that touch the world.
-dexlock_folder(system USES dexlock_lock ${DEXLOCK_FMT} ${CMAKE_DL_LIBS})
+dexlock_folder(platform USES dexlock_lease dexlock_lock ${URING_LIBRARY} Threads::Threads)
+dexlock_folder(system USES dexlock_platform dexlock_lock ${DEXLOCK_FMT} ${CMAKE_DL_LIBS})
 dexlock_folder(shell PURE)
 # embed_text(FOLDER FILE FUNCTION HEADER [WHOLE]): a file as a function; cmake/EmbedText.cmake.
 function(embed_text folder file function header)
@@ -23,7 +24,7 @@ embed_text(shell group.sh group_program store_text.hpp)
 embed_text(shell prune.sh prune_program store_text.hpp)
 
 dexlock_folder(store USES dexlock_system dexlock_wire dexlock_register dexlock_lock ${DEXLOCK_FMT} ${LMDB_LIBRARY})
-dexlock_folder(transport USES dexlock_system ${DEXLOCK_FMT} ${URING_LIBRARY} Threads::Threads)
+dexlock_folder(transport USES dexlock_system ${DEXLOCK_FMT} Threads::Threads)
 dexlock_folder(tls USES ${DEXLOCK_FMT} OpenSSL::SSL)
 dexlock_folder(keeper USES dexlock_system)
 dexlock_folder(etcd PURE USES dexlock_wire dexlock_register dexlock_lock)

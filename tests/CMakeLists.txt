@@ -142,6 +142,9 @@ bats_tests(e2e 1200)
 # These run only with DEXLOCK_LONG, or then include their large cases.
 set_tests_properties(e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.reconfigure_large
   e2e.released_jobs PROPERTIES TIMEOUT 5400)
+if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  add_subdirectory(posix)
+endif()
 bats_tests(failover 1200)
 bats_tests(compat 1200)
 # They build everything once more, and say so unless DEXLOCK_LONG is set; but `library` builds the library alone.

@@ -8,6 +8,7 @@
 #include "cli/text/status_of.hpp"
 #include "dexlock/one_shot.hpp"
 #include "keeper/keeper.hpp"
+#include "platform/abilities.hpp"
 
 namespace dexlock {
 namespace {
@@ -32,6 +33,11 @@ int keeper_command(std::span<const std::string> words) {
       ->group("");
   if (const auto status = parse_words(app, words)) {
     return *status;
+  }
+  if (!abilities().passes_processes) {
+    return usage_error(
+        "the keeper runs only on Linux; to reuse SSH connections here, set ControlMaster and "
+        "ControlPersist in your SSH configuration");
   }
   const auto idle = keeper_idle_time();
   if (!idle || idle->count() == 0) {

@@ -20,6 +20,7 @@
 #include "cli/text/log_writer.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
+#include "platform/descriptors.hpp"
 #include "server/lock_server.hpp"
 #include "system/signal_names.hpp"
 
@@ -40,11 +41,11 @@ void notify_manager(std::string_view state) {
   if (*path == '@') {
     to.sun_path[0] = '\0';  // of the abstract namespace
   }
-  const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (fd >= 0) {
-    ::sendto(fd, state.data(), state.size(), MSG_NOSIGNAL, reinterpret_cast<sockaddr*>(&to),
+  const UniqueFd socket = open_local_socket(SOCK_DGRAM, Blocking::yes);
+  if (socket.get() >= 0) {
+    ::sendto(socket.get(), state.data(), state.size(), MSG_NOSIGNAL,
+             reinterpret_cast<sockaddr*>(&to),
              static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + length));
-    ::close(fd);
   }
 }
 

@@ -1,9 +1,9 @@
 #include "compat/compat_place.hpp"
 
-#include <sys/auxv.h>
-
 #include <cstdlib>
 #include <system_error>
+
+#include "platform/machine.hpp"
 
 namespace dexlock {
 
@@ -11,9 +11,8 @@ using std::filesystem::path;
 
 CompatPlace CompatPlace::of_this_call(const std::string& called_as) {
   // What exec was given. argv[0] is the bare name when a shell has found the command on PATH.
-  const auto told = ::getauxval(AT_EXECFN);
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast,performance-no-int-to-ptr)
-  const path file = told != 0 ? path(reinterpret_cast<const char*>(told)) : path(called_as);
+  const path executed = executed_path();
+  const path file = executed.empty() ? path(called_as) : executed;
   std::error_code error;
   const path whole = std::filesystem::absolute(file, error);
   return {.command = file.filename(), .directory = (error ? file : whole).parent_path()};
@@ -32,9 +31,8 @@ Result<void> CompatPlace::use() const {
 }
 
 path CompatPlace::main_program() {
-  std::error_code error;
-  const path self = std::filesystem::read_symlink("/proc/self/exe", error);
-  return error ? path() : (self.parent_path() / DEXLOCK_MAIN_PROGRAM).lexically_normal();
+  const path self = own_program();
+  return self.empty() ? path() : (self.parent_path() / DEXLOCK_MAIN_PROGRAM).lexically_normal();
 }
 
 }  // namespace dexlock

@@ -96,7 +96,7 @@ std::string host_of_who(std::string_view who) {
 }
 
 std::string this_host() {
-  std::array<char, HOST_NAME_MAX + 1> name{};
+  std::array<char, _POSIX_HOST_NAME_MAX + 1> name{};
   return ::gethostname(name.data(), name.size() - 1) == 0 ? short_host(name.data())
                                                           : std::string(kNobody);
 }

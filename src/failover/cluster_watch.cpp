@@ -1,6 +1,5 @@
 #include "failover/cluster_watch.hpp"
 
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,7 +7,7 @@
 
 #include "dexlock/lease.hpp"
 #include "failover/saying.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {
@@ -30,7 +29,6 @@ ClusterWatch::ClusterWatch(std::string package, std::string host, milliseconds p
     : package_(std::move(package)),
       host_(std::move(host)),
       period_(period),
-      fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       thread_([this] { go(); }) {}
 
 ClusterWatch::~ClusterWatch() {
@@ -63,8 +61,7 @@ void ClusterWatch::look_now() {
 }
 
 std::optional<ClusterSight> ClusterWatch::take() {
-  std::uint64_t count = 0;
-  static_cast<void>(!::read(fd_.get(), &count, sizeof count));
+  waker_.clear();
   const MutexLock lock(mutex_);
   return std::exchange(sight_, std::nullopt);
 }
@@ -159,8 +156,7 @@ std::string ClusterWatch::look() {
     const MutexLock lock(mutex_);
     sight_ = {.packages = std::move(views), .begun = begun};
   }
-  const std::uint64_t one = 1;
-  static_cast<void>(!::write(fd_.get(), &one, sizeof one));
+  waker_.wake();
   return {};
 }
 

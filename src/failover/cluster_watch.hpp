@@ -16,8 +16,8 @@
 #include "dexlock/lease.hpp"
 #include "dexlock/lock_news.hpp"
 #include "failover/cluster_view.hpp"
+#include "platform/events.hpp"
 #include "system/mutex.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 
@@ -40,7 +40,7 @@ class ClusterWatch {
   void regard(std::set<std::string> packages);
   void look_now();
   // Readable when there is a new sight.
-  [[nodiscard]] int fd() const { return fd_.get(); }
+  [[nodiscard]] int fd() const { return waker_.fd(); }
   // Nothing: it is as before.
   [[nodiscard]] std::optional<ClusterSight> take();
 
@@ -56,7 +56,7 @@ class ClusterWatch {
   const std::string package_;
   const std::string host_;
   const std::chrono::milliseconds period_;
-  UniqueFd fd_;
+  Waker waker_;
   Mutex mutex_;
   std::condition_variable changed_;
   bool over_ GUARDED_BY(mutex_) = false;

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "failover/saying.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 #include "system/environment.hpp"
 
 namespace dexlock {

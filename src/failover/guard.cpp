@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,9 +21,9 @@
 #include "failover/package_tree.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_line.hpp"
-#include "process/stop_support.hpp"
-#include "system/boot_time.hpp"
-#include "system/boot_timer.hpp"
+#include "platform/clock.hpp"
+#include "platform/events.hpp"
+#include "platform/stop_support.hpp"
 #include "system/call_inbox.hpp"
 
 namespace dexlock {
@@ -52,7 +51,7 @@ class Guard {
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
-    ended_ = UniqueFd(::signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK));
+    ended_ = SignalReader(child);
   }
 
   int go() {
@@ -250,7 +249,7 @@ class Guard {
   void wait() {
     std::vector<int> fds{supervisor_.listener_fd(),
                          supervisor_.fd(),
-                         ended_.get(),
+                         ended_.fd(),
                          inbox_->fd(),
                          will_ ? -1 : lease_.loss_fd(),
                          will_ ? will_->end_fd() : -1,
@@ -264,8 +263,7 @@ class Guard {
     const nanoseconds next = next_time();
     lease_.plan_wake_up(next);
     timer_.poll_until(watched, next);
-    signalfd_siginfo ignored{};
-    while (::read(ended_.get(), &ignored, sizeof ignored) > 0) {
+    while (ended_.next()) {
     }
     static_cast<void>(children_.status_of(0));
     inbox_->run();
@@ -282,7 +280,7 @@ class Guard {
   PackageTree tree_;
   Children children_;
   std::shared_ptr<CallInbox> inbox_;
-  UniqueFd ended_;
+  SignalReader ended_;
   BootTimer timer_;
   SupervisorLine supervisor_;
   std::optional<nanoseconds> gone_at_;

@@ -12,7 +12,7 @@
 
 #include <filesystem>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

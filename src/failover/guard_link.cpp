@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "lock/fields.hpp"
+#include "platform/descriptors.hpp"
 #include "system/start_child.hpp"
 
 namespace dexlock {
@@ -34,8 +35,7 @@ std::unexpected<Error> refuse(const std::filesystem::path& directory, const std:
 sockaddr_un address_in(const UniqueFd& directory) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  const std::string path =
-      "/proc/self/fd/" + std::to_string(directory.get()) + '/' + std::string(kSocket);
+  const std::string path = descriptor_path(directory.get()) + '/' + std::string(kSocket);
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   return address;
 }
@@ -46,7 +46,7 @@ const sockaddr* plain(const sockaddr_un& address) {
 
 // -1 inside, and errno. Does not wait: who has a full backlog answers nobody.
 UniqueFd connect_to(const UniqueFd& directory) {
-  UniqueFd socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  UniqueFd socket = open_local_socket(SOCK_SEQPACKET, Blocking::no);
   const sockaddr_un address = address_in(directory);
   if (::connect(socket.get(), plain(address), sizeof address) != 0) {
     const int why = errno;
@@ -57,7 +57,7 @@ UniqueFd connect_to(const UniqueFd& directory) {
 }
 
 UniqueFd listen_in(const UniqueFd& directory) {
-  UniqueFd socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  UniqueFd socket = open_local_socket(SOCK_SEQPACKET, Blocking::no);
   const sockaddr_un address = address_in(directory);
   ::unlinkat(directory.get(), std::string(kSocket).c_str(), 0);
   if (::bind(socket.get(), plain(address), sizeof address) != 0 || ::listen(socket.get(), 8) != 0) {

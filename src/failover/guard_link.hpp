@@ -15,8 +15,8 @@
 
 #include "dexlock/error.hpp"
 #include "failover/guard_message.hpp"
+#include "platform/unique_fd.hpp"
 #include "process/process_handle.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 

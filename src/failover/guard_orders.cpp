@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "package/stops_due.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {

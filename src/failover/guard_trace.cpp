@@ -10,6 +10,7 @@
 
 #include "failover/guard_message.hpp"
 #include "lock/fields.hpp"
+#include "platform/system_queries.hpp"
 #include "process/process_handle.hpp"
 #include "process/process_tree.hpp"
 #include "system/small_file.hpp"
@@ -21,7 +22,10 @@ constexpr std::string_view kFile = "guard-trace";
 constexpr std::string_view kNewFile = "guard-trace.new";
 constexpr std::chrono::milliseconds kKilledGuardLimit{5'000};
 
-std::string boot_id() { return read_whole("/proc/sys/kernel/random/boot_id").value_or("-\n"); }
+std::string boot_id() {
+  const std::string line = read_boot_id();
+  return line.empty() ? "-\n" : line;
+}
 
 // NAME=PID.START
 std::optional<ProcessStat> guard_of(const GuardTrace& trace) {

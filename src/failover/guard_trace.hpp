@@ -12,7 +12,7 @@
 
 #include "dexlock/error.hpp"
 #include "package/resource.hpp"
-#include "process/process_stat.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 

@@ -16,8 +16,8 @@
 #include "lock/fields.hpp"
 #include "package/package_records.hpp"
 #include "package/stops_due.hpp"
+#include "platform/clock.hpp"
 #include "process/process_tree.hpp"
-#include "system/boot_time.hpp"
 #include "system/environment.hpp"
 #include "system/own_helpers.hpp"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "lock/fields.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {

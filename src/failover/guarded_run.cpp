@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "failover/saying.hpp"
+#include "platform/clock.hpp"
 #include "process/unit_processes.hpp"
-#include "system/boot_time.hpp"
 
 namespace dexlock {
 namespace {

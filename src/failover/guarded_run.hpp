@@ -17,7 +17,7 @@
 #include "failover/job.hpp"
 #include "failover/package_tree.hpp"
 #include "package/resource.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

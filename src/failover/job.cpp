@@ -11,8 +11,9 @@
 #include <cstring>
 #include <string_view>
 
+#include "platform/clock.hpp"
+#include "platform/descriptors.hpp"
 #include "process/process_handle.hpp"
-#include "system/boot_time.hpp"
 #include "system/start_child.hpp"
 
 namespace dexlock {
@@ -39,13 +40,13 @@ Job::Job(const PackageStep& step, const PackageTree& tree, const std::vector<std
          Children& children, const JobOutput& kept,
          std::optional<std::chrono::nanoseconds> not_after)
     : children_(children), said_max_(kept.bytes_max), deadline_(boot_time() + step.limit) {
-  std::array<int, 2> pipe{-1, -1};
-  if (::pipe2(pipe.data(), O_CLOEXEC) != 0) {
+  auto pipe = open_pipe();
+  if (!pipe) {
     end_ = StepEnd{.status = kNotExecutable, .output = std::strerror(errno)};
     return;
   }
-  output_ = UniqueFd(pipe[0]);
-  const UniqueFd its(pipe[1]);
+  output_ = std::move(pipe->first);
+  const UniqueFd& its = pipe->second;
   ::fcntl(output_.get(), F_SETFL, O_NONBLOCK);
   ChildProgram program{.words = step.words,
                        .settings = step.settings,

@@ -15,7 +15,7 @@
 #include "failover/children.hpp"
 #include "failover/package_tree.hpp"
 #include "package/resource.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

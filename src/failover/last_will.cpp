@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "platform/clock.hpp"
 #include "process/unit_processes.hpp"
-#include "system/boot_time.hpp"
 
 namespace dexlock {
 namespace {

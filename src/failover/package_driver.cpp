@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "failover/saying.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "failover/agent_metadata.hpp"
 #include "failover/package_places.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 

@@ -1,28 +1,20 @@
 #include "failover/package_tree.hpp"
 
 #include <signal.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "platform/processes.hpp"
 #include "process/process_tree.hpp"
 #include "system/own_helpers.hpp"
 #include "system/small_file.hpp"
 
 namespace dexlock {
-namespace {
-
-bool has_setting(pid_t pid, const std::string& setting) {
-  const auto text = read_whole("/proc/" + std::to_string(pid) + "/environ");
-  return text && ('\0' + *text).find('\0' + setting + '\0') != std::string::npos;
-}
-
-}  // namespace
 
 PackageTree PackageTree::make() {
-  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  adopt_orphans();
   const auto own = read_own_stat();
   return {
       "DEXLOCK_GUARD=" + std::to_string(::getpid()) + '.' + std::to_string(own ? own->start : 0),
@@ -42,7 +34,7 @@ std::vector<ProcessStat> PackageTree::processes() const {
   }
   std::vector<ProcessStat> found = all_processes();
   std::erase_if(found,
-                [&](const ProcessStat& process) { return !has_setting(process.pid, mark_); });
+                [&](const ProcessStat& process) { return !was_started_with(process.pid, mark_); });
   const auto add = [&](const ProcessStat& one) {
     if (std::ranges::find(found, one.pid, &ProcessStat::pid) == found.end()) {
       found.push_back(one);

@@ -9,7 +9,7 @@
 
 #include "failover/children.hpp"
 #include "failover/package_tree.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 

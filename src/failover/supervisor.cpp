@@ -1,7 +1,6 @@
 #include "failover/supervisor.hpp"
 
 #include <poll.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -25,8 +24,9 @@
 #include "failover/supervisor_signals.hpp"
 #include "failover/unit_survey.hpp"
 #include "package/outlook.hpp"
-#include "system/boot_time.hpp"
-#include "system/boot_timer.hpp"
+#include "platform/clock.hpp"
+#include "platform/events.hpp"
+#include "platform/processes.hpp"
 #include "system/environment.hpp"
 
 namespace dexlock {
@@ -74,7 +74,7 @@ class Supervisor {
         package_(options_.settings,
                  {options_.directory, options_.guard_program, options_.host, children_},
                  [this](PackageState from, PackageState to) { on_change(from, to); }) {
-    ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // heir of what a killed guard might leave
+    adopt_orphans();  // heir of what a killed guard might leave
   }
 
   Result<void> go() {

@@ -2,7 +2,8 @@
 
 #include <sys/socket.h>
 
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
+#include "platform/descriptors.hpp"
 
 namespace dexlock {
 namespace {
@@ -15,7 +16,7 @@ SupervisorLine::SupervisorLine(UniqueFd listener)
     : listener_(std::move(listener)), heard_at_(boot_time()) {}
 
 void SupervisorLine::accept() {
-  UniqueFd socket(::accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC));
+  UniqueFd socket = accept_connection(listener_.get(), Blocking::yes);
   if (socket.get() >= 0) {
     socket_ = std::move(socket);
     awaits_first_ = false;

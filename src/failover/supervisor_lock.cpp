@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "lock/fields.hpp"
-#include "process/process_stat.hpp"
+#include "platform/process_table.hpp"
 #include "system/small_file.hpp"
 
 namespace dexlock {

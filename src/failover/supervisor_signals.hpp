@@ -4,12 +4,10 @@
 #pragma once
 
 #include <signal.h>
-#include <sys/signalfd.h>
-#include <unistd.h>
 
 #include <optional>
 
-#include "system/unique_fd.hpp"
+#include "platform/events.hpp"
 
 namespace dexlock {
 
@@ -24,18 +22,13 @@ class SupervisorSignals {
   // Blocks them.
   SupervisorSignals() {
     block();
-    const sigset_t set = all();
-    fd_ = UniqueFd(::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK));
+    reader_ = SignalReader(all());
   }
 
   // The next one that has come.
-  [[nodiscard]] std::optional<int> take() const {
-    signalfd_siginfo info{};
-    const bool got = ::read(fd_.get(), &info, sizeof info) == sizeof info;
-    return got ? std::optional(static_cast<int>(info.ssi_signo)) : std::nullopt;
-  }
+  [[nodiscard]] std::optional<int> take() const { return reader_.next(); }
 
-  [[nodiscard]] int fd() const { return fd_.get(); }
+  [[nodiscard]] int fd() const { return reader_.fd(); }
 
  private:
   static sigset_t all() {
@@ -48,7 +41,7 @@ class SupervisorSignals {
     return set;
   }
 
-  UniqueFd fd_;
+  SignalReader reader_;
 };
 
 }  // namespace dexlock

@@ -13,6 +13,7 @@
 
 #include "keeper/keeper_message.hpp"
 #include "keeper/keeper_place.hpp"
+#include "platform/descriptors.hpp"
 
 namespace dexlock {
 namespace {
@@ -172,7 +173,7 @@ class Keeper {
 
   void take_callers() {
     while (true) {
-      UniqueFd socket(::accept4(place_.listener(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
+      UniqueFd socket = accept_connection(place_.listener(), Blocking::no);
       if (socket.get() < 0) {
         return;
       }

@@ -15,7 +15,7 @@
 #include <string>
 
 #include "dexlock/error.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

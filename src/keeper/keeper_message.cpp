@@ -1,7 +1,6 @@
 #include "keeper/keeper_message.hpp"
 
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
@@ -10,6 +9,9 @@
 #include <csignal>
 #include <cstring>
 #include <utility>
+
+#include "platform/descriptors.hpp"
+#include "platform/processes.hpp"
 
 namespace dexlock {
 namespace {
@@ -80,7 +82,7 @@ Received receive_message(int socket, KeeperMessage& message) {
   // A peer that closes without reading our last message causes one ECONNRESET. Its own messages
   // are still queued behind that.
   do {
-    got = ::recvmsg(socket, &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    got = receive_with_descriptors(socket, header);
   } while (got < 0 && (errno == EINTR || errno == ECONNRESET));
   if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
     return Received::nothing;
@@ -109,7 +111,7 @@ KeptConnection& KeptConnection::operator=(KeptConnection&& other) noexcept {
 
 void KeptConnection::end() {
   if (process.get() >= 0) {
-    ::syscall(SYS_pidfd_send_signal, process.get(), SIGKILL, nullptr, 0);
+    signal_process_fd(process.get(), SIGKILL);
     process.reset();
   }
 }

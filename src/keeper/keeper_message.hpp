@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

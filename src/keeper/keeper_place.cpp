@@ -12,6 +12,8 @@
 #include <string>
 #include <system_error>
 
+#include "platform/descriptors.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -19,20 +21,14 @@ constexpr const char* kSocketName = "keeper";
 constexpr const char* kLockName = "keeper.lock";
 constexpr int kBacklog = 64;
 
-UniqueFd open_directory(const std::filesystem::path& directory) {
-  return UniqueFd(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-}
-
-UniqueFd new_socket() {
-  return UniqueFd(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-}
+UniqueFd new_socket() { return open_local_socket(SOCK_SEQPACKET, Blocking::no); }
 
 // By way of the open directory: its own path may be longer than an address takes.
 sockaddr_un address_in(const UniqueFd& directory) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  std::snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/%s", directory.get(),
-                kSocketName);
+  std::snprintf(address.sun_path, sizeof(address.sun_path), "%s/%s",
+                descriptor_path(directory.get()).c_str(), kSocketName);
   return address;
 }
 
@@ -49,15 +45,10 @@ std::unexpected<Error> cannot(const char* what) {
 
 }  // namespace
 
-bool is_own_user(int socket) {
-  ucred peer{};
-  socklen_t size = sizeof(peer);
-  return ::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
-         peer.uid == ::geteuid();
-}
+bool is_own_user(int socket) { return peer_user(socket) == ::geteuid(); }
 
 UniqueFd call_keeper(const std::filesystem::path& directory) {
-  const UniqueFd place = open_directory(directory);
+  const UniqueFd place = open_directory_handle(directory);
   UniqueFd socket = new_socket();
   if (place.get() < 0 || socket.get() < 0 || with_address(::connect, socket, place) != 0 ||
       !is_own_user(socket.get())) {
@@ -68,7 +59,7 @@ UniqueFd call_keeper(const std::filesystem::path& directory) {
 
 Result<KeeperPlace> KeeperPlace::claim(const std::filesystem::path& directory) {
   KeeperPlace place;
-  place.directory_ = open_directory(directory);
+  place.directory_ = open_directory_handle(directory);
   if (place.directory_.get() < 0) {
     return cannot("its directory cannot be opened");
   }

@@ -9,7 +9,7 @@
 #include <filesystem>
 
 #include "dexlock/error.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -1,9 +1,7 @@
 #include "process/cgroup.hpp"
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,9 +11,10 @@
 #include <string_view>
 #include <utility>
 
-#include "process/process_stat.hpp"
+#include "platform/control_groups.hpp"
+#include "platform/process_table.hpp"
+#include "platform/unique_fd.hpp"
 #include "system/small_file.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
@@ -27,49 +26,6 @@ constexpr std::chrono::minutes kOld{10};
 void write_to(const char* path, std::string_view text) {
   const UniqueFd file(::open(path, O_WRONLY | O_CLOEXEC));
   static_cast<void>(!::write(file.get(), text.data(), text.size()));
-}
-
-// The first line of a file of this process that `fits`, without its end.
-template <class Fits>
-std::optional<std::string> line_of(const char* path, const Fits& fits) {
-  const std::string text = read_whole(path).value_or("");
-  for (std::size_t from = 0; from < text.size();) {
-    const std::size_t end = std::min(text.find('\n', from), text.size());
-    const std::string_view line = std::string_view(text).substr(from, end - from);
-    if (fits(line)) {
-      return std::string(line);
-    }
-    from = end + 1;
-  }
-  return std::nullopt;
-}
-
-// Mostly it is one of two. In a line of /proc/self/mountinfo, which the kernel takes its time to
-// write, the mount point is the fifth field, and the type of file system stands behind " - ".
-std::optional<std::string> mount_point() {
-  for (const char* usual : {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"}) {
-    struct statfs facts {};
-    if (::statfs(usual, &facts) == 0 && facts.f_type == CGROUP2_SUPER_MAGIC) {
-      return usual;
-    }
-  }
-  const auto line = line_of("/proc/self/mountinfo",
-                            [](std::string_view text) { return text.contains(" - cgroup2 "); });
-  if (!line) {
-    return std::nullopt;
-  }
-  std::size_t at = 0;
-  for (int field = 0; field < 4; ++field) {
-    at = line->find(' ', at) + 1;
-  }
-  return line->substr(at, line->find(' ', at) - at);
-}
-
-// The line of cgroup v2 is "0::PATH".
-std::optional<std::string> own_group() {
-  const auto line =
-      line_of("/proc/self/cgroup", [](std::string_view text) { return text.starts_with("0::/"); });
-  return line ? std::optional(line->substr(3)) : std::nullopt;
 }
 
 // With those inside it, of runs under a run, if all are empty.
@@ -109,13 +65,12 @@ void remove_left(const std::string& parent) {
 }  // namespace
 
 std::vector<std::string> enclosing_cgroups() {
-  const auto mounted = mount_point();
-  const auto own = own_group();
-  if (!mounted || !own) {
+  const auto own = own_control_group();
+  if (!own) {
     return {};
   }
-  std::vector<std::string> groups{*mounted};
-  for (const auto& part : std::filesystem::path(*own).relative_path()) {
+  std::vector<std::string> groups{own->mount_point};
+  for (const auto& part : std::filesystem::path(own->path).relative_path()) {
     groups.push_back(groups.back() + '/' + part.native());
   }
   return groups;
@@ -129,12 +84,11 @@ Cgroup::Cgroup(Cgroup&& other) noexcept
       path_(std::move(other.path_)) {}
 
 std::optional<Cgroup> Cgroup::make() {
-  const auto mounted = mount_point();
-  const auto group = own_group();
-  if (!mounted || !group) {
+  const auto own = own_control_group();
+  if (!own) {
     return std::nullopt;
   }
-  const std::string parent = *mounted + (*group == "/" ? "" : *group);
+  const std::string parent = own->mount_point + (own->path == "/" ? "" : own->path);
   remove_left(parent);
   std::string path = parent + '/' + std::string(kPrefix) + std::to_string(::getpid());
   if (::mkdir(path.c_str(), kGroupMode) != 0) {

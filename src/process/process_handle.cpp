@@ -2,31 +2,27 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
 
+#include "platform/clock.hpp"
+#include "platform/processes.hpp"
 #include "process/process_tree.hpp"
-#include "system/boot_time.hpp"
 
 namespace dexlock {
 
-UniqueFd open_exit_fd(pid_t pid) {
-  return UniqueFd(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
-}
-
-ProcessHandle::ProcessHandle(pid_t pid) : pid_(pid), pidfd_(open_exit_fd(pid)) {
+ProcessHandle::ProcessHandle(pid_t pid) : pid_(pid), fd_(open_process_fd(pid)) {
   if (const auto stat = read_process_stat(pid)) {
     start_ = stat->start;
   }
 }
 
 ProcessHandle::ProcessHandle(const ProcessStat& process)
-    : pid_(process.pid), pidfd_(open_exit_fd(process.pid)), start_(process.start) {
+    : pid_(process.pid), fd_(open_process_fd(process.pid)), start_(process.start) {
   // This also frees the descriptor if it was the last one, so that /proc can be read again.
-  if (pidfd_.get() >= 0 && !current()) {
-    pidfd_.reset();
+  if (fd_.get() >= 0 && !current()) {
+    fd_.reset();
   }
 }
 
@@ -36,8 +32,7 @@ std::optional<ProcessStat> ProcessHandle::current() const {
 }
 
 void ProcessHandle::signal(int signal) const {
-  if (pidfd_.get() >= 0 &&
-      (::syscall(SYS_pidfd_send_signal, pidfd_.get(), signal, nullptr, 0) == 0 || errno == ESRCH)) {
+  if (fd_.get() >= 0 && (signal_process_fd(fd_.get(), signal) || errno == ESRCH)) {
     return;
   }
   if (current()) {
@@ -46,8 +41,8 @@ void ProcessHandle::signal(int signal) const {
 }
 
 bool ProcessHandle::exits_within(std::chrono::milliseconds limit) const {
-  if (pidfd_.get() >= 0) {
-    pollfd exited{.fd = pidfd_.get(), .events = POLLIN, .revents = 0};
+  if (fd_.get() >= 0) {
+    pollfd exited{.fd = fd_.get(), .events = POLLIN, .revents = 0};
     return ::poll(&exited, 1, static_cast<int>(limit.count())) == 1;
   }
   const auto until = boot_time() + limit;

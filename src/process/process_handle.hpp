@@ -1,6 +1,6 @@
 // Refers to one process, and never to a later process that reuses its pid.
 //
-// It uses a pidfd where the kernel provides one. Otherwise it compares the start time in /proc
+// It uses a process descriptor where the kernel provides one. Otherwise it compares the start time
 // immediately before it calls kill().
 //
 // Threads: any.
@@ -12,16 +12,14 @@
 #include <cstdint>
 #include <optional>
 
-#include "process/process_stat.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/events.hpp"
+#include "platform/process_table.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 
-// How often to check whether a process has exited when there is no pidfd to wait on.
+// How often to check whether a process has exited when there is no descriptor to wait on.
 inline constexpr std::chrono::milliseconds kExitPoll{5};
-
-// Returns a descriptor that becomes readable when the process exits, or -1 if it is refused.
-[[nodiscard]] UniqueFd open_exit_fd(pid_t pid);
 
 class ProcessHandle {
  public:
@@ -40,7 +38,7 @@ class ProcessHandle {
   [[nodiscard]] std::optional<ProcessStat> current() const;
 
   pid_t pid_ = 0;
-  UniqueFd pidfd_;
+  UniqueFd fd_;
   std::optional<std::uint64_t> start_;
 };
 

@@ -1,11 +1,10 @@
 #include "process/process_tree.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
-#include <charconv>
-#include <filesystem>
 #include <map>
 #include <string>
-#include <system_error>
 
 #include "process/process_handle.hpp"
 
@@ -20,43 +19,7 @@ std::map<pid_t, std::vector<ProcessStat>> all_by_parent() {
   return found;
 }
 
-// The first thread of a process may have ended before the others.
-bool has_other_threads(pid_t pid) {
-  std::error_code error;
-  const std::string tasks = "/proc/" + std::to_string(pid) + "/task";
-  for (std::filesystem::directory_iterator at(tasks, error), end; !error && at != end;
-       at.increment(error)) {
-    if (at->path().filename() != std::to_string(pid)) {
-      return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
-
-bool has_ended(const ProcessStat& process) {
-  const bool zombie = process.state == 'Z' || process.state == 'X';
-  return zombie && !has_other_threads(process.pid);
-}
-
-std::vector<ProcessStat> all_processes() {
-  std::vector<ProcessStat> found;
-  std::error_code error;
-  for (std::filesystem::directory_iterator at("/proc", error), end; !error && at != end;
-       at.increment(error)) {
-    const std::string name = at->path().filename();
-    pid_t pid = 0;
-    const auto [stop, bad] = std::from_chars(name.data(), name.data() + name.size(), pid);
-    if (bad != std::errc() || stop != name.data() + name.size()) {
-      continue;
-    }
-    if (auto stat = read_process_stat(pid)) {
-      found.push_back(std::move(*stat));
-    }
-  }
-  return found;
-}
 
 std::vector<ProcessStat> processes_below(pid_t root, const Cgroup* group,
                                          const std::function<std::set<pid_t>()>& to_spare) {
@@ -88,6 +51,28 @@ std::vector<ProcessStat> processes_below(pid_t root, const Cgroup* group,
     }
   }
   return below;
+}
+
+std::vector<ProcessStat> traceable_processes(pid_t root, pid_t process_group,
+                                             const std::string& mark) {
+  const ProcessStat own = read_own_stat().value_or(ProcessStat{});
+  const auto is_work = [&](const ProcessStat& process) {
+    return process.pid != ::getpid() && process.pid != root &&
+           ((root != 0 && process.parent == root) ||
+            (process_group != 0 && process.session == own.session &&
+             ::getpgid(process.pid) == process_group) ||
+            was_started_with(process.pid, mark));
+  };
+  std::vector<ProcessStat> all = all_processes();
+  auto rest = std::partition(all.begin(), all.end(), is_work);
+  for (auto parent = all.begin(); parent != rest; ++parent) {
+    rest = std::partition(rest, all.end(), [pid = parent->pid](const ProcessStat& process) {
+      return process.parent == pid;
+    });
+  }
+  all.erase(rest, all.end());
+  std::erase_if(all, has_ended);
+  return all;
 }
 
 void signal_each(const std::vector<ProcessStat>& processes, int signal) {

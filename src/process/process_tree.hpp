@@ -1,5 +1,4 @@
-// The processes below one: its children, theirs, and so on, as /proc shows them. Below a child
-// subreaper (PR_SET_CHILD_SUBREAPER) nothing escapes: what loses its parent becomes its child.
+// Finds the descendants of a process. Below a process that adopts orphans, none can escape.
 //
 // Threads: any.
 #pragma once
@@ -8,23 +7,24 @@
 
 #include <functional>
 #include <set>
+#include <string>
 #include <vector>
 
+#include "platform/process_table.hpp"
 #include "process/cgroup.hpp"
-#include "process/process_stat.hpp"
 
 namespace dexlock {
-
-// Returns true for a zombie whose threads have all exited.
-[[nodiscard]] bool has_ended(const ProcessStat& process);
-
-// All of this machine that this process may see.
-[[nodiscard]] std::vector<ProcessStat> all_processes();
 
 // Those that have not ended, and what else is in `group`, if there is one; not the children
 // of `root` that are to spare, nor what is below these: asked for when all have been seen.
 [[nodiscard]] std::vector<ProcessStat> processes_below(
     pid_t root, const Cgroup* group, const std::function<std::set<pid_t>()>& to_spare = {});
+
+// Finds the work of a command on a system that cannot adopt orphans. It consists of the children of
+// `root` (unless that is 0), the members of `process_group` in this session, the processes that
+// were started with the setting `mark`, and the descendants of all these.
+[[nodiscard]] std::vector<ProcessStat> traceable_processes(pid_t root, pid_t process_group,
+                                                           const std::string& mark);
 
 inline constexpr int kKillPollMs = 5;  // while what was killed has not vanished yet
 

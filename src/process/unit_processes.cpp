@@ -10,13 +10,12 @@
 #include <system_error>
 #include <utility>
 
+#include "platform/control_groups.hpp"
 #include "process/process_tree.hpp"
-#include "system/small_file.hpp"
 
 namespace dexlock {
 namespace {
 
-constexpr std::size_t kGroupsBytesMax = 64 * 1024;
 constexpr std::string_view kSlice = ".slice";
 
 // Where systemd keeps units, the first places before the later ones (systemd.unit(5)).
@@ -48,8 +47,7 @@ struct Groups {
 
 Groups groups_of(pid_t pid) {
   Groups groups;
-  const std::string text =
-      read_small("/proc/" + std::to_string(pid) + "/cgroup", kGroupsBytesMax).value_or("");
+  const std::string text = read_control_groups(pid);
   for (const auto part : std::views::split(text, '\n')) {
     const std::string_view line(part.begin(), part.end());
     constexpr std::string_view kWhole = "0::";

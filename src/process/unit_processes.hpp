@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "process/process_stat.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 

@@ -1,19 +1,15 @@
 #include "process/watchdog.hpp"
 
 #include <fcntl.h>
-#include <linux/watchdog.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdint>
-#include <cstdlib>
 #include <cstring>
-#include <filesystem>
 
+#include "platform/abilities.hpp"
+#include "platform/watchdog_device.hpp"
 #include "system/duration_text.hpp"
-#include "system/small_file.hpp"
 
 namespace dexlock {
 namespace {
@@ -25,21 +21,9 @@ std::string text_of(std::chrono::nanoseconds span) {
   return duration_text(std::chrono::duration_cast<std::chrono::milliseconds>(span));
 }
 
-// A file of /sys/class/watchdog/watchdogN; empty: this kernel does not tell.
-std::string told_by_kernel(const std::string& device, const std::string& what) {
-  constexpr std::size_t kBytesMax = 4096;
-  std::error_code error;
-  const std::string name = std::filesystem::canonical(device, error).filename();
-  std::string text =
-      read_small("/sys/class/watchdog/" + (name == "watchdog" ? "watchdog0" : name) + '/' + what,
-                 kBytesMax)
-          .value_or("");
-  return text.substr(0, text.find('\n'));
-}
-
 // Without it the kernel disarms the device whenever it is closed.
-Result<void> check_magic_close(const std::string& device, std::uint64_t options) {
-  if ((options & WDIOF_MAGICCLOSE) != 0) {
+Result<void> check_magic_close(const std::string& device, bool is_disarmed_by_close) {
+  if (!is_disarmed_by_close) {
     return {};
   }
   return fail(Errc::bad_argument,
@@ -61,16 +45,19 @@ bool may_feed(std::chrono::nanoseconds elapsed, std::chrono::seconds time,
 }
 
 Result<void> Watchdog::check(const std::string& device) {
-  if (told_by_kernel(device, "nowayout") == "1") {
+  if (!abilities().supports_watchdog) {
+    return fail(Errc::bad_argument,
+                device + ": dex-lock can use a watchdog only on Linux; remove the option");
+  }
+  const WatchdogDriver driver = watchdog_driver(device);
+  if (driver.cannot_be_disarmed) {
     return fail(Errc::bad_argument,
                 device +
                     ": this watchdog cannot be disarmed (nowayout), so it would reset the machine "
                     "even after a normal exit; load its driver (" +
-                    told_by_kernel(device, "identity") + ") with nowayout=0");
+                    driver.name + ") with nowayout=0");
   }
-  const std::string options = told_by_kernel(device, "options");
-  return options.empty() ? Result<void>()
-                         : check_magic_close(device, std::strtoull(options.c_str(), nullptr, 16));
+  return check_magic_close(device, driver.is_disarmed_by_close);
 }
 
 Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& ladder) {
@@ -88,19 +75,16 @@ Result<Watchdog> Watchdog::open(const std::string& device, const StopLadder& lad
   if (opened.get() < 0) {
     return fail(Errc::io, "cannot open watchdog " + device + ": " + std::strerror(errno));
   }
-  watchdog_info support{};
-  int time = static_cast<int>(most.count());
-  if (::ioctl(opened.get(), WDIOC_GETSUPPORT, &support) != 0 ||
-      ::ioctl(opened.get(), WDIOC_SETTIMEOUT, &time) != 0 ||
-      ::ioctl(opened.get(), WDIOC_GETTIMEOUT, &time) != 0) {
+  const auto setting = set_watchdog_timeout(opened.get(), most);
+  if (!setting) {
     const std::string why = std::strerror(errno);
     static_cast<void>(!::write(opened.get(), &kDisarm, 1));
     return fail(Errc::io, device + " is not a watchdog with an adjustable timeout: " + why);
   }
-  if (const auto checked = check_magic_close(device, support.options); !checked) {
+  if (const auto checked = check_magic_close(device, setting->is_disarmed_by_close); !checked) {
     return std::unexpected(checked.error());  // and closed: disarmed
   }
-  Watchdog watchdog(std::move(opened), std::chrono::seconds(time));
+  Watchdog watchdog(std::move(opened), setting->timeout);
   if (watchdog.time_ > most) {
     watchdog.disarm();
     return fail(

@@ -11,7 +11,7 @@
 
 #include "dexlock/error.hpp"
 #include "lease/timing.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "platform/machine.hpp"
 #include "server/job_gathering.hpp"
 #include "server/listener.hpp"
 #include "server/lock_log.hpp"
@@ -52,7 +53,7 @@ std::string_view transport_word(SocketAddress::Kind kind) {
 // Says by what the connections go.
 Result<std::string> choose_io(asio::io_context& loop, ServerIo wanted) {
   if (wanted == ServerIo::epoll) {
-    return "using epoll for connections";
+    return fmt::format("using {} for connections", event_queue_name());
   }
   const auto begun = SocketRing::of(loop).begin();
   if (begun) {
@@ -63,8 +64,8 @@ Result<std::string> choose_io(asio::io_context& loop, ServerIo wanted) {
                 fmt::format("io_uring is not available: {}; allow it for this server, or use epoll",
                             begun.error().text));
   }
-  return fmt::format("using epoll for connections, because io_uring is not available: {}",
-                     begun.error().text);
+  return fmt::format("using {} for connections, because io_uring is not available: {}",
+                     event_queue_name(), begun.error().text);
 }
 
 // A list that cannot be read names none, and changes none.

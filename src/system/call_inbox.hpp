@@ -3,36 +3,28 @@
 // Threads: put() any; the rest one.
 #pragma once
 
-#include <sys/eventfd.h>
-#include <unistd.h>
-
-#include <cstdint>
 #include <functional>
 #include <utility>
 #include <vector>
 
+#include "platform/events.hpp"
 #include "system/mutex.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 
 class CallInbox {
  public:
-  CallInbox() : fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
-
   void put(std::function<void()> call) {
     {
       const MutexLock lock(mutex_);
       calls_.push_back(std::move(call));
     }
-    const std::uint64_t one = 1;
-    static_cast<void>(!::write(fd_.get(), &one, sizeof one));
+    waker_.wake();
   }
 
   // Makes the calls that have come.
   void run() {
-    std::uint64_t count = 0;
-    static_cast<void>(!::read(fd_.get(), &count, sizeof count));
+    waker_.clear();
     std::vector<std::function<void()>> calls;
     {
       const MutexLock lock(mutex_);
@@ -44,10 +36,10 @@ class CallInbox {
   }
 
   // Readable when there are some.
-  [[nodiscard]] int fd() const { return fd_.get(); }
+  [[nodiscard]] int fd() const { return waker_.fd(); }
 
  private:
-  UniqueFd fd_;
+  Waker waker_;
   Mutex mutex_;
   std::vector<std::function<void()>> calls_ GUARDED_BY(mutex_);
 };

@@ -1,9 +1,9 @@
 #include "system/environment.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <string_view>
+
+#include "platform/processes.hpp"
 
 namespace dexlock {
 
@@ -25,7 +25,7 @@ std::vector<char*> environment_with(std::vector<std::string>& settings) {
   for (std::string& setting : settings) {
     all.push_back(setting.data());
   }
-  for (char** at = environ; *at != nullptr; ++at) {
+  for (char** at = own_environment(); *at != nullptr; ++at) {
     const std::string_view entry(*at);
     const std::string_view name = entry.substr(0, entry.find('=') + 1);
     const bool replaced = std::ranges::any_of(

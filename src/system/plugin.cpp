@@ -2,11 +2,12 @@
 
 #include <dlfcn.h>
 #include <fmt/format.h>
-#include <link.h>
 
 #include <filesystem>
 #include <string>
 #include <string_view>
+
+#include "platform/machine.hpp"
 
 namespace dexlock {
 namespace {
@@ -24,7 +25,7 @@ void* opened(const char* file) {
   const bool known = ::dladdr(kPluginVersion, &here) != 0;
   const auto library = std::filesystem::path(known ? here.dli_fname : "").parent_path();
   std::error_code error;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
+  const auto program = own_program().parent_path();
   const std::initializer_list<std::filesystem::path> places{library / "dex-lock",
                                                             DEXLOCK_PLUGIN_PLACES};
   for (const auto& from : places) {
@@ -37,9 +38,9 @@ void* opened(const char* file) {
   return nullptr;
 }
 
-std::string_view place_of(void* library) {
-  link_map* map = nullptr;
-  return ::dlinfo(library, RTLD_DI_LINKMAP, &map) == 0 ? map->l_name : "";
+std::string_view place_of(const void* symbol, std::string_view file) {
+  Dl_info place{};
+  return symbol != nullptr && ::dladdr(symbol, &place) != 0 ? place.dli_fname : file;
 }
 
 }  // namespace
@@ -57,11 +58,14 @@ Result<void*> plugin_function(const Plugin& plugin, const char* function) {
                : refused(why, plugin.remedy);
   }
   using Version = const char* (*)();
-  const auto version = reinterpret_cast<Version>(::dlsym(library, kPluginVersion));
+  void* const version_symbol = ::dlsym(library, kPluginVersion);
+  const auto version = reinterpret_cast<Version>(version_symbol);
   void* const found = ::dlsym(library, function);
   if (version == nullptr || found == nullptr || std::string_view(version()) != DEXLOCK_VERSION) {
-    return refused(fmt::format("{} belongs to another version of dex-lock", place_of(library)),
-                   "install the same version of dex-lock and the plugin");
+    return refused(
+        fmt::format("{} belongs to another version of dex-lock",
+                    place_of(version_symbol != nullptr ? version_symbol : found, plugin.file)),
+        "install the same version of dex-lock and the plugin");
   }
   return found;
 }

@@ -1,23 +1,17 @@
 #include "system/start_child.hpp"
 
 #include <fcntl.h>
-#include <linux/sched.h>
 #include <signal.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
 
+#include "platform/processes.hpp"
 #include "system/environment.hpp"
 
 namespace dexlock {
 namespace {
-
-constexpr int kNotFound = 127;
-constexpr int kNotExecutable = 126;
 
 // What the child needs is made before it is: it takes no memory and no locks.
 struct Start {
@@ -26,7 +20,6 @@ struct Start {
   std::vector<char*> environment;
   std::vector<int> descriptors;
   pid_t parent = ::getpid();
-  volatile int error = 0;  // written by the child
 };
 
 bool enter(int group) {
@@ -50,14 +43,6 @@ bool put_in_place(std::vector<int>& descriptors) {
   return true;
 }
 
-void close_from(unsigned first) {
-#ifdef __GLIBC__  // which knows what to do on old kernels
-  ::closefrom(static_cast<int>(first));
-#else
-  ::syscall(SYS_close_range, first, ~0U, 0U);
-#endif
-}
-
 bool prepare(Start& start, bool moves) {
   const ChildProgram& program = start.program;
   if (moves && !enter(program.group) && !program.unwaited) {
@@ -68,11 +53,11 @@ bool prepare(Start& start, bool moves) {
     return false;
   }
   if (program.dies_with_us) {
-    if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) {
+    if (!set_killed_with_parent(true)) {
       return false;
     }
     if (::getppid() != start.parent) {
-      ::_exit(kNotFound);  // it died before the line above
+      ::_exit(exec_failure_status(ENOENT));  // it died before the line above
     }
   }
   for (int signal = 1; program.apart && signal < NSIG; ++signal) {
@@ -82,7 +67,7 @@ bool prepare(Start& start, bool moves) {
     return false;
   }
   if (program.apart) {
-    close_from(static_cast<unsigned>(start.descriptors.size()));
+    close_on_exec_from(static_cast<int>(start.descriptors.size()));
   }
   return !program.ready || program.ready();
 }
@@ -92,55 +77,19 @@ void complain(const char* program, const char* why) {
   static_cast<void>(!::write(STDERR_FILENO, why, std::strlen(why)));
 }
 
-// Apart, so that it shares no place on the stack with what its parent still needs.
-[[noreturn, gnu::noinline]] void be_child(Start& start, bool moves) {
+// Returns the errno if the program cannot be run.
+int be_child(Start& start, bool moves) {
   if (prepare(start, moves)) {
     sigset_t none;
     sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    ::execvpe(start.words[0], start.words.data(), start.environment.data());
+    exec_program(start.words.data(), start.environment.data());
   }
   const int error = errno;
-  start.error = error;
   if (start.program.unwaited) {
     complain(start.words[0], error == ENOENT ? ": not found\n" : ": cannot be executed\n");
   }
-  ::_exit(error == ENOENT ? kNotFound : kNotExecutable);
-}
-
-// -1, and errno: there is none, and it must move there. To move a process costs milliseconds.
-pid_t bear_in_group(Start& start) {
-  clone_args how{};
-  how.flags = CLONE_INTO_CGROUP;
-  how.exit_signal = SIGCHLD;
-  how.cgroup = static_cast<__u64>(start.program.group);
-  if (!start.program.unwaited) {
-    how.flags |= CLONE_VM | CLONE_VFORK;
-  }
-#ifdef __x86_64__  // the library's syscall() would return twice over one stack
-  long pid = SYS_clone3;
-  asm volatile("syscall" : "+a"(pid) : "D"(&how), "S"(sizeof how) : "rcx", "r11", "memory");
-#else
-  const long pid = start.program.unwaited ? ::syscall(SYS_clone3, &how, sizeof how) : -1;
-#endif
-  if (pid == 0) {
-    be_child(start, false);
-  }
-  return static_cast<pid_t>(pid);
-}
-
-pid_t bear(Start& start) {
-  const bool in_group = start.program.group >= 0;
-  if (in_group && start.program.born_in_group) {
-    if (const pid_t pid = bear_in_group(start); pid > 0) {
-      return pid;
-    }
-  }
-  const pid_t pid = start.program.unwaited ? ::fork() : ::vfork();
-  if (pid == 0) {
-    be_child(start, in_group);
-  }
-  return pid;
+  return error;
 }
 
 }  // namespace
@@ -156,15 +105,13 @@ std::expected<pid_t, int> start_child(const ChildProgram& program) {
   sigset_t before;
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
-  const pid_t pid = bear(start);
-  const int error = pid < 0 ? errno : start.error;
+  const auto pid =
+      spawn({.waits_for_exec = !program.unwaited,
+             .control_group = program.born_in_group ? program.group : -1,
+             .used_descriptors = static_cast<int>(program.descriptors.size())},
+            [&](bool is_in_group) { return be_child(start, program.group >= 0 && !is_in_group); });
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  if (error == 0) {
-    return pid;
-  }
-  while (pid > 0 && ::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
-  }
-  return std::unexpected(error);
+  return pid;
 }
 
 }  // namespace dexlock

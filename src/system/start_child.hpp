@@ -1,6 +1,4 @@
-// Starts another program as a child of this process. Until that runs, the child uses this process's
-// memory, and the thread that calls waits, as after vfork(2): to copy memory that both write to
-// costs more than all else.
+// Starts another program as a child of this process, and waits until the child has called exec.
 //
 // Threads: any.
 #pragma once
@@ -24,7 +22,7 @@ struct ChildProgram {
   // In a session of its own, with default signals and with no descriptors but these. Else it has a
   // process group of its own, and what this process has.
   bool apart = false;
-  bool dies_with_us = false;  // killed when the thread that has started it ends
+  bool dies_with_us = false;  // This needs Abilities::kills_with_parent.
   // Its program may take long to load, and nobody waits for that: it has a copy of the memory.
   // That it cannot be run is its status then, as a shell has it, and its last words. And if it
   // cannot be in its group, it is run all the same.

@@ -7,22 +7,19 @@
 #include <string>
 #include <utility>
 
+#include "platform/processes.hpp"
 #include "system/start_child.hpp"
 #include "transport/child_process.hpp"
 
 namespace dexlock {
 namespace {
 
-// Descriptors: 0 is ssh's output, 1 the report, 3 ssh's error output, 4 ssh's pidfd. The pid is
-// read from the pidfd, which shows -1 once the number could belong to another process.
-constexpr std::string_view kFinishLoginScript = R"(
-timeout 15 /bin/sh -c 'read -r line'
-status=$?
-while read -r field pid; do
-  [ "$field" = Pid: ] && [ "$pid" -gt 1 ] && kill -KILL "-$pid"
-done </proc/self/fdinfo/4
+// Descriptors: 0 is ssh's output, 1 the report, 3 ssh's error output, 4 ssh's process.
+std::string finish_login_script() {
+  return "timeout 15 /bin/sh -c 'read -r line'\nstatus=$?\n" + kill_group_script(4) + R"(
 if [ "$status" = 0 ]; then printf %s "$1"; else timeout 1 head -c 4096 <&3; fi
 )";
+}
 
 void make_blocking(const UniqueFd& fd) {
   ::fcntl(fd.get(), F_SETFL, ::fcntl(fd.get(), F_GETFL) & ~O_NONBLOCK);
@@ -33,8 +30,8 @@ void make_blocking(const UniqueFd& fd) {
 void finish_login_in_background(DetachedProcess ssh, const UniqueFd& report) {
   make_blocking(ssh.stdout_pipe);
   make_blocking(ssh.stderr_pipe);
-  const std::array<std::string, 5> words{"/bin/sh", "-c", std::string(kFinishLoginScript),
-                                         "dex-lock-login", std::string(kLoggedInReport)};
+  const std::array<std::string, 5> words{"/bin/sh", "-c", finish_login_script(), "dex-lock-login",
+                                         std::string(kLoggedInReport)};
   const auto script = start_child({.words = words,
                                    .descriptors = {ssh.stdout_pipe.get(), report.get(), kNothing,
                                                    ssh.stderr_pipe.get(), ssh.pidfd.get()},

@@ -11,7 +11,7 @@
 
 #include <string_view>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 #include "transport/line_process.hpp"
 
 namespace dexlock {

@@ -3,14 +3,17 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <csignal>
 #include <cstring>
+#include <tuple>
 
+#include "platform/descriptors.hpp"
+#include "platform/events.hpp"
+#include "platform/processes.hpp"
 #include "system/mutex.hpp"
 #include "system/of_this_process.hpp"
 #include "system/own_helpers.hpp"
@@ -20,29 +23,14 @@ namespace dexlock {
 
 namespace {
 
-// The C library's header of these two calls does not serve C++ before glibc 2.37.
-int open_pidfd(pid_t pid) { return static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)); }
-void signal_pidfd(int pidfd, int signal) {
-  ::syscall(SYS_pidfd_send_signal, pidfd, signal, nullptr, 0);
-}
-
-// glibc declares P_PIDFD only since 2.36. The kernel has known it since 5.4.
-#if defined(__GLIBC__) && __GLIBC__ == 2 && __GLIBC_MINOR__ < 36
-const auto kByPidfd = static_cast<idtype_t>(3);
-#else
-constexpr idtype_t kByPidfd = P_PIDFD;
-#endif
-
-id_t id_of(int pidfd) { return static_cast<id_t>(pidfd); }
-
 // The status of a child that has ended, reaping it; nothing while it runs.
-std::optional<ChildStatus> reap_now(int pidfd) {
+std::optional<ChildStatus> reap_now(pid_t pid, const UniqueFd& exit_fd) {
   siginfo_t info{};
-  int rc = 0;
+  bool is_known = false;
   do {
-    rc = ::waitid(kByPidfd, id_of(pidfd), &info, WEXITED | WNOHANG);
-  } while (rc != 0 && errno == EINTR);
-  if (rc != 0) {
+    is_known = wait_for_child(pid, exit_fd.get(), info, WEXITED | WNOHANG);
+  } while (!is_known && errno == EINTR);
+  if (!is_known) {
     return ChildStatus{};  // ECHILD: the program ignores SIGCHLD, or reaps every child itself
   }
   if (info.si_pid == 0) {
@@ -58,18 +46,20 @@ std::optional<ChildStatus> reap_now(int pidfd) {
 class Unreaped {
  public:
   static Unreaped& instance() { return of_this_process<Unreaped>(); }
-  void add(UniqueFd pidfd) {
+  void add(pid_t pid, UniqueFd exit_fd) {
     const MutexLock lock(mutex_);
-    pidfds_.push_back(std::move(pidfd));
+    children_.emplace_back(pid, std::move(exit_fd));
   }
   void sweep() {
     const MutexLock lock(mutex_);
-    std::erase_if(pidfds_, [](const UniqueFd& fd) { return reap_now(fd.get()).has_value(); });
+    std::erase_if(children_, [](const auto& child) {
+      return reap_now(child.first, child.second).has_value();
+    });
   }
 
  private:
   Mutex mutex_;
-  std::vector<UniqueFd> pidfds_ GUARDED_BY(mutex_);
+  std::vector<std::pair<pid_t, UniqueFd>> children_ GUARDED_BY(mutex_);
 };
 
 // A caller may run with 0, 1 or 2 closed. Then a new descriptor could land there, be taken for the
@@ -90,28 +80,14 @@ struct Pair {
   UniqueFd ours;
   UniqueFd childs;
 
-  bool prepare() {
+  bool take(std::optional<FdPair> ends) {
+    if (!ends) {
+      return false;
+    }
+    std::tie(ours, childs) = std::move(*ends);
     return lift_above_standard(ours) && lift_above_standard(childs) && set_non_blocking(ours);
   }
 };
-
-bool open_socket(Pair& pair) {
-  int fds[2] = {-1, -1};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0) {
-    return false;
-  }
-  pair = Pair{UniqueFd(fds[0]), UniqueFd(fds[1])};
-  return pair.prepare();
-}
-
-bool open_pipe(Pair& pair) {
-  int fds[2] = {-1, -1};
-  if (::pipe2(fds, O_CLOEXEC) != 0) {
-    return false;
-  }
-  pair = Pair{UniqueFd(fds[0]), UniqueFd(fds[1])};
-  return pair.prepare();
-}
 
 std::unexpected<Error> cannot_run(const std::string& program, int error) {
   const char* const reason = std::strerror(error);
@@ -144,11 +120,11 @@ Result<void> check_words(const std::vector<std::string>& argv) {
 
 void reap_later(UniqueFd pidfd) {
   if (lift_above_standard(pidfd)) {
-    Unreaped::instance().add(std::move(pidfd));
+    Unreaped::instance().add(0, std::move(pidfd));
   }
 }
 
-void reap_later(pid_t pid) { reap_later(UniqueFd(open_pidfd(pid))); }
+void reap_later(pid_t pid) { reap_later(open_process_fd(pid)); }
 
 Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>& argv,
                                                   bool with_stdin_reader) {
@@ -159,7 +135,8 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
   Pair in;
   Pair out;
   Pair err;
-  if (!open_socket(in) || !open_pipe(out) || !open_pipe(err)) {
+  if (!in.take(open_socket_pair(SOCK_STREAM, Blocking::yes)) || !out.take(open_pipe()) ||
+      !err.take(open_pipe())) {
     return cannot_run(argv[0], errno == EACCES ? EMFILE : errno);
   }
   std::expected<pid_t, int> started;
@@ -173,7 +150,7 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
     return cannot_run(argv[0], started.error());
   }
   const pid_t pid = *started;
-  UniqueFd pidfd(open_pidfd(pid));
+  UniqueFd pidfd = open_exit_fd(pid);
   if (pidfd.get() < 0 || !lift_above_standard(pidfd)) {
     // Out of descriptors: the one place that waits, for a child that has just been killed.
     const int error = errno;
@@ -222,29 +199,31 @@ void ChildProcess::abandon() {
   kill_group();
   OwnHelpers::instance().remove(pid_);
   if (!reap()) {
-    Unreaped::instance().add(std::move(pidfd_));
+    Unreaped::instance().add(pid_, std::move(pidfd_));
   }
   Unreaped::instance().sweep();
 }
 
 void ChildProcess::kill_group() {
   if (pid_ == 0 && pidfd_.get() >= 0) {
-    signal_pidfd(pidfd_.get(), SIGKILL);
+    signal_process_fd(pidfd_.get(), SIGKILL);
   }
   if (pid_ <= 0 || status_) {
     return;
   }
   siginfo_t info{};
-  if (::waitid(kByPidfd, id_of(pidfd_.get()), &info, WEXITED | WNOHANG | WNOWAIT) != 0) {
+  if (!wait_for_child(pid_, pidfd_.get(), info, WEXITED | WNOHANG | WNOWAIT)) {
     return;  // reaped by somebody else: the number may belong to a stranger by now
   }
   ::kill(-pid_, SIGKILL);
-  signal_pidfd(pidfd_.get(), SIGKILL);  // in case it changed its group
+  if (!signal_process_fd(pidfd_.get(), SIGKILL)) {  // It may have changed its group.
+    ::kill(pid_, SIGKILL);
+  }
 }
 
 std::optional<ChildStatus> ChildProcess::reap() {
   if (!status_ && pidfd_.get() >= 0) {
-    status_ = reap_now(pidfd_.get());
+    status_ = reap_now(pid_, pidfd_);
     if (status_) {
       OwnHelpers::instance().remove(pid_);
     }

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 
@@ -82,7 +82,8 @@ struct ChildProcess::Started {
   ChildStreams streams;
 };
 
-// Leaves a child running. Once it has exited, a later start or end of any child reaps it.
+// Leaves a child running. Once it has exited, a later start or end of any child reaps it. Like
+// adopted(), this needs Abilities::passes_processes.
 void reap_later(UniqueFd pidfd);
 void reap_later(pid_t pid);
 

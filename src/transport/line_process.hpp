@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace boost::asio {
 class io_context;

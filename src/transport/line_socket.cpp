@@ -15,6 +15,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <utility>
 
+#include "platform/descriptors.hpp"
 #include "transport/socket_stream.hpp"
 
 namespace dexlock {
@@ -23,24 +24,6 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 using Plain = asio::generic::stream_protocol::socket;
-
-// A peer whose machine has vanished sends no word of it: the kernel asks, and gives up. All of it
-// is refused by a unix socket, whose peer cannot vanish so.
-void end_when_peer_vanishes(Plain& socket) {
-  constexpr int kOn = 1;
-  constexpr int kIdleSeconds = 30;
-  constexpr int kBetweenSeconds = 10;
-  constexpr int kUnansweredMax = 3;
-  constexpr int kUnacknowledgedMs = 60'000;
-  const auto set = [fd = socket.native_handle()](int level, int option, int value) {
-    ::setsockopt(fd, level, option, &value, sizeof value);
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, kOn);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, kIdleSeconds);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, kBetweenSeconds);
-  set(IPPROTO_TCP, TCP_KEEPCNT, kUnansweredMax);
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, kUnacknowledgedMs);
-}
 
 bool is_end(const error_code& ec) {
   return ec == asio::error::eof || ec == asio::error::connection_reset ||
@@ -179,7 +162,7 @@ class LineSocket::Impl final : public SocketStream::User {
     error_code ignored;
     ::fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
     socket.set_option(asio::ip::tcp::no_delay(true), ignored);  // refused by a unix socket
-    end_when_peer_vanishes(socket);
+    end_when_peer_vanishes(socket.native_handle());
     stream_ = SocketStream::make(io_, std::move(socket), *this);
     if (!tls_) {
       asio::post(io_, [self = self()] { self->opened(); });

@@ -7,8 +7,8 @@
 #include <system_error>
 #include <utility>
 
+#include "platform/quiet_thread.hpp"
 #include "system/mutex.hpp"
-#include "system/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {

@@ -24,8 +24,8 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "platform/uring.hpp"
 #include "transport/socket_stream.hpp"
-#include "transport/uring.hpp"
 
 namespace dexlock {
 

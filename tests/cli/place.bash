@@ -160,12 +160,18 @@ tries_until_held() {
   fi
 }
 
+# needs_linux FEATURE: skips the test when it runs against the POSIX build.
+needs_linux() {
+  [ "${DEXLOCK_PLATFORM-}" != posix ] || skip "needs $1, which the POSIX build does not use"
+}
+
 # Takes what every writer of the store takes before it writes.
 freeze_store() {
   beside freezer python3 -S -c '
 import fcntl, sys, time
 turn = open(sys.argv[1], "r+b")
 fcntl.lockf(turn, fcntl.LOCK_EX)
+fcntl.flock(turn, fcntl.LOCK_EX)  # The POSIX build uses this kind.
 print("frozen", flush=True)
 time.sleep(3600)' "$1/turn"
   eventually grep -qx frozen "$PLACE/freezer.out"
@@ -189,7 +195,8 @@ stop_between_writes() {
     done
     python3 -S -c '
 import fcntl, sys
-fcntl.lockf(open(sys.argv[1], "r+b"), fcntl.LOCK_EX | fcntl.LOCK_NB)' "$store/turn" 2>/dev/null && return
+for lock in fcntl.lockf, fcntl.flock:
+    lock(open(sys.argv[1], "r+b"), fcntl.LOCK_EX | fcntl.LOCK_NB)' "$store/turn" 2>/dev/null && return
     kill -CONT "$@"
   done
   return 1

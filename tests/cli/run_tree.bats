@@ -226,6 +226,7 @@ EOF
 
 # own_group: $group is the control group of this process; skips where none may be made below it.
 own_group() {
+  needs_linux "control groups"
   group=/sys/fs/cgroup
   [ ! -d "$group/unified" ] || group=$group/unified
   group=$group$(sed -n 's/^0:://p' /proc/self/cgroup)
@@ -337,6 +338,7 @@ running_again() {
 }
 
 @test "a process whose first thread has ended while another works on is no dead process" {
+  needs_linux "a subreaper, because /proc hides the environment of such a process"
   cat >threads.c <<'EOF'
 #include <pthread.h>
 #include <stdio.h>

@@ -17,7 +17,7 @@
 #include <thread>
 #include <utility>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

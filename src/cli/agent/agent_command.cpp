@@ -15,9 +15,9 @@
 #include "cli/text/complain.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/exit_status.hpp"
-#include "process/process_handle.hpp"
-#include "system/boot_time.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/clock.hpp"
+#include "platform/events.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
@@ -99,7 +99,7 @@ class AgentLoop {
   void step(std::optional<nanoseconds> until) {
     // A program that does not read is not listened to either: what its requests lead to must be
     // kept until it reads.
-    const short input = output_.full() ? POLLRDHUP : POLLIN;
+    const short input = output_.full() ? hang_up_event() : short{POLLIN};
     const short output = output_.empty() ? 0 : POLLOUT;
     std::array<pollfd, 4> waiting{{
         {.fd = over_ ? -1 : STDIN_FILENO, .events = input, .revents = 0},
@@ -142,7 +142,7 @@ class AgentLoop {
 
   // The last request may be a release, or the report of a normal exit.
   void read_last_requests() {
-    pollfd input{.fd = STDIN_FILENO, .events = POLLRDHUP, .revents = 0};
+    pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
     while (::poll(&input, 1, 0) > 0 && input_.read(take_)) {
     }
   }
@@ -150,7 +150,7 @@ class AgentLoop {
   // The program has ended. If its end of the input is still open, a process has it that the program
   // forked, which may be at work under the locks: they are not given back, but run out.
   static void leave_if_forked() {
-    pollfd input{.fd = STDIN_FILENO, .events = POLLRDHUP, .revents = 0};
+    pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
     if (::poll(&input, 1, 0) == 0) {
       std::_Exit(static_cast<int>(ExitStatus::ok));
     }

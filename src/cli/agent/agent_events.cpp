@@ -4,7 +4,7 @@
 
 #include "cli/text/json_text.hpp"
 #include "lease/timing.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {

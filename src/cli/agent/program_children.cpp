@@ -3,50 +3,31 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
-#include <fstream>
 #include <string>
-#include <system_error>
+#include <string_view>
 #include <utility>
 
-#include "process/process_tree.hpp"
-#include "system/boot_time.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::chrono::milliseconds kListingPeriod{250};
 
-std::filesystem::path proc_directory(pid_t pid) { return "/proc/" + std::to_string(pid); }
-
 // Each worker thread of a program has an agent of its own. Neither it nor its ssh clients are work.
 bool is_agent(const ProcessStat& process) {
-  std::ifstream arguments(proc_directory(process.pid) / "cmdline");
-  std::string word;
-  return process.command == "dex-lock" && std::getline(arguments, word, '\0') &&
-         std::getline(arguments, word, '\0') && word == "agent";
+  if (process.command != "dex-lock") {
+    return false;
+  }
+  const std::string arguments = read_arguments(process.pid);
+  const char* const second =
+      arguments.c_str() + std::min(arguments.find('\0') + 1, arguments.size());
+  return std::string_view(second) == "agent";
 }
 
 bool is_still_running(const ProcessStat& earlier) {
   const auto now = read_process_stat(earlier.pid);
   return now && now->start == earlier.start && !has_ended(*now);
-}
-
-// Returns nothing if the kernel does not list children.
-std::optional<std::vector<pid_t>> children_of(pid_t parent) {
-  std::optional<std::vector<pid_t>> children;
-  std::error_code error;
-  for (std::filesystem::directory_iterator task(proc_directory(parent) / "task", error), end;
-       !error && task != end; task.increment(error)) {
-    std::ifstream list(task->path() / "children");
-    if (list && !children) {
-      children.emplace();
-    }
-    for (pid_t child = 0; children && list >> child;) {
-      children->push_back(child);
-    }
-  }
-  return children;
 }
 
 }  // namespace
@@ -63,8 +44,7 @@ std::chrono::nanoseconds ProgramChildren::track() {
 }
 
 void ProgramChildren::list() {
-  const auto tick = std::chrono::nanoseconds(std::chrono::seconds(1)) / ::sysconf(_SC_CLK_TCK);
-  const auto began = static_cast<std::uint64_t>(boot_time() / tick);
+  const std::uint64_t began = current_start_time();
   auto pending = program_ ? children_of(program_->pid) : std::nullopt;
   if (!pending) {
     return;

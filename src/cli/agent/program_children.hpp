@@ -13,7 +13,7 @@
 #include <optional>
 #include <vector>
 
-#include "process/process_stat.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 
@@ -33,7 +33,7 @@ class ProgramChildren {
 
   std::optional<ProcessStat> program_;
   std::vector<ProcessStat> listed_;
-  std::uint64_t listed_at_ = 0;  // This is in clock ticks since boot, like a start time.
+  std::uint64_t listed_at_ = 0;  // This has the unit of a start time.
   std::chrono::nanoseconds due_{};
 };
 

@@ -1,9 +1,10 @@
 #include "cli/args/keeper_use.hpp"
 
 #include <cstdlib>
-#include <system_error>
 
 #include "cli/text/complain.hpp"
+#include "platform/abilities.hpp"
+#include "platform/machine.hpp"
 #include "system/duration_text.hpp"
 
 namespace dexlock {
@@ -25,7 +26,7 @@ std::optional<std::chrono::seconds> keeper_idle_time() {
 }
 
 std::optional<KeeperUse> keeper_use(const std::filesystem::path& program, std::string& note) {
-  if (std::getenv("DEXLOCK_TOKEN") != nullptr) {
+  if (std::getenv("DEXLOCK_TOKEN") != nullptr || !abilities().passes_processes) {
     return std::nullopt;
   }
   const auto idle = keeper_idle_time();
@@ -39,10 +40,8 @@ std::optional<KeeperUse> keeper_use(const std::filesystem::path& program, std::s
 }
 
 std::optional<KeeperUse> keeper_use() {
-  std::error_code error;
-  const auto program = std::filesystem::read_symlink("/proc/self/exe", error);
   std::string note;
-  auto use = keeper_use(error ? std::filesystem::path() : program, note);
+  auto use = keeper_use(own_program(), note);
   if (!note.empty()) {
     complain(note);
   }

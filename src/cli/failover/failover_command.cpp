@@ -32,7 +32,9 @@
 #include "failover/package_places.hpp"
 #include "failover/supervisor.hpp"
 #include "failover/supervisor_lock.hpp"
-#include "process/stop_support.hpp"
+#include "platform/abilities.hpp"
+#include "platform/machine.hpp"
+#include "platform/stop_support.hpp"
 
 namespace dexlock {
 namespace {
@@ -84,11 +86,6 @@ int wait_until(const FailoverOptions& options, const std::string& what,
 
 // --- the supervisor on this host
 
-std::string own_path() {
-  std::error_code error;
-  return std::filesystem::read_symlink("/proc/self/exe", error).native();
-}
-
 int signal_supervisor(const FailoverOptions& options, int signal) {
   const std::string& package = options.names.front();
   const auto directory = package_directory(package);
@@ -105,6 +102,11 @@ int signal_supervisor(const FailoverOptions& options, int signal) {
 
 int run_package(const FailoverOptions& options) {
   const std::string& name = options.names.front();
+  if (!abilities().supports_failover) {
+    return usage_error(
+        "a supervisor runs only on Linux, because it must be able to stop every process of the "
+        "package; run it on a Linux host");
+  }
   if (const auto supported = check_stop_support(); !supported) {
     return failed_by(supported.error());
   }
@@ -459,7 +461,7 @@ examples:
   if (!read_duration(options.wait, {}, "--wait", options.wait_limit)) {
     return static_cast<int>(ExitStatus::usage);
   }
-  options.own_path = own_path();
+  options.own_path = own_program();
   return action->act(options);
 }
 

@@ -15,6 +15,8 @@
 #include <optional>
 #include <string_view>
 
+#include "platform/files.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -138,8 +140,8 @@ Result<void> TokenRecord::write(const std::string& text) const {
   const bool written =
       file.get() >= 0 && directory.get() >= 0 &&
       ::write(file.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
-      ::fsync(file.get()) == 0 && std::rename(temporary.c_str(), path_.c_str()) == 0 &&
-      ::fsync(directory.get()) == 0;
+      sync_file(file.get()) && std::rename(temporary.c_str(), path_.c_str()) == 0 &&
+      sync_file(directory.get());
   return written ? Result<void>{} : Result<void>(failure("cannot write", path_));
 }
 

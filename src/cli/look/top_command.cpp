@@ -3,7 +3,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -21,8 +20,9 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
+#include "platform/events.hpp"
+#include "platform/unique_fd.hpp"
 #include "system/mutex.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
@@ -38,9 +38,7 @@ struct Look {
 class Looker {
  public:
   explicit Looker(std::unique_ptr<Inspector> inspector)
-      : inspector_(std::move(inspector)),
-        news_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-        thread_([this] { run(); }) {}
+      : inspector_(std::move(inspector)), thread_([this] { run(); }) {}
   ~Looker() {
     ended_ = true;
     inspector_->stop();
@@ -50,11 +48,10 @@ class Looker {
   Looker& operator=(const Looker&) = delete;
 
   // Readable once there is something new.
-  [[nodiscard]] int fd() const { return news_.get(); }
+  [[nodiscard]] int fd() const { return news_.fd(); }
 
   [[nodiscard]] std::optional<Look> latest() {
-    eventfd_t ignored = 0;
-    ::eventfd_read(news_.get(), &ignored);
+    news_.clear();
     const MutexLock lock(mutex_);
     return latest_;
   }
@@ -71,7 +68,7 @@ class Looker {
         const MutexLock lock(mutex_);
         latest_ = std::move(look);
       }
-      ::eventfd_write(news_.get(), 1);
+      news_.wake();
       // With very many locks, the servers get as much rest as the reading took.
       inspector_->wait(std::max<std::chrono::milliseconds>(
           kRefresh, std::chrono::duration_cast<std::chrono::milliseconds>(
@@ -80,7 +77,7 @@ class Looker {
   }
 
   std::unique_ptr<Inspector> inspector_;
-  UniqueFd news_;
+  Waker news_;
   Mutex mutex_;
   std::optional<Look> latest_ GUARDED_BY(mutex_);
   std::atomic<bool> ended_ = false;

@@ -6,11 +6,11 @@
 #pragma once
 
 #include <signal.h>
-#include <sys/signalfd.h>
-#include <unistd.h>
 
 #include <array>
 #include <optional>
+
+#include "platform/events.hpp"
 
 namespace dexlock {
 
@@ -34,26 +34,21 @@ class CaughtSignals {
       }
     }
     ::pthread_sigmask(SIG_BLOCK, &set, &before_);
-    fd_ = ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-    if (fd_ < 0) {  // Blocked signals would be lost, so they keep their default action instead.
+    reader_ = SignalReader(set);
+    if (reader_.fd() <
+        0) {  // Blocked signals would be lost, so they keep their default action instead.
       ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
     }
   }
-  ~CaughtSignals() { ::close(fd_); }
   CaughtSignals(const CaughtSignals&) = delete;
   CaughtSignals& operator=(const CaughtSignals&) = delete;
 
-  [[nodiscard]] int fd() const { return fd_; }
-  [[nodiscard]] std::optional<int> next() const {
-    signalfd_siginfo info{};
-    return ::read(fd_, &info, sizeof info) == sizeof info
-               ? std::optional(static_cast<int>(info.ssi_signo))
-               : std::nullopt;
-  }
+  [[nodiscard]] int fd() const { return reader_.fd(); }
+  [[nodiscard]] std::optional<int> next() const { return reader_.next(); }
 
  private:
   sigset_t before_{};
-  int fd_ = -1;
+  SignalReader reader_;
 };
 
 }  // namespace dexlock

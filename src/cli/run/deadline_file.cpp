@@ -1,8 +1,6 @@
 #include "cli/run/deadline_file.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <array>
@@ -24,28 +22,24 @@ std::unexpected<Error> no_deadline() { return fail(Errc::io, "the lock is no lon
 }  // namespace
 
 Result<DeadlineFile> DeadlineFile::create() {
-  UniqueFd file(::memfd_create("dex-lock-deadline", MFD_CLOEXEC));
-  if (file.get() < 0) {
-    return fail(Errc::io, std::string("cannot create an in-memory file: ") + std::strerror(errno));
+  auto file = ProcessFile::create("dex-lock-deadline");
+  if (!file) {
+    return fail(Errc::io, std::string("cannot create the deadline file: ") + std::strerror(errno));
   }
-  DeadlineFile made(std::move(file));
+  DeadlineFile made(std::move(*file));
   made.set(std::chrono::nanoseconds(0));
   return made;
-}
-
-std::string DeadlineFile::path() const {
-  return fmt::format("/proc/{}/fd/{}", ::getpid(), file_.get());
 }
 
 void DeadlineFile::set(std::chrono::nanoseconds deadline) const {
   const std::string line = fmt::format("{:0{}}\n", deadline.count(), kDigits);
   for (const off_t at : {off_t{0}, static_cast<off_t>(kLine)}) {
-    static_cast<void>(::pwrite(file_.get(), line.data(), line.size(), at));
+    static_cast<void>(::pwrite(file_.fd(), line.data(), line.size(), at));
   }
 }
 
 Result<std::chrono::nanoseconds> read_deadline(const std::string& path) {
-  const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  const UniqueFd file = ProcessFile::open(path);
   if (file.get() < 0 && errno == EACCES) {
     return fail(Errc::not_permitted,
                 "cannot read the remaining time because dex-lock run was started by another user; "

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "dexlock/error.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/files.hpp"
 
 namespace dexlock {
 
@@ -17,15 +17,15 @@ class DeadlineFile {
   // io: it could not be made.
   [[nodiscard]] static Result<DeadlineFile> create();
 
-  [[nodiscard]] std::string path() const;
+  [[nodiscard]] const std::string& path() const { return file_.path(); }
 
   // On the clock that runs through suspend. Never later than it is.
   void set(std::chrono::nanoseconds deadline) const;
 
  private:
-  explicit DeadlineFile(UniqueFd file) : file_(std::move(file)) {}
+  explicit DeadlineFile(ProcessFile file) : file_(std::move(file)) {}
 
-  UniqueFd file_;
+  ProcessFile file_;
 };
 
 // not_permitted: it is another user's. io: there is no such file any more, or it is none.

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,9 +14,11 @@
 #include "cli/run/caught_signals.hpp"
 #include "cli/run/die_of.hpp"
 #include "cli/text/standard_streams.hpp"
-#include "process/stop_support.hpp"
-#include "system/boot_time.hpp"
-#include "system/boot_timer.hpp"
+#include "platform/clock.hpp"
+#include "platform/descriptors.hpp"
+#include "platform/events.hpp"
+#include "platform/processes.hpp"
+#include "platform/stop_support.hpp"
 
 namespace dexlock {
 namespace {
@@ -69,20 +70,20 @@ Result<Front> Front::begin(std::optional<int>& status) {
   if (const auto supported = check_stop_support(); !supported) {
     return std::unexpected(supported.error());
   }
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
+  auto ends = open_pipe();
+  if (!ends) {
     return fail(Errc::io, std::string("cannot create a pipe: ") + std::strerror(errno));
   }
-  UniqueFd heard(ends[0]);
-  UniqueFd spoken(ends[1]);
+  auto& [heard, spoken] = *ends;
   const pid_t front = ::getpid();
   const pid_t holder = ::fork();
   if (holder < 0) {
     return fail(Errc::io, std::string("cannot start a process: ") + std::strerror(errno));
   }
   if (holder == 0) {
-    if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) {
-      return fail(Errc::io, std::string("prctl(PR_SET_PDEATHSIG) failed: ") + std::strerror(errno));
+    if (!set_killed_with_parent(true)) {
+      return fail(Errc::io, std::string("cannot tie a helper process to its parent: ") +
+                                std::strerror(errno));
     }
     if (::getppid() != front) {
       ::_exit(1);  // it died before the line above
@@ -98,7 +99,7 @@ Result<Front> Front::begin(std::optional<int>& status) {
 }
 
 void Front::let_go(int wait_status) {
-  ::prctl(PR_SET_PDEATHSIG, 0);
+  set_killed_with_parent(false);
   ::setsid();
   leave_streams({STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO});
   static_cast<void>(!::write(line_.get(), &wait_status, sizeof wait_status));

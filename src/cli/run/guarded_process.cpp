@@ -2,16 +2,14 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <fstream>
-#include <iterator>
 #include <utility>
 
 #include "cli/run/terminal.hpp"
+#include "platform/processes.hpp"
 #include "process/process_tree.hpp"
 
 namespace dexlock {
@@ -19,28 +17,24 @@ namespace {
 
 constexpr std::chrono::milliseconds kAtOnce{0};
 
-// It began with this setting in its environment.
-bool began_with(const ProcessStat& process, const std::string& setting) {
-  std::ifstream file("/proc/" + std::to_string(process.pid) + "/environ", std::ios::binary);
-  const std::string text{std::istreambuf_iterator<char>(file), {}};
-  return ('\0' + text).find('\0' + setting + '\0') != std::string::npos;
-}
-
 // Of a command whose sentinel is dead: what is this process's now, among others.
 std::vector<ProcessStat> orphans_of(const std::string& mark, const Cgroup* group) {
   std::vector<ProcessStat> left = processes_below(::getpid(), group);
   const auto members = group != nullptr ? group->processes() : std::vector<pid_t>{};
   std::erase_if(left, [&](const ProcessStat& process) {
-    return !began_with(process, mark) && std::ranges::find(members, process.pid) == members.end();
+    return !was_started_with(process.pid, mark) &&
+           std::ranges::find(members, process.pid) == members.end();
   });
   return left;
 }
 
 // The sentinel was killed before it could tell whether it had started the command. That ends with
 // it; what it has started meanwhile ends here.
-void end_orphans(const Sentinel::Program& program, std::chrono::nanoseconds deadline) {
+void end_orphans(const Sentinel& sentinel, const Sentinel::Program& program,
+                 std::chrono::nanoseconds deadline) {
   while (boot_time() < deadline) {
-    const auto left = orphans_of(program.settings.front(), program.group);
+    const auto left = sentinel.mark().empty() ? orphans_of(program.settings.front(), program.group)
+                                              : traceable_processes(0, 0, sentinel.mark());
     if (left.empty()) {
       return;
     }
@@ -56,7 +50,7 @@ bool is_end_of_sentinel(int error) { return error == EPIPE || error == ECONNRESE
 
 std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
     Sentinel& sentinel, const Sentinel::Program& program, std::chrono::nanoseconds deadline) {
-  if (::prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {  // to adopt what a killed sentinel leaves behind
+  if (!adopt_orphans()) {  // to adopt what a killed sentinel leaves behind
     return std::unexpected(NotRun{errno});
   }
   const bool foreground = in_foreground();
@@ -74,7 +68,7 @@ std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
     return std::unexpected(NotRun{ETIME});
   }
   if (news->kind != Sentinel::News::Kind::not_run || is_end_of_sentinel(news->value)) {
-    end_orphans(program, deadline);
+    end_orphans(sentinel, program, deadline);
     return std::unexpected(NotRun{ECHILD});
   }
   return std::unexpected(NotRun{news->value});
@@ -82,6 +76,9 @@ std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
 
 // Below the sentinel all is the command's. Once that is dead, so is the command.
 std::vector<ProcessStat> GuardedProcess::all() const {
+  if (!sentinel_.mark().empty()) {
+    return traceable_processes(sentinel_.alive() ? sentinel_.pid() : 0, pid_, sentinel_.mark());
+  }
   if (sentinel_.alive()) {
     return processes_below(sentinel_.pid(), group_);
   }

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "cli/run/caught_signals.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

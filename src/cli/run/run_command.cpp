@@ -1,6 +1,5 @@
 #include "cli/run/run_command.hpp"
 
-#include <malloc.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -35,6 +34,7 @@
 #include "dexlock/lease.hpp"
 #include "dexlock/one_shot.hpp"
 #include "lock/lock_name.hpp"
+#include "platform/machine.hpp"
 #include "process/cgroup.hpp"
 #include "process/watchdog.hpp"
 #include "system/duration_text.hpp"
@@ -526,9 +526,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
 }  // namespace
 
 int run_command(std::span<const std::string> words) {
-#ifdef M_ARENA_MAX
-  ::mallopt(M_ARENA_MAX, 1);  // of glibc: the second thread needs no memory of its own
-#endif
+  share_one_heap();
   auto sentinel = Sentinel::begin(words);
   outlive_readers();
   RunOptions options;

@@ -14,6 +14,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/status_of.hpp"
 #include "lock/fields.hpp"
+#include "platform/abilities.hpp"
 #include "system/duration_text.hpp"
 #include "system/signal_names.hpp"
 
@@ -305,6 +306,9 @@ void explain(const RunOptions& options) {
     complain("timeline if COMMAND exceeds --max-run, counted from its start:");
     tell_steps({{*options.max_run, signal},
                 {*options.max_run + (ladder.kill_at - ladder.signal_at), kill}});
+  }
+  for (const std::string& limit : limits_of_stopping()) {
+    complain("note: " + limit);
   }
 }
 

@@ -3,8 +3,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
-#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,10 +17,14 @@
 
 #include "cli/run/terminal.hpp"
 #include "cli/text/standard_streams.hpp"
+#include "platform/abilities.hpp"
+#include "platform/descriptors.hpp"
+#include "platform/events.hpp"
+#include "platform/machine.hpp"
+#include "platform/processes.hpp"
+#include "platform/stop_support.hpp"
 #include "process/process_handle.hpp"
 #include "process/process_tree.hpp"
-#include "process/stop_support.hpp"
-#include "system/boot_timer.hpp"
 #include "system/environment.hpp"
 #include "system/start_child.hpp"
 
@@ -36,7 +38,8 @@ constexpr std::chrono::milliseconds kGoneLimit{5'000};  // it has nothing to do 
 
 // What `run` says: to start; to let go; when to end all. Numbers are as they lie in memory. Behind
 // a start come the deadline and Program::words; then, each with a '\0' behind it, the path of its
-// group, or nothing, its line and its settings.
+// group, or nothing, its line and its settings. Each message is preceded by its Length.
+using Length = std::uint32_t;
 constexpr char kStartInBackground = 'b';
 constexpr char kStartInForeground = 'f';
 constexpr char kLetGo = 'l';
@@ -48,9 +51,10 @@ constexpr std::size_t kTextsAt = kWordsAt + sizeof(std::size_t);
 // The process itself.
 class Watch {
  public:
-  Watch(int socket, std::span<const std::string> words) : socket_(socket), words_(words) {
+  Watch(int socket, std::span<const std::string> words, std::string mark)
+      : socket_(socket), words_(words), mark_(std::move(mark)) {
     require(::setpgid(0, 0) == 0);  // no signal to the group of `run` is for it
-    require(::prctl(PR_SET_CHILD_SUBREAPER, 1) == 0);
+    require(adopt_orphans());
     ::signal(SIGCHLD, SIG_DFL);  // some start their jobs with it ignored
     sigset_t all;
     sigfillset(&all);
@@ -58,21 +62,21 @@ class Watch {
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
-    ended_ = ::signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
-    require(ended_ >= 0);
+    ended_ = SignalReader(child);
+    require(ended_.fd() >= 0);
   }
 
   [[noreturn]] void go_on() {
     while (true) {
       const short hear_and_tell = unsent_ ? POLLIN | POLLOUT : POLLIN;
-      std::array<pollfd, 2> watched{pollfd{socket_, hear_and_tell, 0}, pollfd{ended_, POLLIN, 0}};
+      std::array<pollfd, 2> watched{pollfd{socket_, hear_and_tell, 0},
+                                    pollfd{ended_.fd(), POLLIN, 0}};
       if (armed_) {
         timer_.poll_until(watched, latest_);
       } else {
         ::poll(watched.data(), watched.size(), -1);
       }
-      signalfd_siginfo ignored{};
-      while (::read(ended_, &ignored, sizeof ignored) > 0) {
+      while (ended_.next()) {
       }
       if (unsent_ && (watched[0].revents & POLLOUT) != 0) {
         tell(*std::exchange(unsent_, std::nullopt));
@@ -103,18 +107,31 @@ class Watch {
     return ::poll(&message, 1, 0) == 1;
   }
 
+  // This never waits for the rest of a message, because `run` may have been stopped in the middle.
   void hear() {
-    const ssize_t size = ::recv(socket_, nullptr, 0, MSG_PEEK | MSG_TRUNC);
-    if (size < 0 && errno == EINTR) {
+    std::array<char, 4096> bytes;  // NOLINT(cppcoreguidelines-pro-type-member-init)
+    const ssize_t size = ::recv(socket_, bytes.data(), bytes.size(), 0);
+    if (size < 0 && (errno == EINTR || errno == EAGAIN)) {
       return;
     }
-    std::string said(static_cast<std::size_t>(std::max<ssize_t>(size, 0)), '\0');
-    if (size <= 0 || ::recv(socket_, said.data(), said.size(), 0) != size) {
+    if (size <= 0) {
       if (latest_.count() != 0) {  // something was started
         kill_all();
       }
       ::_exit(0);
     }
+    unread_.append(bytes.data(), static_cast<std::size_t>(size));
+    for (Length length = 0; unread_.size() >= sizeof length;) {
+      std::memcpy(&length, unread_.data(), sizeof length);
+      if (unread_.size() < sizeof length + length) {
+        break;
+      }
+      obey(unread_.substr(sizeof length, length));
+      unread_.erase(0, sizeof length + length);
+    }
+  }
+
+  void obey(const std::string& said) {
     if (said.front() == kLetGo) {
       ::_exit(0);
     }
@@ -166,7 +183,7 @@ class Watch {
                              ? std::unexpected(ETIME)
                              : group_ ? group_->start(program) : start_child(program);
     if (started) {
-      command_pid_ = *started;
+      command_pid_ = process_group_ = *started;
       tell({Sentinel::News::Kind::started, *started, 0, {}});
     } else {
       tell({Sentinel::News::Kind::not_run, 0, started.error(), {}});
@@ -191,7 +208,7 @@ class Watch {
   // `run` may be stopped and read nothing: that the command has stopped is forgotten then, not that
   // it has ended.
   void tell(const Sentinel::News& news) {
-    const bool sent = ::send(socket_, &news, sizeof news, MSG_NOSIGNAL | MSG_DONTWAIT) >= 0;
+    const bool sent = ::send(socket_, &news, sizeof news, MSG_NOSIGNAL) >= 0;
     const bool waits = !sent && errno == EAGAIN && news.kind != Sentinel::News::Kind::stopped;
     unsent_ = waits ? std::optional(news) : std::nullopt;
   }
@@ -224,13 +241,16 @@ class Watch {
   }
 
   [[nodiscard]] std::vector<ProcessStat> below() const {
-    return processes_below(::getpid(), group_ ? &*group_ : nullptr);
+    return mark_.empty() ? processes_below(::getpid(), group_ ? &*group_ : nullptr)
+                         : traceable_processes(::getpid(), process_group_, mark_);
   }
 
   int socket_;
   std::span<const std::string> words_;
+  std::string mark_;
+  std::string unread_;
   std::optional<Cgroup> group_;  // since something was started there
-  int ended_ = -1;
+  SignalReader ended_;
   int setup_error_ = 0;
   BootTimer timer_;
   bool armed_ = false;  // the deadline is set, and nothing has been killed for it yet
@@ -238,6 +258,7 @@ class Watch {
   bool overdue_ = false;
   std::optional<Sentinel::News> unsent_;
   pid_t command_pid_ = 0;
+  pid_t process_group_ = 0;  // This is kept after the command has exited.
 };
 
 std::string with_deadline(char what, std::chrono::nanoseconds deadline) {
@@ -247,28 +268,48 @@ std::string with_deadline(char what, std::chrono::nanoseconds deadline) {
   return said;
 }
 
+// Returns false and sets errno if it fails. A message of a few bytes is sent whole or not at all.
+bool send_to_sentinel(int socket, const std::string& message, Blocking blocking) {
+  const auto length = static_cast<Length>(message.size());
+  const std::string framed =
+      std::string(reinterpret_cast<const char*>(&length), sizeof length) + message;
+  for (std::string_view rest = framed; !rest.empty();) {
+    const ssize_t sent = ::send(socket, rest.data(), rest.size(), MSG_NOSIGNAL);
+    if (sent >= 0) {
+      rest.remove_prefix(static_cast<std::size_t>(sent));
+    } else if (errno == EAGAIN && (blocking == Blocking::yes || rest.size() < framed.size())) {
+      pollfd room{.fd = socket, .events = POLLOUT, .revents = 0};
+      ::poll(&room, 1, -1);
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 Result<Sentinel> Sentinel::begin(std::span<const std::string> words) {
   if (const auto supported = check_stop_support(); !supported) {
     return std::unexpected(supported.error());
   }
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) {
+  auto ends = open_socket_pair(SOCK_STREAM, Blocking::no);
+  if (!ends) {
     return fail(Errc::io, std::string("cannot create a socket pair to supervise the command: ") +
                               std::strerror(errno));
   }
-  UniqueFd ours(ends[0]);
-  const UniqueFd its(ends[1]);
+  auto& [ours, its] = *ends;
+  // The name is unique, so that a nested run adds its mark instead of replacing this one.
+  const std::string mark = abilities().adopts_orphans ? "" : "DEXLOCK_RUN_" + random_hex(8) + "=1";
   const pid_t pid = ::fork();
   if (pid < 0) {
     return fail(Errc::io, std::string("cannot start a process: ") + std::strerror(errno));
   }
   if (pid == 0) {
     ours = UniqueFd();
-    Watch(its.get(), words).go_on();
+    Watch(its.get(), words, mark).go_on();
   }
-  return Sentinel(pid, std::move(ours));
+  return Sentinel(pid, std::move(ours), mark);
 }
 
 void Sentinel::end() {
@@ -308,7 +349,10 @@ void Sentinel::start(const Program& program, bool foreground, std::chrono::nanos
   add(program.group != nullptr ? program.group->path() : "");
   add(program.line);
   std::ranges::for_each(program.settings, add);
-  if (::send(socket_.get(), text.data(), text.size(), MSG_NOSIGNAL) < 0) {
+  if (!mark_.empty()) {
+    add(mark_);
+  }
+  if (!send_to_sentinel(socket_.get(), text, Blocking::yes)) {
     refused_ = errno;
   } else {
     deadline_ = deadline;
@@ -322,7 +366,7 @@ void Sentinel::set_deadline(std::chrono::nanoseconds deadline) {
   }
   const std::string said = with_deadline(kDeadline, deadline);
   // One that is dead or stopped does not take it.
-  if (::send(socket_.get(), said.data(), said.size(), MSG_NOSIGNAL | MSG_DONTWAIT) > 0) {
+  if (send_to_sentinel(socket_.get(), said, Blocking::no)) {
     deadline_ = deadline;
   }
 }
@@ -339,7 +383,7 @@ std::optional<Sentinel::News> Sentinel::next(std::chrono::milliseconds wait) {
   News news;
   ssize_t got = 0;
   do {
-    got = ::recv(socket_.get(), &news, sizeof news, MSG_DONTWAIT);
+    got = ::recv(socket_.get(), &news, sizeof news, 0);
   } while (got < 0 && errno == EINTR);
   if (got < 0 && errno == EAGAIN) {
     return std::nullopt;
@@ -357,7 +401,7 @@ bool Sentinel::ends_within(std::chrono::milliseconds limit) const {
 }
 
 void Sentinel::let_go() {
-  static_cast<void>(::send(socket_.get(), &kLetGo, 1, MSG_NOSIGNAL | MSG_DONTWAIT));
+  send_to_sentinel(socket_.get(), std::string(1, kLetGo), Blocking::no);
   let_go_ = true;
 }
 

@@ -1,7 +1,9 @@
 // A small process between `run` and its command: the parent of the command and of all that loses
-// its parent below it (PR_SET_CHILD_SUBREAPER), so that nothing of the command can be lost sight
+// its parent below it, so that nothing of the command can be lost sight
 // of. So it is with hooks that work under the lock, before the command. When `run` is gone without
 // a word, killed by whatever signal, it kills all that is below it.
+//
+// On a system that cannot adopt orphans, it marks the command's environment and searches for that.
 //
 // Invariants:  it starts one program at a time, and nothing before it is told to;
 //              what has been left to it is let go only by `run`'s own word.
@@ -17,9 +19,9 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "platform/clock.hpp"
+#include "platform/unique_fd.hpp"
 #include "process/cgroup.hpp"
-#include "system/boot_time.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 
@@ -81,15 +83,19 @@ class Sentinel {
   void kill();
 
   [[nodiscard]] pid_t pid() const { return pid_; }
+  // Returns the setting that marks the programs that it starts. It is empty if no mark is needed.
+  [[nodiscard]] const std::string& mark() const { return mark_; }
 
  private:
-  Sentinel(pid_t pid, UniqueFd socket) : pid_(pid), socket_(std::move(socket)) {}
+  Sentinel(pid_t pid, UniqueFd socket, std::string mark)
+      : pid_(pid), socket_(std::move(socket)), mark_(std::move(mark)) {}
 
   void wait_for_end() const;
   [[nodiscard]] bool ends_within(std::chrono::milliseconds limit) const;
 
   pid_t pid_;
   UniqueFd socket_;
+  std::string mark_;
   std::chrono::nanoseconds deadline_{};
   int refused_ = 0;  // an errno: it could not be told to start
   bool alive_ = true;

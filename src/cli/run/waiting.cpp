@@ -2,7 +2,6 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,7 +15,6 @@
 #include <stop_token>
 #include <string>
 #include <system_error>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -24,6 +22,7 @@
 #include "cli/run/waiting_line.hpp"
 #include "cli/text/complain.hpp"
 #include "client/api/async_calls.hpp"
+#include "platform/events.hpp"
 
 namespace dexlock {
 namespace {
@@ -116,31 +115,29 @@ class LockWait {
       end(cannot_wait(error));
     }
   }
-  ~LockWait() { ::close(ended_); }
   LockWait(const LockWait&) = delete;
   LockWait& operator=(const LockWait&) = delete;
 
   // Readable when the outcome is there.
-  [[nodiscard]] int fd() const { return ended_; }
+  [[nodiscard]] int fd() const { return ended_.fd(); }
   [[nodiscard]] LeaseResult outcome() { return outcome_.get_future().get(); }
 
  private:
   // The last that is done with this on whatever thread: then it may go.
   void end(LeaseResult result) {
     outcome_.set_value(std::move(result));
-    constexpr std::uint64_t kOne = 1;
-    std::ignore = ::write(ended_, &kOne, sizeof kOne);
+    ended_.wake();
   }
 
-  static int make_event() {
-    const int event = ::eventfd(0, EFD_CLOEXEC);
-    if (event < 0) {
+  static Waker make_waker() {
+    Waker waker;
+    if (waker.fd() < 0) {
       throw std::system_error(errno, std::generic_category());
     }
-    return event;
+    return waker;
   }
 
-  const int ended_ = make_event();
+  const Waker ended_ = make_waker();
   std::promise<LeaseResult> outcome_;
 };
 

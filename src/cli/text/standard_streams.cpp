@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

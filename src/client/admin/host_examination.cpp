@@ -15,7 +15,10 @@
 #include "client/admin/disk_room.hpp"
 #include "lease/timing.hpp"
 #include "lock/fields.hpp"
-#include "system/quiet_thread.hpp"
+#include "platform/abilities.hpp"
+#include "platform/clock.hpp"
+#include "platform/machine.hpp"
+#include "platform/quiet_thread.hpp"
 #include "system/small_file.hpp"
 
 namespace dexlock {
@@ -167,15 +170,14 @@ void examine_ssh(const Config& config, const TellDiagnosis& tell) {
 }
 
 void examine_clock_source(const TellDiagnosis& tell) {
-  const auto text =
-      read_small("/sys/devices/system/clocksource/clocksource0/current_clocksource", 64);
+  const auto text = clock_source();
   if (!text) {
     tell({.grade = Grade::warn,
           .check = "clock",
           .text = "this host's clock source is unknown, because it cannot be read from /sys"});
     return;
   }
-  const std::string source = text->substr(0, text->find('\n'));
+  const std::string& source = *text;
   const bool coarse = source.contains("jiffies");
   tell({.grade = coarse ? Grade::warn : Grade::ok,
         .check = "clock",
@@ -185,18 +187,27 @@ void examine_clock_source(const TellDiagnosis& tell) {
                          : ""});
 }
 
+void examine_platform(const TellDiagnosis& tell) {
+  for (const std::string& limit : limits_of_stopping()) {
+    tell({.grade = Grade::warn,
+          .check = "platform",
+          .text = limit,
+          .remedy = "protect the resource with fencing tokens, or run such commands on Linux"});
+  }
+}
+
 void tell_tolerance(const ExamineOptions& options, const TellDiagnosis& tell) {
   const Terms terms{.lease = options.timeout,
                     .stop = options.stop_timeout,
                     .claim = claim_lease(options.timeout),
-                    .drift_ppm = kDriftPpm};
+                    .drift_ppm = clock_drift_ppm()};
   const StopLadder ladder = stop_ladder(terms);
-  const Nanoseconds evicted = observation_time(terms, true, kDriftPpm);
+  const Nanoseconds evicted = observation_time(terms, true, clock_drift_ppm());
   tell({.check = "tolerance",
         .text = fmt::format("with timeout {} and stop timeout {}: clocks may drift by {:g}%; a "
                             "holder keeps its lock through a pause or network outage of up to {}; "
                             "a dead holder's lock is taken over after {}",
-                            seconds(terms.lease), seconds(terms.stop), kDriftPpm / 1e4,
+                            seconds(terms.lease), seconds(terms.stop), clock_drift_ppm() / 1e4,
                             seconds(terms.lease - renewal_period(terms)), seconds(evicted))});
   tell({.check = "tolerance",
         .text = fmt::format(

@@ -22,6 +22,8 @@ using TellDiagnosis = std::function<void(const Diagnosis&)>;
                                                       const TellDiagnosis& tell);
 void examine_ssh(const Config& config, const TellDiagnosis& tell);
 void examine_clock_source(const TellDiagnosis& tell);
+// Reports the guarantees that this operating system cannot keep.
+void examine_platform(const TellDiagnosis& tell);
 // What the timing of the leases tolerates.
 void tell_tolerance(const ExamineOptions& options, const TellDiagnosis& tell);
 

@@ -129,6 +129,7 @@ void examine(const ExamineOptions& options, const std::function<void(const Diagn
   const auto config = examine_configuration(options.patience, tell);
   const auto paths = examine_state(options.patience, tell);
   examine_clock_source(tell);
+  examine_platform(tell);
   if (config) {
     examine_ssh(*config, tell);
     std::optional<HostMemory> memory;

@@ -3,15 +3,14 @@
 // Threads: as Lease.
 #pragma once
 
-#include <sys/eventfd.h>
-
 #include <memory>
 #include <utility>
 
 #include "client/engine/engine_handle.hpp"
 #include "client/ops/async_lease.hpp"
+#include "platform/events.hpp"
+#include "platform/unique_fd.hpp"
 #include "system/mutex.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 
@@ -46,10 +45,10 @@ class BlockingLease : public AsyncLease {
   // The descriptor is created on demand, because there may be more leases than descriptors.
   int loss_fd() const final {
     const MutexLock lock(mutex_);
-    if (!signal_ || signal_->fd.get() < 0) {
+    if (!signal_ || signal_->waker.fd() < 0) {
       signal_ = std::make_unique<LossSignal>(lost_token());
     }
-    return signal_->fd.get();
+    return signal_->waker.fd();
   }
 
  protected:
@@ -64,9 +63,8 @@ class BlockingLease : public AsyncLease {
 
  private:
   struct LossSignal {
-    explicit LossSignal(const std::stop_token& lost)
-        : on_loss(lost, [this] { ::eventfd_write(fd.get(), 1); }) {}
-    UniqueFd fd{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+    explicit LossSignal(const std::stop_token& lost) : on_loss(lost, [this] { waker.wake(); }) {}
+    Waker waker;
     std::stop_callback<std::function<void()>> on_loss;
   };
 

@@ -26,9 +26,9 @@
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/try.hpp"
+#include "platform/quiet_thread.hpp"
 #include "system/mutex.hpp"
 #include "system/of_this_process.hpp"
-#include "system/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {

@@ -13,8 +13,8 @@
 #include "lease/belief.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/try.hpp"
+#include "platform/clock.hpp"
 #include "store/files/shell_acceptor.hpp"
-#include "system/clock.hpp"
 
 namespace dexlock {
 namespace {

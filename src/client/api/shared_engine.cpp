@@ -11,10 +11,10 @@
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/client.hpp"
 #include "lock/try.hpp"
+#include "platform/quiet_thread.hpp"
 #include "system/longest_wait.hpp"
 #include "system/mutex.hpp"
 #include "system/of_this_process.hpp"
-#include "system/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {

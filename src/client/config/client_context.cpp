@@ -11,6 +11,7 @@
 #include "client/host/used_groups.hpp"
 #include "client/host/warn.hpp"
 #include "lock/try.hpp"
+#include "platform/clock.hpp"
 
 namespace dexlock {
 namespace {
@@ -35,6 +36,7 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
 }  // namespace
 
 Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
+  TRY(check_lease_clock());
   TRY_ASSIGN(auto config, load_config(places));
   TRY_ASSIGN(auto paths, local_paths());
   HostMemory memory = memory_of_servers(paths.state(), config);

@@ -14,6 +14,8 @@
 #include <vector>
 
 #include "client/host/home_directory.hpp"
+#include "platform/machine.hpp"
+#include "platform/processes.hpp"
 
 namespace dexlock {
 namespace {
@@ -81,7 +83,7 @@ std::optional<std::string_view> intended_variable(std::string_view name) {
 
 // Returns a message about the first misnamed variable in the environment that is not empty.
 std::optional<std::string> misnamed_variable_text() {
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+  for (char** entry = own_environment(); entry != nullptr && *entry != nullptr; ++entry) {
     const std::string_view setting = *entry;
     const std::string_view name = setting.substr(0, setting.find('='));
     const auto intended = intended_variable(name);
@@ -96,13 +98,7 @@ std::optional<std::string> misnamed_variable_text() {
 
 using std::filesystem::path;
 
-path directory_of_program() {
-  std::error_code error;
-  // Of a program that was replaced while running the link reads "NAME (deleted)": its folder is
-  // right.
-  const path program = std::filesystem::read_symlink("/proc/self/exe", error);
-  return error ? path() : program.parent_path();
-}
+path directory_of_program() { return own_program().parent_path(); }
 
 path user_conf() {
   if (const char* xdg = std::getenv("XDG_CONFIG_HOME"); xdg != nullptr && *xdg == '/') {

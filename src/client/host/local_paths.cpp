@@ -13,7 +13,7 @@
 #include "client/host/home_directory.hpp"
 #include "lock/quoted_text.hpp"
 #include "lock/try.hpp"
-#include "store/machine.hpp"
+#include "platform/machine.hpp"
 
 namespace dexlock {
 namespace {

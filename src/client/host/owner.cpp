@@ -12,9 +12,8 @@
 #include "client/host/program_role.hpp"
 #include "lock/quoted_text.hpp"
 #include "lock/try.hpp"
-#include "process/process_stat.hpp"
-#include "store/machine.hpp"
-#include "system/namespace_number.hpp"
+#include "platform/machine.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 namespace {
@@ -51,11 +50,6 @@ Result<std::string> realm_text() {
 
 bool is_same_process(const ProcessStat& a, const ProcessStat& b) {
   return a.pid == b.pid && a.start == b.start;
-}
-
-Nanoseconds since_boot(std::uint64_t clock_ticks) {
-  const Nanoseconds tick = Nanoseconds(std::chrono::seconds(1)) / ::sysconf(_SC_CLK_TCK);
-  return static_cast<std::int64_t>(clock_ticks) * tick;
 }
 
 struct Ancestor {
@@ -160,7 +154,7 @@ Result<OwnerIdentity> named_owner(const std::string& name, const std::string& re
       .shown = fmt::format("owner {}", quoted_text(name)),
       .command = stat ? stat->command : name,
       .pid = caller,
-      .began = program ? std::optional(since_boot(program->stat.start)) : std::nullopt};
+      .began = program ? std::optional(boot_time_of_start(program->stat.start)) : std::nullopt};
 }
 
 }  // namespace
@@ -176,7 +170,7 @@ Result<OwnerIdentity> find_owner(const std::optional<std::string>& given,
                        .shown = process_text(caller.stat),
                        .command = caller.stat.command,
                        .pid = caller.stat.pid,
-                       .began = since_boot(caller.stat.start),
+                       .began = boot_time_of_start(caller.stat.start),
                        .ends_with_call = ends_with(caller.program, "get-lock")};
 }
 

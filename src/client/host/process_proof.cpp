@@ -1,7 +1,7 @@
 #include "client/host/process_proof.hpp"
 
 #include <fmt/format.h>
-#include <sys/syscall.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,9 +10,10 @@
 #include <limits>
 
 #include "lock/fields.hpp"
-#include "store/machine.hpp"
-#include "system/namespace_number.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/abilities.hpp"
+#include "platform/machine.hpp"
+#include "platform/processes.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
@@ -25,9 +26,12 @@ bool is_realm_word(std::string_view text) {
   });
 }
 
-// kill() would do, but for EPERM of another user's process: that is an answer here, too.
+// Another user's process counts as running.
 int probe(pid_t pid) {
-  const UniqueFd fd(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
+  if (!abilities().passes_processes) {
+    return ::kill(pid, 0) == 0 || errno == EPERM ? 0 : errno;
+  }
+  const UniqueFd fd = open_process_fd(pid);
   return fd.get() >= 0 ? 0 : errno;
 }
 

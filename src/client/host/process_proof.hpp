@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "process/process_stat.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 

@@ -2,17 +2,14 @@
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
 #include <string_view>
-#include <system_error>
 
-#include "system/small_file.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::size_t kCommandBytesMax = 15;  // the kernel cuts there
-constexpr std::size_t kArgumentBytesRead = 4096;
 constexpr std::size_t kArgumentsRead = 4;
 
 constexpr auto kWrappers = std::to_array<std::string_view>(
@@ -143,19 +140,6 @@ bool is_one_command(std::string_view text) {
   return true;
 }
 
-std::optional<std::string> executable_of(const std::string& folder) {
-  std::error_code error;
-  std::string target = std::filesystem::read_symlink(folder + "exe", error).native();
-  if (error) {
-    return std::nullopt;
-  }
-  constexpr std::string_view kDeleted = " (deleted)";  // replaced by an upgrade while running
-  if (target.ends_with(kDeleted)) {
-    target.resize(target.size() - kDeleted.size());
-  }
-  return std::string(last_component(target));
-}
-
 std::vector<std::string> first_arguments(std::string_view text) {
   std::vector<std::string> arguments;
   while (!text.empty() && arguments.size() < kArgumentsRead) {
@@ -193,10 +177,9 @@ bool ends_with(const Program& program, std::string_view command) {
 }
 
 Program read_program(pid_t pid, std::string command) {
-  const std::string folder = "/proc/" + std::to_string(pid) + "/";
-  Program program{.command = std::move(command), .executable = executable_of(folder)};
-  if (const auto text = read_small(folder + "cmdline", kArgumentBytesRead)) {
-    program.arguments = first_arguments(*text);
+  Program program{.command = std::move(command), .arguments = first_arguments(read_arguments(pid))};
+  if (const std::string executable = executable_of(pid); !executable.empty()) {
+    program.executable = last_component(executable);
   }
   return program;
 }

@@ -6,7 +6,7 @@
 // short command name only where the executable cannot be seen and the argument list agrees. A
 // script has its interpreter as executable and is therefore never a wrapper, whatever its name.
 //
-// Threads: role_of is a pure function; read_program reads /proc.
+// Threads: role_of is a pure function; read_program reads the process table.
 #pragma once
 
 #include <sys/types.h>

@@ -1,8 +1,6 @@
 // The host state on this machine's file system.
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -13,11 +11,11 @@
 #include "client/host/holder_marks.hpp"
 #include "client/host/host_state.hpp"
 #include "client/host/state_expiry.hpp"
-#include "store/machine.hpp"
-#include "system/clock.hpp"
+#include "platform/clock.hpp"
+#include "platform/machine.hpp"
+#include "platform/unique_fd.hpp"
 #include "system/of_this_process.hpp"
 #include "system/small_file.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
@@ -27,9 +25,8 @@ namespace fs = std::filesystem;
 // A child process may be in another time namespace, so each process reads this for itself.
 struct BootAndTimeNamespace {
   const std::string text = [] {
-    std::error_code error;
-    const fs::path space = fs::read_symlink("/proc/self/ns/time", error);
-    return machine_boot_id() + ' ' + (error ? std::string("-") : space.string());
+    const std::string space = namespace_name("time");
+    return machine_boot_id() + ' ' + (space.empty() ? "-" : space);
   }();
 };
 
@@ -47,24 +44,6 @@ bool write_all(int fd, std::string_view text) {
     text.remove_prefix(written < 0 ? 0 : static_cast<std::size_t>(written));
   }
   return true;
-}
-
-// As rename(2): whoever reads finds the one or the other. A file that is replaced by that is
-// flushed by ext4, which takes longer than all the rest; one that is exchanged is not, and need not
-// be: what it says is of this boot.
-bool put_in_place(const fs::path& made, const fs::path& path) {
-#ifdef __GLIBC__
-  const int exchanged =
-      ::renameat2(AT_FDCWD, made.c_str(), AT_FDCWD, path.c_str(), RENAME_EXCHANGE);
-#else  // it may have no name for that
-  const long exchanged =
-      ::syscall(SYS_renameat2, AT_FDCWD, made.c_str(), AT_FDCWD, path.c_str(), RENAME_EXCHANGE);
-#endif
-  if (exchanged == 0) {
-    ::unlink(made.c_str());
-    return true;
-  }
-  return ::rename(made.c_str(), path.c_str()) == 0;
 }
 
 fs::path temporary_beside(const fs::path& file) { return file.string() + ".tmp" + random_hex(6); }
@@ -87,7 +66,7 @@ Result<void> replace_unsynced(const fs::path& file, std::string_view text, bool 
   const int write_error = errno;
   const bool closed = ::close(fd) == 0;
   const auto install = [&] {
-    return of_this_boot ? put_in_place(temporary, file)
+    return of_this_boot ? replace_without_flush(temporary, file)
                         : ::rename(temporary.c_str(), file.c_str()) == 0;
   };
   if (!written || !closed || !install()) {

@@ -8,7 +8,7 @@
 
 #include <filesystem>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -56,7 +56,7 @@ std::string user_name() {
 }
 
 std::string host_name() {
-  std::array<char, HOST_NAME_MAX + 1> name{};
+  std::array<char, _POSIX_HOST_NAME_MAX + 1> name{};
   if (::gethostname(name.data(), name.size() - 1) != 0 || name.front() == '\0') {
     return "unknown";
   }

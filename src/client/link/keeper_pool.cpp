@@ -8,6 +8,7 @@
 #include <chrono>
 
 #include "keeper/keeper_place.hpp"
+#include "platform/descriptors.hpp"
 #include "system/start_child.hpp"
 
 namespace dexlock {
@@ -93,12 +94,11 @@ void KeeperPool::give_up(std::string why) {
 // It may come second to another one that was started at the same moment: then it ends, and what it
 // was given as well.
 void KeeperPool::start_keeper() {
-  int ends[2] = {-1, -1};
-  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0) {
+  const auto ends = open_socket_pair(SOCK_SEQPACKET, Blocking::no);
+  if (!ends) {
     return;
   }
-  const UniqueFd ours(ends[0]);
-  const UniqueFd theirs(ends[1]);
+  const auto& [ours, theirs] = *ends;
   if (!send_message(ours.get(), std::string(kKeeperHello) + use_.version)) {
     return;
   }

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/host/state_file.hpp"
-#include "system/clock.hpp"
+#include "platform/clock.hpp"
 #include "system/small_file.hpp"
 #include "transport/background_login.hpp"
 #include "transport/ssh_command.hpp"

@@ -20,7 +20,7 @@
 #include <string>
 #include <string_view>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

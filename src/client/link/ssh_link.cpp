@@ -27,11 +27,12 @@
 #include "client/link/told_greeting.hpp"
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
+#include "platform/abilities.hpp"
+#include "platform/clock.hpp"
+#include "platform/machine.hpp"
 #include "shell/store_text.hpp"
 #include "store/digest.hpp"
-#include "store/machine.hpp"
 #include "system/alive.hpp"
-#include "system/clock.hpp"
 #include "transport/background_login.hpp"
 #include "transport/greeting.hpp"
 #include "transport/line_process.hpp"
@@ -65,8 +66,7 @@ std::uint64_t seconds_of_boot() {
 // Joins the network namespace, the values of `variables` and ssh's arguments into one text.
 std::string call_context(std::initializer_list<const char*> variables,
                          const std::vector<std::string>& argv) {
-  std::error_code ignored;
-  std::string text = std::filesystem::read_symlink("/proc/self/ns/net", ignored).native();
+  std::string text = namespace_name("net");
   for (const char* name : variables) {
     const char* value = std::getenv(name);
     text += '\0' + std::string(value == nullptr ? "" : value);
@@ -242,7 +242,7 @@ class SshLink final : public ConversationLink {
   }
 
   void let_login_finish(const std::unique_ptr<LineProcess>& process) {
-    if (!process || seconds_of_boot() - since_ >= kGreetSeconds) {
+    if (!process || !abilities().passes_processes || seconds_of_boot() - since_ >= kGreetSeconds) {
       return;
     }
     if (auto ssh = process->detach_silent()) {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "system/quiet_thread.hpp"
+#include "platform/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "client/link/server_link.hpp"
-#include "store/machine.hpp"
-#include "system/clock.hpp"
+#include "platform/clock.hpp"
+#include "platform/machine.hpp"
 #include "transport/side_thread.hpp"
 
 namespace dexlock {
@@ -13,6 +13,8 @@ namespace dexlock {
 SystemRuntime::SystemRuntime() : loop_(1), keep_running_(loop_.get_executor()), timer_(loop_) {}
 
 Instant SystemRuntime::now() const { return dexlock::now(); }
+
+std::uint32_t SystemRuntime::drift_ppm() const { return clock_drift_ppm(); }
 
 std::chrono::system_clock::time_point SystemRuntime::wall_now() const {
   return std::chrono::system_clock::now();

@@ -23,6 +23,7 @@ class SystemRuntime final : public Runtime {
   SystemRuntime();
 
   Instant now() const override;
+  std::uint32_t drift_ppm() const override;
   SteadyTime steady_now() const override { return std::chrono::steady_clock::now(); }
   std::chrono::system_clock::time_point wall_now() const override;
   void random_bytes(std::span<std::byte> bytes) override;

@@ -11,6 +11,7 @@
 #include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/try.hpp"
+#include "platform/clock.hpp"
 #include "register/promise_ceiling.hpp"
 #include "store/closed_store.hpp"
 #include "store/lmdb/cell_access.hpp"
@@ -498,10 +499,7 @@ ServerFacts EmbeddedAcceptor::facts() const { return facts_at(store_->path()); }
 
 ServerFacts facts_at(std::filesystem::path path) {
   ServerFacts facts;
-  timespec up{};
-  if (::clock_gettime(CLOCK_BOOTTIME, &up) == 0) {
-    facts.uptime = std::chrono::seconds(up.tv_sec) + std::chrono::nanoseconds(up.tv_nsec);
-  }
+  facts.uptime = boot_time();
   struct statvfs space {};
   int error = ::statvfs(path.c_str(), &space);
   while (error != 0 && errno == ENOENT && path.has_relative_path()) {

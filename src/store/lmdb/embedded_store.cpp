@@ -10,11 +10,11 @@
 #include "lock/fields.hpp"
 #include "lock/invariant.hpp"
 #include "lock/try.hpp"
+#include "platform/machine.hpp"
 #include "store/lmdb/cell_access.hpp"
 #include "store/lmdb/open_stores.hpp"
 #include "store/lmdb/sequence.hpp"
 #include "store/lmdb/store_check.hpp"
-#include "store/machine.hpp"
 
 namespace dexlock {
 namespace {
@@ -110,9 +110,10 @@ Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open_anew(Options options,
 
 Result<void> EmbeddedStore::start() {
   if (machine_boot_.empty()) {
-    return fail(Errc::bad_config, fmt::format("{}: cannot read /proc/sys/kernel/random/boot_id, "
-                                              "which is needed to detect reboots; mount /proc",
-                                              directory_.path().native()));
+    return fail(Errc::bad_config,
+                fmt::format("{}: cannot read the kernel's boot ID, which is needed "
+                            "to detect reboots; on Linux, mount /proc",
+                            directory_.path().native()));
   }
   auto opened = WriteLock::open(directory_.turn());
   if (!opened) {

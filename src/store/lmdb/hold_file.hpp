@@ -22,7 +22,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 #include "wire/past_hold.hpp"
 
 namespace dexlock {

@@ -10,6 +10,9 @@
 #include <cerrno>
 #include <cstdlib>
 
+#include "platform/abilities.hpp"
+#include "platform/files.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -37,7 +40,7 @@ Result<void> reserve_lock_file(const std::filesystem::path& file) {
     return {};  // opening and closing it here would end locks of this process
   }
   const UniqueFd fd(::open(file.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  const int error = fd.get() < 0 ? errno : ::posix_fallocate(fd.get(), 0, kLockFileBytes);
+  const int error = fd.get() < 0 ? errno : reserve_space(fd.get(), 0, kLockFileBytes);
   if (error == 0 || (error != ENOSPC && error != EDQUOT)) {
     return {};  // what else is wrong LMDB tells
   }
@@ -47,6 +50,11 @@ Result<void> reserve_lock_file(const std::filesystem::path& file) {
 
 std::size_t rounded_up(std::size_t bytes) {
   return (bytes + kMapGrain - 1) / kMapGrain * kMapGrain;
+}
+
+// A promise may stay unsynced only if the loss of that write would be noticed.
+bool syncs_commits(LmdbEnv::Sync sync) {
+  return sync != LmdbEnv::Sync::never || !abilities().reports_lost_writes;
 }
 
 std::string own_key(std::string_view name) { return std::string(1, kOwnMark).append(name); }
@@ -74,7 +82,7 @@ Result<std::unique_ptr<LmdbEnv>> LmdbEnv::open(Options options) {
   std::unique_ptr<LmdbEnv> env(new LmdbEnv(std::move(options), raw));
   mdb_env_set_maxreaders(raw, kReadersMax);
   mdb_env_set_mapsize(raw, rounded_up(std::max(env->options_.map_bytes, kRoomBytes)));
-  const unsigned flags = MDB_NOTLS | (env->options_.sync == Sync::never ? MDB_NOSYNC : 0U) |
+  const unsigned flags = MDB_NOTLS | (syncs_commits(env->options_.sync) ? 0U : MDB_NOSYNC) |
                          (env->options_.sealed ? MDB_RDONLY | MDB_NOLOCK : 0U);
   const auto reserved = env->options_.sealed
                             ? Result<void>()
@@ -204,7 +212,7 @@ bool LmdbEnv::reserve() {
   }
   int fd = -1;
   mdb_env_get_fd(env_, &fd);
-  if (::posix_fallocate(fd, static_cast<off_t>(end), static_cast<off_t>(most + kGrain)) != 0) {
+  if (reserve_space(fd, static_cast<off_t>(end), static_cast<off_t>(most + kGrain)) != 0) {
     return false;
   }
   reserved_ = end + most + kGrain;
@@ -269,11 +277,7 @@ Result<void> LmdbEnv::make_room() {
 bool LmdbEnv::lost_writes() {
   int fd = -1;
   mdb_env_get_fd(env_, &fd);
-  // Waits for nothing, as there are no pages there, but tells of errors of writing back since the
-  // last call: each only once.
-  constexpr off_t kFarBeyondTheEnd = off_t{1} << 50U;
-  if (::sync_file_range(fd, kFarBeyondTheEnd, 1, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
-      (errno == EIO || errno == ENOSPC)) {
+  if (has_lost_writes(fd)) {
     lost_writes_ = true;
   }
   return lost_writes_;
@@ -481,10 +485,16 @@ Result<void> LmdbEnv::Txn::commit() {
     return std::unexpected(env_->error_of("cannot write to it", stamped));
   }
   int code = mdb_txn_commit(std::exchange(txn_, nullptr));
-  if (code == MDB_SUCCESS) {
-    return {};
+  const bool is_written = code == MDB_SUCCESS;
+  if (is_written) {
+    int fd = -1;
+    mdb_env_get_fd(env_->env_, &fd);
+    if (env_->options_.sync == Sync::never || flush_drive_cache(fd)) {
+      return {};
+    }
+    code = errno;
   }
-  const bool header_in_doubt = env_->is_dead();
+  const bool header_in_doubt = is_written || env_->is_dead();
   if (code == EIO && !header_in_doubt && env_->cannot_extend()) {
     code = ENOSPC;  // LMDB's word for a write that found room for a part only
   }

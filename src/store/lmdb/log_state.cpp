@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "lock/fields.hpp"
+#include "platform/files.hpp"
 #include "store/checksum.hpp"
 #include "store/lmdb/store_directory.hpp"
 #include "system/small_file.hpp"
@@ -66,6 +67,6 @@ bool LogStateFile::write(const LogState& state) const {
   return ::pwrite(fd_.get(), line.data(), line.size(), 0) == static_cast<ssize_t>(line.size());
 }
 
-bool LogStateFile::sync() const { return ::fdatasync(fd_.get()) == 0; }
+bool LogStateFile::sync() const { return sync_data(fd_.get()); }
 
 }  // namespace dexlock

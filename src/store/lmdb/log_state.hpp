@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 

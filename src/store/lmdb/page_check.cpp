@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
+#include "platform/unique_fd.hpp"
 #include "system/small_file.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock {
 namespace {

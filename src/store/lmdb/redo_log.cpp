@@ -10,7 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "store/machine.hpp"
+#include "platform/files.hpp"
+#include "platform/machine.hpp"
 
 namespace dexlock {
 namespace {
@@ -67,7 +68,7 @@ Result<std::unique_ptr<RedoLog>> RedoLog::open(const std::filesystem::path& path
                             "whole directory and replace this lock server",
                             path.native()));
   }
-  ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_RANDOM);  // page by page, as it was written
+  advise_random_access(fd.get());  // page by page, as it was written
   return std::unique_ptr<RedoLog>(new RedoLog(path, std::move(fd), *identity));
 }
 
@@ -88,7 +89,7 @@ Result<void> RedoLog::note_start() {
   const off_t size = ::lseek(fd_.get(), 0, SEEK_END);
   const std::size_t from = std::min(static_cast<std::size_t>(size), kLogBytes - kLogEnd.size());
   const std::string rest = std::string(kLogBytes - kLogEnd.size() - from, '\0').append(kLogEnd);
-  if (!write_all(fd_.get(), rest, from) || ::fdatasync(fd_.get()) != 0) {
+  if (!write_all(fd_.get(), rest, from) || !sync_data(fd_.get())) {
     return std::unexpected(os_error(path_, "cannot write to it", errno));
   }
   state_ = state_file_.read().value_or(state_);
@@ -129,7 +130,7 @@ Result<void> RedoLog::append(std::string_view puts, bool sync) {
   if (!write_all(fd_.get(), entry, end_)) {
     return std::unexpected(os_error(path_, "cannot write to it", errno));
   }
-  if (sync && ::fdatasync(fd_.get()) != 0) {
+  if (sync && !sync_data(fd_.get())) {
     return fail(Errc::io, os_error(path_, "cannot sync it", errno).text);
   }
   ++state_.written;

@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "lock/lock_name.hpp"
+#include "platform/machine.hpp"
 #include "store/lmdb/cell_access.hpp"
 #include "store/lmdb/soft_table.hpp"
-#include "store/machine.hpp"
 
 namespace dexlock {
 

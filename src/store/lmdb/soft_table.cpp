@@ -4,9 +4,9 @@
 
 #include <cerrno>
 
+#include "platform/machine.hpp"
 #include "store/lmdb/sequence.hpp"
 #include "store/lmdb/store_directory.hpp"
-#include "store/machine.hpp"
 
 namespace dexlock {
 namespace {

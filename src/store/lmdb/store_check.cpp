@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -13,6 +12,9 @@
 #include <csignal>
 #include <cstring>
 
+#include "platform/descriptors.hpp"
+#include "platform/processes.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -21,7 +23,7 @@ constexpr char kBadChecksum = 'c';
 
 // Touches every byte, in the child. Whatever goes wrong ends it without the word that all is read.
 [[noreturn]] void read_all(LmdbEnv::Txn& txn, int answer) {
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  set_killed_with_parent(true);
   const struct rlimit no_core {};
   ::setrlimit(RLIMIT_CORE, &no_core);
   const int null = ::open("/dev/null", O_WRONLY | O_CLOEXEC);
@@ -93,12 +95,11 @@ Result<void> check_one(WriteLock& lock, std::chrono::milliseconds wait, LmdbEnv&
   if (!txn) {
     return std::unexpected(txn.error());
   }
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
+  auto ends = open_pipe();
+  if (!ends) {
     return std::unexpected(os_error(env.data_file(), "cannot create a pipe", errno));
   }
-  const UniqueFd answer(ends[0]);
-  UniqueFd child_end(ends[1]);
+  auto& [answer, child_end] = *ends;
   const pid_t child = ::fork();
   if (child == 0) {
     read_all(*txn, child_end.get());

@@ -12,10 +12,10 @@
 #include <cstdio>
 #include <cstring>
 
+#include "platform/machine.hpp"
 #include "store/lmdb/lmdb_env.hpp"
 #include "store/lmdb/redo_log.hpp"
 #include "store/lmdb/sequence.hpp"
-#include "store/machine.hpp"
 
 namespace dexlock {
 namespace {

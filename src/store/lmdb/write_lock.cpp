@@ -11,7 +11,8 @@
 #include <optional>
 #include <thread>
 
-#include "system/namespace_number.hpp"
+#include "platform/machine.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock {
 namespace {
@@ -31,42 +32,9 @@ constexpr std::size_t kSignatureBytes = 80;
 // Behind it: when somebody last waited, in nanoseconds of the monotonic clock. It is only a hint.
 constexpr std::size_t kWaiterBytes = 20;
 
-// One process as /proc tells it.
-struct Process {
-  std::string name;
-  char state = '?';
-  std::string start;  // in clock ticks since boot; tells it from a later one with the same pid
-};
-
-std::optional<Process> process(std::string_view pid) {
-  // "pid (name) state ppid ... start": the name may hold anything, blanks and parentheses too.
-  const auto stat = read_small(fmt::format("/proc/{}/stat", pid), 2048);
-  const std::size_t open = stat ? stat->find('(') : std::string::npos;
-  const std::size_t close = stat ? stat->rfind(')') : std::string::npos;
-  if (open == std::string::npos || close == std::string::npos || close < open) {
-    return std::nullopt;
-  }
-  Process found{.name = stat->substr(open + 1, close - open - 1), .start = {}};
-  std::ranges::replace_if(
-      found.name, [](char c) { return c < 0x21 || c > 0x7e; }, '?');
-  std::string_view rest = std::string_view(*stat).substr(close + 1);
-  for (int field = 3; field <= 22; ++field) {
-    rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
-    const std::string_view word = rest.substr(0, rest.find(' '));
-    if (field == 3 && !word.empty()) {
-      found.state = word.front();
-    }
-    if (field == 22) {
-      found.start = word;
-    }
-    rest.remove_prefix(word.size());
-  }
-  return found;
-}
-
 std::string own_signature() {
-  const auto self = process("self");
-  std::string text = fmt::format("{} {} {}", ::getpid(), self ? self->start : "0", pid_namespace());
+  const auto self = read_own_stat();
+  std::string text = fmt::format("{} {} {}", ::getpid(), self ? self->start : 0, pid_namespace());
   text.resize(kSignatureBytes - 1, ' ');
   return text + '\n';
 }
@@ -91,32 +59,24 @@ std::string describe(std::string_view signature) {
   if (space != pid_namespace()) {
     return fmt::format("a process in another container (pid {} there) holds it", pid);
   }
-  const auto holder = process(pid);
-  if (!holder || holder->start != start) {
+  pid_t number = 0;
+  std::from_chars(pid.data(), pid.data() + pid.size(), number);
+  auto holder = read_process_stat(number);
+  if (!holder || std::to_string(holder->start) != start) {
     return fmt::format(
         "pid {} held it but has exited; run fuser -v on the file to find the process that holds it "
         "now",
         pid);
   }
+  std::ranges::replace_if(
+      holder->command, [](char c) { return c < 0x21 || c > 0x7e; }, '?');
   if (holder->state == 'T' || holder->state == 't') {
     return fmt::format(
         "pid {} ({}) holds it and is stopped; resume it with kill -CONT {}, or terminate it", pid,
-        holder->name, pid);
+        holder->command, pid);
   }
-  return fmt::format("pid {} ({}, state {}) holds it; try again", pid, holder->name, holder->state);
-}
-
-// Whole-file lock of the open file description: unlike the older kind it does not end when another
-// part of this process closes the same file.
-int set_lock(int fd, short type) {
-  struct flock whole {};
-  whole.l_type = type;
-  whole.l_whence = SEEK_SET;
-  int done = -1;
-  do {
-    done = ::fcntl(fd, F_OFD_SETLK, &whole);
-  } while (done != 0 && errno == EINTR);
-  return done == 0 ? 0 : errno;
+  return fmt::format("pid {} ({}, state {}) holds it; try again", pid, holder->command,
+                     holder->state);
 }
 
 std::string read_at(int fd, std::size_t offset, std::size_t bytes) {
@@ -193,7 +153,7 @@ Result<void> WriteLock::take_among_processes(Time deadline, std::chrono::millise
   give_way();
   auto pause = kPauseMin;
   for (;;) {
-    const int error = set_lock(fd_.get(), F_WRLCK);
+    const int error = try_lock_file(fd_.get());
     if (error == 0) {
       return {};
     }
@@ -253,7 +213,7 @@ Error WriteLock::busy(std::chrono::milliseconds wait) const {
 }
 
 void WriteLock::end() {
-  set_lock(fd_.get(), F_UNLCK);  // explicitly: a forked child may still have the file open
+  unlock_file(fd_.get());  // explicitly: a forked child may still have the file open
   {
     const MutexLock lock(mutex_);
     threads_.pop_front();

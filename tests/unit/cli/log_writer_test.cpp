@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <optional>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock::log_writer_test {
 namespace {

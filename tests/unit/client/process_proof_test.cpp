@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "system/namespace_number.hpp"
+#include "platform/machine.hpp"
 
 namespace dexlock::process_proof_test {
 namespace {

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 #include <poll.h>
 
+#include "platform/clock.hpp"
 #include "scratch_directory.hpp"
-#include "system/boot_time.hpp"
 
 namespace dexlock::job_test {
 namespace {

@@ -1,9 +1,11 @@
-#include "store/machine.hpp"
+#include "platform/machine.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/vfs.h>
 
 #include <algorithm>
+
+#include "platform/linux/kernel_formats.hpp"
 
 namespace dexlock::machine_test {
 namespace {

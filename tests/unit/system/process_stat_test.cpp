@@ -1,8 +1,9 @@
-#include "process/process_stat.hpp"
-
 #include <gtest/gtest.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "platform/linux/kernel_formats.hpp"
+#include "platform/process_table.hpp"
 
 namespace dexlock::process_stat_test {
 namespace {

@@ -9,8 +9,8 @@
 #include <cerrno>
 #include <string>
 
+#include "platform/unique_fd.hpp"
 #include "system/environment.hpp"
-#include "system/unique_fd.hpp"
 
 namespace dexlock::start_child_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <array>
 #include <boost/asio/io_context.hpp>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 #include "transport/socket_ring.hpp"
 
 namespace dexlock::line_socket_test {

@@ -17,7 +17,7 @@
 #include <filesystem>
 #include <thread>
 
-#include "system/unique_fd.hpp"
+#include "platform/unique_fd.hpp"
 #include "transport/line_socket.hpp"
 
 namespace dexlock::socket_ring_test {

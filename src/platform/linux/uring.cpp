@@ -1,4 +1,4 @@
-#include "transport/uring.hpp"
+#include "platform/uring.hpp"
 
 #include <liburing.h>
 #include <sys/mman.h>

@@ -1,4 +1,4 @@
-#include "process/stop_support.hpp"
+#include "platform/stop_support.hpp"
 
 #include <dirent.h>
 #include <poll.h>
@@ -17,14 +17,11 @@
 #include <string>
 #include <string_view>
 
-#include "process/process_stat.hpp"
-#include "system/unique_fd.hpp"
+#include "platform/process_table.hpp"
+#include "platform/unique_fd.hpp"
 
 namespace dexlock {
 namespace {
-
-constexpr std::string_view kCannotStop =
-    "refusing to start, because the work could not be stopped if the lock is lost: ";
 
 // Each of these functions returns 0 if the call works, and otherwise the errno.
 

@@ -5,9 +5,14 @@
 // Threads: any.
 #pragma once
 
+#include <string_view>
+
 #include "dexlock/error.hpp"
 
 namespace dexlock {
+
+inline constexpr std::string_view kCannotStop =
+    "refusing to start, because the work could not be stopped if the lock is lost: ";
 
 // Tries each call in a way that changes nothing. Returns Errc::io for the first call that fails.
 [[nodiscard]] Result<void> check_stop_support();

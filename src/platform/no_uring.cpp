@@ -2,7 +2,7 @@
 // so no Uring exists on which the other functions could be called.
 #include <cstdlib>
 
-#include "transport/uring.hpp"
+#include "platform/uring.hpp"
 
 struct io_uring {};
 

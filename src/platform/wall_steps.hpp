@@ -1,0 +1,43 @@
+// Adds up the forward steps of the wall clock against the monotonic clock. On a system whose
+// monotonic clock stops during sleep, such a step is the only sign that the machine has slept.
+//
+// Invariants:  the sum never decreases. A race may count a step twice, but never loses one.
+// Threads:     any, in any process that has mapped the object. All-zero bytes are a valid object.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+
+#include "lock/instant.hpp"
+
+namespace dexlock {
+
+class WallSteps {
+ public:
+  // Smaller differences may come from reading two clocks. They count once they have added up.
+  static constexpr Nanoseconds kTolerance = std::chrono::milliseconds(2);
+
+  // Returns the sum so far. `read_offset` returns the wall time minus the monotonic time.
+  template <class ReadOffset>
+  Nanoseconds update(const ReadOffset& read_offset) {
+    std::int64_t known = offset_.load();
+    const std::int64_t offset = read_offset().count();
+    const Nanoseconds step(offset - known);
+    if (std::chrono::abs(step) > kTolerance) {
+      if (known != 0 && step.count() > 0) {
+        sum_ += step.count();
+      }
+      offset_.compare_exchange_strong(known, offset);
+    }
+    return Nanoseconds(sum_.load());
+  }
+
+ private:
+  static_assert(std::atomic<std::int64_t>::is_always_lock_free);
+
+  std::atomic<std::int64_t> offset_ = 0;  // This is 0 before the first update.
+  std::atomic<std::int64_t> sum_ = 0;
+};
+
+}  // namespace dexlock
