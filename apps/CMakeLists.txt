@@ -34,20 +34,22 @@ endforeach()
 set(share ${PROJECT_BINARY_DIR}/share)
 set(completions bash-completion/completions/dex-lock zsh/site-functions/_dex-lock
                 fish/vendor_completions.d/dex-lock.fish)
-add_custom_command(TARGET dex-lock POST_BUILD VERBATIM
-  COMMAND ${CMAKE_COMMAND} -E rm -rf ${share}/man/man1
-  COMMAND ${CMAKE_COMMAND} -E make_directory ${share}/man/man1
-  COMMAND dex-lock manual --man ${share}/man/man1)
-foreach(completion ${completions})
-  string(REGEX MATCH "^[a-z]+" shell ${completion})
-  get_filename_component(directory ${completion} DIRECTORY)
+if(NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR)  # The program writes them, so it must be able to run.
   add_custom_command(TARGET dex-lock POST_BUILD VERBATIM
-    COMMAND ${CMAKE_COMMAND} -E make_directory ${share}/${directory}
-    COMMAND sh -c "\"$@\" manual --completion ${shell} >\"$0\"" ${share}/${completion}
-            ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:dex-lock>)
-  install(FILES ${share}/${completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/${directory})
-endforeach()
-install(DIRECTORY ${share}/man/man1 DESTINATION ${CMAKE_INSTALL_MANDIR})
+    COMMAND ${CMAKE_COMMAND} -E rm -rf ${share}/man/man1
+    COMMAND ${CMAKE_COMMAND} -E make_directory ${share}/man/man1
+    COMMAND dex-lock manual --man ${share}/man/man1)
+  foreach(completion ${completions})
+    string(REGEX MATCH "^[a-z]+" shell ${completion})
+    get_filename_component(directory ${completion} DIRECTORY)
+    add_custom_command(TARGET dex-lock POST_BUILD VERBATIM
+      COMMAND ${CMAKE_COMMAND} -E make_directory ${share}/${directory}
+      COMMAND sh -c "\"$@\" manual --completion ${shell} >\"$0\"" ${share}/${completion}
+              ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:dex-lock>)
+    install(FILES ${share}/${completion} DESTINATION ${CMAKE_INSTALL_DATADIR}/${directory})
+  endforeach()
+  install(DIRECTORY ${share}/man/man1 DESTINATION ${CMAKE_INSTALL_MANDIR})
+endif()
 
 foreach(link init-lock get-lock release-lock lock-server-init show-lock)
   add_custom_command(TARGET dex-lock POST_BUILD VERBATIM

@@ -76,8 +76,8 @@ if(DEXLOCK_UNIT_TESTS)
   set_source_files_properties(unit/client/owner_test.cpp PROPERTIES
     COMPILE_DEFINITIONS OWNER_PROBE="$<TARGET_FILE:owner_probe>")
 endif()
-# Building the simulator with sanitizers or for another processor would take longer than everything else.
-if(NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+# Building the simulator with sanitizers would take longer than everything else.
+if(NOT DEXLOCK_SANITIZE)
   gtest_program(sim sim 300 sim)
   gtest_program(engine sim/engine 120 sim)
 endif()
@@ -188,12 +188,11 @@ foreach(case register-retry ceiling-far ceiling-evict files)
   set_tests_properties(sim.exhaust.${case} PROPERTIES LABELS sim TIMEOUT 1500 SKIP_RETURN_CODE 77)
 endforeach()
 
-foreach(rule layers names words links format shell python types javascript musl selftest)
+foreach(rule layers names words links format shell python types javascript selftest)
   add_test(NAME lint.${rule}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/${rule} ${PROJECT_SOURCE_DIR})
   set_tests_properties(lint.${rule} PROPERTIES LABELS lint TIMEOUT 300)
 endforeach()
-set_tests_properties(lint.musl PROPERTIES TIMEOUT 1800 PROCESSORS 2 SKIP_RETURN_CODE 77)
 add_test(NAME lint.tidy
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/tidy ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 set_tests_properties(lint.tidy PROPERTIES LABELS lint TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77)

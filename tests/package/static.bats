@@ -5,16 +5,18 @@ load ../cli/place.bash
 
 setup_file() {
   [ -n "${DEXLOCK_LONG-}" ] || return 0
-  TOP=$BATS_TEST_DIRNAME/../..
-  BUILT=${DEXLOCK_STATIC_BUILD:-$BATS_FILE_TMPDIR/static}
-  export BUILT CCACHE_SLOPPINESS=pch_defines,time_macros
-  cmake -S "$TOP" -B "$BUILT" -G Ninja -DDEXLOCK_STATIC=ON -DCMAKE_UNITY_BUILD=ON >/dev/null
-  cmake --build "$BUILT" --parallel 2 --target dex-lock >/dev/null
+  BUILT=${DEXLOCK_STATIC_BUILD-}
+  if [ -z "$BUILT" ] && command -v micromamba zig >/dev/null; then
+    BUILT=$("$BATS_TEST_DIRNAME/../../packaging/cross-build" "$(uname -m)-linux-musl" | tail -n 1)
+    [ -x "$BUILT" ]
+  fi
+  export BUILT=${BUILT%/bin/dex-lock}
 }
 
 setup() {
   place_setup
   [ -n "${DEXLOCK_LONG-}" ] || skip "builds everything once more; DEXLOCK_LONG=1 runs it"
+  [ -n "$BUILT" ] || skip "packaging/cross-build needs micromamba or zig"
 }
 
 teardown() {
@@ -40,4 +42,47 @@ teardown() {
   export DEXLOCK_CONF=$PLACE
   run -1 "$BUILT/bin/dex-lock" init-lock --verbose
   [[ $output == *[Rr]"efused"* ]]
+}
+
+@test "it runs for a user who is not in /etc/passwd" {
+  [ "$(id -u)" -eq 0 ] || skip "needs root"
+  mkdir -m 777 shared
+  cp "$BUILT/bin/dex-lock" shared
+  # That user cannot reach the test's directory, so it is mounted over /mnt.
+  run -0 unshare --mount sh -ec 'mount --bind shared /mnt; cd /mnt
+    HOME=/mnt DEXLOCK_STATE=/mnt/state exec setpriv --reuid 61234 --regid 61234 --clear-groups ./dex-lock run x -- true'
+}
+
+# The first program that opens a store creates LMDB's mutexes, and keeps them in use while it runs.
+share_store() {
+  local first=$1 second=$2 victim survivor round=0
+  beside holder "$first" run held -- sh -c 'touch holding; exec sleep 600'
+  eventually test -e holding
+  run -124 within 60 "$second" run --try held -- true
+  for victim in "$first" "$second"; do
+    for survivor in "$first" "$second"; do
+      round=$((round + 1))
+      run -137 within 60 strace -f -o /dev/null -P "$DEXLOCK_STATE/store/records/data.mdb" \
+        -e inject=fdatasync:signal=KILL "$victim" run "killed$round" -- true
+      [ "$(writer_mutex)" = 40000000 ]
+      run -0 within 60 "$survivor" run "next$round" -- true
+      [ "$(writer_mutex)" = 00000000 ]
+    done
+  done
+  runs holder
+}
+
+# Prints the state of the mutex. 40000000 means that its owner has died.
+writer_mutex() {
+  local offset=64
+  [ "$(uname -m)" != aarch64 ] || offset=128
+  od -A n -t x4 -j "$offset" -N 4 "$DEXLOCK_STATE/store/records/lock.mdb" | tr -d ' '
+}
+
+@test "it shares a store that a glibc program opened first, even if a writer is killed" {
+  share_store "$DEXLOCK_BIN/dex-lock" "$BUILT/bin/dex-lock"
+}
+
+@test "a glibc program shares a store that it opened first, even if a writer is killed" {
+  share_store "$BUILT/bin/dex-lock" "$DEXLOCK_BIN/dex-lock"
 }
