@@ -87,8 +87,9 @@ void Migrator::migrate(Process& process) {
       last_result_ = names.error().text;
       note("gets the error: " + last_result_);
       // As the error advises, a reconfiguration brings back a server that has missed the last one.
-      if (sim_.healed && last_result_.contains("bring the missing server back") &&
-          least_epoch_ == Epoch{2}) {
+      if (sim_.healed && last_result_.contains("start the missing server") &&
+          least_epoch_ == Epoch{2} && announced_.empty() &&
+          give_up_migration(process, host_.context())) {
         least_epoch_ = Epoch{3};
         raises_epoch_ = true;
       }

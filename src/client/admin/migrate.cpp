@@ -129,6 +129,11 @@ Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const Clie
 
 using std::chrono::milliseconds;
 
+constexpr const char* kMissingServerAdvice =
+    " | this lock can move only when a majority of the old servers have stored it and are "
+    "available; start the missing server, then run the command again | if that server needs "
+    "dex-lock reconfigure, first cancel the move with dex-lock migrate --give-up";
+
 // Looked at where only the lock servers matter.
 constexpr const char* kAnyName = "migrate";
 
@@ -462,11 +467,7 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
       // A closed server does not vote on a lock that it has never stored.
       const bool needs_others = begun.error().text.contains(kRefusesNewNames);
       return fail(begun.error().code,
-                  name + ": " + begun.error().text +
-                      (needs_others ? " | this lock can move only when a majority of the old "
-                                      "servers that have stored it are available; bring the "
-                                      "missing server back, then run the command again"
-                                    : ""));
+                  name + ": " + begun.error().text + (needs_others ? kMissingServerAdvice : ""));
     }
     if (options.on_progress) {
       options.on_progress(++handled, names.size());
