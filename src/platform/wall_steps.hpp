@@ -5,6 +5,7 @@
 // Threads:     any, in any process that has mapped the object. All-zero bytes are a valid object.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -13,12 +14,17 @@
 
 namespace dexlock {
 
+// Returns the wall time minus the monotonic time.
+[[nodiscard]] Nanoseconds wall_offset();
+
 class WallSteps {
  public:
   // Smaller differences may come from reading two clocks. They count once they have added up.
   static constexpr Nanoseconds kTolerance = std::chrono::milliseconds(2);
+  // This ends any lease. A clock that is corrected by years must not use up the heartbeat numbers.
+  static constexpr Nanoseconds kLongestStep = std::chrono::days(50);
 
-  // Returns the sum so far. `read_offset` returns the wall time minus the monotonic time.
+  // Returns the sum so far. `read_offset` works like wall_offset().
   template <class ReadOffset>
   Nanoseconds update(const ReadOffset& read_offset) {
     std::int64_t known = offset_.load();
@@ -26,7 +32,7 @@ class WallSteps {
     const Nanoseconds step(offset - known);
     if (std::chrono::abs(step) > kTolerance) {
       if (known != 0 && step.count() > 0) {
-        sum_ += step.count();
+        sum_ += std::min(step, kLongestStep).count();
       }
       offset_.compare_exchange_strong(known, offset);
     }

@@ -20,7 +20,7 @@ namespace dexlock {
 [[nodiscard]] std::vector<ProcessStat> processes_below(
     pid_t root, const Cgroup* group, const std::function<std::set<pid_t>()>& to_spare = {});
 
-// Finds the work of a command on a system that cannot adopt orphans. It consists of the children of
+// Finds the work of a command on a system where orphans can escape. It consists of the children of
 // `root` (unless that is 0), the members of `process_group` in this session, the processes that
 // were started with the setting `mark`, and the descendants of all these.
 [[nodiscard]] std::vector<ProcessStat> traceable_processes(pid_t root, pid_t process_group,

@@ -81,6 +81,7 @@ END
 
 # bats test_tags=plain
 @test "a wall clock that is ten years ahead or behind changes nothing" {
+  needs_linux "a clock that counts sleep"
   command -v faketime >/dev/null || skip "faketime is not installed"
   one_store
   # shellcheck disable=SC2016

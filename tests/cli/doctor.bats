@@ -30,6 +30,7 @@ faked() {
 }
 
 @test "this machine's own store: fine, with the time of a commit, and what is tolerated" {
+  needs_linux "every guarantee"
   get-lock --owner me job 30
   run -0 doctor
   run -1 grep -v '^ok ' <<<"$output"
@@ -43,6 +44,7 @@ faked() {
 }
 
 @test "json has the same, one object for each finding" {
+  needs_linux "every guarantee"
   run -0 --separate-stderr doctor --json
   [ "${#lines[@]}" -eq 1 ]
   [ "$(json 'd["format"], d["fail"], d["warn"]' <<<"$output")" = "(1, 0, 0)" ]

@@ -31,6 +31,8 @@
 
 # shellcheck source=../wait.bash
 source "${BASH_SOURCE[0]%/*}/../wait.bash"
+# shellcheck source=../platform.bash
+source "${BASH_SOURCE[0]%/*}/../platform.bash"
 
 PATIENCE=${PATIENCE:-180} # seconds; what takes milliseconds has failed by then on any machine
 declare -gA PID=()
@@ -158,11 +160,6 @@ tries_until_held() {
     echo "tries_until_held: held $((earliest - at)) ms too early" >&2
     return 1
   fi
-}
-
-# needs_linux FEATURE: skips the test when it runs against the POSIX build.
-needs_linux() {
-  [ "${DEXLOCK_PLATFORM-}" != posix ] || skip "needs $1, which the POSIX build does not use"
 }
 
 # Takes what every writer of the store takes before it writes.

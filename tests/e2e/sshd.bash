@@ -31,6 +31,8 @@ SSHD_USER=$(id -un)
 
 # shellcheck source=../wait.bash
 source "${BASH_SOURCE[0]%/*}/../wait.bash"
+# shellcheck source=../platform.bash
+source "${BASH_SOURCE[0]%/*}/../platform.bash"
 
 sshd_setup() {
   local i count=$1

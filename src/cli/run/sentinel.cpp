@@ -300,7 +300,8 @@ Result<Sentinel> Sentinel::begin(std::span<const std::string> words) {
   }
   auto& [ours, its] = *ends;
   // The name is unique, so that a nested run adds its mark instead of replacing this one.
-  const std::string mark = abilities().adopts_orphans ? "" : "DEXLOCK_RUN_" + random_hex(8) + "=1";
+  const std::string mark =
+      abilities().adopts_older_orphans ? "" : "DEXLOCK_RUN_" + random_hex(8) + "=1";
   const pid_t pid = ::fork();
   if (pid < 0) {
     return fail(Errc::io, std::string("cannot start a process: ") + std::strerror(errno));

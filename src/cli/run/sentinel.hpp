@@ -3,7 +3,7 @@
 // of. So it is with hooks that work under the lock, before the command. When `run` is gone without
 // a word, killed by whatever signal, it kills all that is below it.
 //
-// On a system that cannot adopt orphans, it marks the command's environment and searches for that.
+// Except on Linux, orphans may get another parent, so it also marks the command's environment.
 //
 // Invariants:  it starts one program at a time, and nothing before it is told to;
 //              what has been left to it is let go only by `run`'s own word.

@@ -8,6 +8,7 @@ namespace dexlock {
 
 Abilities abilities() {
   return {.adopts_orphans = true,
+          .adopts_older_orphans = true,
           .kills_with_parent = true,
           .passes_processes = true,
           .reports_lost_writes = true,

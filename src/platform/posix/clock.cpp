@@ -50,17 +50,6 @@ const std::expected<WallSteps*, int>& shared_steps() {
   return steps;
 }
 
-// A reading is repeated if the thread was interrupted in the middle of it.
-Nanoseconds wall_offset() {
-  while (true) {
-    const Nanoseconds before = raw_time();
-    const Nanoseconds wall = read_clock(CLOCK_REALTIME);
-    if (raw_time() - before < WallSteps::kTolerance / 2) {
-      return wall - before;
-    }
-  }
-}
-
 }  // namespace
 
 Nanoseconds boot_time() {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "system/duration_text.hpp"
+
 namespace dexlock::wall_steps_test {
 namespace {
 
@@ -26,6 +28,13 @@ TEST(WallSteps, AStepBackNeitherReducesTheSumNorHidesALaterSleep) {
   after(steps, 10s);
   EXPECT_EQ(after(steps, -1h), 10s);
   EXPECT_EQ(after(steps, -1h + 5s), 15s);
+}
+
+TEST(WallSteps, AStepOfYearsCountsOnlyAsMuchAsIsNeededToEndAnyLease) {
+  WallSteps steps;
+  after(steps, 0s);
+  EXPECT_EQ(after(steps, std::chrono::years(30)), WallSteps::kLongestStep);
+  EXPECT_GT(WallSteps::kLongestStep, 2 * kDurationMax);
 }
 
 TEST(WallSteps, IgnoresJitterButNotManySmallSteps) {

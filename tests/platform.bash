@@ -1,0 +1,6 @@
+# Lets a bats test depend on the implementation of src/platform that it runs against.
+
+# needs_linux FEATURE: skips the test when it runs against the POSIX build.
+needs_linux() {
+  [ "${DEXLOCK_PLATFORM-}" != posix ] || skip "needs $1, which the POSIX build lacks"
+}
