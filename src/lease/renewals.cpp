@@ -31,7 +31,7 @@ void Renewals::follow(std::size_t servers) {
 
 std::optional<std::uint32_t> Renewals::beat(std::uint32_t attempt, Instant now) {
   INVARIANT(belief_.has_value());
-  const std::int64_t number = std::max(std::int64_t{number_} + 1, now.boot / kBeatUnit);
+  const auto number = std::max<std::int64_t>(std::int64_t{number_} + 1, now.boot / kBeatUnit);
   if (number > static_cast<std::int64_t>(kSmallNumberMax)) {
     return std::nullopt;
   }

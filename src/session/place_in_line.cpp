@@ -95,7 +95,7 @@ std::optional<Post> PlaceInLine::keep_ticket(Instant now) {
 }
 
 std::optional<Post> PlaceInLine::renew(Instant now) {
-  const std::int64_t number = std::max(std::int64_t{refresh_} + 1, now.boot / kRefreshUnit);
+  const auto number = std::max<std::int64_t>(std::int64_t{refresh_} + 1, now.boot / kRefreshUnit);
   if (number > std::int64_t{kRoundMax}) {
     return std::nullopt;
   }

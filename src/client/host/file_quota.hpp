@@ -50,7 +50,7 @@ class FileQuota {
   // Each doubling of the age has four bands. Band 0 has the files that are newer than the pass.
   static std::size_t band_of(std::chrono::milliseconds age) {
     const auto count = static_cast<std::uint64_t>(std::max<std::int64_t>(age.count(), 0));
-    const std::uint64_t shift = std::bit_width(count >> 3U);
+    const auto shift = static_cast<std::uint64_t>(std::bit_width(count >> 3U));
     return std::min<std::size_t>(4 * shift + (count >> shift), kBands - 1);
   }
 

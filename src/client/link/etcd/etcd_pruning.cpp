@@ -21,7 +21,8 @@ std::uint32_t idle_seconds_of(const std::vector<EtcdKeyValue>& history,
   std::int64_t idle = kIdleSecondsMax;
   for (const EtcdKeyValue& entry : history) {
     if (const auto hold = parse_past_hold(entry.value); hold && hold->to) {
-      idle = std::min(idle, std::chrono::floor<std::chrono::seconds>(now - *hold->to).count());
+      idle = std::min<std::int64_t>(
+          idle, std::chrono::floor<std::chrono::seconds>(now - *hold->to).count());
     }
   }
   return static_cast<std::uint32_t>(std::max<std::int64_t>(idle, 0));
