@@ -5,9 +5,10 @@ import hashlib
 import io
 import pathlib
 import re
+import stat
 import tarfile
 import zipfile
-from typing import Any, Dict, Optional
+from typing import Any, Collection, Dict, Optional, Sequence
 
 TOP = pathlib.Path(__file__).resolve().parent
 FILES = sorted([*TOP.glob("dexlock/*.py"), TOP / "dexlock/py.typed"])
@@ -17,8 +18,7 @@ EPOCH = (1980, 1, 1, 0, 0, 0)  # the same files make the same archive
 WHEEL = """\
 Wheel-Version: 1.0
 Generator: dexlock
-Root-Is-Purelib: true
-Tag: py3-none-any
+Root-Is-Purelib: %s
 """
 
 
@@ -44,9 +44,13 @@ Description-Content-Type: text/markdown
 %s""" % (version(), (TOP / "README.md").read_text())
 
 
+def modules() -> Dict[str, bytes]:
+    return {str(path.relative_to(TOP)): path.read_bytes() for path in FILES}
+
+
 def build_wheel(wheel_directory: str, config_settings: Optional[Dict[str, Any]] = None,
                 metadata_directory: Optional[str] = None) -> str:
-    return write_wheel(wheel_directory, {str(path.relative_to(TOP)): path.read_bytes() for path in FILES})
+    return write_wheel(wheel_directory, modules())
 
 
 def build_editable(wheel_directory: str, config_settings: Optional[Dict[str, Any]] = None,
@@ -55,23 +59,26 @@ def build_editable(wheel_directory: str, config_settings: Optional[Dict[str, Any
     return write_wheel(wheel_directory, {"dexlock.pth": bytes(TOP) + b"\n"})
 
 
-def write_wheel(wheel_directory: str, contents: Dict[str, bytes]) -> str:
+def write_wheel(wheel_directory: str, contents: Dict[str, bytes], platforms: Sequence[str] = ("any",),
+                executables: Collection[str] = (), level: Optional[int] = None) -> str:
+    """packaging/release passes the optional arguments, for a wheel that contains the dex-lock program."""
     info = "dexlock-%s.dist-info" % version()
     contents[info + "/LICENSE"] = (TOP / "LICENSE").read_bytes()
     contents[info + "/METADATA"] = metadata().encode()
-    contents[info + "/WHEEL"] = WHEEL.encode()
+    tags = "".join("Tag: py3-none-%s\n" % platform for platform in platforms)
+    contents[info + "/WHEEL"] = (WHEEL % ("true" if "any" in platforms else "false") + tags).encode()
     record = ""
     for name, data in contents.items():
         digest = base64.urlsafe_b64encode(hashlib.sha256(data).digest()).rstrip(b"=").decode()
         record += "%s,sha256=%s,%d\n" % (name, digest, len(data))
     contents[info + "/RECORD"] = (record + info + "/RECORD,,\n").encode()
-    wheel = "dexlock-%s-py3-none-any.whl" % version()
+    wheel = "dexlock-%s-py3-none-%s.whl" % (version(), ".".join(sorted(platforms)))
     with zipfile.ZipFile(pathlib.Path(wheel_directory, wheel), "w", zipfile.ZIP_DEFLATED) as archive:
         for name, data in contents.items():
             entry = zipfile.ZipInfo(name, EPOCH)
-            entry.external_attr = 0o644 << 16
+            entry.external_attr = (stat.S_IFREG | (0o755 if name in executables else 0o644)) << 16
             entry.compress_type = zipfile.ZIP_DEFLATED
-            archive.writestr(entry, data)
+            archive.writestr(entry, data, compresslevel=level)
     return wheel
 
 

@@ -136,7 +136,8 @@ hooks:" ]
   done | sort -u >"$known"
   echo --version >>"$known"
   # Of other programs, in lines that name these.
-  grep -hvE '\./test|cmake|ssh -|pkg-config|systemctl' "$top/README.md" "$top"/docs/{run,scripts,inspect,operations}.md |
+  grep -hvE '\./test|cmake|ssh -|tar -|pkg-config|systemctl' "$top/README.md" \
+    "$top"/docs/{run,scripts,inspect,operations}.md |
     grep -ohE -e '(^|[ `(])--[a-z][a-z-]+' | grep -oE -e '--[a-z-]+' | sort -u >"$PLACE/named"
   [ "$(wc -l <"$PLACE/named")" -ge 8 ]
   run -1 grep -vxF -f "$known" "$PLACE/named"

@@ -1,7 +1,7 @@
 # Native lock servers in containers: the image of packaging/Containerfile, started as examples/container does it.
 #
 # The program in it is that of this build, which gets the libraries of this machine; or a static one, as it ships,
-# where DEXLOCK_STATIC_BUILD names a build of it.
+# where DEXLOCK_ARCHIVE names the unpacked archive of a release.
 
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
@@ -21,10 +21,11 @@ cannot_run() {
 
 setup_file() {
   ! cannot_run || return 0
-  local bin=$DEXLOCK_BIN libraries=
-  if [ -n "${DEXLOCK_STATIC_BUILD-}" ]; then
-    bin=$DEXLOCK_STATIC_BUILD/bin
-  else
+  local bin=$DEXLOCK_BIN context=${DEXLOCK_ARCHIVE:-$BATS_FILE_TMPDIR/context} libraries=
+  if [ -z "${DEXLOCK_ARCHIVE-}" ]; then
+    install -D "$bin/dex-lock" "$context/bin/dex-lock"
+    install -D "$TOP/LICENSE" "$context/share/doc/dex-lock/LICENSE"
+    : >"$context/share/doc/dex-lock/THIRD-PARTY-NOTICES"
     libraries="--volume /lib64:/lib64:ro --volume $bin/../lib/dex-lock:/lib/dex-lock:ro"
     libraries+=" --volume /lib/$(uname -m)-linux-gnu:/lib/$(uname -m)-linux-gnu:ro"
   fi
@@ -41,7 +42,7 @@ exec $(command -v podman) --root $BATS_FILE_TMPDIR/images --runroot $BATS_FILE_T
 END
   chmod +x "$BATS_FILE_TMPDIR/bin/podman"
   export PATH=$BATS_FILE_TMPDIR/bin:$PATH
-  podman build --format docker --file "$TOP/packaging/Containerfile" --tag dex-lock "$bin"
+  podman build --format docker --file "$TOP/packaging/Containerfile" --tag dex-lock "$context"
 }
 
 setup() {
