@@ -105,7 +105,7 @@ Result<PackageSettings> load_package(const std::string& name) {
     const auto now = boot_time();
     const auto left =
         std::chrono::ceil<std::chrono::milliseconds>(load.next_time().value_or(now) - now);
-    ::poll(watched.data(), watched.size(),
+    ::poll(watched.data(), static_cast<nfds_t>(watched.size()),
            static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 1'000)));
   }
 }

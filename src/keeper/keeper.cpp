@@ -83,7 +83,7 @@ class Keeper {
     for (const Caller& caller : callers_) {
       watched.push_back({.fd = caller.socket.get(), .events = POLLIN, .revents = 0});
     }
-    if (::poll(watched.data(), watched.size(), patience()) <= 0) {
+    if (::poll(watched.data(), static_cast<nfds_t>(watched.size()), patience()) <= 0) {
       return;
     }
     auto at = watched.begin();

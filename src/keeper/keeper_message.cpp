@@ -54,11 +54,11 @@ bool send_message(int socket, std::string_view text, std::span<const int> fds) {
       return false;
     }
     header.msg_control = control.data();
-    header.msg_controllen = CMSG_SPACE(fds.size_bytes());
+    header.msg_controllen = static_cast<socklen_t>(CMSG_SPACE(fds.size_bytes()));
     cmsghdr* part = CMSG_FIRSTHDR(&header);
     part->cmsg_level = SOL_SOCKET;
     part->cmsg_type = SCM_RIGHTS;
-    part->cmsg_len = CMSG_LEN(fds.size_bytes());
+    part->cmsg_len = static_cast<socklen_t>(CMSG_LEN(fds.size_bytes()));
     std::memcpy(CMSG_DATA(part), fds.data(), fds.size_bytes());
   }
   ssize_t sent = 0;
