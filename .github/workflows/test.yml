@@ -37,3 +37,40 @@ jobs:
       - name: Run the long tests and new simulator seeds
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: .ci/nightly
+
+  # The macOS program is built on Linux, with the same script as the programs that are released.
+  build-macos:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container: debian:12
+    steps:
+      - name: Install Git
+        run: apt-get -q update && apt-get -q install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Build the program
+        run: packaging/install-packages cross && packaging/cross-build aarch64-macos
+      - uses: actions/upload-artifact@v4
+        with:
+          name: macos-program
+          path: build/cross/aarch64-macos/bin/dex-lock
+          retention-days: 1
+
+  macos:
+    needs: build-macos
+    runs-on: macos-15
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: macos-program
+      - name: Verify the port
+        run: chmod +x dex-lock && tests/verify-port ./dex-lock

@@ -68,6 +68,7 @@ bool has_lost_writes(int /*fd*/) { return false; }
 // another process is extending the file too.
 int reserve_space(int fd, off_t offset, off_t bytes) {
   static constexpr std::array<char, 65'536> kZeros{};
+  const off_t before = ::lseek(fd, 0, SEEK_END);
   const int flags = ::fcntl(fd, F_GETFL);
   int error = ::fcntl(fd, F_SETFL, flags | O_APPEND) == 0 ? 0 : errno;
   for (off_t missing = 0;
@@ -76,6 +77,9 @@ int reserve_space(int fd, off_t offset, off_t bytes) {
     error = ::write(fd, kZeros.data(), size) < 0 && errno != EINTR ? errno : 0;
   }
   ::fcntl(fd, F_SETFL, flags);
+  if (error != 0) {  // A failed attempt must not use up the last free space.
+    static_cast<void>(!::ftruncate(fd, before));
+  }
   return error;
 }
 
