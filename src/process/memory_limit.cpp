@@ -18,7 +18,7 @@ std::optional<std::uint64_t> memory_limit() {
   };
   for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
     if (rlimit limit{}; ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-      note(limit.rlim_cur);
+      note(static_cast<std::uint64_t>(limit.rlim_cur));
     }
   }
   for (const std::string& group : enclosing_cgroups()) {

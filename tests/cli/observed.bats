@@ -162,7 +162,7 @@ has_an_empty_log() {
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock" "unix:$PLACE/c.sock"
   get-lock --owner me job 600
   eventually has_an_empty_log a  # else that may be what hangs: all changes so far are written at leisure
-  beside disk strace -f -qq -o /dev/null -e trace=fdatasync,fsync -e inject=fdatasync,fsync:delay_enter=1000000000 \
+  beside disk strace -f -qq -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=1000000000 \
     -p "${PID[a]}"
   eventually is_traced a
   get-lock --owner me other 600

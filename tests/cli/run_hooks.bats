@@ -227,6 +227,7 @@ EOF
 }
 
 @test "--min-hold: a signal to the caller's process reaches the command, and its death ends it" {
+  needs_linux "a signal at the death of the parent"
   write_script steady <<'EOF'
 trap 'echo told >"$PLACE/told"; exit 4' USR1
 echo $$ >"$PLACE/begun"

@@ -14,6 +14,7 @@ teardown() {
 }
 
 @test "--explain says what will happen when, before anything starts" {
+  needs_linux "every guarantee"
   run -0 --separate-stderr dex-lock run --explain --timeout 10 --stop-timeout 5 --signal INT job -- true
   diff - <(echo "$stderr") <<'END'
 dex-lock: timeline if renewals fail, counted from the last successful renewal (one is sent every 2 s):

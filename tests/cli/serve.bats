@@ -254,6 +254,7 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
 }
 
 @test "where io_uring is refused the connections go by epoll, unless that is not wanted" {
+  needs_linux "io_uring"
   beside a "$BATS_TEST_DIRNAME/without-uring" dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock"
   eventually grep -q "^dex-lock: using epoll for connections, because io_uring is not available: Operation not permitted" "$PLACE/a.err"
   configured "unix:$PLACE/a.sock"
@@ -291,6 +292,7 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
 }
 
 @test "a promise that may be unsynced causes no sync" {
+  needs_linux "a way to detect lost writes"
   command -v strace >/dev/null || skip "strace is not installed"
   beside a strace -y -f -qq -o "$PLACE/trace" -e trace=fdatasync \
     dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock" --log requests

@@ -49,6 +49,7 @@ resume_stopped() {
   get-lock --owner b x
   release-lock --owner b x
   hits=0
+  needs_linux "renameat2"
   for number in 1 2 3 4 5 6; do
     stop_at renameat2 "$number" get-lock --owner a x 0.3
     runs stopped || break

@@ -50,7 +50,7 @@ list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|
 foreach(file ${files})
   string(REGEX REPLACE "(.*)/(.*)[.]bats" "\\1.\\2" name ${file})
   set(allowed)
-  if(name STREQUAL cli.owner)
+  if(name MATCHES "^(cli[.]owner|e2e[.].*)$")
     set(allowed --eventfd)
   endif()
   posix_test(${name} ${allowed} ${tests}/run-bats ${tests}/${file})

@@ -51,7 +51,13 @@ std::expected<FileIdentity, int> identity_of(int fd) {
 
 bool sync_file(int fd) { return ::fsync(fd) == 0 && flush_drive_cache(fd); }
 
-bool sync_data(int fd) { return sync_file(fd); }
+bool sync_data(int fd) {
+#ifdef __APPLE__  // macOS has no fdatasync().
+  return sync_file(fd);
+#else
+  return ::fdatasync(fd) == 0;
+#endif
+}
 
 // On macOS, fsync() leaves the data in the drive's cache.
 bool flush_drive_cache([[maybe_unused]] int fd) {
