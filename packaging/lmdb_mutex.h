@@ -4,7 +4,7 @@
 // musl and one that uses glibc would misread each other's mutexes and hang when they share a store.
 // On macOS and FreeBSD, LMDB uses semaphores instead, which stay locked if their owner is killed.
 //
-// dex-lock takes LMDB's mutexes only while it holds its own write lock (src/store/lmdb/lmdb_env.hpp),
+// dex-lock takes LMDB's mutexes only while it holds its own write lock (see lmdb_env.hpp),
 // so they never have to exclude anybody. Their remaining job is to report that the previous owner
 // died, because LMDB must then repair lock.mdb. The replacement does only that, in glibc's format.
 // While the mutex is held, it already contains the value that Linux writes when an owner dies.

@@ -158,7 +158,7 @@ bool LockView::is_undecided() const {
     return false;
   }
   // A rival's attempt to decide the ballot may have reached a single server, which has missed all
-  // later promises. If that server still responds, its value wins, and a prepare would only disturb.
+  // later promises. If that server still responds, its value wins, and no prepare is needed.
   if (newest->accepted.fast == 0) {
     const auto ahead = std::ranges::count_if(states_, [newest](const auto& state) {
       return state && state->promised > newest->promised;

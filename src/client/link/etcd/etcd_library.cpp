@@ -10,9 +10,10 @@ namespace dexlock {
 #ifdef DEXLOCK_STATIC
 Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context&,
                                                        const EtcdService::Options&) {
-  return fail(Errc::bad_config,
-              "etcd: a statically linked program cannot connect to etcd; use the Debian package, "
-              "or a build with DEXLOCK_ETCD");
+  return fail(
+      Errc::bad_config,
+      "etcd: a statically linked program cannot connect to etcd; build dex-lock from source, "
+      "or install the Debian packages dex-lock and dex-lock-etcd");
 }
 #else
 Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context& loop,
