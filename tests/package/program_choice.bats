@@ -189,3 +189,15 @@ del time.CLOCK_BOOTTIME"
   run -1 with_node
   [[ $output == *"differs from the clock of dex-lock agent"* ]]
 }
+
+@test "the launcher passes on variables whose names a shell cannot use" {
+  local odd=("my.var=it's \$(a) \${b} \"c\" \\ #" $'INPUT_A-B=two\nlines\xff\n' -dash= 'BASH_FUNC_f%%=() { echo function; }')
+  shown_by() { env -i -- HOME="$HOME" DEXLOCK_STATE="$DEXLOCK_STATE" PATH="$SEARCHED" "${odd[@]}" "$@"; }
+  variables() { shown_by "$1" run x /usr/bin/env -0 | grep -azvE '^(DEXLOCK_[A-Z_]*|PWD|SHLVL|_|BASH_FUNC_f%%)=' | sort -z; }
+  cmp <(variables "$PROGRAM") <(variables venv/bin/dex-lock)
+  variables venv/bin/dex-lock | grep -azq '^my.var='
+  install_with_configuration a=b
+  SEARCHED+=:$PLACE/a=b/bin
+  [ "$(shown_by venv/bin/dex-lock run x /bin/bash -c f)" = function ]
+  [ -d store-a=b ]
+}
