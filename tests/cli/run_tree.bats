@@ -112,6 +112,25 @@ EOF
   get-lock --owner me job
 }
 
+# bats test_tags=plain
+@test "what a sentinel has started just before it stalled is killed before the lock is released" {
+  ldd "$(command -v dex-lock)" >/dev/null 2>&1 || skip "a static program loads no library"
+  # The sentinel's first message reports the start, and is the only one of this size that begins with a zero.
+  cat >stall.c <<'EOF'
+#include <signal.h>
+#include <sys/socket.h>
+ssize_t send(int fd, const void* bytes, size_t size, int flags) {
+  if (size == 32 && *(const int*)bytes == 0) raise(SIGSTOP);
+  return sendto(fd, bytes, size, flags, 0, 0);
+}
+EOF
+  cc -shared -fPIC -o stall.so stall.c
+  beside holder env LD_PRELOAD="$PLACE/stall.so" dex-lock run --no-cgroup --timeout 6 job -- with_daemon
+  [ "$(status_of holder)" -eq 121 ]
+  [ -s daemon ]
+  daemon_is_gone
+}
+
 @test "a sentinel that is stopped when the command has ended, but not what it left, is made to go on" {
   local command
   # shellcheck disable=SC2016  # for that shell

@@ -43,6 +43,24 @@ void end_orphans(const Sentinel& sentinel, const Sentinel::Program& program,
   }
 }
 
+// A sentinel that has not replied in time may have started the command all the same. It is stopped
+// first, so that it starts nothing later, and killed last, so that it still adopts orphans.
+void end_unresponsive(Sentinel& sentinel, const Cgroup* group) {
+  constexpr std::chrono::seconds kLimit{5};  // A process of another user cannot be killed.
+  ::kill(sentinel.pid(), SIGSTOP);
+  for (const auto limit = boot_time() + kLimit; boot_time() < limit;) {
+    const auto left = sentinel.mark().empty()
+                          ? processes_below(sentinel.pid(), group)
+                          : traceable_processes(sentinel.pid(), 0, sentinel.mark());
+    if (left.empty()) {
+      break;
+    }
+    signal_each(left, SIGKILL);
+    ::poll(nullptr, 0, kKillPollMs);
+  }
+  sentinel.kill();
+}
+
 // Why a dead sentinel starts nothing.
 bool is_end_of_sentinel(int error) { return error == EPIPE || error == ECONNRESET; }
 
@@ -64,7 +82,7 @@ std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
     set_foreground(::getpgrp());
   }
   if (!news) {
-    sentinel.kill();
+    end_unresponsive(sentinel, program.group);
     return std::unexpected(NotRun{ETIME});
   }
   if (news->kind != Sentinel::News::Kind::not_run || is_end_of_sentinel(news->value)) {
