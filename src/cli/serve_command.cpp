@@ -180,13 +180,19 @@ void raise_open_files(std::size_t connections) {
   constexpr rlim_t kOwnFiles = 32;
   rlimit files{};
   ::getrlimit(RLIMIT_NOFILE, &files);
-  files.rlim_cur = files.rlim_max;
-  ::setrlimit(RLIMIT_NOFILE, &files);
-  if (files.rlim_max < connections + kOwnFiles) {
+  const rlim_t needed = static_cast<rlim_t>(connections) + kOwnFiles;
+  // macOS has no hard limit, but refuses an unlimited soft one.
+  for (const rlim_t wanted : {files.rlim_max, needed}) {
+    const rlimit raised{.rlim_cur = wanted, .rlim_max = files.rlim_max};
+    if (wanted > files.rlim_cur && ::setrlimit(RLIMIT_NOFILE, &raised) == 0) {
+      files = raised;
+    }
+  }
+  if (files.rlim_cur < needed) {
     complain(
         fmt::format("the limit of {} open files is too low for {} connections; raise the "
                     "hard limit (ulimit -Hn, LimitNOFILE) or lower --connections",
-                    files.rlim_max, connections));
+                    files.rlim_cur, connections));
   }
 }
 

@@ -1,4 +1,4 @@
-// The functions of this folder that need only POSIX, or only the functions beside them.
+// The functions of this folder that are the same on every system.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

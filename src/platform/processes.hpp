@@ -38,7 +38,7 @@ void close_on_exec_from(int first);
 // Returns the environment of this process.
 [[nodiscard]] char** own_environment();
 
-// Returns a descriptor that refers to one process for good, and is readable after its exit. This
+// Returns a descriptor that always refers to the same process, and is readable after its exit. This
 // and the next two functions need Abilities::passes_processes.
 [[nodiscard]] UniqueFd open_process_fd(pid_t pid);
 bool signal_process_fd(int fd, int signal);

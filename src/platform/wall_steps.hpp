@@ -23,6 +23,8 @@ class WallSteps {
   static constexpr Nanoseconds kTolerance = std::chrono::milliseconds(2);
   // This ends any lease. A clock that is corrected by years must not use up the heartbeat numbers.
   static constexpr Nanoseconds kLongestStep = std::chrono::days(50);
+  // After a sleep, the wall clock is set from a hardware clock that counts only whole seconds.
+  static constexpr Nanoseconds kResolution = std::chrono::seconds(1);
 
   // Returns the sum so far. `read_offset` works like wall_offset().
   template <class ReadOffset>
@@ -32,7 +34,8 @@ class WallSteps {
     const Nanoseconds step(offset - known);
     if (std::chrono::abs(step) > kTolerance) {
       if (known != 0 && step.count() > 0) {
-        sum_ += std::min(step, kLongestStep).count();
+        const Nanoseconds error = step >= kResolution ? 2 * kResolution : Nanoseconds(0);
+        sum_ += std::min(step + error, kLongestStep).count();
       }
       offset_.compare_exchange_strong(known, offset);
     }

@@ -144,8 +144,8 @@ has_ended() {
 @test "a run that was stopped between its grant and its command does not start it: 121" {
   dex-lock run --timeout=1 x -- true
   : >said
-  beside stopped strace -f -o calls -P "$PWD/said" -e trace=write \
-    -e inject=write:signal=STOP:when=2 \
+  beside stopped strace -f -o calls -P "$PWD/said" -e trace=write,writev \
+    -e inject=write,writev:signal=STOP:when=2 \
     sh -c 'exec dex-lock run --verbose --timeout=1 x -- touch ran 2>>said'
   eventually grep -q 'stopped by SIGSTOP' calls
   over=$(($(now_ms) + 1100))

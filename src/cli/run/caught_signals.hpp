@@ -35,8 +35,8 @@ class CaughtSignals {
     }
     ::pthread_sigmask(SIG_BLOCK, &set, &before_);
     reader_ = SignalReader(set);
-    if (reader_.fd() <
-        0) {  // Blocked signals would be lost, so they keep their default action instead.
+    // Without a reader, blocked signals would be lost, so they keep their default action instead.
+    if (reader_.fd() < 0) {
       ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
     }
   }

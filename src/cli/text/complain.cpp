@@ -68,7 +68,8 @@ std::string cannot_run(const std::string& program, int error) {
 
 bool stderr_takes_more() {
   pollfd to{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  return ::poll(&to, 1, 0) == 1 && (to.revents & POLLOUT) != 0;
+  // macOS answers POLLNVAL for devices such as /dev/tty, which it cannot poll.
+  return ::poll(&to, 1, 0) == 1 && (to.revents & (POLLOUT | POLLNVAL)) != 0;
 }
 
 void complain_at_once(const std::string& text) {

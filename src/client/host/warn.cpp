@@ -32,9 +32,10 @@ void print_warning(const std::string& text) {
     line.replace(at, kSeparator.size(), "\n  ");
   }
   line += '\n';
-  // A pipe without a reader also reports POLLERR, and writing to it would raise SIGPIPE.
+  // A pipe without a reader also reports POLLERR, and writing to it would raise SIGPIPE. macOS
+  // answers POLLNVAL for devices that it cannot poll.
   pollfd out{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  if (::poll(&out, 1, 0) == 1 && out.revents == POLLOUT) {
+  if (::poll(&out, 1, 0) == 1 && (out.revents == POLLOUT || out.revents == POLLNVAL)) {
     static_cast<void>(::write(STDERR_FILENO, line.data(), line.size()) < 0);
   }
 }

@@ -10,6 +10,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Nanoseconds kOffset = 500'000h;
+constexpr Nanoseconds kMargin = 2 * WallSteps::kResolution;
 
 Nanoseconds after(WallSteps& steps, Nanoseconds shift) {
   return steps.update([shift] { return kOffset + shift; });
@@ -18,16 +19,16 @@ Nanoseconds after(WallSteps& steps, Nanoseconds shift) {
 TEST(WallSteps, CountsASleepOnce) {
   WallSteps steps;
   EXPECT_EQ(after(steps, 0s), 0s);
-  EXPECT_EQ(after(steps, 1h), 1h);
-  EXPECT_EQ(after(steps, 1h), 1h);
+  EXPECT_EQ(after(steps, 1h), 1h + kMargin);
+  EXPECT_EQ(after(steps, 1h), 1h + kMargin);
 }
 
 TEST(WallSteps, AStepBackNeitherReducesTheSumNorHidesALaterSleep) {
   WallSteps steps;
   after(steps, 0s);
   after(steps, 10s);
-  EXPECT_EQ(after(steps, -1h), 10s);
-  EXPECT_EQ(after(steps, -1h + 5s), 15s);
+  EXPECT_EQ(after(steps, -1h), 10s + kMargin);
+  EXPECT_EQ(after(steps, -1h + 5s), 15s + 2 * kMargin);
 }
 
 TEST(WallSteps, AStepOfYearsCountsOnlyAsMuchAsIsNeededToEndAnyLease) {
@@ -55,8 +56,8 @@ TEST(WallSteps, AReaderThatIsInterruptedByASleepDoesNotUndoIt) {
     after(steps, 1h);
     return kOffset;
   };
-  EXPECT_EQ(steps.update(interrupted), 1h);
-  EXPECT_EQ(after(steps, 1h), 1h);
+  EXPECT_EQ(steps.update(interrupted), 1h + kMargin);
+  EXPECT_EQ(after(steps, 1h), 1h + kMargin);
 }
 
 }  // namespace
