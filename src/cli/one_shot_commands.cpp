@@ -1,7 +1,6 @@
 #include "cli/one_shot_commands.hpp"
 
 #include <CLI/CLI.hpp>
-#include <cstdio>
 #include <cstdlib>
 #include <vector>
 
@@ -147,8 +146,7 @@ int get_lock_command(std::span<const std::string> words) {
     return static_cast<int>(ExitStatus::not_held);
   }
   if (arguments.print_token) {
-    std::printf("%llu\n", static_cast<unsigned long long>(result->token));
-    if (std::fflush(stdout) != 0) {
+    if (print(std::to_string(static_cast<unsigned long long>(result->token)) + '\n') != 0) {
       complain("cannot write the token to stdout");
       return static_cast<int>(ExitStatus::damaged);
     }

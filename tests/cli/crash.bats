@@ -153,7 +153,7 @@ gone() {
   done
   rm -rf "$PLACE/state"
   run ! bash -c 'ulimit -n 8 && exec get-lock --owner me --verbose x'
-  [[ $output == *"Too many open files"* ]]
+  [[ $output == *"Too many open files"* || $output == *"No file descriptors available"* ]] # glibc, musl
   get-lock --owner me x
   for limit in 3 4 5 6; do
     status=0
