@@ -86,3 +86,31 @@ writer_mutex() {
 @test "a glibc program shares a store that it opened first, even if a writer is killed" {
   share_store "$BUILT/bin/dex-lock" "$DEXLOCK_BIN/dex-lock"
 }
+
+has_waiter() {
+  [[ $(writer_mutex) == 8* ]] || grep -q nanosleep waiter.calls
+}
+
+# dex-lock's own write lock normally keeps writers apart. LMDB's mutex must do so if that file is replaced.
+@test "both kinds of program wait for each other's mutex" {
+  local pair holder waiter owner round=0 static=$BUILT/bin/dex-lock glibc=$DEXLOCK_BIN/dex-lock
+  "$static" run first -- true
+  for pair in "$static:$glibc" "$glibc:$static" "$static:$static"; do
+    holder=${pair%:*} waiter=${pair#*:} round=$((round + 1))
+    : >holder.calls
+    : >waiter.calls
+    beside holder strace -f -o holder.calls -P "$DEXLOCK_STATE/store/records/data.mdb" \
+      -e inject=fdatasync:signal=STOP:when=1 "$holder" get-lock --owner a "a$round"
+    eventually grep -q 'stopped by SIGSTOP' holder.calls
+    owner=$(writer_mutex)
+    cp "$DEXLOCK_STATE/store/turn" turn
+    mv turn "$DEXLOCK_STATE/store/turn"
+    beside waiter strace -f -o waiter.calls -e trace=nanosleep "$waiter" get-lock --owner b "b$round"
+    eventually has_waiter
+    [[ $(writer_mutex) == ?"${owner#?}" ]]
+    kill -CONT -- "-${PID[holder]}"
+    [ "$(status_of waiter)" -eq 0 ]
+    kill -KILL -- "-${PID[holder]}" || true # Its next thread may have been stopped as well.
+    status_of holder
+  done
+}
