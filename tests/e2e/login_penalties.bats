@@ -87,6 +87,7 @@ with_slow_login() {
 }
 
 @test "a login finishes after its job has exited, and does nothing on the server" {
+  needs_linux "process descriptors"
   local before
   before=$(logged 'Accepted publickey')
   rm -r "$(server_home 3)/locks"
@@ -97,6 +98,7 @@ with_slow_login() {
 }
 
 @test "a login that is refused after its job has exited counts too" {
+  needs_linux "process descriptors"
   revoke_key
   for _ in 1 2 3 4; do
     with_slow_login dex-lock run x -- true
@@ -105,6 +107,7 @@ with_slow_login() {
 }
 
 @test "a login that is refused while the keeper has it counts too" {
+  needs_linux "process descriptors"
   revoke_key
   DEXLOCK_KEEPER_IDLE=5 wait_for 60 slow_call_reports_pause
 }

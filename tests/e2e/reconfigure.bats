@@ -117,6 +117,7 @@ replaced() {
 }
 
 @test "a package stays where it is while the lock servers are replaced" {
+  needs_linux "failover"
   up a b c d e
   listed conf a b c
   init-lock

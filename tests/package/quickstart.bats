@@ -18,7 +18,7 @@ teardown() {
   [[ $output == *"All checks passed."* ]]
   local prefix=$BATS_TEST_TMPDIR/prefix
   cmake --install "$TOP/build/quickstart" --prefix "$prefix"
-  DEXLOCK_BIN=$prefix/bin
+  export DEXLOCK_BIN=$prefix/bin
   place_setup
 
   three_sockets
