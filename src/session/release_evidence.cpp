@@ -1,6 +1,9 @@
 #include "session/release_evidence.hpp"
 
 #include <algorithm>
+#include <chrono>
+
+#include "lock/quorum.hpp"
 
 namespace dexlock {
 
@@ -26,6 +29,19 @@ bool ReleaseEvidence::was_taken_away(const Record& chosen) const {
   return std::ranges::all_of(proposals_, [](const Proposal& proposal) {
     return proposal.refused_by.size() == proposal.servers && !proposal.accepted;
   });
+}
+
+std::optional<Nanoseconds> ReleaseEvidence::next_pause(const Record& chosen) {
+  constexpr unsigned kPausesMax = 5;
+  constexpr std::chrono::milliseconds kFirstPause{10};
+  const bool is_decided = (chosen.last && chosen.last->token == token_) || was_taken_away(chosen);
+  const bool is_likely = std::ranges::all_of(proposals_, [](const Proposal& proposal) {
+    return proposal.refused_by.size() >= majority(proposal.servers) && !proposal.accepted;
+  });
+  if (is_decided || !is_likely || pauses_ == kPausesMax) {
+    return std::nullopt;
+  }
+  return kFirstPause * (1U << pauses_++);
 }
 
 }  // namespace dexlock

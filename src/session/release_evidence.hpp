@@ -12,10 +12,12 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "lock/instant.hpp"
 #include "lock/record.hpp"
 #include "register/message.hpp"
 #include "register/proposer.hpp"
@@ -34,6 +36,9 @@ class ReleaseEvidence {
 
   // `chosen` is the record that completed the release.
   [[nodiscard]] bool was_taken_away(const Record& chosen) const;
+  // Returns how long to pause before completing the release again, if only the replies of slower
+  // servers are missing to prove a removal. The pauses add up to about 0.3 seconds.
+  [[nodiscard]] std::optional<Nanoseconds> next_pause(const Record& chosen);
 
  private:
   struct Proposal {
@@ -45,6 +50,7 @@ class ReleaseEvidence {
 
   FencingToken token_;
   OpId removal_;
+  unsigned pauses_ = 0;
   std::vector<Proposal> proposals_;
 };
 

@@ -277,7 +277,12 @@ void Session::on_chosen(SessionOutput& output, const Chosen& chosen, Instant now
   if (std::holds_alternative<Acquiring>(task_)) {
     on_grant(output, chosen, now);
   } else if (std::holds_alternative<Releasing>(task_)) {
-    on_released(output, chosen);
+    ReleaseEvidence* const evidence = release_evidence();
+    if (const auto wait = evidence != nullptr ? evidence->next_pause(chosen.value) : std::nullopt) {
+      pause(*wait, now);
+    } else {
+      on_released(output, chosen);
+    }
   } else if (const auto* amending = std::get_if<Amending>(&task_)) {
     newer_ = chosen.value->newer ? chosen.value->newer->op : OpId{};
     output.events.emplace_back(Amended{chosen.value, amending->sent});

@@ -42,6 +42,25 @@ TEST_F(ReleaseEvidenceTest, TheRecordDecidesWhileItNamesTheHolder) {
   EXPECT_FALSE(evidence_.was_taken_away(left_by(kOwn, EndKind::expired)));
 }
 
+TEST_F(ReleaseEvidenceTest, WaitsBrieflyForTheLastServerAfterAMajorityHasRefused) {
+  const Record later = left_by(FencingToken{6}, EndKind::released);
+  propose_removal();
+  evidence_.on_reply(0, kAttempt, answer(Verdict::low));
+  EXPECT_FALSE(evidence_.next_pause(later));
+  evidence_.on_reply(1, kAttempt, answer(Verdict::low));
+  ReleaseEvidence unanswered = evidence_;
+  EXPECT_TRUE(evidence_.next_pause(later));
+  evidence_.on_reply(2, kAttempt, answer(Verdict::low));
+  EXPECT_FALSE(evidence_.next_pause(later));
+  EXPECT_TRUE(taken_away_after_next_holder());
+
+  Nanoseconds waited{};
+  while (const auto pause = unanswered.next_pause(later)) {
+    waited += *pause;
+    ASSERT_LT(waited, std::chrono::milliseconds(500));
+  }
+}
+
 TEST_F(ReleaseEvidenceTest, AHolderThatProposedNoRemovalWasRemovedByAnotherClient) {
   evidence_.expect(OpId{"release"});
   evidence_.on_proposed(kAttempt, Record{}, 3);
