@@ -63,7 +63,7 @@ static inline int store_holds_none(void) {
   return store_held.list.next == NULL || store_held.list.next == &store_held.list;
 }
 
-// Returns the ID of this thread, or 0 if the kernel will not mark the thread's mutexes when it dies.
+// Returns the ID of this thread, or 0 if the kernel will not mark its mutexes when it dies.
 static inline unsigned store_watch_thread(void) {
 #ifdef __linux__
   if (store_holds_none()) {
