@@ -77,8 +77,13 @@ int unlock_file(int fd) { return set_file_lock(fd, F_UNLCK); }
 
 // ext4 flushes a file that rename() puts in place of another, but not one that is exchanged.
 bool replace_without_flush(const std::filesystem::path& from, const std::filesystem::path& to) {
-  if (::syscall(SYS_renameat2, AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_EXCHANGE) ==
-      0) {
+#ifdef __GLIBC__
+  const int exchanged = ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_EXCHANGE);
+#else  // Other C libraries may have no function for this call.
+  const long exchanged =
+      ::syscall(SYS_renameat2, AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_EXCHANGE);
+#endif
+  if (exchanged == 0) {
     ::unlink(from.c_str());
     return true;
   }
