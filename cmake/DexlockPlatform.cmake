@@ -1,6 +1,10 @@
 # Chooses the implementation of src/platform. "posix" uses only portable calls, and exists to test them on Linux.
 string(TOLOWER ${CMAKE_SYSTEM_NAME} native_platform)
-set(DEXLOCK_PLATFORM ${native_platform} CACHE STRING "Implementation of src/platform: linux, posix, darwin or freebsd")
+if(PROJECT_IS_TOP_LEVEL)
+  set(DEXLOCK_PLATFORM ${native_platform} CACHE STRING "Platform layer: linux, posix, darwin or freebsd")
+else()  # The cache belongs to the other project.
+  set(DEXLOCK_PLATFORM ${native_platform})
+endif()
 if(NOT native_platform MATCHES "^(linux|darwin|freebsd)$")
   message(FATAL_ERROR "dex-lock can be built for Linux, macOS and FreeBSD, but not for ${CMAKE_SYSTEM_NAME}. "
                       "This system can still be an SSH lock server; see docs/platforms.md.")
