@@ -67,6 +67,12 @@ std::vector<pid_t> numbers_in(const std::filesystem::path& directory) {
   return numbers;
 }
 
+// The main thread's file has the same fields as the process's own. It is used because qemu-user
+// replaces the process's file with an imitation that lacks the session and the flags.
+std::optional<ProcessStat> read_main_thread(const std::filesystem::path& process, pid_t pid) {
+  return read_stat_file(process / "task" / std::to_string(pid) / "stat");
+}
+
 std::chrono::nanoseconds clock_tick() {
   return std::chrono::nanoseconds(std::chrono::seconds(1)) / ::sysconf(_SC_CLK_TCK);
 }
@@ -101,11 +107,15 @@ std::optional<ProcessStat> parse_process_stat(std::string_view text) {
 }
 
 std::optional<ProcessStat> read_process_stat(pid_t pid) {
-  auto stat = read_stat_file(proc_directory(pid) / "stat");
+  auto stat = read_main_thread(proc_directory(pid), pid);
   return stat && stat->pid == pid ? stat : std::nullopt;
 }
 
-std::optional<ProcessStat> read_own_stat() { return read_stat_file("/proc/self/stat"); }
+std::optional<ProcessStat> read_own_stat() {
+  auto stat = read_main_thread("/proc/self", ::getpid());
+  // The /proc of another PID namespace knows this process by another number.
+  return stat ? stat : read_stat_file("/proc/self/stat");
+}
 
 std::vector<ProcessStat> all_processes() {
   std::vector<ProcessStat> found;
