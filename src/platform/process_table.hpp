@@ -35,6 +35,10 @@ struct ProcessStat {
 [[nodiscard]] std::vector<ProcessStat> all_processes();
 // Returns nothing if the system cannot list them.
 [[nodiscard]] std::optional<std::vector<pid_t>> children_of(pid_t parent);
+// Follows the lists of children down from `root`, which must adopt orphans and have one thread. The
+// cost does not depend on how many other processes exist. The result may lack processes while
+// others exit, but it is empty only if all have ended. Returns nothing if the lists cannot tell.
+[[nodiscard]] std::optional<std::vector<ProcessStat>> live_descendants(pid_t root);
 
 // Returns true for a zombie whose threads have all exited.
 [[nodiscard]] bool has_ended(const ProcessStat& process);

@@ -19,6 +19,16 @@ std::map<pid_t, std::vector<ProcessStat>> all_by_parent() {
   return found;
 }
 
+void add_members(const Cgroup* group, std::vector<ProcessStat>& below) {
+  for (const pid_t member : group != nullptr ? group->processes() : std::vector<pid_t>{}) {
+    const auto stat = read_process_stat(member);
+    if (stat && !has_ended(*stat) &&
+        std::ranges::find(below, member, &ProcessStat::pid) == below.end()) {
+      below.push_back(*stat);
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<ProcessStat> processes_below(pid_t root, const Cgroup* group,
@@ -43,14 +53,17 @@ std::vector<ProcessStat> processes_below(pid_t root, const Cgroup* group,
       }
     }
   }
-  for (const pid_t member : group != nullptr ? group->processes() : std::vector<pid_t>{}) {
-    const auto stat = read_process_stat(member);
-    if (stat && !has_ended(*stat) &&
-        std::ranges::find(below, member, &ProcessStat::pid) == below.end()) {
-      below.push_back(*stat);
-    }
-  }
+  add_members(group, below);
   return below;
+}
+
+std::vector<ProcessStat> survivors_below(pid_t root, const Cgroup* group) {
+  auto below = live_descendants(root);
+  if (!below) {
+    return processes_below(root, group);
+  }
+  add_members(group, *below);
+  return std::move(*below);
 }
 
 std::vector<ProcessStat> traceable_processes(pid_t root, pid_t process_group,

@@ -103,14 +103,21 @@ std::vector<ProcessStat> GuardedProcess::all() const {
   return orphans_of(mark_, group_);
 }
 
+// Searching all processes of a busy machine can take longer than the time after SIGKILL.
+std::vector<ProcessStat> GuardedProcess::survivors() const {
+  const bool has_reaper = sentinel_.mark().empty() && sentinel_.alive();
+  return has_reaper ? survivors_below(sentinel_.pid(), group_) : all();
+}
+
 void GuardedProcess::signal_all(int signal) {
   if (signal == SIGKILL && group_ != nullptr) {
     group_->kill();
   }
   if (signal == SIGKILL && !reap()) {
-    ::kill(-pid_, SIGKILL);  // Searching /proc takes a long time on a busy machine.
+    ::kill(-pid_, SIGKILL);
   }
-  std::vector<ProcessStat> left = all();
+  // SIGKILL is repeated until nothing is left, and any other signal is sent only once.
+  std::vector<ProcessStat> left = signal == SIGKILL ? survivors() : all();
   const bool whole_group = !reap();  // later its number may be that of a stranger's group
   if (whole_group) {
     ::kill(-pid_, signal);
@@ -131,7 +138,7 @@ void GuardedProcess::signal_command(int signal) {
 }
 
 std::optional<ProcessStat> GuardedProcess::of_another_user() const {
-  const auto left = all();
+  const auto left = survivors();
   const auto found = std::ranges::find_if(left, [](const ProcessStat& process) {
     return ::kill(process.pid, 0) != 0 && errno == EPERM;
   });
@@ -161,7 +168,7 @@ bool GuardedProcess::take_stopped() { return std::exchange(stopped_, false); }
 
 bool GuardedProcess::anything_left() const {
   // Of the members of its control group /proc may hide some.
-  return !all().empty() || (group_ != nullptr && !group_->processes().empty());
+  return !survivors().empty() || (group_ != nullptr && !group_->processes().empty());
 }
 
 void GuardedProcess::give_terminal() const {

@@ -78,6 +78,7 @@ class GuardedProcess {
         mark_(program.settings.front()) {}
 
   [[nodiscard]] std::vector<ProcessStat> all() const;
+  [[nodiscard]] std::vector<ProcessStat> survivors() const;
 
   Sentinel& sentinel_;
   const Cgroup* group_;

@@ -241,7 +241,7 @@ class Watch {
   }
 
   [[nodiscard]] std::vector<ProcessStat> below() const {
-    return mark_.empty() ? processes_below(::getpid(), group_ ? &*group_ : nullptr)
+    return mark_.empty() ? survivors_below(::getpid(), group_ ? &*group_ : nullptr)
                          : traceable_processes(::getpid(), process_group_, mark_);
   }
 

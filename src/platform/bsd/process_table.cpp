@@ -122,6 +122,9 @@ std::optional<std::vector<pid_t>> children_of(pid_t parent) {
   return children;
 }
 
+// Every list of children costs as much as the whole table here.
+std::optional<std::vector<ProcessStat>> live_descendants(pid_t /*root*/) { return std::nullopt; }
+
 bool has_ended(const ProcessStat& process) { return process.state == 'Z'; }
 
 std::uint64_t current_start_time() {

@@ -73,6 +73,17 @@ std::optional<ProcessStat> read_main_thread(const std::filesystem::path& process
   return read_stat_file(process / "task" / std::to_string(pid) / "stat");
 }
 
+void add_live_children(pid_t parent, const std::vector<pid_t>& children,
+                       std::vector<ProcessStat>& live) {
+  for (const pid_t child : children) {
+    auto stat = read_process_stat(child);
+    // The parent differs if an unrelated process has been given the number in the meantime.
+    if (stat && stat->parent == parent && !has_ended(*stat)) {
+      live.push_back(std::move(*stat));
+    }
+  }
+}
+
 std::chrono::nanoseconds clock_tick() {
   return std::chrono::nanoseconds(std::chrono::seconds(1)) / ::sysconf(_SC_CLK_TCK);
 }
@@ -143,6 +154,33 @@ std::optional<std::vector<pid_t>> children_of(pid_t parent) {
 }
 
 // The first thread of a process may exit before the others.
+std::optional<std::vector<ProcessStat>> live_descendants(pid_t root) {
+  constexpr int kWalksMax = 4;
+  const auto is_zombie = [](pid_t pid) {
+    const auto stat = read_process_stat(pid);
+    return stat && has_ended(*stat);
+  };
+  for (int walk = 0; walk < kWalksMax; ++walk) {
+    const auto children = children_of(root);
+    if (!children) {
+      break;
+    }
+    std::vector<ProcessStat> live;
+    add_live_children(root, *children, live);
+    for (std::size_t next = 0; next < live.size(); ++next) {
+      const pid_t parent = live[next].pid;
+      add_live_children(parent, children_of(parent).value_or(std::vector<pid_t>{}), live);
+    }
+    // A process that exited during the walk has passed its children to `root`. The second list
+    // shows them, unless a zombie was reaped while that list was being read.
+    if (!live.empty() ||
+        (children_of(root) == children && std::ranges::all_of(*children, is_zombie))) {
+      return live;
+    }
+  }
+  return std::nullopt;
+}
+
 bool has_ended(const ProcessStat& process) {
   return (process.state == 'Z' || process.state == 'X') &&
          std::ranges::all_of(numbers_in(proc_directory(process.pid) / "task"),
