@@ -60,7 +60,7 @@ nobody_is_left() {
 @test "a command that is killed in time gets 121 although listing the machine's processes is slow" {
   needs_linux "a subreaper"
   # One listing takes longer than the second between SIGKILL and the end of the stop timeout.
-  beside holder strace -f -qq -o /dev/null -P /proc -e trace=openat -e inject=openat:delay_exit=1500000 \
+  beside holder strace -f --seccomp-bpf -qq -o /dev/null -P /proc -e trace=openat -e inject=openat:delay_exit=1500000 \
     dex-lock run --timeout=5 --stop-timeout=15 x -- deaf
   eventually ticking
   freeze_store "$DEXLOCK_STATE/store"
