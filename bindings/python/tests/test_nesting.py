@@ -1,7 +1,9 @@
 """Callers that already hold the lock, and functions under a decorator."""
 
 import asyncio
+import json
 import signal
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -117,9 +119,11 @@ class NestingTest(PlaceTest):
         @lock
         async def work():
             await lock.check()
+            shown = json.loads(subprocess.check_output(["dex-lock", "show", "--json", "x"]))
+            self.assertEqual([holder["token"] for holder in shown["lock"]["holders"]], [lock.token])
             return lock.token
 
         async def main():
             return await asyncio.gather(work(), work())
 
-        self.assertEqual([1, 2], sorted(asyncio.run(main())))
+        self.assertEqual(2, len(set(asyncio.run(main()))))
