@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <climits>
 
 #include "platform/bsd/sysctl.hpp"
 #include "platform/clock.hpp"
@@ -53,7 +54,7 @@ ProcessStat stat_in(const kinfo_proc& entry) {
 // The kernel returns the number of arguments, the program's path, padding, the arguments and the
 // environment. This returns the last two.
 std::pair<std::string, std::string> read_start_texts(pid_t pid) {
-  const std::string all = read_sysctl({CTL_KERN, KERN_PROCARGS2, pid});
+  const std::string all = read_sysctl({CTL_KERN, KERN_PROCARGS2, pid}, ARG_MAX + sizeof(int));
   const std::size_t begin =
       std::min(all.find_first_not_of('\0', all.find('\0', sizeof(int))), all.size());
   std::size_t end = begin;

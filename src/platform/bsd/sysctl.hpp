@@ -7,8 +7,10 @@
 // FreeBSD needs the header above first.
 #include <sys/sysctl.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,16 +18,18 @@
 namespace dexlock {
 
 // Returns the bytes of a value, or an empty string. The value may grow between the two calls.
-[[nodiscard]] inline std::string read_sysctl(std::vector<int> name) {
+// `buffer_max` is for values that the kernel refuses to copy into a larger buffer.
+[[nodiscard]] inline std::string read_sysctl(
+    std::vector<int> name, std::size_t buffer_max = std::numeric_limits<std::size_t>::max()) {
   const auto length = static_cast<unsigned>(name.size());
   for (std::size_t size = 0; ::sysctl(name.data(), length, nullptr, &size, nullptr, 0) == 0;) {
-    std::string bytes(size + size / 4 + 4096, '\0');
+    std::string bytes(std::min(size + size / 4 + 4096, buffer_max), '\0');
     size = bytes.size();
     if (::sysctl(name.data(), length, bytes.data(), &size, nullptr, 0) == 0) {
       bytes.resize(size);
       return bytes;
     }
-    if (errno != ENOMEM) {
+    if (errno != ENOMEM || bytes.size() == buffer_max) {
       break;
     }
   }
