@@ -12,6 +12,7 @@
 
 #ifdef __APPLE__
 #include <libproc.h>
+#include <mach/mach_time.h>
 #else
 #include <sys/user.h>
 #endif
@@ -134,8 +135,28 @@ std::uint64_t current_start_time() {
 
 #ifdef __APPLE__
 
+// The wall clock may have been set or slewed since `start`, so this uses the kernel's other record
+// of the start, which is on the clock of raw_time(). Earlier sleeps are added only if the machine
+// has stayed awake since then, so the result may be too early, but never too late.
 std::chrono::nanoseconds boot_time_of_start(std::uint64_t start) {
-  return boot_time() - (read_clock(kStartClock) - microseconds(start));
+  const auto all = all_processes();
+  const auto process = std::ranges::find(all, start, &ProcessStat::start);
+  rusage_info_v0 usage{};
+  mach_timebase_info_data_t tick{};
+  if (process == all.end() || ::mach_timebase_info(&tick) != KERN_SUCCESS ||
+      ::proc_pid_rusage(process->pid, RUSAGE_INFO_V0, reinterpret_cast<rusage_info_t*>(&usage)) !=
+          0) {
+    return {};
+  }
+  const std::chrono::nanoseconds raw_start(usage.ri_proc_start_abstime * tick.numer / tick.denom);
+  const auto boot_now = boot_time();
+  const auto raw_age = raw_time() - raw_start;
+  const auto wall_age = read_clock(kStartClock) - microseconds(start);
+  const auto last_wake = value_in<std::uint64_t>(read_sysctl("kern.wake_abs_time"));
+  // The wall clock reveals a sleep whose end the kernel has not recorded yet.
+  const bool has_stayed_awake = last_wake && *last_wake < usage.ri_proc_start_abstime &&
+                                wall_age < raw_age + std::chrono::seconds(1);
+  return has_stayed_awake ? boot_now - raw_age : raw_start;
 }
 
 std::string read_arguments(pid_t pid) { return read_start_texts(pid).first; }
