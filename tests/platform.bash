@@ -4,3 +4,8 @@
 needs_linux() {
   [ "${DEXLOCK_PLATFORM-}" != posix ] || skip "needs $1, which the POSIX build lacks"
 }
+
+# needs_real_processor FEATURE: skips the test when the program runs under qemu-user.
+needs_real_processor() {
+  [ -z "${DEXLOCK_EMULATED-}" ] || skip "needs $1, which an emulator prevents"
+}

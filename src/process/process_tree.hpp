@@ -21,7 +21,7 @@ namespace dexlock {
     pid_t root, const Cgroup* group, const std::function<std::set<pid_t>()>& to_spare = {});
 
 // A faster processes_below() for callers that repeat it until it is empty. It may miss some
-// processes, but never all of them. `root` must adopt orphans and have one thread.
+// processes while it finds others. `root` must adopt orphans and have one thread.
 [[nodiscard]] std::vector<ProcessStat> survivors_below(pid_t root, const Cgroup* group);
 
 // Finds the work of a command on a system where orphans can escape. It consists of the children of

@@ -154,6 +154,7 @@ END
 }
 
 @test "without descriptors or threads run says so: 125" {
+  needs_real_processor "a start with almost no descriptors"
   local limit
   for limit in 8 9 10 12; do
     run --separate-stderr bash -c "ulimit -n $limit; exec dex-lock run --wait 1 job -- true"

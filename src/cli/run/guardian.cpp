@@ -169,7 +169,8 @@ void Guardian::step_ladder() {
     // A stopped command must not wake up for a polite signal when its time is over.
     process_.signal_all(so_far < ladder_.kill_at ? options_.signal : SIGKILL);
   }
-  if ((stopping_ && so_far >= ladder_.kill_at) || process_.unguarded()) {
+  if ((stopping_ && (so_far >= ladder_.kill_at || options_.signal == SIGKILL)) ||
+      process_.unguarded()) {
     process_.signal_all(SIGKILL);
   }
   if (begins) {

@@ -153,7 +153,6 @@ std::optional<std::vector<pid_t>> children_of(pid_t parent) {
   return children;
 }
 
-// The first thread of a process may exit before the others.
 std::optional<std::vector<ProcessStat>> live_descendants(pid_t root) {
   constexpr int kWalksMax = 4;
   const auto is_zombie = [](pid_t pid) {
@@ -181,6 +180,7 @@ std::optional<std::vector<ProcessStat>> live_descendants(pid_t root) {
   return std::nullopt;
 }
 
+// The first thread of a process may exit before the others.
 bool has_ended(const ProcessStat& process) {
   return (process.state == 'Z' || process.state == 'X') &&
          std::ranges::all_of(numbers_in(proc_directory(process.pid) / "task"),

@@ -7,6 +7,9 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <optional>
+
+#include "platform/exec_report.hpp"
 
 namespace dexlock {
 namespace {
@@ -21,13 +24,20 @@ constexpr idtype_t kByPidfd = P_PIDFD;
 struct Spawning {
   const SpawnOptions& options;
   const std::function<int(bool)>& child;
-  volatile int error = 0;  // The child writes this.
+  std::optional<ExecReport> report{};  // An emulator such as qemu-user turns vfork into fork.
+  // The child writes these two.
+  volatile bool shares_memory = false;
+  volatile int error = 0;
 };
 
 // This is not inlined, so that it overwrites nothing on the stack that the parent still needs.
 [[noreturn, gnu::noinline]] void run_child(Spawning& spawning, bool is_in_group) {
+  spawning.shares_memory = true;
   const int error = spawning.child(is_in_group);
   spawning.error = error;
+  if (spawning.report) {
+    spawning.report->send(error);
+  }
   ::_exit(exec_failure_status(error));
 }
 
@@ -72,8 +82,14 @@ pid_t create_child(Spawning& spawning) {
 std::expected<pid_t, int> spawn(const SpawnOptions& options,
                                 const std::function<int(bool)>& child) {
   Spawning spawning{.options = options, .child = child};
+  if (options.waits_for_exec && !spawning.report.emplace(options.used_descriptors).is_open()) {
+    spawning.report.reset();
+  }
   const pid_t pid = create_child(spawning);
-  const int error = pid < 0 ? errno : spawning.error;
+  int error = pid < 0 ? errno : spawning.error;
+  if (pid > 0 && spawning.report && !spawning.shares_memory) {
+    error = spawning.report->receive();
+  }
   if (error == 0) {
     return pid;
   }

@@ -1,14 +1,13 @@
 #include "platform/processes.hpp"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 
-#include "platform/descriptors.hpp"
+#include "platform/exec_report.hpp"
 
 #ifndef __linux__
 extern "C" char** environ;
@@ -17,30 +16,16 @@ extern "C" char** environ;
 namespace dexlock {
 namespace {
 
-// A child that another thread forks at the same moment can keep the pipe open for a long time.
-constexpr int kExecLimitMs = 2'000;
 constexpr long kDescriptorsMax = 65'536;
-
-// Returns the errno that the child has sent, or 0 if its exec has closed the pipe.
-int exec_error(const UniqueFd& pipe) {
-  pollfd outcome{.fd = pipe.get(), .events = POLLIN, .revents = 0};
-  int error = 0;
-  const bool has_failed =
-      ::poll(&outcome, 1, kExecLimitMs) == 1 && ::read(pipe.get(), &error, sizeof error) > 0;
-  return has_failed ? error : 0;
-}
 
 }  // namespace
 
 std::expected<pid_t, int> spawn(const SpawnOptions& options,
                                 const std::function<int(bool)>& child) {
-  auto pipe = open_pipe();
-  UniqueFd report(pipe ? ::fcntl(pipe->second.get(), F_DUPFD_CLOEXEC, options.used_descriptors)
-                       : -1);
-  if (report.get() < 0) {
+  ExecReport report(options.used_descriptors);
+  if (!report.is_open()) {
     return std::unexpected(errno);
   }
-  pipe->second.reset();
   const pid_t pid = ::fork();
   if (pid < 0) {
     return std::unexpected(errno);
@@ -48,12 +33,11 @@ std::expected<pid_t, int> spawn(const SpawnOptions& options,
   if (pid == 0) {
     const int error = child(false);
     if (options.waits_for_exec) {
-      static_cast<void>(!::write(report.get(), &error, sizeof error));
+      report.send(error);
     }
     ::_exit(exec_failure_status(error));
   }
-  report.reset();
-  const int error = options.waits_for_exec ? exec_error(pipe->first) : 0;
+  const int error = options.waits_for_exec ? report.receive() : 0;
   if (error == 0) {
     return pid;
   }
