@@ -1,6 +1,7 @@
 #include "transport/line_process.hpp"
 
 #include <fmt/format.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -208,6 +209,12 @@ void LineProcess::Impl::on_exit_ready(const error_code& ec) {
         why_.empty() ? fmt::format("cannot wait for the process to exit: {}", ec.message()) : why_;
     child_.kill_group();
     finish(ChildStatus{});
+    return;
+  }
+  // Asio can complete a wait with an event that was queued for a descriptor that is closed now.
+  pollfd exit{.fd = exit_watch_.native_handle(), .events = POLLIN, .revents = 0};
+  if (::poll(&exit, 1, 0) != 1) {
+    wait_exit();
     return;
   }
   // Before the reaping, while the number of the group is still certainly ours.

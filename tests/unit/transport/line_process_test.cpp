@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cerrno>
 #include <csignal>
@@ -609,6 +611,38 @@ TEST(LineProcess, TheEndOfAnAdoptedOneIsTold) {
   ASSERT_TRUE(adopted);
   (*adopted)->write("end\n");
   EXPECT_TRUE(run_until(io, [&] { return !ends.empty(); }));
+}
+
+// Asio reuses the state of a closed descriptor, and with it any event that is still queued.
+TEST(LineProcess, SurvivesAnEventThatWasMeantForAnEarlierProcess) {
+  using Descriptor = boost::asio::posix::stream_descriptor;
+  for (int shift = 0; shift < 4; ++shift) {
+    Watched watched({"cat"});
+    watched.io.poll();
+    std::array<int, 2> pipe{};
+    ASSERT_EQ(::pipe2(pipe.data(), O_CLOEXEC), 0);
+    Descriptor trigger(watched.io, pipe[0]);
+    std::vector<Descriptor> spacers;
+    trigger.async_wait(Descriptor::wait_read, [&](const auto& /*error*/) {
+      watched.process.reset();
+      for (int spacer = 0; spacer < shift; ++spacer) {
+        spacers.emplace_back(watched.io, ::dup(pipe[0]));
+      }
+      watched.process = *LineProcess::start(
+          watched.io, {"cat"},
+          {.on_line = [&](std::string_view line) { watched.lines.emplace_back(line); },
+           .on_end = [&](const ProcessEnd& end) { watched.ends.push_back(end); }});
+      watched.process->write("alive\n");
+    });
+    ::close(pipe[1]);
+    ::kill(watched.process->pid(), SIGKILL);
+    siginfo_t info{};
+    ::waitid(P_PID, static_cast<id_t>(watched.process->pid()), &info, WEXITED | WNOWAIT);
+    EXPECT_TRUE(
+        run_until(watched.io, [&] { return watched.lines.size() + watched.ends.size() > 0; }));
+    EXPECT_EQ(watched.lines, Words{"alive"}) << shift;
+    EXPECT_TRUE(watched.ends.empty()) << shift;
+  }
 }
 
 TEST(LineProcess, WithHalfALineNothingIsDetached) {
