@@ -111,6 +111,7 @@ END
 }
 
 @test "directly under run a call has no owner, in a script under run it has" {
+  needs_real_processor "the name of the parent program"
   run -64 dex-lock run x -- get-lock y
   [[ $output == *"DEXLOCK_OWNER"* ]]
   write_script try <<'END'

@@ -37,6 +37,7 @@ start_without() {
 }
 
 @test "run refuses to start without a call that it needs, and names the call" {
+  needs_real_processor "a system call filter"
   local call
   for call in timerfd_create timerfd_settime signalfd eventfd sigprocmask prctl prctl=1 prctl=36 kill poll wait4 setpgid; do
     run -125 "$WITHOUT" EPERM "$call" dex-lock run job -- touch ran

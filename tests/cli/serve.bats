@@ -254,6 +254,7 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
 }
 
 @test "where io_uring is refused the connections go by epoll, unless that is not wanted" {
+  needs_real_processor "a system call filter"
   needs_linux "io_uring"
   beside a "$BATS_TEST_DIRNAME/without-uring" dex-lock serve --store "$PLACE/store-a" --listen "unix:$PLACE/a.sock"
   eventually grep -q "^dex-lock: using epoll for connections, because io_uring is not available: Operation not permitted" "$PLACE/a.err"

@@ -46,7 +46,7 @@ posix_test(limits ${tests}/run-bats ${CMAKE_CURRENT_SOURCE_DIR}/limits.bats)
 posix_test(port ${tests}/verify-port ${top}/bin/dex-lock)
 file(GLOB files RELATIVE ${tests} CONFIGURE_DEPENDS ${tests}/cli/*.bats ${tests}/e2e/*.bats)
 # These files test features of Linux, or programs other than dex-lock.
-list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|library|examples|manual|completion|plugins)[.]")
+list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|library|examples|manual|completion|plugins|rivals)[.]")
 foreach(file ${files})
   string(REGEX REPLACE "(.*)/(.*)[.]bats" "\\1.\\2" name ${file})
   set(allowed)
