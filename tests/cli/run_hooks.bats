@@ -248,8 +248,8 @@ EOF
 
 @test "--min-hold: who keeps the lock can be asked to give it up" {
   local keeper
-  run -0 dex-lock run --min-hold 1000 job -- true
-  keeper=$(pgrep -f "dex-lock run --min-hold 1000 job")
+  run -0 dex-lock run --min-hold 1000 job -- true "$PLACE"
+  keeper=$(pgrep -f "dex-lock run --min-hold 1000 job -- true $PLACE")
   kill -TERM "$keeper"
   eventually get-lock --owner me job
 }

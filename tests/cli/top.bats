@@ -53,6 +53,11 @@ waits_not() {
     run -0 "$on_terminal" "0 locks held" "signal:${end%:*}" dex-lock top
     ended_well "${end#*:}"
   done
+}
+
+@test "the terminal is as it was after a crash" {
+  needs_real_processor "a handler for SIGABRT from another process"
+  init-lock
   run -0 "$on_terminal" "0 locks held" signal:ABRT dex-lock top
   ended_well -6
 }
