@@ -110,8 +110,7 @@ void OverflowQueue::show(State& state, const Ticket* posted) const {
   }
   std::vector<Ticket>& tickets = state.tickets;
   const std::vector<Entry> rest = not_in(tickets);
-  const std::optional<std::size_t> position =
-      posted != nullptr ? std::optional(position_of(*posted, tickets, rest)) : std::nullopt;
+  const std::size_t position = posted != nullptr ? position_of(*posted, tickets, rest) : 0;
   const std::size_t length = tickets.size() + rest.size();
   std::uint32_t last_number = rest.empty() ? 0 : rest.back().number;
 
@@ -129,8 +128,8 @@ void OverflowQueue::show(State& state, const Ticket* posted) const {
   }
   if (length > kTicketsPerReplyMax) {
     state.queue = QueueSummary{static_cast<std::uint32_t>(length), last_number, std::nullopt};
-    if (position) {
-      state.queue->position = static_cast<std::uint32_t>(*position);
+    if (posted != nullptr) {
+      state.queue->position = static_cast<std::uint32_t>(position);
     }
   }
 }

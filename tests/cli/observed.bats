@@ -168,7 +168,8 @@ has_an_empty_log() {
   get-lock --owner me other 600
   eventually has_health 503 'has not responded for'
   shows healthy 0
-  shows requests_waiting 1
+  # A slow server reads the client's fast ballot and its fallback together.
+  [ "$(metric requests_waiting)" -ge 1 ]
   [ "$(metric connections_limit)" = 10000 ]
   run -1 get-lock --owner you other 600
   release-lock --owner me other

@@ -174,7 +174,8 @@ TEST_F(EmbeddedStoreTest, KeepsWhatItToldInAKeptTurnInEveryCrashOfTheMachine) {
 
 }  // namespace
 
-extern "C" ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) {
+extern "C" [[gnu::visibility("default")]] ssize_t pwrite(int fd, const void* bytes, size_t size,
+                                                         off_t offset) {
   const ssize_t wrote = ::syscall(SYS_pwrite64, fd, bytes, size, offset);
   if (DiskRecord::recording != nullptr && wrote > 0) {
     DiskRecord::recording->on_write(fd, offset,
@@ -183,7 +184,7 @@ extern "C" ssize_t pwrite(int fd, const void* bytes, size_t size, off_t offset) 
   return wrote;
 }
 
-extern "C" ssize_t writev(int fd, const iovec* parts, int count) {
+extern "C" [[gnu::visibility("default")]] ssize_t writev(int fd, const iovec* parts, int count) {
   const off_t offset = DiskRecord::recording != nullptr ? ::lseek(fd, 0, SEEK_CUR) : 0;
   const ssize_t wrote = ::syscall(SYS_writev, fd, parts, count);
   if (DiskRecord::recording != nullptr && wrote > 0) {

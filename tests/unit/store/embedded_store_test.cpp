@@ -15,13 +15,13 @@ static void take_step() {
   }
 }
 
-extern "C" int rename(const char* from, const char* to) noexcept {
+extern "C" [[gnu::visibility("default")]] int rename(const char* from, const char* to) noexcept {
   take_step();
   return ::renameat(AT_FDCWD, from, AT_FDCWD, to);
 }
 
 // LMDB's calls come here: they are counted, and fail when a test wants a failing disk.
-extern "C" int fdatasync(int fd) {
+extern "C" [[gnu::visibility("default")]] int fdatasync(int fd) {
   ++lmdb_syncs;
   take_step();
   if (lmdb_syncs_to_fail > 0) {
