@@ -18,6 +18,9 @@ using boost::system::error_code;
 
 constexpr std::chrono::milliseconds kAcceptPause{100};  // after a refusal by the system
 
+// The kernel lowers this to its own limit. SOMAXCONN is only 128 with musl.
+constexpr int kListenBacklog = 4096;
+
 std::unexpected<Error> cannot_listen(const SocketAddress& address, const std::string& why) {
   return fail(Errc::bad_config, fmt::format("cannot listen on {}: {}", address.shown, why));
 }
@@ -61,7 +64,7 @@ Result<std::function<void()>> begin(asio::io_context& loop, const SocketAddress&
     ::umask(before);
   }
   if (!ec) {
-    acceptor->listen(asio::socket_base::max_listen_connections, ec);
+    acceptor->listen(kListenBacklog, ec);
   }
   if (ec) {
     const bool is_in_use = ec == boost::asio::error::address_in_use;
