@@ -51,7 +51,7 @@ class Agent {
   #begun = ""; // a line that has not come to its end
   #ahead = Infinity; // The agent's clock is at most this far ahead of uptime().
   #pingedAt = -1; // This many events had been received at the latest ping.
-  #whyEnded = "dex-lock agent has exited: see its messages on stderr";
+  #whyEnded = "dex-lock agent has exited: see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH";
 
   constructor() {
     // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help

@@ -42,6 +42,23 @@ as_other() {
   [[ $stderr == *"lock scope: all clients of dir:$PLACE/store"* ]]
 }
 
+@test "a user without a password entry keeps its locks and its servers in calls that lack HOME" {
+  two_users
+  unshare --mount true || skip "needs a mount namespace"
+  write_script session <<'END'
+mount -t tmpfs none /var/tmp
+exec setpriv --reuid 65533 --regid 65533 --clear-groups env -u DEXLOCK_STATE HOME="$1" sh -ec '
+  get-lock --owner first job 600
+  env -u HOME dex-lock run --try job -- echo "second holder" || echo "status $?"
+  dex-lock run --try job -- echo "second holder" || echo "status $?"
+  mkdir -p ~/.config/dex-lock
+  echo "dir:$HOME/store" >~/.config/dex-lock/lock_servers
+  env -u HOME dex-lock status'
+END
+  run -0 unshare --mount session "$SHARED/one"
+  [[ $output == *"status 124"*"status 124"*"dir:$SHARED/one/store"* ]]
+}
+
 @test "users of one machine share the locks of a directory that was made for their group" {
   two_users
   install -d -m 2770 -g 65530 "$SHARED/locks"

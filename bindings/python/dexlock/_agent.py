@@ -66,7 +66,7 @@ class Agent:
         self._told: Dict[int, OnEvent] = {}
         self._is_pinging = False
         self._look_at = 0  # when a lease may be over, unless it is renewed
-        self._why_ended = "see its messages on stderr"
+        self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
         self._wait_ready = ready_waiter()
         self._process, requests, self._output = _start_process()
         self._input = RequestPipe(requests)

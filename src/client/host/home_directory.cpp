@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <system_error>
 #include <vector>
 
 namespace dexlock {
@@ -40,15 +41,41 @@ std::optional<UserAccount> look_up_account(Lookup lookup, Key key) {
   return std::nullopt;
 }
 
-std::optional<path> home_of_user_database() {
-  const auto account = look_up_account(::getpwuid_r, ::geteuid());
-  return account ? account->home : std::nullopt;
-}
-
 bool is_own_directory(const path& dir) {
   struct stat status {};
   return ::stat(dir.c_str(), &status) == 0 && S_ISDIR(status.st_mode) &&
          status.st_uid == ::geteuid();
+}
+
+// A link in the user's private temporary directory stands in for a missing password entry. Without
+// it, a call that lacks HOME would use other locks than the user's other calls.
+std::optional<path> noted_home() {
+  const path dir = "/var/tmp/dex-lock-" + std::to_string(::geteuid());
+  const auto current = home_of_environment();
+  const bool has_own_home = current && is_own_directory(*current);
+  if (has_own_home) {
+    ::mkdir(dir.c_str(), S_IRWXU);
+  }
+  struct stat status {};
+  if (::lstat(dir.c_str(), &status) != 0 || !S_ISDIR(status.st_mode) ||
+      status.st_uid != ::geteuid() || (status.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    return std::nullopt;
+  }
+  std::error_code error;
+  const path noted = std::filesystem::read_symlink(dir / "home", error);
+  if (!error && is_own_directory(noted)) {
+    return noted;
+  }
+  if (has_own_home) {
+    std::filesystem::remove(dir / "home", error);
+    std::filesystem::create_symlink(*current, dir / "home", error);
+  }
+  return std::nullopt;
+}
+
+std::optional<path> home_of_user_database() {
+  const auto account = look_up_account(::getpwuid_r, ::geteuid());
+  return account ? account->home : noted_home();
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 // The home directory of the user this process runs as.
 //
+// For a user that the user database does not know, the first home that a call has seen stands in.
+//
 // Threads: any; reads the environment and the user database.
 #pragma once
 

@@ -52,8 +52,11 @@ class SocketLink final : public ConversationLink {
         {.on_line = [this](std::string_view line) { on_line(line); },
          .on_end =
              [this](const std::optional<Error>& why) {
-               handlers_.on_down(
-                   why.value_or(Error{Errc::io, address_.shown + ": closed the connection"}));
+               const bool may_need_tls =
+                   !conversation_ && address_.kind == SocketAddress::Kind::tcp;
+               handlers_.on_down(why.value_or(Error{
+                   Errc::io, address_.shown + ": closed the connection" +
+                                 (may_need_tls ? "; if the server uses TLS, write tls://" : "")}));
              }});
   }
 
