@@ -271,7 +271,9 @@ denied_more_than() {
   mkfifo requests
   beside agent sh -c 'exec dex-lock agent <requests'
   exec {to}<>requests
-  echo '{"id":1,"do":"read_value","name":"db/job","limit_ms":1000}' >&"$to"
+  limit=1000
+  [ -z "${DEXLOCK_EMULATED-}" ] || limit=10000 # A TLS handshake takes more than a second there.
+  echo '{"id":1,"do":"read_value","name":"db/job","limit_ms":'$limit'}' >&"$to"
   eventually grep -q '"id":1,"error":"not_permitted"' agent.out
   echo "web1 web/ db/" >permissions
   kill -HUP "${PID[a]}"
