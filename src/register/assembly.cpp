@@ -267,11 +267,12 @@ std::optional<Group> Assembly::moved_to() const {
   const auto unheard = static_cast<std::size_t>(std::ranges::count_if(
       servers_, [](const Server& server) { return !server.identity && server.down.empty(); }));
   // A listed server may belong to another group by now. A client that knows no group therefore
-  // follows one only when it has heard from all servers, or from a majority of that group's.
+  // follows one only when it has heard from all servers, or when a majority of them are in that
+  // group or in none.
   const auto may_follow = [&](const Group& group) {
     const auto agreeing = std::ranges::count_if(servers_, [&](const Server& server) {
-      return server.identity && server.identity->proposed &&
-             server.identity->proposed->id == group.id;
+      return server.identity &&
+             (!server.identity->proposed || server.identity->proposed->id == group.id);
     });
     return group_ || remembered_ || unheard == 0 ||
            static_cast<std::size_t>(agreeing) >= majority(servers_.size());
