@@ -521,6 +521,19 @@ TEST_F(NextEpochTest, AListOfAnotherLengthLeadsThereAsWell) {
   EXPECT_EQ(client.assembly().moved_to(), next_);
 }
 
+TEST_F(NextEpochTest, AClientWithoutSavedStateDoesNotWaitForAHungFormerMember) {
+  replace_c_by_d();
+  begin();
+  Store wiped{"ee", {}, {}};
+  Store other{"ff", {}, {}};
+  Client client({&a_, &b_, &c_, &wiped, &other});
+  client.greet(0);
+  client.greet(1);
+  EXPECT_FALSE(client.assembly().moved_to()) << "the other three could be a group";
+  client.greet(3);
+  EXPECT_EQ(client.assembly().moved_to(), next_);
+}
+
 TEST_F(NextEpochTest, AServerThatMissedTheChangeDoesNotMakeTheNewListWrong) {
   Store e{"ee", {}, {}};
   next_ = {.id = first_.id,
