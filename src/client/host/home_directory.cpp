@@ -62,12 +62,14 @@ std::optional<path> noted_home() {
     return std::nullopt;
   }
   std::error_code error;
-  const path noted = std::filesystem::read_symlink(dir / "home", error);
+  path noted = std::filesystem::read_symlink(dir / "home", error);
   if (!error && is_own_directory(noted)) {
     return noted;
   }
   if (has_own_home) {
-    std::filesystem::remove(dir / "home", error);
+    if (!error) {  // Only an outdated link is removed, not one that another call has just created.
+      std::filesystem::remove(dir / "home", error);
+    }
     std::filesystem::create_symlink(*current, dir / "home", error);
   }
   return std::nullopt;

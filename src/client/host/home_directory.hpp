@@ -1,6 +1,6 @@
 // The home directory of the user this process runs as.
 //
-// For a user that the user database does not know, the first home that a call has seen stands in.
+// If the user has no entry in the user database, the HOME of an earlier call replaces that entry.
 //
 // Threads: any; reads the environment and the user database.
 #pragma once
