@@ -80,6 +80,14 @@ logged() {
   [ "$(grep -c "$2" a.err)" -eq "$1" ]
 }
 
+@test "a client that connects to a TLS server without TLS is told how to correct the address" {
+  make_certificates
+  start_tls
+  configured "tcp://127.0.0.1:$PORT"
+  run ! dex-lock run --try job -- true
+  [[ $output == *"closed the connection; if the server uses TLS, change tcp:// to tls://"* ]]
+}
+
 @test "a new server is healthy while it waits for its first group" {
   start a
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock" "unix:$PLACE/c.sock"

@@ -97,6 +97,9 @@ refuse() { # PATTERN CLIENT...
   DEXLOCK_PROGRAM=$PLACE/named/bin/dex-lock use_store named "${CLIENTS[@]}"
   DEXLOCK_PROGRAM=$PLACE/venv/bin/dex-lock use_store user with_node
   DEXLOCK_PROGRAM=$PLACE/missing refuse "$PLACE/missing" "${CLIENTS[@]}"
+  DEXLOCK_PROGRAM=$PLACE/missing refuse DEXLOCK_PROGRAM "${CLIENTS[@]}"
+  script silent/dex-lock 'exit 1'
+  DEXLOCK_PROGRAM=$PLACE/silent/dex-lock refuse "check DEXLOCK_PROGRAM and PATH" with_python with_node
 }
 
 @test "the bundled program replaces one without an agent only if both would use the same servers" {

@@ -55,8 +55,9 @@ class SocketLink final : public ConversationLink {
                const bool may_need_tls =
                    !conversation_ && address_.kind == SocketAddress::Kind::tcp;
                handlers_.on_down(why.value_or(Error{
-                   Errc::io, address_.shown + ": closed the connection" +
-                                 (may_need_tls ? "; if the server uses TLS, write tls://" : "")}));
+                   Errc::io,
+                   address_.shown + ": closed the connection" +
+                       (may_need_tls ? "; if the server uses TLS, change tcp:// to tls://" : "")}));
              }});
   }
 
