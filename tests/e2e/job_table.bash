@@ -3,12 +3,13 @@
 # A row is one option or a pair of options, such as "once+try". Each row has its own lock, and each run has an empty
 # state directory, as in a new container. An event is applied to several rows at the same time.
 #
-#   table_setup KIND    starts lock servers of the kind local, native, ssh or etcd
+#   table_setup KIND    starts lock servers of the kind local, native, ssh, etcd, postgresql or kubernetes
 #   table_teardown
 #   all_rows            prints every option and every pair of options that `run` accepts
 #   check EVENT ROW...  applies an event to these rows; the event_* functions below say what is expected
 #
-# Load this file after ../cli/place.bash and sshd.bash.
+# Load this file after ../cli/place.bash and sshd.bash, and after postgresql.bash or kubernetes.bash for those kinds.
+# Kubernetes also needs kubernetes_setup_file.
 # shellcheck shell=bash disable=SC2154  # PLACE, PID and PATIENCE come from place.bash.
 
 # LOCK stands for the lock of the row. The time of --wait is shorter than the timeout of a dead holder.
@@ -39,6 +40,11 @@ print(*(one.getsockname()[1] for one in both))')
       start_servers
       configured "etcd://127.0.0.1:$ETCD_PORT"
       ;;
+    postgresql)
+      postgresql_require
+      configured "$(postgresql start "$PLACE/server" 0)?max_timeout=10m"
+      ;;
+    kubernetes) kubernetes_setup && unset DEXLOCK_OWNER && configured "kubernetes://$namespace" ;;
   esac
   eventually dex-lock run --try first -- true
 }
@@ -46,6 +52,7 @@ print(*(one.getsockname()[1] for one in both))')
 table_teardown() {
   sshd_teardown
   place_teardown
+  [ "$KIND" != postgresql ] || postgresql stop "$PLACE/server"
 }
 
 stop_servers() {
@@ -54,6 +61,8 @@ stop_servers() {
     native) kill -KILL "${PID[a]}" "${PID[b]}" && status_of a && status_of b ;;
     ssh) sshd_stop 1 && sshd_stop 2 ;;
     etcd) kill -KILL "${PID[etcd]}" && status_of etcd ;;
+    postgresql) postgresql halt "$PLACE/server" ;;
+    kubernetes) kubernetes crash ;;
   esac
 }
 
@@ -68,6 +77,8 @@ start_servers() {
         --listen-peer-urls "http://127.0.0.1:$ETCD_PEER" --initial-advertise-peer-urls "http://127.0.0.1:$ETCD_PEER" \
         --initial-cluster "one=http://127.0.0.1:$ETCD_PEER"
       ;;
+    postgresql) postgresql resume "$PLACE/server" ;;
+    kubernetes) kubernetes restart ;;
   esac
 }
 

@@ -2,6 +2,7 @@
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
 load sshd.bash
+load postgresql.bash
 load job_table.bash
 
 teardown() {
@@ -30,4 +31,10 @@ teardown() {
 @test "etcd: a slice of the table" {
   table_setup etcd
   check dead once+max0
+}
+
+@test "PostgreSQL: a slice of the table" {
+  table_setup postgresql
+  check outage replace once+try
+  check dead once+max0 also+wait
 }

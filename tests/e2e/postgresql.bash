@@ -19,6 +19,12 @@
 #
 # The user app owns the database app. Only the user guarded, if a test creates it, needs a password. Servers listen on
 # POSTGRESQL_ADDRESS (127.0.0.1) and have no Unix socket. DIR/files/log is the log.
+#
+# These functions are for bats files, whose tests share one server:
+#
+#   postgresql_setup_file, postgresql_teardown_file
+#   postgresql_require   skips the test if PostgreSQL or the plugin is missing, and clears the PG* variables
+#   postgresql_setup     also empties the database, and sets SERVER to the server's directory and URL to its URL
 
 postgresql() {
   "postgresql_$1" "${@:2}"
@@ -171,6 +177,35 @@ postgresql_stop() {
     fi
     rm -rf "$(realpath "$dir/files")" "$dir/files"
   done
+}
+
+postgresql_setup_file() {
+  if postgresql_available >/dev/null; then
+    postgresql_start "$BATS_FILE_TMPDIR/server" 0 >/dev/null
+  fi
+}
+
+postgresql_teardown_file() {
+  postgresql_stop "$BATS_FILE_TMPDIR/server"
+}
+
+postgresql_require() {
+  local why
+  why=$(postgresql_available) || skip "$why"
+  if [ ! -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_postgresql.so" ] && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
+    skip "built without PostgreSQL"
+  fi
+  unset "${!PG@}" DEXLOCK_SERVERS
+}
+
+postgresql_setup() {
+  postgresql_require
+  SERVER=$BATS_FILE_TMPDIR/server
+  # shellcheck disable=SC2034  # The tests use it.
+  URL=$(postgresql_url "$SERVER")
+  postgresql_sql "$SERVER" -o /dev/null -c 'SET client_min_messages = warning' \
+    -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'app' AND pid <> pg_backend_pid()" \
+    -c 'DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION app; GRANT USAGE ON SCHEMA public TO PUBLIC'
 }
 
 if [ "${BASH_SOURCE[0]}" = "$0" ]; then

@@ -1,0 +1,35 @@
+# The tests of cas_commands.bash on PostgreSQL.
+bats_require_minimum_version 1.5.0
+load ../failover/cluster.bash
+load ../cli/json.bash
+load cas_commands.bash
+load postgresql.bash
+
+setup_file() { postgresql_setup_file; }
+teardown_file() { postgresql_teardown_file; }
+
+setup() {
+  postgresql_setup
+  commands_setup "$URL"
+}
+
+teardown() {
+  [ -z "${PLACE-}" ] || cluster_teardown
+}
+
+@test "tokens increase, and holders exclude each other" { check_tokens; }
+@test "shared locks and permits" { check_shared_locks_and_permits; }
+@test "waiters are served in arrival order" { check_arrival_order; }
+@test "job options" { check_job_options; }
+@test "values" { check_values; }
+@test "freeze" { check_freeze; }
+@test "get-lock and release-lock" { check_one_shot_commands; }
+@test "status, list, show, history and doctor" { check_inspection; }
+@test "break" { check_break; }
+@test "prune keeps tokens increasing" { check_prune; }
+@test "migrate moves locks in both directions" { check_migrate; }
+@test "the agent renews its locks" { check_agent; }
+@test "failover moves a package" { check_failover; }
+@test "back-to-work moves a package" { check_back_to_work; }
+@test "clients need no saved state" { check_clients_without_state; }
+@test "reconfigure and mixed server lists are refused" { check_refusals; }
