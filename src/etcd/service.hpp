@@ -168,9 +168,9 @@ class EtcdService {
 
 // The plugin's own function, by this name.
 inline constexpr const char* kEtcdPluginMake = "dexlock_etcd_make";
-class EtcdLoop;
+class PluginLoop;
 using EtcdMakeFunction = void (*)(const EtcdService::Options& options,
-                                  const std::shared_ptr<EtcdLoop>& loop,
+                                  const std::shared_ptr<PluginLoop>& loop,
                                   std::unique_ptr<EtcdService>& made);
 
 }  // namespace dexlock

@@ -35,7 +35,7 @@ Endpoint split(const std::string& endpoint) {
 // Kept alive by its wire's handlers until it has ended.
 class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(std::shared_ptr<EtcdLoop> loop, const std::string& endpoint, TlsContext tls)
+  Connection(std::shared_ptr<PluginLoop> loop, const std::string& endpoint, TlsContext tls)
       : loop_(std::move(loop)),
         endpoint_(split(endpoint)),
         tls_(std::move(tls)),
@@ -243,14 +243,14 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
     wire_.reset();
   }
 
-  std::shared_ptr<EtcdLoop> loop_;
+  std::shared_ptr<PluginLoop> loop_;
   Endpoint endpoint_;
   TlsContext tls_;
-  std::unique_ptr<EtcdWire> wire_;
+  std::unique_ptr<PluginWire> wire_;
   std::unique_ptr<TlsSession> secure_;
   GrpcSession session_;
-  EtcdLoop::Timer ping_;
-  EtcdLoop::Timer limit_timer_;
+  PluginLoop::Timer ping_;
+  PluginLoop::Timer limit_timer_;
   Clock::time_point limit_at_;  // when it goes off
   std::multimap<Clock::time_point, Limit> limits_;
   bool open_ = false;
@@ -260,7 +260,7 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   std::size_t came_ = 0;  // bytes
 };
 
-GrpcChannel::GrpcChannel(std::shared_ptr<EtcdLoop> loop, std::string endpoint, TlsContext tls)
+GrpcChannel::GrpcChannel(std::shared_ptr<PluginLoop> loop, std::string endpoint, TlsContext tls)
     : loop_(std::move(loop)), endpoint_(std::move(endpoint)), tls_(std::move(tls)) {}
 
 GrpcChannel::~GrpcChannel() {

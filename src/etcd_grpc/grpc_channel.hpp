@@ -12,8 +12,8 @@
 #include <memory>
 #include <string>
 
-#include "etcd/event_loop.hpp"
 #include "etcd_grpc/grpc_session.hpp"
+#include "transport/plugin_loop.hpp"
 #include "transport/tls_context.hpp"
 
 namespace dexlock {
@@ -21,7 +21,7 @@ namespace dexlock {
 class GrpcChannel {
  public:
   // `endpoint`: HOST:PORT. Without `tls` it is plain.
-  GrpcChannel(std::shared_ptr<EtcdLoop> loop, std::string endpoint, TlsContext tls);
+  GrpcChannel(std::shared_ptr<PluginLoop> loop, std::string endpoint, TlsContext tls);
   GrpcChannel(const GrpcChannel&) = delete;
   GrpcChannel& operator=(const GrpcChannel&) = delete;
   ~GrpcChannel();
@@ -39,7 +39,7 @@ class GrpcChannel {
   static void cancel(const Started& started);
 
  private:
-  std::shared_ptr<EtcdLoop> loop_;
+  std::shared_ptr<PluginLoop> loop_;
   std::string endpoint_;
   TlsContext tls_;
   std::shared_ptr<Connection> connection_;

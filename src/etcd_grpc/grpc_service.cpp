@@ -10,11 +10,11 @@
 #include <optional>
 #include <utility>
 
-#include "etcd/event_loop.hpp"
 #include "etcd/service.hpp"
 #include "etcd_grpc/etcd_stream.hpp"
 #include "etcd_grpc/grpc_channel.hpp"
 #include "tls/openssl_tls.hpp"
+#include "transport/plugin_loop.hpp"
 
 namespace dexlock {
 namespace {
@@ -122,7 +122,7 @@ EtcdOutcome outcome_of(pb::TxnResponse& response) {
 
 class GrpcService final : public EtcdService {
  public:
-  GrpcService(const Options& options, std::shared_ptr<EtcdLoop> loop) : loop_(std::move(loop)) {
+  GrpcService(const Options& options, std::shared_ptr<PluginLoop> loop) : loop_(std::move(loop)) {
     TlsContext tls;
     if (options.tls) {
       auto made = make_openssl_http2(options.certificate, options.key, options.authority);
@@ -237,7 +237,7 @@ class GrpcService final : public EtcdService {
              }});
   }
 
-  std::shared_ptr<EtcdLoop> loop_;
+  std::shared_ptr<PluginLoop> loop_;
   std::vector<std::unique_ptr<GrpcChannel>> channels_;
   // Of each header.
   std::map<std::string, std::string> fields_{
@@ -255,7 +255,7 @@ __attribute__((visibility("default"))) const char* dexlock_plugin_version() {
 }
 
 __attribute__((visibility("default"))) void dexlock_etcd_make(
-    const dexlock::EtcdService::Options& options, const std::shared_ptr<dexlock::EtcdLoop>& loop,
+    const dexlock::EtcdService::Options& options, const std::shared_ptr<dexlock::PluginLoop>& loop,
     std::unique_ptr<dexlock::EtcdService>& made) {
   made = std::make_unique<dexlock::GrpcService>(options, loop);
 }

@@ -24,7 +24,7 @@ Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context& 
       .remedy = "install the package dex-lock-etcd, or build with DEXLOCK_ETCD=ON"};
   TRY_ASSIGN(const auto make, plugin_function(kEtcdPlugin, kEtcdPluginMake));
   std::unique_ptr<EtcdService> service;
-  reinterpret_cast<EtcdMakeFunction>(make)(options, make_etcd_loop(loop), service);
+  reinterpret_cast<EtcdMakeFunction>(make)(options, make_plugin_loop(loop), service);
   return service;
 }
 #endif

@@ -1,4 +1,4 @@
-// The event loop as the plugin for etcd sees it (etcd/event_loop.hpp).
+#include "transport/plugin_loop.hpp"
 
 #include <fcntl.h>
 
@@ -6,12 +6,16 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
+#include <optional>
+#include <system_error>
 #include <utility>
 
-#include "client/link/etcd/etcd_library.hpp"
+#include "system/alive.hpp"
+#include "transport/side_thread.hpp"
 
 namespace dexlock {
 namespace {
@@ -20,12 +24,12 @@ namespace asio = boost::asio;
 using asio::ip::tcp;
 using boost::system::error_code;
 
-constexpr std::size_t kReadChunk = std::size_t{16} << 10U;
+constexpr std::size_t kWireChunk = std::size_t{16} << 10U;
 
 // Kept alive by its pending operations.
-class Connection : public std::enable_shared_from_this<Connection> {
+class WireConnection : public std::enable_shared_from_this<WireConnection> {
  public:
-  Connection(asio::io_context& loop, EtcdWire::Handlers handlers)
+  WireConnection(asio::io_context& loop, PluginWire::Handlers handlers)
       : loop_(loop), handlers_(std::move(handlers)), resolver_(loop), socket_(loop) {}
 
   void connect(const std::string& host, const std::string& port) {
@@ -133,32 +137,60 @@ class Connection : public std::enable_shared_from_this<Connection> {
   }
 
   asio::io_context& loop_;
-  EtcdWire::Handlers handlers_;
+  PluginWire::Handlers handlers_;
   tcp::resolver resolver_;
   tcp::socket socket_;
   bool ended_ = false;
-  std::array<char, kReadChunk> chunk_{};
+  std::array<char, kWireChunk> chunk_{};
   std::string sending_;
   std::string queued_;  // behind it
 };
 
-class Wire final : public EtcdWire {
+class Wire final : public PluginWire {
  public:
-  explicit Wire(std::shared_ptr<Connection> connection) : connection_(std::move(connection)) {}
+  explicit Wire(std::shared_ptr<WireConnection> connection) : connection_(std::move(connection)) {}
   ~Wire() override { connection_->close(); }
   void send(std::string bytes) override { connection_->send(std::move(bytes)); }
 
  private:
-  std::shared_ptr<Connection> connection_;
+  std::shared_ptr<WireConnection> connection_;
 };
 
-class Loop final : public EtcdLoop {
+class DescriptorWatch final : public PluginWatch {
  public:
-  explicit Loop(asio::io_context& loop) : loop_(loop) {}
+  explicit DescriptorWatch(asio::io_context& loop) : descriptor_(loop) {}
+  ~DescriptorWatch() override { descriptor_.release(); }
 
-  std::unique_ptr<EtcdWire> connect(const std::string& host, const std::string& port,
-                                    EtcdWire::Handlers handlers) override {
-    auto connection = std::make_shared<Connection>(loop_, std::move(handlers));
+  bool assign(int fd) {
+    error_code error;
+    descriptor_.assign(fd, error);
+    return !error;
+  }
+  void when_readable(std::function<void()> what) override {
+    wait(Descriptor::wait_read, std::move(what));
+  }
+  void when_writable(std::function<void()> what) override {
+    wait(Descriptor::wait_write, std::move(what));
+  }
+
+ private:
+  using Descriptor = asio::posix::stream_descriptor;
+  void wait(Descriptor::wait_type type, std::function<void()> what) {
+    descriptor_.async_wait(type,
+                           alive_.only([what = std::move(what)](const error_code&) { what(); }));
+  }
+
+  Descriptor descriptor_;
+  Alive alive_;
+};
+
+class AsioPluginLoop final : public PluginLoop {
+ public:
+  explicit AsioPluginLoop(asio::io_context& loop) : loop_(loop) {}
+
+  std::unique_ptr<PluginWire> connect(const std::string& host, const std::string& port,
+                                      PluginWire::Handlers handlers) override {
+    auto connection = std::make_shared<WireConnection>(loop_, std::move(handlers));
     connection->connect(host, port);
     return std::make_unique<Wire>(std::move(connection));
   }
@@ -176,14 +208,34 @@ class Loop final : public EtcdLoop {
 
   void soon(std::function<void()> what) override { asio::post(loop_, std::move(what)); }
 
+  std::unique_ptr<PluginWatch> watch(int fd) override {
+    auto made = std::make_unique<DescriptorWatch>(loop_);
+    return made->assign(fd) ? std::move(made) : nullptr;
+  }
+
+  void in_background(SideThread::Task task) override {
+    try {
+      if (!thread_) {
+        thread_.emplace(loop_);
+      }
+    } catch (const std::system_error&) {  // No thread is available.
+      if (auto answer = task()) {
+        soon(std::move(answer));
+      }
+      return;
+    }
+    thread_->put(std::move(task));
+  }
+
  private:
   asio::io_context& loop_;
+  std::optional<SideThread> thread_;
 };
 
 }  // namespace
 
-std::shared_ptr<EtcdLoop> make_etcd_loop(asio::io_context& loop) {
-  return std::make_shared<Loop>(loop);
+std::shared_ptr<PluginLoop> make_plugin_loop(asio::io_context& loop) {
+  return std::make_shared<AsioPluginLoop>(loop);
 }
 
 }  // namespace dexlock

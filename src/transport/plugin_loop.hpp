@@ -1,0 +1,77 @@
+// What a store's plugin needs of the program's event loop. The plugin works on that thread, so that
+// a request does not change threads on its way to the store and back.
+//
+// Boost.Asio's own loop cannot be shown to a plugin: each side finds only its own services in it.
+//
+// Threads: the event loop's. No handler is called from inside a call, and none after the end of
+// what it belongs to, which may be in that very handler.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace boost::asio {
+class io_context;
+}
+
+namespace dexlock {
+
+// A TCP connection, closed by its end.
+class PluginWire {
+ public:
+  struct Handlers {
+    std::function<void()> on_open;
+    std::function<void(std::string_view)> on_bytes;
+    std::function<void(const std::string& why)> on_end;  // the last one
+  };
+
+  PluginWire() = default;
+  PluginWire(const PluginWire&) = delete;
+  PluginWire& operator=(const PluginWire&) = delete;
+  virtual ~PluginWire() = default;
+  // Requires: it is open.
+  virtual void send(std::string bytes) = 0;
+};
+
+// Waits for a descriptor that a library owns. Destroy it before the descriptor is closed.
+class PluginWatch {
+ public:
+  PluginWatch() = default;
+  PluginWatch(const PluginWatch&) = delete;
+  PluginWatch& operator=(const PluginWatch&) = delete;
+  virtual ~PluginWatch() = default;
+  // Each handler is called once, and possibly before the descriptor is ready.
+  virtual void when_readable(std::function<void()> what) = 0;
+  virtual void when_writable(std::function<void()> what) = 0;
+};
+
+class PluginLoop {
+ public:
+  using Timer = std::shared_ptr<void>;  // cancelled by its end
+
+  PluginLoop() = default;
+  PluginLoop(const PluginLoop&) = delete;
+  PluginLoop& operator=(const PluginLoop&) = delete;
+  virtual ~PluginLoop() = default;
+
+  // `host`: an address or a name.
+  [[nodiscard]] virtual std::unique_ptr<PluginWire> connect(const std::string& host,
+                                                            const std::string& port,
+                                                            PluginWire::Handlers handlers) = 0;
+  [[nodiscard]] virtual Timer after(std::chrono::milliseconds delay,
+                                    std::function<void()> what) = 0;
+  // After what is being done now; also when whoever asks has ended.
+  virtual void soon(std::function<void()> what) = 0;
+  // Returns null if the loop cannot watch the descriptor.
+  [[nodiscard]] virtual std::unique_ptr<PluginWatch> watch(int fd) = 0;
+  // Runs a task that may block on another thread, and then its result on the loop.
+  virtual void in_background(std::function<std::function<void()>()> task) = 0;
+};
+
+// `loop` must outlive the result.
+[[nodiscard]] std::shared_ptr<PluginLoop> make_plugin_loop(boost::asio::io_context& loop);
+
+}  // namespace dexlock
