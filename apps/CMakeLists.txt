@@ -3,7 +3,7 @@
 add_executable(dex-lock dex_lock_main.cpp)
 target_link_libraries(dex-lock PRIVATE dexlock_cli dexlock_server)
 target_link_options(dex-lock PRIVATE ${DEXLOCK_PROGRAM_LINK_OPTIONS})
-foreach(plugin dexlock_tls_plugin dexlock_etcd_plugin)  # which it loads
+foreach(plugin dexlock_tls_plugin dexlock_etcd_plugin dexlock_postgresql_plugin dexlock_kubernetes_plugin)  # which it loads
   if(TARGET ${plugin})
     add_dependencies(dex-lock ${plugin})
   endif()

@@ -5,6 +5,8 @@
 #   LMDB_LIBRARY
 #   URING_LIBRARY                 empty in a build without liburing
 #   DEXLOCK_HAS_ETCD              true if the plugin for etcd is built
+#   DEXLOCK_HAS_POSTGRESQL        true if that adapter is built; DEXLOCK_LIBPQ is then its library
+#   DEXLOCK_HAS_KUBERNETES        true if that adapter is built; DEXLOCK_LIBYAML is then its library
 include(CheckCXXSourceCompiles)
 
 set(DEXLOCK_DEPENDENCY_INCLUDES)
@@ -142,6 +144,28 @@ if(PROJECT_IS_TOP_LEVEL AND DEXLOCK_ETCD AND NOT DEXLOCK_STATIC AND NOT DEXLOCK_
                      "the plugin for etcd:// servers will not be built")
   endif()
 endif()
+
+# dexlock_adapter_needs(NAME LIBRARY HEADER PACKAGE) sets DEXLOCK_HAS_<NAME> and DEXLOCK_LIB<LIBRARY>.
+macro(dexlock_adapter_needs name library header package)
+  string(TOUPPER ${name} adapter)
+  string(TOUPPER DEXLOCK_LIB${library} found)
+  set(DEXLOCK_HAS_${adapter} OFF)
+  if(PROJECT_IS_TOP_LEVEL AND DEXLOCK_${adapter} AND NOT (DEXLOCK_SANITIZE AND DEXLOCK_${adapter} STREQUAL AUTO))
+    find_path(${found}_HEADER ${header} PATH_SUFFIXES postgresql pgsql NO_CACHE)
+    find_library(${found} ${library} NO_CACHE)
+    if(${found} AND ${found}_HEADER)
+      set(DEXLOCK_HAS_${adapter} ON)
+      add_library(dexlock_lib${library} INTERFACE IMPORTED)
+      target_include_directories(dexlock_lib${library} INTERFACE ${${found}_HEADER})
+      target_link_libraries(dexlock_lib${library} INTERFACE ${${found}})
+      set(${found} dexlock_lib${library})
+    else()
+      dexlock_optional(DEXLOCK_${adapter} lib${library} ${package} "the adapter for ${name}:// will not be built")
+    endif()
+  endif()
+endmacro()
+dexlock_adapter_needs(postgresql pq libpq-fe.h libpq-dev)
+dexlock_adapter_needs(kubernetes yaml yaml.h libyaml-dev)
 
 if(DEXLOCK_TESTS)
   find_package(GTest QUIET)

@@ -28,9 +28,10 @@ dexlock_folder(transport USES dexlock_system ${DEXLOCK_FMT} Threads::Threads)
 dexlock_folder(tls USES ${DEXLOCK_FMT} OpenSSL::SSL)
 dexlock_folder(keeper USES dexlock_system)
 dexlock_folder(etcd PURE USES dexlock_wire dexlock_register dexlock_lock)
+dexlock_folder(cas PURE USES dexlock_wire dexlock_register dexlock_lease dexlock_lock)
 dexlock_folder(process USES dexlock_lease dexlock_system)
-dexlock_folder(client USES dexlock_etcd dexlock_keeper dexlock_process dexlock_session dexlock_store dexlock_transport dexlock_shell
-               dexlock_wire ${DEXLOCK_FMT} Threads::Threads)
+dexlock_folder(client USES dexlock_cas dexlock_etcd dexlock_keeper dexlock_process dexlock_session dexlock_store
+               dexlock_transport dexlock_shell dexlock_wire ${DEXLOCK_FMT} Threads::Threads)
 
 # Where plugins are looked for: from the program's directory, then where the build is told to install them.
 if(PROJECT_IS_TOP_LEVEL)
@@ -56,6 +57,9 @@ if(NOT PROJECT_IS_TOP_LEVEL)  # the library has all that it needs
   return()
 endif()
 include(etcd_grpc/plugin.cmake)
+include(${PROJECT_SOURCE_DIR}/cmake/DexlockAdapters.cmake)
+include(postgresql/plugin.cmake)
+include(kubernetes/plugin.cmake OPTIONAL)
 target_compile_definitions(dexlock_client PRIVATE $<$<BOOL:${DEXLOCK_STATIC}>:DEXLOCK_STATIC>)
 
 dexlock_folder(package PURE USES dexlock_lock)

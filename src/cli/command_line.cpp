@@ -30,6 +30,7 @@
 #include "cli/one_shot_commands.hpp"
 #include "cli/prune_command.hpp"
 #include "cli/reconfigure_command.hpp"
+#include "cli/restored_command.hpp"
 #include "cli/retire_command.hpp"
 #include "cli/run/remaining_command.hpp"
 #include "cli/run/run_command.hpp"
@@ -62,6 +63,7 @@ constexpr std::array kCommands{
     Command{"migrate", migrate_command, false, "move locks to other lock servers"},
     Command{"reconfigure", reconfigure_command, false, "replace, add or retire lock servers"},
     Command{"retire", retire_command, false, "mark a removed lock server as retired"},
+    Command{"restored", restored_command, false, "make locks safe after a database restore"},
     Command{"show", show_command, false, "same as show-lock, with optional JSON output"},
     Command{"list", list_command, false, "list locks with their holders and waiters"},
     Command{"history", history_command, false, "show the latest holders of a lock"},

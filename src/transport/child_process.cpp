@@ -127,7 +127,8 @@ void reap_later(UniqueFd pidfd) {
 void reap_later(pid_t pid) { reap_later(open_process_fd(pid)); }
 
 Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>& argv,
-                                                  bool with_stdin_reader) {
+                                                  bool with_stdin_reader,
+                                                  const std::vector<std::string>& settings) {
   Unreaped::instance().sweep();
   if (auto checked = check_words(argv); !checked) {
     return std::unexpected(checked.error());
@@ -142,6 +143,7 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
   std::expected<pid_t, int> started;
   OwnHelpers::instance().add_started([&] {
     started = start_child({.words = argv,
+                           .settings = settings,
                            .descriptors = {in.childs.get(), out.childs.get(), err.childs.get()},
                            .apart = true});
     return started.value_or(-1);

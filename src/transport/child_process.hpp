@@ -52,8 +52,8 @@ class ChildProcess {
   // Runs argv[0] (looked up in PATH) with no controlling terminal, default signal dispositions and
   // an empty signal mask. Errors: bad_argument for an empty argv or one with NUL bytes, bad_config
   // when the program is missing or may not be run, io for anything else.
-  static Result<Started> start(const std::vector<std::string>& argv,
-                               bool with_stdin_reader = false);
+  static Result<Started> start(const std::vector<std::string>& argv, bool with_stdin_reader = false,
+                               const std::vector<std::string>& settings = {});
 
   // SIGKILL to the child's process group, also when the child itself has ended but is not reaped
   // yet. A descendant that made itself a session of its own (a daemon) is left alone.

@@ -18,6 +18,7 @@
 #include "dexlock/maintenance.hpp"
 #include "dexlock/prune.hpp"
 #include "dexlock/reconfigure.hpp"
+#include "dexlock/restored.hpp"
 #include "dexlock/retire.hpp"
 
 namespace dexlock {
@@ -39,6 +40,9 @@ namespace dexlock {
 
 [[nodiscard]] Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& context,
                                                   const std::string& server);
+
+[[nodiscard]] Result<void> declare_restored(Runtime& runtime, const ClientContext& context,
+                                            std::uint64_t above);
 
 // These ignore the directories that `options` names.
 void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientContext& target,

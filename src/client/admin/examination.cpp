@@ -46,6 +46,7 @@ class ServersExamination {
     tell_reports(checks.reports);
     tell_group();
     tell_endpoints();
+    report_store_findings();
     tell_disks();
     tell_syncs();
     tell_locks();
@@ -77,6 +78,10 @@ class ServersExamination {
 
   [[nodiscard]] bool is_etcd(std::size_t server) const {
     return queries_.config().servers[server].kind == ServerEntry::Kind::etcd;
+  }
+
+  [[nodiscard]] bool is_cas(std::size_t server) const {
+    return queries_.config().servers[server].is_cas();
   }
 
   void tell_servers() const {
@@ -188,6 +193,25 @@ class ServersExamination {
     queries_.settle();
   }
 
+  void report_store_findings() {
+    if (!is_cas(0) || !queries_.server(0).connected) {
+      return;
+    }
+    queries_.ask(0, ExamineStore{}, [this](const Told& told) {
+      if (const auto* fault = std::get_if<Fault>(&told)) {
+        tell_about(0, {.grade = Grade::fail, .check = "server", .text = fault->text});
+      } else if (const auto* store = std::get_if<StoreFindings>(&told)) {
+        for (const auto& [level, check, text, remedy] : store->findings) {
+          const Grade grade = level == StoreFinding::Level::ok     ? Grade::ok
+                              : level == StoreFinding::Level::warn ? Grade::warn
+                                                                   : Grade::fail;
+          tell_about(0, {.grade = grade, .check = check, .text = text, .remedy = remedy});
+        }
+      }
+    });
+    queries_.settle();
+  }
+
   static Diagnosis judged_endpoint(const EndpointsTold::Endpoint& endpoint) {
     const std::string name = "endpoint " + endpoint.name + ": ";
     if (!endpoint.trouble.empty()) {
@@ -220,7 +244,7 @@ class ServersExamination {
   void tell_disks() const {
     for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
       const ServerStatus& one = sight_.servers[server];
-      if (one.reachable && !is_etcd(server)) {
+      if (one.reachable && !is_etcd(server) && !is_cas(server)) {
         tell_about(server, judged_room(one.free_bytes, one.free_inodes));
       }
     }
@@ -236,7 +260,7 @@ class ServersExamination {
     }
     queries_.settle();
     for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (!sight_.servers[server].reachable) {
+      if (!sight_.servers[server].reachable || is_cas(server)) {
         continue;
       }
       tell_about(server, is_local(server) ? judged_commit(tried[server])
@@ -335,7 +359,7 @@ class ServersExamination {
   void sample_clocks(void (ClockRate::*add)(const ClockSample&)) {
     for (std::size_t sample = 0; sample < kClockSamples; ++sample) {
       for (std::size_t server = 0; server < queries_.size(); ++server) {
-        if (is_local(server) || is_etcd(server)) {
+        if (is_local(server) || is_etcd(server) || is_cas(server)) {
           continue;
         }
         const auto asked = queries_.runtime().now().boot;
@@ -367,6 +391,12 @@ class ServersExamination {
         tell_about(server, {.check = "clock",
                             .text = "not measured, because leases do not depend on etcd's clocks; "
                                     "etcd uses them only to expire queue entries and unused data"});
+        continue;
+      }
+      if (is_cas(server)) {
+        tell_about(server,
+                   {.check = "clock",
+                    .text = "not measured, because leases do not depend on the store's clock"});
         continue;
       }
       const auto bounds = rates_[server].bounds();

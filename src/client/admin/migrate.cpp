@@ -65,11 +65,12 @@ Result<std::set<std::size_t>> check_floors(BlockingQueries& queries, const OnPru
 Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const ClientContext& context,
                                                     const std::string& where_to,
                                                     const OnPruned& on_pruned = {}) {
-  if (has_server(context.config, ServerEntry::Kind::etcd)) {
-    return fail(Errc::bad_config,
-                "cannot use --all, because etcd cannot stop clients from creating locks during the "
-                "migration; stop all "
-                "clients of the cluster, then migrate each lock by name");
+  if (const std::string store = external_store(context.config); !store.empty()) {
+    return fail(Errc::bad_config, "cannot use --all, because " + store +
+                                      " cannot stop clients from creating locks during the "
+                                      "migration; stop all clients of the " +
+                                      (store == "PostgreSQL" ? "database" : "cluster") +
+                                      ", then migrate each lock by name");
   }
   BlockingQueries queries(runtime, context.config, context.memory,
                           {.answer = kNamesConnectLimit, .connect = kNamesConnectLimit});
@@ -445,12 +446,14 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
   TRY_ASSIGN(const auto migration, migration_between(from, to));
   // Pruned locks are not migrated. A later epoch keeps their tokens increasing.
   const auto on_pruned = [&to, &target](Epoch epoch) -> Result<void> {
-    if (has_server(target.config, ServerEntry::Kind::etcd)) {
-      return fail(Errc::bad_config,
-                  "cannot use --all, because the old lock servers have been pruned and etcd cannot "
-                  "continue the tokens of pruned locks | stop all clients, then migrate each lock "
-                  "by name | dex-lock list does not show pruned locks: also name each one whose "
-                  "tokens must keep increasing, or its tokens may start lower on etcd");
+    if (const std::string store = external_store(target.config); !store.empty()) {
+      return fail(
+          Errc::bad_config,
+          "cannot use --all, because the old lock servers have been pruned and " + store +
+              " cannot continue the tokens of pruned locks | stop all clients, then migrate each "
+              "lock by name | dex-lock list does not show pruned locks: also name each one whose "
+              "tokens must keep increasing, or its tokens may start lower on " +
+              store);
     }
     const auto raised =
         to.group().epoch > epoch ? Result<void>() : to.raise_epoch(Epoch{epoch.value + 1});

@@ -94,10 +94,8 @@ class PruneRun final : public Pruning {
  private:
   using Replies = std::vector<PruneReply>;
 
-  // On etcd, a new record counts from the cluster's revision. There are no epochs either.
-  [[nodiscard]] bool needs_floor() const {
-    return !has_server(queries_.config(), ServerEntry::Kind::etcd);
-  }
+  // An external store keeps tokens increasing in its own way, and has no epochs.
+  [[nodiscard]] bool needs_floor() const { return external_store(queries_.config()).empty(); }
 
   [[nodiscard]] bool has_never_been_used() const {
     for (std::size_t server = 0; server < queries_.size(); ++server) {

@@ -140,6 +140,11 @@ class MemberChange final : public Reconfiguration {
                   "reconfigure cannot change the members of an etcd cluster; run etcdctl member "
                   "remove ID, then etcdctl member add NAME --peer-urls=URL");
     }
+    if (const std::string store = external_store(context_.config); !store.empty()) {
+      return fail(Errc::bad_config, "reconfigure cannot be used with " + store +
+                                        ", which is the only member of its group; to move locks "
+                                        "there or away, run dex-lock migrate");
+    }
     target_.connect();
     TRY(all_answer());
     // Locks may be unavailable right now, so this comes before any wait for other servers.

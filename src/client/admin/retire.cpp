@@ -88,6 +88,10 @@ Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& conte
     return fail(Errc::bad_argument,
                 "an etcd cluster cannot be retired. Revoke the clients' access to it instead");
   }
+  if (entry.is_cas()) {
+    return fail(Errc::bad_argument,
+                entry.shown + " cannot be retired. Revoke the clients' access to it instead");
+  }
   TRY_ASSIGN(const auto group, group_without(runtime, context, entry));
   Config config = context.config;
   config.servers = {entry};

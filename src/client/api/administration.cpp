@@ -75,6 +75,12 @@ Result<RetiredServer> retire_server(const std::string& server) {
   return retire_server(runtime, context, server);
 }
 
+Result<void> declare_restored(std::uint64_t above) {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  SystemRuntime runtime;
+  return declare_restored(runtime, context, above);
+}
+
 Result<ChangeOutcome> migrate_lock(const MigrationOptions& options, Remarks& remarks) {
   Result<ChangeOutcome> outcome;
   migrate_locks(

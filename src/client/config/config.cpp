@@ -72,8 +72,17 @@ Result<ConfigTexts> read_texts(const path& dir, bool required) {
 Result<void> add_server(const path& file, std::string_view word,
                         std::vector<ServerEntry>& servers) {
   auto entry = parse_server_entry(word);
+  // Nothing is quoted, because the words may be the halves of a password.
+  if (!servers.empty() && (servers.front().is_cas() || (entry && entry->is_cas()))) {
+    return refuse_config(
+        file,
+        fmt::format("{} cannot be combined with other servers; keep only its URL, and write any "
+                    "space in it as %20",
+                    (servers.front().is_cas() ? servers.front() : *entry).external_store()));
+  }
   if (!entry) {
-    const bool is_list = word.find_first_of(",;") != std::string_view::npos;
+    const bool is_list =
+        word.find_first_of(",;") != std::string_view::npos && !word.starts_with("postgres");
     return refuse_config(
         file, entry.error().text + (is_list ? "; separate the servers with spaces only" : ""));
   }
@@ -219,7 +228,7 @@ Result<void> check_etcd(const path& dir, const Config& config) {
 void add_warnings(Config& config) {
   const std::size_t count = config.servers.size();
   if (count == 1 && config.servers.front().kind != ServerEntry::Kind::dir &&
-      config.servers.front().endpoints.size() < 3) {
+      !config.servers.front().is_cas() && config.servers.front().endpoints.size() < 3) {
     config.warnings.push_back(single_server_warning(config.servers.front()));
   }
   if (count % 2 == 0) {
@@ -359,6 +368,10 @@ std::vector<std::string> shown_names(const Config& config) {
 
 bool has_server(const Config& config, ServerEntry::Kind kind) {
   return std::ranges::find(config.servers, kind, &ServerEntry::kind) != config.servers.end();
+}
+
+std::string external_store(const Config& config) {
+  return std::string(config.servers.size() == 1 ? config.servers.front().external_store() : "");
 }
 
 bool is_single_network_address(const Config& config) {

@@ -50,6 +50,9 @@ Result<Config> load_config(const ConfigPlaces& places);
 // Returns true if any of the servers is of this kind.
 [[nodiscard]] bool has_server(const Config& config, ServerEntry::Kind kind);
 
+// Returns "etcd", "PostgreSQL" or "Kubernetes" if the locks are there, and otherwise an empty text.
+[[nodiscard]] std::string external_store(const Config& config);
+
 // Returns true if the list consists of one SSH, TCP or TLS server.
 [[nodiscard]] bool is_single_network_address(const Config& config);
 

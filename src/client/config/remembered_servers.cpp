@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <vector>
@@ -11,12 +12,27 @@
 namespace dexlock {
 namespace {
 
+// These variables complete a URL, so they can make it lead to another table.
+std::string postgresql_variables() {
+  std::string text;
+  for (const char* name :
+       {"PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGUSER", "PGSERVICE", "PGOPTIONS"}) {
+    if (const char* value = std::getenv(name)) {
+      text += fmt::format(" {}={}", name, value);
+    }
+  }
+  return text;
+}
+
 std::string servers_text(const Config& config, const std::string& remote_path) {
   std::vector<std::string> entries;
   for (const ServerEntry& entry : config.servers) {
     // Below another prefix of the same cluster is another group.
     const bool etcd = entry.kind == ServerEntry::Kind::etcd;
     entries.push_back(etcd ? entry.shown + ' ' + config.etcd_prefix : entry.shown);
+    if (entry.kind == ServerEntry::Kind::postgresql) {
+      entries.back() += postgresql_variables();
+    }
   }
   std::ranges::sort(entries);
   std::string servers = remote_path + '\n';

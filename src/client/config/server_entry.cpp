@@ -6,6 +6,7 @@
 #include <array>
 
 #include "client/config/remote_path.hpp"
+#include "client/config/store_url.hpp"
 #include "lock/fields.hpp"
 #include "lock/quoted_text.hpp"
 #include "lock/try.hpp"
@@ -18,7 +19,8 @@ constexpr std::size_t kEntryBytesMax = 1024;  // longer than any host name, user
 
 constexpr std::string_view kForms =
     "use HOST, USER@HOST, HOST:PORT, [V6ADDRESS]:PORT, ssh://USER@HOST:PORT/PATH, dir:/PATH, "
-    "unix:/PATH, tcp://HOST:PORT, tls://HOST:PORT or etcd://HOST:PORT,HOST:PORT,HOST:PORT";
+    "unix:/PATH, tcp://HOST:PORT, tls://HOST:PORT, etcd://HOST:PORT,HOST:PORT,HOST:PORT, "
+    "postgresql://USER@HOST/DATABASE or kubernetes://NAMESPACE";
 
 std::string lower_case(std::string_view text) {
   std::string out(text);
@@ -41,7 +43,8 @@ bool is_list(std::string_view entry) {
 }
 
 std::unexpected<Error> refuse(std::string_view entry, std::string_view why) {
-  return fail(Errc::bad_config, fmt::format("lock server {}: {}", quoted_text(entry), why));
+  return fail(Errc::bad_config,
+              fmt::format("lock server {}: {}", quoted_text(with_passwords_hidden(entry)), why));
 }
 
 // The scheme of "scheme:..." where it is one that could be meant; a plain host:port has none.
@@ -175,10 +178,17 @@ Result<ServerEntry> parse_etcd(std::string_view entry, bool tls) {
 
 }  // namespace
 
+std::string_view ServerEntry::external_store() const {
+  return kind == Kind::etcd         ? "etcd"
+         : kind == Kind::postgresql ? "PostgreSQL"
+         : kind == Kind::kubernetes ? "Kubernetes"
+                                    : "";
+}
+
 bool is_same_place(const ServerEntry& a, const ServerEntry& b) {
   return a.kind == b.kind && a.user_host == b.user_host && a.port == b.port && a.path == b.path &&
          a.socket.path == b.socket.path && a.socket.host == b.socket.host &&
-         a.socket.port == b.socket.port && a.endpoints == b.endpoints;
+         a.socket.port == b.socket.port && a.endpoints == b.endpoints && a.address == b.address;
 }
 
 Result<ServerEntry> parse_server_entry(std::string_view text) {
@@ -188,12 +198,18 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
   if (std::ranges::any_of(text, is_control)) {
     return refuse(text, "the entry must not contain control characters");
   }
+  const std::string scheme = scheme_of(text);
+  if (scheme == "postgresql" || scheme == "postgres") {
+    return parse_postgresql_url(text);
+  }
   if (!text.starts_with("etcd") && is_list(text)) {
     return refuse(text,
                   "this entry contains more than one server; separate lock servers with spaces, "
                   "without commas or quotes");
   }
-  const std::string scheme = scheme_of(text);
+  if (scheme == "kubernetes") {
+    return parse_kubernetes_url(text);
+  }
   if (scheme == "dir") {
     return parse_dir(text);
   }
@@ -217,6 +233,9 @@ Result<ServerEntry> parse_server_entry(std::string_view text) {
   }
   if (const std::string meant = with_slashes(text); !meant.empty()) {
     return refuse(text, "the address is missing \"//\"; use " + meant);
+  }
+  if (lower_case(text).starts_with("postgres") && text.contains(":/")) {
+    return refuse(text, "the address is missing \"//\"; use postgresql://USER@HOST/DATABASE");
   }
   return parse_ssh(text, text, {});
 }

@@ -35,11 +35,19 @@ ClusterOptions cluster_options(const ClientContext& context) {
   return options;
 }
 
+// A Kubernetes entry leads to whichever cluster the kubeconfig selects at the moment.
+static ClusterOptions without_unreliable_memory(ClusterOptions options) {
+  if (has_server(options.config, ServerEntry::Kind::kubernetes)) {
+    options.remembered_group.reset();
+  }
+  return options;
+}
+
 std::string group_digest(std::string_view text) { return sha256_hex(text).substr(0, 24); }
 
 Cluster::Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers)
     : runtime_(runtime),
-      options_(std::move(options)),
+      options_(without_unreliable_memory(std::move(options))),
       handlers_(std::move(handlers)),
       assembly_(shown_names(options_.config), options_.remembered_group, group_digest),
       search_(runtime, options_.config,

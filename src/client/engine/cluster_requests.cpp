@@ -144,7 +144,7 @@ bool Cluster::holds_back(std::size_t index, std::uint64_t id, const Fault& fault
   if (fault.kind != FaultKind::not_member) {
     return false;
   }
-  const bool has_epochs = options_.config.servers[index].kind != ServerEntry::Kind::etcd;
+  const bool has_epochs = options_.config.servers[index].external_store().empty();
   const auto least = pushes() ? kBetweenEpochs : kHurry;  // a login takes its time
   if (runtime_.steady_now() - server.opened < least &&
       (!has_epochs || (server.reconnected && !server.kept))) {

@@ -20,6 +20,8 @@ struct WindowSizes {
 constexpr WindowSizes kSocketWindows{.renewals = 1024, .ordinary = 256};
 // etcd handles requests concurrently, and 60 heartbeats share one transaction.
 constexpr WindowSizes kEtcdWindows{.renewals = 1024, .ordinary = 128};
+// Each lock takes a write of its own, and a renewal waits behind the requests that were sent before.
+constexpr WindowSizes kCasWindows{.renewals = 128, .ordinary = 64};
 // SSH servers and local stores handle one request at a time, and sync each change.
 constexpr WindowSizes kSerialWindows{.renewals = 128, .ordinary = 32};
 
@@ -29,10 +31,11 @@ constexpr std::size_t kManyBeatsCost = 16;
 }  // namespace
 
 void Cluster::size_windows(std::size_t index) {
-  const ServerEntry::Kind kind = options_.config.servers[index].kind;
-  const WindowSizes sizes = kind == ServerEntry::Kind::socket ? kSocketWindows
-                            : kind == ServerEntry::Kind::etcd ? kEtcdWindows
-                                                              : kSerialWindows;
+  const ServerEntry& entry = options_.config.servers[index];
+  const WindowSizes sizes = entry.kind == ServerEntry::Kind::socket ? kSocketWindows
+                            : entry.kind == ServerEntry::Kind::etcd ? kEtcdWindows
+                            : entry.is_cas()                        ? kCasWindows
+                                                                    : kSerialWindows;
   servers_[index].lane(Traffic::renewal).window = sizes.renewals;
   servers_[index].lane(Traffic::ordinary).window = sizes.ordinary;
 }

@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "cas/store.hpp"
 #include "dexlock/error.hpp"
 #include "keeper/keeper_message.hpp"
 #include "register/assembly.hpp"
@@ -27,7 +28,7 @@ namespace dexlock {
 
 struct LinkGreeting {
   ServerIdentity identity;
-  std::string format;  // files | lmdb | etcd
+  std::string format;  // files | lmdb | etcd | postgresql | kubernetes
   std::string sync;    // how it makes things durable
   std::string boot;    // "-": it cannot name its boots; heartbeats are synced there
   std::string directory;
@@ -39,9 +40,14 @@ struct LinkGreeting {
 struct TryCommit {};
 // How each endpoint of an etcd cluster is; of no other server.
 struct AskEndpoints {};
-using Question =
-    std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit, AskEndpoints,
-                 CloseToNewNames, ReadSealed, LoadRecords, BriefBeats, PruneRequest>;
+// Only a compare-and-swap store answers these two. It confirms the second one with a Pong.
+struct ExamineStore {};
+struct DeclareRestored {
+  FencingToken above;
+};
+using Question = std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit,
+                              AskEndpoints, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats,
+                              PruneRequest, ExamineStore, DeclareRestored>;
 
 struct CommitTook {
   std::chrono::nanoseconds time{};
@@ -57,6 +63,9 @@ struct EndpointsTold {
   };
   std::vector<Endpoint> endpoints;
 };
+struct StoreFindings {
+  std::vector<StoreFinding> findings;
+};
 // This limit bounds the client's memory. A longer list of names is a fault, and is never cut short.
 inline constexpr std::size_t kNamesToldMax = 4'000'000;
 [[nodiscard]] inline Fault too_many_names(const std::string& server) {
@@ -65,7 +74,7 @@ inline constexpr std::size_t kNamesToldMax = 4'000'000;
 }
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
 using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
-                          EndpointsTold, SealedRecords, BeatsNoted, PruneReply>;
+                          EndpointsTold, SealedRecords, BeatsNoted, PruneReply, StoreFindings>;
 
 // Holds the connections that Link::keep() leaves behind for later calls.
 class ConnectionPool {

@@ -159,6 +159,8 @@ class LocalLink final : public Link {
     return std::visit([](const auto& reply) { return Told(reply); }, acceptor.prune(asked));
   }
   static Told answer(EmbeddedAcceptor&, const AskEndpoints&) { return cannot_tell(); }
+  static Told answer(EmbeddedAcceptor&, const ExamineStore&) { return cannot_tell(); }
+  static Told answer(EmbeddedAcceptor&, const DeclareRestored&) { return cannot_tell(); }
   static Told answer(EmbeddedAcceptor& acceptor, const ReadSealed& asked) {
     const auto found = acceptor.read_sealed(asked);
     if (!found) {

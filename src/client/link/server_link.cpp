@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "client/link/cas/cas_link.hpp"
+#include "client/link/cas_plugins.hpp"
 #include "client/link/etcd/etcd_library.hpp"
 #include "client/link/etcd/etcd_link.hpp"
 
@@ -39,6 +41,17 @@ std::unique_ptr<Link> make_server_link(Runtime& runtime, boost::asio::io_context
                            .make_service = std::bind_front(make_etcd_service, std::ref(loop)),
                            .looks = use.looks},
                           std::move(handlers));
+  }
+  if (entry.is_cas()) {
+    return make_cas_link(
+        runtime,
+        {.shown = entry.shown,
+         .format = entry.kind == ServerEntry::Kind::postgresql ? "postgresql" : "kubernetes",
+         .max_timeout = entry.max_timeout,
+         .looks = use.looks,
+         .make_store = [&loop, entry,
+                        looks = use.looks] { return make_cas_store(loop, entry, !looks); }},
+        std::move(handlers));
   }
   const bool own_path = !entry.path.empty();
   return make_ssh_link(

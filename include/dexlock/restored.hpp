@@ -1,0 +1,21 @@
+// Makes locks safe again after their PostgreSQL database has been restored from a backup. This is
+// the call behind `dex-lock restored`.
+//
+// Threads: any; the call blocks.
+#pragma once
+
+#include <cstdint>
+
+#include "dexlock/api.hpp"
+#include "dexlock/error.hpp"
+
+namespace dexlock {
+
+// Afterward, no lock is granted until max_timeout has been waited out, and all tokens continue in a
+// higher range, which begins above `above`. The call can be repeated.
+//   bad_argument  `above` is too high
+//   bad_config    the lock server is not PostgreSQL
+//   no_quorum     the database did not answer, and the change may or may not have been made
+DEXLOCK_API [[nodiscard]] Result<void> declare_restored(std::uint64_t above = 0);
+
+}  // namespace dexlock

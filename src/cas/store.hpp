@@ -1,0 +1,105 @@
+// A store with compare-and-swap, such as PostgreSQL or Kubernetes. An adapter implements these few
+// calls, and knows nothing about locks. docs/internals/cas.md explains what is built on them.
+//
+// A write that ends with an error may have happened, or may still happen. Error texts start without
+// the server's name, and never contain a password or a token.
+//
+// Threads: the event loop's. No handler is called from inside a call, or after the destructor. A
+//          handler must not destroy the store.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "dexlock/error.hpp"
+
+namespace dexlock {
+
+inline constexpr std::string_view kCasRootKey = "root";
+inline constexpr std::string_view kCasRegistryPrefix = "registry/";
+inline constexpr std::string_view kCasLockPrefix = "lock/";
+
+struct CasRead {
+  std::string version;  // This is empty if the key is absent. A key never has a version twice.
+  std::string text;
+  std::uint32_t timeline = 0;  // This changes whenever the store may have lost writes.
+  std::string system;          // This identifies the database. It is read only with the root key.
+};
+
+struct CasWrite {
+  std::string key;
+  std::string version;              // The key must have this version, or be absent if it is empty.
+  std::uint32_t timeline = 0;       // The store must be on this timeline.
+  std::optional<std::string> text;  // Without a text, the key is deleted.
+  std::string holder = {};          // The store's own tools may show this.
+  // The clients that listen to these mailboxes are notified if `is_news` is set.
+  std::vector<std::string> mailboxes = {};
+  std::uint64_t news = 0;
+  bool is_news = false;
+};
+
+// This is the new version, or nothing if a condition did not hold and nothing was written.
+using CasWritten = std::optional<std::string>;
+
+struct StoreFinding {
+  enum class Level { ok, warn, fail };
+  Level level = Level::ok;
+  std::string check;
+  std::string text;
+  std::string remedy = {};
+};
+
+class CasStore {
+ public:
+  template <class T>
+  using Handler = std::function<void(Result<T>)>;
+
+  // Notifications are only hints.
+  struct Listener {
+    std::function<void(const std::string& key, std::uint64_t news)> on_news;
+    std::function<void(bool)> on_listening;  // It starts as false.
+  };
+
+  CasStore() = default;
+  CasStore(const CasStore&) = delete;
+  CasStore& operator=(const CasStore&) = delete;
+  virtual ~CasStore() = default;
+
+  // The result includes every write that was acknowledged before this call.
+  virtual void read(const std::string& key, Handler<CasRead> handler) = 0;
+  virtual void write(CasWrite change, Handler<CasWritten> handler) = 0;
+
+  struct Page {
+    std::vector<std::string> keys;
+    std::string next;  // This is the cursor of the next page, or empty after the last one.
+  };
+  // Lists the keys of locks. The first cursor is empty. A key may be listed twice.
+  virtual void list(const std::string& cursor, Handler<Page> handler) = 0;
+
+  // This is called at most once. The store keeps listening across reconnections.
+  virtual void listen(const std::string& mailbox, Listener listener) = 0;
+  // Runs the checks of `dex-lock doctor`.
+  virtual void examine(Handler<std::vector<StoreFinding>> handler) = 0;
+};
+
+struct CasStoreOptions {
+  std::string address;  // The entry of lock_servers, without the parameters of dex-lock itself.
+  bool may_create = true;
+  // A plugin cannot link to these two functions of the program.
+  std::string (*digest)(std::string_view) = nullptr;
+  // Runs a program with additional variables, and returns its output. It blocks.
+  Result<std::string> (*run_program)(const std::vector<std::string>& words,
+                                     const std::vector<std::string>& settings) = nullptr;
+};
+
+class PluginLoop;
+using CasMakeFunction = void (*)(const CasStoreOptions& options,
+                                 const std::shared_ptr<PluginLoop>& loop,
+                                 std::unique_ptr<CasStore>& made);
+
+}  // namespace dexlock

@@ -1,0 +1,107 @@
+#include "cas/stored_lock.hpp"
+
+#include <utility>
+
+#include "lock/fields.hpp"
+#include "wire/durable_text.hpp"
+#include "wire/soft_lists.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::string_view kLockHeader = "dex-lock-1";
+constexpr std::size_t kLockFields = 11;
+
+std::optional<std::vector<QueuedTicket>> parse_queue(std::string_view text) {
+  std::vector<QueuedTicket> queue;
+  const auto entries = split_fields(text, ',', kCasQueueMax);
+  if (text == "-" || !entries) {
+    return entries ? std::optional(queue) : std::nullopt;
+  }
+  for (const std::string_view entry : *entries) {
+    const std::string_view mailbox = entry.substr(0, entry.find('='));
+    auto ticket = mailbox == entry ? std::nullopt : parse_ticket(entry.substr(mailbox.size() + 1));
+    if (!ticket || !is_id_text(mailbox)) {
+      return std::nullopt;
+    }
+    queue.push_back({std::move(*ticket), std::string(mailbox)});
+  }
+  return queue;
+}
+
+// An entry omits its holder, and ends with `=`, if the entry before it has the same holder.
+void append_history(std::string& text, const std::vector<PastHold>& history) {
+  for (std::size_t at = 0; at < history.size(); ++at) {
+    const PastHold& hold = history[at];
+    const bool repeats = at > 0 && history[at - 1].who == hold.who;
+    append(
+        text, at > 0 ? "," : "",
+        past_hold_text(repeats ? PastHold{hold.token, hold.from, hold.to, hold.state, {}} : hold),
+        repeats ? "=" : "");
+  }
+  text += history.empty() ? "-" : "";
+}
+
+// A history that cannot be read is dropped, because nothing depends on it.
+std::vector<PastHold> parse_history(std::string_view text) {
+  std::vector<PastHold> history;
+  for (std::string_view entry : split_fields(text, ',', kPastHoldsMax).value_or(Fields{})) {
+    const bool repeats = entry.ends_with(":=") && !history.empty();
+    entry.remove_suffix(repeats ? 1 : 0);
+    if (auto hold = parse_past_hold(entry)) {
+      hold->who = repeats ? history.back().who : hold->who;
+      history.push_back(std::move(*hold));
+    }
+  }
+  return history;
+}
+
+}  // namespace
+
+std::string stored_lock_text(const StoredLock& lock) {
+  std::string text;
+  append(text, kLockHeader, ' ', lock.generation, ' ', lock.serial, ' ', lock.news, ' ',
+         lock.registered.count, ' ', lock.registered.longest.count(), ' ', lock.active_at.count(),
+         ' ');
+  append_durable(text, lock.durable);
+  append(text, ' ', beats_text(lock.beats), ' ');
+  for (const QueuedTicket& queued : lock.queue) {
+    append(text, &queued == lock.queue.data() ? "" : ",", queued.mailbox, '=');
+    append_ticket(text, queued.ticket);
+  }
+  text += lock.queue.empty() ? "- " : " ";
+  append_history(text, lock.history);
+  return text;
+}
+
+std::optional<StoredLock> parse_stored_lock(std::string_view text) {
+  const auto fields = split_fields(text, ' ', kLockFields);
+  if (!fields || fields->size() != kLockFields || fields->front() != kLockHeader) {
+    return std::nullopt;
+  }
+  const Fields& part = *fields;
+  const auto generation = parse_number(part[1], kGenerationMax);
+  const auto serial = parse_number(part[2], INT64_MAX);
+  const auto news = parse_number(part[3], INT64_MAX);
+  const auto count = parse_number(part[4], kTokenCountMax);
+  const auto longest = parse_number(part[5], 2 * kSmallNumberMax);
+  const auto active_at = parse_number(part[6], INT64_MAX);
+  auto durable = parse_durable(part[7]);
+  auto beats = parse_beats(part[8]);
+  auto queue = parse_queue(part[9]);
+  if (!generation || !serial || !news || !count || !longest || !active_at || !durable || !beats ||
+      !queue) {
+    return std::nullopt;
+  }
+  return StoredLock{.generation = *generation,
+                    .serial = *serial,
+                    .news = *news,
+                    .registered = {*count, std::chrono::milliseconds(*longest)},
+                    .active_at = std::chrono::milliseconds(*active_at),
+                    .durable = std::move(*durable),
+                    .beats = std::move(*beats),
+                    .queue = std::move(*queue),
+                    .history = parse_history(part[10])};
+}
+
+}  // namespace dexlock

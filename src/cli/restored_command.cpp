@@ -1,0 +1,41 @@
+#include "cli/restored_command.hpp"
+
+#include <CLI/CLI.hpp>
+#include <cstdint>
+
+#include "cli/args/parse.hpp"
+#include "cli/text/complain.hpp"
+#include "cli/text/status_of.hpp"
+#include "dexlock/restored.hpp"
+#include "lock/fields.hpp"
+
+namespace dexlock {
+
+int restored_command(std::span<const std::string> words) {
+  CLI::App app(
+      "Declares that the PostgreSQL database has been restored from a dump or a snapshot. The "
+      "restored table may lack locks that are still held, and tokens that were granted. After this "
+      "command, clients wait out max_timeout before they acquire any lock, and all tokens continue "
+      "in a higher range. Run it before the clients can reach the restored database.",
+      "dex-lock restored");
+  app.group("Manage locks and servers");
+  app.footer(R"(examples:
+  # the database was restored from last night's dump
+  dex-lock restored
+  # the dump is older than a failover or restore, after which tokens reached 268435999
+  dex-lock restored --above 268435999
+)");
+  std::string above_text = "0";
+  app.add_option("--above", above_text, "the highest token that may have been granted")
+      ->type_name("TOKEN");
+  if (const auto status = parse_words(app, words)) {
+    return *status;
+  }
+  const auto above = parse_number(above_text, INT64_MAX);
+  const auto done = above ? declare_restored(*above)
+                          : fail(Errc::bad_argument, "--above must be a token, such as 268435999");
+  return done ? print("tokens continue in a higher range; the next acquire waits out max_timeout\n")
+              : failed_by(done.error());
+}
+
+}  // namespace dexlock

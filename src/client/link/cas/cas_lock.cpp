@@ -1,0 +1,256 @@
+#include "client/link/cas/cas_lock.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "cas/recovery.hpp"
+#include "store/digest.hpp"
+
+namespace dexlock {
+namespace {
+
+// After this many lost races, a client pauses for a random time that doubles up to about 0.5 s.
+constexpr std::uint32_t kImmediateRetries = 1;
+constexpr std::uint32_t kBackoffDoublings = 7;
+constexpr std::uint64_t kFirstBackoffMs = 4;
+
+std::string holders_text(const Record& record) {
+  std::string text;
+  for (const Holder& holder : record.holders) {
+    text += (text.empty() ? "" : ", ") + who_or_id(holder.who, holder.client);
+  }
+  return text;
+}
+
+}  // namespace
+
+std::chrono::milliseconds CasPlace::wall_time() const {
+  const auto now = runtime.wall_now().time_since_epoch();
+  return std::max(std::chrono::floor<std::chrono::milliseconds>(now), std::chrono::milliseconds(0));
+}
+
+Fault CasPlace::fault_of(const Error& error) const {
+  const FaultKind kind = must_correct(error.code)            ? FaultKind::denied
+                         : error.code == Errc::store_damaged ? FaultKind::corrupt
+                         : error.code == Errc::store_full    ? FaultKind::full
+                         : error.code == Errc::store_busy    ? FaultKind::busy
+                         : error.code == Errc::store_gone    ? FaultKind::not_member
+                                                             : FaultKind::unreachable;
+  return {kind, shown + ": " + error.text};
+}
+
+CasLock::CasLock(const CasPlace& place, const std::string& name, std::function<void()> on_served)
+    : place_(place),
+      key_(std::string(kCasLockPrefix) + name),
+      registry_(registry_place(sha256_hex(name))),
+      on_served_(std::move(on_served)),
+      next_attempt_(place.runtime, [this] { attempt(); }) {}
+
+void CasLock::ask(Request request, Link::ReplyHandler handler) {
+  const bool was_idle = is_idle();
+  const bool renews = std::holds_alternative<Heartbeat>(request);
+  waiting_.push_back({std::move(request), std::move(handler)});
+  if (was_idle || (renews && next_attempt_.expiry() != SteadyTime::max())) {
+    next_attempt_.cancel();
+    attempt();
+  }
+}
+
+// Requests may join here, because everything that is read afterward is fresh for them too.
+void CasLock::attempt() {
+  if (batch_.empty()) {
+    conflicts_ = 0;
+    until_ = place_.runtime.steady_now() + kCasRetryLimit;
+  }
+  std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
+  place_.catalog.refresh([this](const Result<void>& done) {
+    if (!done) {
+      give_up(done.error());
+      return;
+    }
+    const CasRoot& root = *place_.catalog.root();
+    if (root != root_) {
+      root_ = root;
+      known_.reset();
+    }
+    known_ && known_->is_stored ? evaluate(false) : load();
+  });
+}
+
+template <class T>
+bool CasLock::proceeds(const Result<std::optional<T>>& result) {
+  if (!result) {
+    give_up(result.error());
+    return false;
+  }
+  if (!*result) {
+    retry();
+    return false;
+  }
+  return true;
+}
+
+void CasLock::load() {
+  known_.reset();
+  place_.store.read(key_, [this](const Result<CasRead>& seen) {
+    if (!seen) {
+      give_up(seen.error());
+      return;
+    }
+    const bool is_stored = !seen->version.empty() && seen->text != kPlaceholderText;
+    auto lock = is_stored ? parse_stored_lock(seen->text) : std::nullopt;
+    if (is_stored && !lock) {
+      give_up({Errc::store_damaged, "its key " + key_ +
+                                        " is damaged or was written by a newer version; upgrade "
+                                        "dex-lock, or delete the key"});
+    } else if (seen->timeline != root_.timeline || (lock && lock->generation > root_.generation)) {
+      place_.catalog.distrust_root();
+      retry();
+    } else if (lock) {
+      known_ = {seen->version, lock_in(root_, std::move(*lock)), true};
+      evaluate(true);
+    } else {
+      resolve(seen->version);
+    }
+  });
+}
+
+// Derives the state of an absent key or a placeholder from the registry.
+void CasLock::resolve(const std::string& version) {
+  place_.catalog.read_shard(root_, registry_.key, [this, version](const auto& shard) {
+    if (!proceeds(shard)) {
+      return;
+    }
+    const RegistryShard& content = (*shard)->content;
+    known_ = {version, lock_without_key(root_, content, registry_.entry), false};
+    if (!content.entries.contains(registry_.entry)) {
+      evaluate(true);
+      return;
+    }
+    // The key was deleted, unless another client has created and registered it just now.
+    place_.store.read(key_, [this, version](const Result<CasRead>& seen) {
+      if (!seen) {
+        give_up(seen.error());
+      } else {
+        seen->version == version ? evaluate(true) : retry();
+      }
+    });
+  });
+}
+
+void CasLock::evaluate(bool is_fresh) {
+  const CasAcceptor::Context context{place_.wall_time(), place_.mailbox, place_.max_timeout};
+  Plan plan{.next = known_->lock};
+  for (const Asked& asked : batch_) {
+    plan.replies.push_back(acceptor_.serve(plan.next, asked.request, context, plan.effects));
+  }
+  if (!plan.effects.changed) {
+    is_fresh ? finish(std::move(plan.replies)) : load();
+  } else if (!known_->is_stored) {
+    establish();
+  } else if (const auto bounds = missing_bounds(plan.next)) {
+    register_bounds(std::move(plan), *bounds);
+  } else {
+    write(std::move(plan));
+  }
+}
+
+// The registry is read again while the placeholder exists. It then covers every earlier record of
+// this lock, including one that was created and deleted since the key was found absent.
+void CasLock::establish() {
+  const bool is_absent = known_->version.empty();
+  place_.store.write({key_, known_->version, root_.timeline,
+                      is_absent ? std::string(kPlaceholderText) : stored_lock_text(known_->lock)},
+                     [this, is_absent](const Result<CasWritten>& written) {
+                       if (!proceeds(written)) {
+                         return;
+                       }
+                       known_->version = **written;
+                       known_->is_stored = !is_absent;
+                       is_absent ? resolve(**written) : evaluate(true);
+                     });
+}
+
+void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
+  plan.next.registered = bounds;
+  place_.catalog.read_shard(root_, registry_.key, [this, plan, bounds](auto shard) {
+    if (!proceeds(shard)) {
+      return;
+    }
+    LockBounds& entry = (*shard)->content.entries[registry_.entry];
+    entry = highest_bounds(entry, bounds);
+    place_.catalog.write_shard(root_, registry_.key, std::move(**shard),
+                               [this, plan](const Result<CasWritten>& written) {
+                                 if (proceeds(written)) {
+                                   write(plan);
+                                 }
+                               });
+  });
+}
+
+void CasLock::write(Plan plan) {
+  const bool news = is_news(known_->lock, plan.next);
+  ++plan.next.serial;
+  plan.next.news += news ? 1 : 0;
+  CasWrite change{.key = key_,
+                  .version = known_->version,
+                  .timeline = root_.timeline,
+                  .text = stored_lock_text(plan.next),
+                  .holder = holders_text(plan.next.durable.value),
+                  .mailboxes = mailboxes_of(known_->lock, plan.next),
+                  .news = plan.next.news,
+                  .is_news = news};
+  place_.store.write(
+      std::move(change), [this, plan = std::move(plan)](const Result<CasWritten>& written) mutable {
+        if (!proceeds(written)) {
+          return;
+        }
+        known_ = {**written, std::move(plan.next), true};
+        if (!plan.effects.evicted || !outlasts_earlier_generations(root_, *plan.effects.evicted)) {
+          finish(std::move(plan.replies));
+          return;
+        }
+        // If this fails, the next lock is only waited for needlessly.
+        place_.catalog.change_root(
+            [victim = *plan.effects.evicted](CasRoot& root) {
+              root.settled = root.settled || outlasts_earlier_generations(root, victim);
+            },
+            [this, replies = std::move(plan.replies)](const Result<void>&) { finish(replies); });
+      });
+}
+
+void CasLock::retry() {
+  known_.reset();
+  const auto renews = [](const Asked& asked) {
+    return std::holds_alternative<Heartbeat>(asked.request);
+  };
+  if (place_.runtime.steady_now() >= until_) {
+    give_up(contended_error());
+  } else if (++conflicts_ <= kImmediateRetries || std::ranges::any_of(batch_, renews) ||
+             std::ranges::any_of(waiting_, renews)) {
+    attempt();
+  } else {
+    const std::uint64_t longest = kFirstBackoffMs << std::min(conflicts_, kBackoffDoublings);
+    next_attempt_.set_after(std::chrono::milliseconds(place_.runtime.random_number() % longest));
+  }
+}
+
+void CasLock::give_up(const Error& error) {
+  known_.reset();
+  place_.catalog.distrust_root();  // The next connection may lead to another database.
+  finish(std::vector<Reply>(batch_.size(), place_.fault_of(error)));
+}
+
+void CasLock::finish(std::vector<Reply> replies) {
+  for (std::size_t at = 0; at < batch_.size(); ++at) {
+    batch_[at].handler(std::move(replies[at]));
+  }
+  batch_.clear();
+  on_served_();
+  if (!waiting_.empty() && batch_.empty()) {
+    attempt();
+  }
+}
+
+}  // namespace dexlock

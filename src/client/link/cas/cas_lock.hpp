@@ -1,0 +1,88 @@
+// Serves the requests for one lock in a compare-and-swap store. It takes all waiting requests
+// together, applies them in order to the state that it last saw, and writes the result. If the
+// write loses a race, it reads the key and starts over.
+//
+// Threads: the event loop's. It must not be destroyed before the store, unless it is idle.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cas/cas_acceptor.hpp"
+#include "client/engine/link.hpp"
+#include "client/link/cas/cas_catalog.hpp"
+
+namespace dexlock {
+
+// What all locks of one link share.
+struct CasPlace {
+  Runtime& runtime;
+  CasStore& store;
+  CasCatalog& catalog;
+  std::string shown;
+  std::string mailbox;
+  std::chrono::milliseconds max_timeout{};
+
+  [[nodiscard]] std::chrono::milliseconds wall_time() const;
+  [[nodiscard]] Fault fault_of(const Error& error) const;
+};
+
+class CasLock {
+ public:
+  // `on_served` is called after the replies to each batch of requests.
+  CasLock(const CasPlace& place, const std::string& name, std::function<void()> on_served);
+
+  void ask(Request request, Link::ReplyHandler handler);
+
+  [[nodiscard]] bool is_idle() const { return batch_.empty() && waiting_.empty(); }
+  // Returns the state that the latest replies were based on, or null after a failure.
+  [[nodiscard]] const StoredLock* known() const { return known_ ? &known_->lock : nullptr; }
+
+ private:
+  struct Asked {
+    Request request;
+    Link::ReplyHandler handler;
+  };
+  struct Known {
+    std::string version;  // This is empty if the key is absent.
+    StoredLock lock;
+    bool is_stored = false;  // Otherwise the key is absent or a placeholder.
+  };
+  struct Plan {
+    StoredLock next;
+    std::vector<Reply> replies;
+    CasAcceptor::Effects effects;
+  };
+
+  void attempt();
+  void load();
+  void resolve(const std::string& version);
+  void evaluate(bool is_fresh);
+  void establish();
+  void register_bounds(Plan plan, const LockBounds& bounds);
+  void write(Plan plan);
+  void retry();
+  void finish(std::vector<Reply> replies);
+  void give_up(const Error& error);
+  // Returns true if the call succeeded. Otherwise it has given up or started over.
+  template <class T>
+  bool proceeds(const Result<std::optional<T>>& result);
+
+  const CasPlace& place_;
+  const std::string key_;
+  const RegistryPlace registry_;
+  std::function<void()> on_served_;
+  CasAcceptor acceptor_;
+  std::vector<Asked> waiting_;
+  std::vector<Asked> batch_;
+  CasRoot root_;  // The current attempt uses this root.
+  std::optional<Known> known_;
+  std::uint32_t conflicts_ = 0;
+  SteadyTime until_;
+  Timer next_attempt_;
+};
+
+}  // namespace dexlock

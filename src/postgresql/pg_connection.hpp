@@ -1,0 +1,79 @@
+// One connection to PostgreSQL on the event loop. libpq connects on another thread, because it looks
+// up names and reads files.
+//
+// Threads: the event loop's.
+#pragma once
+
+#include <libpq-fe.h>
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "platform/unique_fd.hpp"
+#include "transport/call_pool.hpp"
+
+namespace dexlock {
+
+// A statement runs as a transaction of its own.
+struct PgStatement {
+  std::string text;
+  std::vector<std::string> parameters = {};
+  const char* name = nullptr;  // A statement with a name is prepared, except behind a pooler.
+  // If this is set, the connection reports notifications, and then its own end as an empty text.
+  std::function<void(std::string_view)> on_notification = {};
+};
+
+struct PgOutcome {
+  std::shared_ptr<PGresult> result;
+  std::string warning;
+  bool is_pooled = false;
+
+  [[nodiscard]] std::string_view error_code() const;  // This is empty after a success.
+  [[nodiscard]] std::string error_text() const;
+  [[nodiscard]] int rows() const { return PQntuples(result.get()); }
+  [[nodiscard]] std::string at(int row, int column) const;  // NULL is an empty text.
+  [[nodiscard]] bool has_affected_rows() const;
+};
+
+class PgConnection {
+ public:
+  using Request = PgStatement;
+  using Response = PgOutcome;
+
+  PgConnection(PluginLoop& loop, const std::string& url, ConnectionEvents events);
+  PgConnection(const PgConnection&) = delete;
+  PgConnection& operator=(const PgConnection&) = delete;
+  ~PgConnection();
+
+  void send(const PgStatement& statement, std::function<void(PgOutcome)> handler);
+
+ private:
+  void start(std::shared_ptr<PGconn> connection);
+  void transmit();
+  void flush();
+  void receive();
+  void on_result(std::shared_ptr<PGresult> result);
+  void end();
+
+  PluginLoop& loop_;
+  const ConnectionEvents events_;
+  const std::shared_ptr<bool> is_wanted_ = std::make_shared<bool>();  // The other thread tests it.
+  std::shared_ptr<PGconn> connection_;
+  UniqueFd socket_;
+  std::unique_ptr<PluginWatch> watch_;
+  bool is_pooled_ = false;
+  std::set<std::string> prepared_;
+  PgStatement statement_;
+  bool is_preparing_ = false;
+  std::function<void(PgOutcome)> handler_;
+  std::function<void(std::string_view)> on_notification_;
+  std::shared_ptr<PGresult> result_;
+  std::string warning_;
+  Alive alive_;
+};
+
+}  // namespace dexlock

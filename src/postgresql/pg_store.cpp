@@ -1,0 +1,275 @@
+// The compare-and-swap store in one PostgreSQL table. No statement relies on the state of a session,
+// so a pooler may run each on another one.
+#include <charconv>
+#include <random>
+#include <utility>
+
+#include "cas/store.hpp"
+#include "postgresql/pg_connection.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::string_view kNoTable = "42P01";
+constexpr std::size_t kPgPageKeys = 5000;
+constexpr std::chrono::seconds kPgListenRetry{1};
+
+constexpr const char* kCreateTable =
+    R"(CREATE TABLE IF NOT EXISTS dex_lock (key text COLLATE "C" PRIMARY KEY, )"
+    "version bigint NOT NULL, value text NOT NULL)";
+
+// The name of a WAL file starts with the timeline. The control file lags after a promotion.
+constexpr const char* kTimeline =
+    "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
+
+// Without a synchronous commit, a crash loses writes and keeps the timeline.
+std::string write_conditions() {
+  return std::string(kTimeline) +
+         " = $2::bigint AND CASE WHEN current_setting('synchronous_commit') = 'off' THEN "
+         "set_config('synchronous_commit', 'on', true) = 'on' ELSE true END";
+}
+
+template <class Number>
+Number number_in(std::string_view text) {
+  Number number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+Error error_of(const PgOutcome& outcome) {
+  const std::string_view code = outcome.error_code();
+  const std::string why = outcome.error_text();
+  if (code == "42501") {
+    return {Errc::not_permitted,
+            why + "; create the table dex_lock and grant access to it as in docs/postgresql.md"};
+  }
+  if (code == kNoTable) {
+    return {Errc::store_gone, "the table dex_lock was dropped, or is not in the search path"};
+  }
+  if (code == "53100") {
+    return {Errc::store_full, why + "; free some space on the database's disk"};
+  }
+  const bool is_lasting =
+      code.starts_with("42") || code.starts_with("3F") || code.starts_with("0A");
+  return {is_lasting ? Errc::bad_config : Errc::no_quorum,
+          why + (is_lasting ? "; see the requirements in docs/postgresql.md" : "")};
+}
+
+std::vector<StoreFinding> findings_of(const PgOutcome& row) {
+  using Level = StoreFinding::Level;
+  std::vector<StoreFinding> found{
+      {Level::ok, "server",
+       "PostgreSQL " + row.at(0, 0) + (row.at(0, 1).empty() ? "" : ", table " + row.at(0, 1)) +
+           (row.is_pooled ? "; waiters poll, because the connection goes through a pooler"
+                          : "; waiters use LISTEN")}};
+  if (row.at(0, 2) != "on") {
+    found.push_back({Level::fail, "sync", "fsync is off, so a crash could give a lock two holders",
+                     "set fsync = on"});
+  }
+  if (row.at(0, 3) == "u") {
+    found.push_back({Level::fail, "sync", "the table is unlogged, so a crash empties it",
+                     "run ALTER TABLE dex_lock SET LOGGED"});
+  }
+  if (!row.at(0, 4).empty()) {
+    found.push_back({Level::ok, "sync",
+                     "synchronous_standby_names is set; make sure that only a synchronous standby "
+                     "can be promoted"});
+  } else if (row.at(0, 5) != "0") {
+    found.push_back({Level::warn, "sync",
+                     "the standbys are asynchronous, so a failover can lose completed jobs, stored "
+                     "values and freezes",
+                     "set synchronous_standby_names, and always stop the old primary first"});
+  }
+  return found;
+}
+
+class PgStore final : public CasStore {
+ public:
+  PgStore(const CasStoreOptions& options, std::shared_ptr<PluginLoop> loop)
+      : loop_(std::move(loop)),
+        may_create_(options.may_create),
+        pool_(*loop_, {.connections = 4, .backlog = 4},
+              [this, url = options.address](ConnectionEvents events) {
+                return std::make_shared<PgConnection>(*loop_, url, std::move(events));
+              }) {}
+  ~PgStore() override { alive_.forget(); }
+
+  void read(const std::string& key, Handler<CasRead> handler) override {
+    const bool is_root = key == kCasRootKey;
+    const std::string text =
+        std::string("SELECT version, value, ") + kTimeline +
+        (is_root ? ", (SELECT system_identifier FROM pg_control_system())" : "") +
+        " FROM (SELECT) AS one LEFT JOIN dex_lock ON key = $1";
+    pool_.call({text, {key}, is_root ? nullptr : "dex_lock_read"},
+               [this, key, is_root, handler = std::move(handler)](const Result<PgOutcome>& row) {
+                 if (row && is_root && row->error_code() == kNoTable && !has_table_) {
+                   may_create_ ? create_table(key, handler) : handler(CasRead{});
+                 } else if (succeeded(row, handler)) {
+                   has_table_ = true;
+                   handler(CasRead{row->at(0, 0), row->at(0, 1),
+                                   number_in<std::uint32_t>(row->at(0, 2)), row->at(0, 3)});
+                 }
+               });
+  }
+
+  void write(CasWrite change, Handler<CasWritten> handler) override {
+    // A counter would repeat after a deletion.
+    const std::string version = std::to_string(random_() >> 1U);
+    pool_.call(statement_of(std::move(change), version), [version, handler = std::move(handler)](
+                                                             const Result<PgOutcome>& done) {
+      if (done && done->error_code().starts_with("400")) {
+        handler(CasWritten());  // A stricter isolation level reports a lost race this way.
+      } else if (done && !done->warning.empty()) {
+        handler(fail(Errc::no_quorum, "the commit may not be replicated (" + done->warning +
+                                          "); check the standby"));
+      } else if (succeeded(done, handler)) {
+        handler(done->has_affected_rows() ? CasWritten(version) : std::nullopt);
+      }
+    });
+  }
+
+  void list(const std::string& cursor, Handler<Page> handler) override {
+    pool_.call(
+        {"SELECT key FROM dex_lock WHERE key > $1 AND key < 'lock0' ORDER BY key LIMIT $2",
+         {cursor.empty() ? std::string(kCasLockPrefix) : cursor, std::to_string(kPgPageKeys)}},
+        [handler = std::move(handler)](const Result<PgOutcome>& rows) {
+          if (!succeeded(rows, handler)) {
+            return;
+          }
+          Page page;
+          for (int row = 0; row < rows->rows(); ++row) {
+            page.keys.push_back(rows->at(row, 0));
+          }
+          page.next = page.keys.size() == kPgPageKeys ? page.keys.back() : "";
+          handler(std::move(page));
+        });
+  }
+
+  void listen(const std::string& mailbox, Listener listener) override {
+    channel_ = "dex_lock_" + mailbox;
+    listener_ = std::move(listener);
+    subscribe();
+  }
+
+  void examine(Handler<std::vector<StoreFinding>> handler) override {
+    pool_.call({"SELECT current_setting('server_version'), relnamespace::regnamespace || '.' || "
+                "relname, current_setting('fsync'), relpersistence, "
+                "current_setting('synchronous_standby_names'), (SELECT count(*) FROM "
+                "pg_stat_replication) FROM (SELECT) AS one LEFT JOIN pg_class ON oid = "
+                "to_regclass('dex_lock')"},
+               [handler = std::move(handler)](const Result<PgOutcome>& row) {
+                 if (succeeded(row, handler)) {
+                   handler(findings_of(*row));
+                 }
+               });
+  }
+
+ private:
+  // Reports an error to `handler`.
+  template <class T>
+  static bool succeeded(const Result<PgOutcome>& outcome, const Handler<T>& handler) {
+    if (outcome && outcome->error_code().empty()) {
+      return true;
+    }
+    handler(std::unexpected(outcome ? error_of(*outcome) : outcome.error()));
+    return false;
+  }
+
+  static PgStatement statement_of(CasWrite change, const std::string& version) {
+    static const std::string kIf = write_conditions();
+    static const std::string kUpdate =
+        "UPDATE dex_lock SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " + kIf;
+    const std::string timeline = std::to_string(change.timeline);
+    if (!change.text) {
+      return {"DELETE FROM dex_lock WHERE key = $1 AND version = $3 AND " + kIf,
+              {change.key, timeline, change.version}};
+    }
+    std::vector<std::string> values{change.key, timeline, version, std::move(*change.text)};
+    if (change.version.empty()) {
+      return {"INSERT INTO dex_lock (key, version, value) SELECT $1, $3::bigint, $4 WHERE " + kIf +
+                  " ON CONFLICT DO NOTHING",
+              std::move(values)};
+    }
+    values.push_back(change.version);
+    if (!change.is_news || change.mailboxes.empty()) {
+      return {kUpdate, std::move(values), "dex_lock_update"};
+    }
+    values.push_back(std::to_string(change.news) + ' ' + change.key);
+    values.emplace_back();
+    for (const std::string& mailbox : change.mailboxes) {
+      values.back() += (values.back().empty() ? "dex_lock_" : ",dex_lock_") + mailbox;
+    }
+    return {"WITH done AS (" + kUpdate +
+                " RETURNING 1) SELECT pg_notify(channel, $6) FROM done, "
+                "unnest(string_to_array($7, ',')) AS channel",
+            std::move(values), "dex_lock_notify"};
+  }
+
+  void create_table(const std::string& key, const Handler<CasRead>& handler) {
+    pool_.call({kCreateTable}, [this, key, handler](const Result<PgOutcome>& done) {
+      const std::string_view code = done ? done->error_code() : "";
+      // Another client has created it at the same moment.
+      if (code == "23505" || code == "42P07" || code == "42710" || succeeded(done, handler)) {
+        has_table_ = true;
+        read(key, handler);
+      }
+    });
+  }
+
+  // Behind a pooler, LISTEN would stay with a session that other clients get.
+  void subscribe() {
+    pool_.call({"SELECT"}, [this](const Result<PgOutcome>& probe) {
+      if (!probe) {
+        subscribe_later();
+      } else if (!probe->is_pooled) {
+        pool_.call({.text = "LISTEN " + channel_,
+                    .on_notification =
+                        alive_.only([this](std::string_view text) { on_notification(text); })},
+                   [this](const Result<PgOutcome>& done) {
+                     done && done->error_code().empty() ? listener_.on_listening(true)
+                                                        : subscribe_later();
+                   });
+      }
+    });
+  }
+
+  void subscribe_later() {
+    retry_ = loop_->after(kPgListenRetry, [this] { subscribe(); });
+  }
+
+  void on_notification(std::string_view text) {
+    if (text.empty()) {
+      loop_->soon(alive_.only([this] { listener_.on_listening(false); }));
+      subscribe_later();
+    } else {
+      listener_.on_news(std::string(text.substr(text.find(' ') + 1)),
+                        number_in<std::uint64_t>(text));
+    }
+  }
+
+  static std::mt19937_64 seeded() {
+    std::random_device device;
+    std::seed_seq seed{device(), device(), device(), device()};
+    return std::mt19937_64(seed);
+  }
+
+  const std::shared_ptr<PluginLoop> loop_;
+  const bool may_create_;
+  bool has_table_ = false;
+  std::mt19937_64 random_ = seeded();
+  std::string channel_;
+  Listener listener_;
+  PluginLoop::Timer retry_;
+  Alive alive_;
+  CallPool<PgConnection> pool_;
+};
+
+}  // namespace
+
+extern "C" [[gnu::visibility("default")]] void dexlock_postgresql_make(
+    const CasStoreOptions& options, const std::shared_ptr<PluginLoop>& loop,
+    std::unique_ptr<CasStore>& made) {
+  made = std::make_unique<PgStore>(options, loop);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,3 @@
+if(DEXLOCK_HAS_POSTGRESQL)
+  dexlock_store_adapter(postgresql ${DEXLOCK_LIBPQ})
+endif()
