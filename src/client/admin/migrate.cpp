@@ -204,6 +204,7 @@ class Side {
   }
 
   [[nodiscard]] const Group& group() const { return *group_; }
+  [[nodiscard]] std::string store() const { return external_store(context_.config); }
   [[nodiscard]] std::string servers() const {
     return fmt::format("{}", fmt::join(shown_names(context_.config), " "));
   }
@@ -243,6 +244,14 @@ Result<Migration> migration_between(Side& from, Side& to) {
                 "--from and --to refer to the same lock servers (group " + to.group().id + ")");
   }
   if (from.group().epoch > to.group().epoch) {
+    if (const std::string store = to.store(); !store.empty()) {
+      return fail(Errc::bad_config,
+                  "the old lock servers have been reconfigured, so their fencing tokens are higher "
+                  "than any that " +
+                      store +
+                      " can grant | to switch anyway, stop all clients, change their "
+                      "configuration, and reset the tokens that your resources have saved");
+    }
     if (auto raised = to.raise_epoch(from.group().epoch); !raised) {
       return fail(raised.error().code,
                   "cannot ensure that fencing tokens keep increasing on the new lock servers: " +

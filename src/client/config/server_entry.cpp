@@ -63,7 +63,7 @@ std::string scheme_of(std::string_view text) {
 
 // `tcp:host:7411`, where the slashes are missing, as it should be; tcp:22 is a host and its port.
 std::string with_slashes(std::string_view text) {
-  for (const std::string_view scheme : {"ssh", "tcp", "tls", "etcd", "etcds"}) {
+  for (const std::string_view scheme : {"ssh", "tcp", "tls", "etcd", "etcds", "kubernetes"}) {
     const std::string_view rest = text.substr(std::min(scheme.size() + 1, text.size()));
     if (lower_case(text.substr(0, scheme.size() + 1)) == std::string(scheme) + ':' &&
         rest.find_first_not_of("0123456789") != std::string_view::npos) {

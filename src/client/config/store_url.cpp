@@ -141,7 +141,10 @@ std::string with_passwords_hidden(std::string_view text) {
       shown.replace(found + name.size(), std::string::npos, "***");
     }
   }
-  const auto at = shown.rfind('@');
+  // A URL that has been cut off may end in its password.
+  const bool may_be_cut =
+      shown.starts_with("postgres") && !shown.contains('@') && shown.contains("://");
+  const auto at = may_be_cut ? shown.size() : shown.rfind('@');
   const auto slashes = shown.find(":/");
   const auto colon = shown.find(':', slashes == std::string::npos ? 0 : slashes + 1);
   if (at != std::string::npos && colon < at) {

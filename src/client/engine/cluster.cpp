@@ -19,6 +19,14 @@ constexpr std::chrono::milliseconds kLongestSocketRetry{1000};
 // A connection that has not answered so many requests in a row in time is given up for a fresh one.
 constexpr std::uint32_t kSilentMax = 2;
 
+// A Kubernetes entry leads to whichever cluster the kubeconfig selects at the moment.
+ClusterOptions without_unreliable_memory(ClusterOptions options) {
+  if (has_server(options.config, ServerEntry::Kind::kubernetes)) {
+    options.remembered_group.reset();
+  }
+  return options;
+}
+
 }  // namespace
 
 ClusterOptions cluster_options(const ClientContext& context) {
@@ -31,14 +39,6 @@ ClusterOptions cluster_options(const ClientContext& context) {
                          .listed = context.config.servers};
   if (options.config.servers != context.config.servers) {
     options.known_epoch = context.memory.members().epoch_of_instead();
-  }
-  return options;
-}
-
-// A Kubernetes entry leads to whichever cluster the kubeconfig selects at the moment.
-static ClusterOptions without_unreliable_memory(ClusterOptions options) {
-  if (has_server(options.config, ServerEntry::Kind::kubernetes)) {
-    options.remembered_group.reset();
   }
   return options;
 }
