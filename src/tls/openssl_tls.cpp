@@ -177,6 +177,11 @@ struct Pem {
   std::function<BIO*()> open;
 };
 
+Pem pem_in_memory(const char* name, const std::string& text) {
+  const auto open = [&text] { return BIO_new_mem_buf(text.data(), static_cast<int>(text.size())); };
+  return text.empty() ? Pem() : Pem{name, open};
+}
+
 std::unexpected<Error> cannot_use(const Pem& pem) {
   return fail(Errc::bad_config, fmt::format("{}: {}", pem.name, openssl_text(ERR_get_error())));
 }
@@ -219,6 +224,9 @@ Result<void> show(SSL_CTX* context, const Pem& certificate, const Pem& key,
       })) {
     return cannot_use(certificate);
   }
+  if (!key.open) {
+    return fail(Errc::bad_config, certificate.name + ": its key is missing");
+  }
   const std::unique_ptr<BIO, Free> from(key.open());
   const std::unique_ptr<EVP_PKEY, Free> secret(
       from ? PEM_read_bio_PrivateKey(from.get(), nullptr, no_passphrase, nullptr) : nullptr);
@@ -233,9 +241,12 @@ Result<void> show(SSL_CTX* context, const Pem& certificate, const Pem& key,
   return {};
 }
 
-// `foreign`: a server that is none of ours; it speaks HTTP/2 and may want no certificate.
-Result<TlsContext> make(TlsSide side, bool foreign, const Pem& certificate, const Pem& key,
+// A server of another project may be limited to TLS 1.2, and may want no certificate.
+enum class TlsPeer { dex_lock, http2, https };
+
+Result<TlsContext> make(TlsSide side, TlsPeer peer, const Pem& certificate, const Pem& key,
                         const Pem& authority) {
+  const bool foreign = peer != TlsPeer::dex_lock;
   ERR_clear_error();
   std::unique_ptr<SSL_CTX, Free> context(
       SSL_CTX_new(side == TlsSide::client ? TLS_client_method() : TLS_server_method()));
@@ -251,14 +262,16 @@ Result<TlsContext> make(TlsSide side, bool foreign, const Pem& certificate, cons
       return std::unexpected(shown.error());
     }
   }
-  if (!use_each_certificate(authority, [raw, &dates](X509* one, std::size_t) {
-        dates.authority_expires =
-            std::max(dates.authority_expires, certificate_time(X509_get0_notAfter(one)));
-        return X509_STORE_add_cert(SSL_CTX_get_cert_store(raw), one);
-      })) {
+  if (peer == TlsPeer::https && !authority.open) {
+    SSL_CTX_set_default_verify_paths(raw);
+  } else if (!use_each_certificate(authority, [raw, &dates](X509* one, std::size_t) {
+               dates.authority_expires =
+                   std::max(dates.authority_expires, certificate_time(X509_get0_notAfter(one)));
+               return X509_STORE_add_cert(SSL_CTX_get_cert_store(raw), one);
+             })) {
     return cannot_use(authority);
   }
-  if (foreign) {
+  if (peer == TlsPeer::http2) {
     constexpr std::array<unsigned char, 3> kHttp2{2, 'h', '2'};
     SSL_CTX_set_alpn_protos(raw, kHttp2.data(), kHttp2.size());
   }
@@ -279,20 +292,21 @@ Result<TlsContext> make_openssl_tls(TlsSide side, const TlsFiles& files) {
     return Pem{fmt::format("{} {}", what, file.native()),
                [&file] { return BIO_new_file(file.c_str(), "r"); }};
   };
-  return make(side, false, in("certificate", files.certificate), in("key", files.key),
+  return make(side, TlsPeer::dex_lock, in("certificate", files.certificate), in("key", files.key),
               in("authority", files.authority));
 }
 
 Result<TlsContext> make_openssl_http2(const std::string& certificate, const std::string& key,
                                       const std::string& authority) {
-  const auto in = [](const char* option, const std::string& text) {
-    const auto open = [&text] {
-      return BIO_new_mem_buf(text.data(), static_cast<int>(text.size()));
-    };
-    return text.empty() ? Pem() : Pem{option, open};
-  };
-  return make(TlsSide::client, true, in("tls_certificate", certificate), in("tls_key", key),
-              in("tls_authority", authority));
+  return make(TlsSide::client, TlsPeer::http2, pem_in_memory("tls_certificate", certificate),
+              pem_in_memory("tls_key", key), pem_in_memory("tls_authority", authority));
+}
+
+Result<TlsContext> make_openssl_https(const std::string& certificate, const std::string& key,
+                                      const std::string& authority) {
+  return make(TlsSide::client, TlsPeer::https, pem_in_memory("the client certificate", certificate),
+              pem_in_memory("the client key", key),
+              pem_in_memory("the certificate authority", authority));
 }
 
 }  // namespace dexlock

@@ -16,5 +16,9 @@ namespace dexlock {
 [[nodiscard]] Result<TlsContext> make_openssl_http2(const std::string& certificate,
                                                     const std::string& key,
                                                     const std::string& authority);
+// This is the same for HTTP/1.1. If `authority` is empty, it trusts the system's authorities.
+[[nodiscard]] Result<TlsContext> make_openssl_https(const std::string& certificate,
+                                                    const std::string& key,
+                                                    const std::string& authority);
 
 }  // namespace dexlock

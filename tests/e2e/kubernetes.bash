@@ -41,3 +41,32 @@ kubernetes_setup() {
   mkdir -p "$DEXLOCK_CONF" "$HOME"
   echo "kubernetes://$namespace" >"$DEXLOCK_CONF/lock_servers"
 }
+
+# Makes the following commands find the API server as a pod does. The token is that of the service account dex-lock.
+become_pod() {
+  mkdir -p "$DEXLOCK_SERVICE_ACCOUNT_DIR"
+  cp "$cluster/ca.crt" "$DEXLOCK_SERVICE_ACCOUNT_DIR/ca.crt"
+  cp "$cluster/$namespace.token" "$DEXLOCK_SERVICE_ACCOUNT_DIR/token"
+  printf %s "$namespace" >"$DEXLOCK_SERVICE_ACCOUNT_DIR/namespace"
+  unset KUBECONFIG
+  KUBERNETES_SERVICE_PORT=$(<"$cluster/port")
+  export KUBERNETES_SERVICE_HOST=127.0.0.1 KUBERNETES_SERVICE_PORT
+}
+
+# write_kubeconfig FILE CLUSTER_SETTINGS USER_SETTINGS takes both settings as the inside of a YAML flow mapping.
+write_kubeconfig() {
+  cat >"$1" <<END
+current-context: test
+contexts: [{name: test, context: {cluster: test, user: test, namespace: $namespace}}]
+clusters: [{name: test, cluster: {$2}}]
+users: [{name: test, user: {$3}}]
+END
+}
+
+heartbeat_of() { # LOCK
+  dex-lock list --json "$1" | sed -nE 's/.*"heartbeat": *([0-9]+).*/\1/p'
+}
+
+heartbeat_exceeds() { # LOCK NUMBER
+  [ "$(heartbeat_of "$1")" -gt "$2" ] 2>/dev/null
+}
