@@ -194,6 +194,13 @@ def status_is_expected(run):
     return status in (run["wanted"], LOST)
 
 
+def may_be_forgotten(run, until, facts):
+    """Returns True if a store may have lost the result of `run` before the time `until`."""
+    return any("loses_since" in fault and fault.get("lock", run["lock"]) == run["lock"] and
+               fault["loses_since"] <= run["to"] and run["from"] <= (fault["to"] or facts["end"]) and
+               fault["from"] <= until for fault in facts["faults"])
+
+
 def judge_jobs(lock, holders, facts, verdict):
     """Nobody begins a job that somebody has done."""
     runs = {(run["client"], run["pid"]): run for run in facts["runs"] if run["lock"] == lock and run["job"]}
@@ -202,11 +209,12 @@ def judge_jobs(lock, holders, facts, verdict):
         run = runs.get((holder.lives[0].client, holder.lives[0].guardian))
         if run is None:
             continue
-        if run["job"] in done:
+        first, first_run = done.get(run["job"], (None, None))
+        if first and not may_be_forgotten(first_run, holder.first, facts):
             verdict.findings.append("lock %s: job %s was done by %s, and begun again by %s" % (
-                lock, run["job"], done[run["job"]].named(), holder.named()))
+                lock, run["job"], first.named(), holder.named()))
         if run["status"] == 0 and not any(text in run["said"] for text in UNSURE):
-            done[run["job"]] = holder
+            done[run["job"]] = holder, run
 
 
 def late_guardians(holders):

@@ -30,6 +30,11 @@ KINDS = {
     "stop-guardian": 7, "stop-tree": 4, "stop-sshd": 2, "stop-shells": 2,
     "suspend-client": 3, "fill-disk": 3, "jump-clock": 2,
 }
+# A store is the only server, so each of its faults stops all clients. These faults are therefore rarer.
+_ANY_STORE = {"cut-server": 2, "cut-client": 3, "slow": 3, "lossy": 2, "kill-guardian": 5, "stop-guardian": 6,
+              "stop-tree": 4, "suspend-client": 3, "jump-clock": 2, "stop-server": 1.5}
+STORE_KINDS = {"postgresql": {**_ANY_STORE, "kill-server": 1.5, "promote-standby": 1.5},
+               "kubernetes": {**_ANY_STORE, "kill-server": 1, "delete-lease": 3}}
 DIRECTIONS = ("both", "in", "out")
 
 
@@ -84,10 +89,11 @@ def _details(draw, kind, servers, clients, small):
     return one, [], {}
 
 
-def make_plan(seed, seconds, servers, clients, small, only=None, damage=True):
-    """`small`: the servers whose disk may be filled. `only`: one kind, and no damage."""
+def make_plan(seed, seconds, servers, clients, small, only=None, damage=True, weighted=KINDS):
+    """`small`: the servers whose disk may be filled. `only`: one kind, and no damage. `weighted` has the kinds to
+    draw from."""
     draw = random.Random("faults %d" % seed)
-    kinds, weights = ([only], [1]) if only else (list(KINDS), list(KINDS.values()))
+    kinds, weights = ([only], [1]) if only else (list(weighted), list(weighted.values()))
     faults = []
     at = draw.uniform(*GAP)
     while at < seconds:

@@ -42,7 +42,7 @@ def enter(program, words, kept):
     """Runs `program` again, inside; its directory stays if it is to be `kept`."""
     top = places.make()
     inner = subprocess.Popen(
-        ["unshare", "--pid", "--net", "--mount", "--uts", "--fork", "--kill-child", "--mount-proc",
+        ["unshare", "--pid", "--net", "--mount", "--uts", "--ipc", "--fork", "--kill-child", "--mount-proc",
          sys.executable, "-B", os.path.abspath(program)] + words,
         env={**os.environ, INSIDE: top}, preexec_fn=lambda: processes.die_with_parent())
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
