@@ -141,7 +141,7 @@ endforeach()
 bats_tests(e2e 1200)
 # These run only with DEXLOCK_LONG, or then include their large cases.
 set_tests_properties(e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.reconfigure_large
-  e2e.released_jobs PROPERTIES TIMEOUT 5400)
+  e2e.job_table_postgresql e2e.job_table_kubernetes e2e.released_jobs PROPERTIES TIMEOUT 5400)
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(posix)
 endif()
@@ -204,7 +204,8 @@ set_tests_properties(cli.library package.library model.lease sim.run sim.run_etc
 # A new build tree has no record of how long each test takes. The longest must start first, or the run ends with one
 # test on an idle machine. They alternate between tests that wait and tests that compute.
 set(cost 1000)
-foreach(test failover.faults sim.exhaust e2e.etcd_troubles compat.calls e2e.reconfigure sim.planted compat.monitors
+foreach(test failover.faults sim.exhaust e2e.etcd_troubles e2e.postgresql_troubles
+        compat.calls e2e.reconfigure sim.planted compat.monitors
         failover.agents failover.sshd_hosts cli.library cli.run_tree e2e.etcd failover.dashboard cli.run_lost
         model.lease e2e.job_table chaos.short failover.failover package.library failover.systemd_hosts chaos.packages
         cli.run_status chaos.native cli.queue chaos.planted lint.tidy)

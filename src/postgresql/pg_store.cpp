@@ -22,11 +22,14 @@ constexpr const char* kCreateTable =
 constexpr const char* kTimeline =
     "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
 
-// Without a synchronous commit, a crash loses writes and keeps the timeline.
+// The last two conditions override the user's settings for one transaction. Without a synchronous
+// commit, a crash loses writes and keeps the timeline. Without warnings, a commit whose wait for
+// the standby was cancelled would look replicated.
 std::string write_conditions() {
   return std::string(kTimeline) +
-         " = $2::bigint AND CASE WHEN current_setting('synchronous_commit') = 'off' THEN "
-         "set_config('synchronous_commit', 'on', true) = 'on' ELSE true END";
+         " = $2::bigint AND CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') "
+         "THEN set_config('synchronous_commit', 'on', true) = 'on' ELSE true END AND "
+         "set_config('client_min_messages', 'warning', true) = 'warning'";
 }
 
 template <class Number>

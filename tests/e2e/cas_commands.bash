@@ -212,7 +212,9 @@ check_migrate() {
   token=$(next_token --try job)
   [ "$token" -gt "$last" ]
   [ "$(dex-lock value job)" = 7 ]
-  in_new_pod within "$PATIENCE" dex-lock migrate --from conf --to after --all
+  run -78 in_new_pod dex-lock migrate --from conf --to after --all
+  [[ $output == *"migrate each lock by name"* ]]
+  in_new_pod within "$PATIENCE" dex-lock migrate --from conf --to after job
   run -124 next_token --try job
   [[ $output == *"moved: to group"* ]]
   [ "$(DEXLOCK_CONF=$PLACE/after next_token --try job)" -gt "$token" ]
@@ -296,8 +298,8 @@ check_refusals() {
   local list
   next_token job
   for list in "$ENTRY dir:$PLACE/a dir:$PLACE/b" "dir:$PLACE/a $ENTRY"; do
-    DEXLOCK_CONF='' DEXLOCK_SERVERS=$list run -78 in_new_pod get-lock job
-    [[ $output == *"only entry"* ]]
+    run -78 in_new_pod env -u DEXLOCK_CONF DEXLOCK_SERVERS="$list" get-lock job
+    [[ $output == *"cannot be combined with other servers"* ]]
   done
   mkdir other
   echo "dir:$PLACE/store" >other/lock_servers
