@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <system_error>
 #include <utility>
+
+#include "platform/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {
@@ -70,6 +73,18 @@ Result<Connected> connect_blocking(const std::string& url) {
   return connection;
 }
 
+// PQcancel has no timeout, so it must not block the thread that makes the next connection.
+void cancel_statement(PGconn* connection) {
+  try {
+    start_quiet_thread([cancel = std::shared_ptr<PGcancel>(PQgetCancel(connection), PQfreeCancel)] {
+      std::array<char, 256> error{};
+      PQcancel(cancel.get(), error.data(), error.size());
+    }).detach();
+  } catch (const std::system_error&) {
+    return;  // No thread is available, so the statement runs to its end.
+  }
+}
+
 }  // namespace
 
 std::string_view PgOutcome::error_code() const {
@@ -112,12 +127,7 @@ PgConnection::PgConnection(PluginLoop& loop, const std::string& url, ConnectionE
 // A commit that waits for a missing standby would keep its row locked and its server process alive.
 PgConnection::~PgConnection() {
   if (handler_ && watch_ && !is_pooled_) {
-    loop_.in_background(
-        [cancel = std::shared_ptr<PGcancel>(PQgetCancel(connection_.get()), PQfreeCancel)] {
-          std::array<char, 256> error{};
-          PQcancel(cancel.get(), error.data(), error.size());
-          return std::function<void()>();
-        });
+    cancel_statement(connection_.get());
   }
   watch_.reset();
   if (on_notification_) {
@@ -188,7 +198,7 @@ void PgConnection::flush() {
 }
 
 void PgConnection::receive() {
-  // One TLS record can be larger than what one call consumes, and the socket does not show the rest.
+  // A TLS record can be larger than what one call consumes, and the socket does not show the rest.
   constexpr int kReadsMax = 3;
   PGconn* raw = connection_.get();
   for (int read = 0; read < kReadsMax && (read == 0 || PQisBusy(raw) != 0); ++read) {

@@ -1,5 +1,5 @@
-// One connection to PostgreSQL on the event loop. libpq connects on another thread, because it looks
-// up names and reads files.
+// One connection to PostgreSQL on the event loop. libpq connects on another thread, because it
+// looks up names and reads files.
 //
 // Threads: the event loop's.
 #pragma once

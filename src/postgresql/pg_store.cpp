@@ -1,5 +1,5 @@
-// The compare-and-swap store in one PostgreSQL table. No statement relies on the state of a session,
-// so a pooler may run each on another one.
+// The compare-and-swap store in one PostgreSQL table. No statement relies on the state of a
+// session, so a pooler may run each on another one.
 #include <charconv>
 #include <random>
 #include <utility>
@@ -22,14 +22,16 @@ constexpr const char* kCreateTable =
 constexpr const char* kTimeline =
     "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
 
-// The last two conditions override the user's settings for one transaction. Without a synchronous
-// commit, a crash loses writes and keeps the timeline. Without warnings, a commit whose wait for
-// the standby was cancelled would look replicated.
+// Besides checking the timeline, these conditions override three settings for one transaction:
+// - Without a synchronous commit, a crash loses writes and keeps the timeline.
+// - Without warnings, a commit whose wait for the standby was cancelled would look replicated.
+// - Without a lock timeout, abandoned writes pile up behind a commit that waits for the standby.
 std::string write_conditions() {
   return std::string(kTimeline) +
          " = $2::bigint AND CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') "
          "THEN set_config('synchronous_commit', 'on', true) = 'on' ELSE true END AND "
-         "set_config('client_min_messages', 'warning', true) = 'warning'";
+         "set_config('client_min_messages', 'warning', true) <> '' AND "
+         "set_config('lock_timeout', '3s', true) <> ''";
 }
 
 template <class Number>
@@ -48,6 +50,11 @@ Error error_of(const PgOutcome& outcome) {
   }
   if (code == kNoTable) {
     return {Errc::store_gone, "the table dex_lock was dropped, or is not in the search path"};
+  }
+  if (code == "55P03") {
+    return {Errc::no_quorum,
+            "another transaction keeps a row of dex_lock locked; check the synchronous standby, "
+            "and look for open transactions in pg_stat_activity"};
   }
   if (code == "53100") {
     return {Errc::store_full, why + "; free some space on the database's disk"};

@@ -130,7 +130,7 @@ lose_grant_in_failover() {
   lose_grant_in_failover
   [ "$(dex-lock value job)" = kept ]
   # The wait covers all locks.
-  next_token --timeout 6 --wait $((MAX_TIMEOUT - 1)) other
+  [ "$(dex-lock show --json other | json 'd["lock"]["held"]')" = false ]
 }
 
 # bats test_tags=long
@@ -139,6 +139,22 @@ lose_grant_in_failover() {
   next_token --timeout 6 other
   add_standby
   lose_grant_in_failover
+}
+
+# A cancel request to a server that does not respond blocks forever.
+# bats test_tags=long
+@test "a waiter reaches the new primary although the old one never responds again" {
+  configured "$URL?max_timeout=${MAX_TIMEOUT}s"
+  next_token --timeout 6 job
+  add_standby
+  dex-lock freeze job
+  on_host waiter beside waiter dex-lock run --timeout 6 job -- true
+  eventually has_waiters job 1
+  postgresql signal "$PRIMARY" STOP
+  postgresql promote "$STANDBY"
+  configured "$STANDBY_URL?max_timeout=${MAX_TIMEOUT}s"
+  in_new_pod dex-lock unfreeze job
+  ends_with 0 waiter
 }
 
 @test "a standby grants nothing" {
@@ -173,6 +189,22 @@ cancel_commits_while_running() { # NAME
   [ ! -e ran ]
   set_setting synchronous_standby_names ''
   eventually get-lock --owner me other 200
+}
+
+has_blocked_sessions() { # COUNT
+  [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'")" -eq "$1" ]
+}
+
+# The server does not notice that the client of a blocked statement is gone.
+@test "writes behind a commit that waits for the standby do not use up the server's connections" {
+  next_token job
+  set_setting synchronous_standby_names missing
+  beside first "$BATS_TEST_DIRNAME/postgresql.bash" sql "$PRIMARY" -c "UPDATE dex_lock SET value = value"
+  eventually waits_for_standby
+  beside second dex-lock run job -- true
+  eventually has_blocked_sessions 1
+  kill -KILL -- "-${PID[second]}"
+  eventually has_blocked_sessions 0
 }
 
 @test "a user's settings neither skip the synchronous standby nor hide a cancelled wait" {
