@@ -2,15 +2,14 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 #include <chrono>
-#include <iostream>
 #include <vector>
 
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/confirmation.hpp"
 #include "cli/text/progress_line.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
@@ -52,20 +51,6 @@ std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) 
   return text;
 }
 
-bool confirms_pruning() {
-  if (::isatty(STDIN_FILENO) == 0) {
-    complain("stdin is not a terminal; pass --yes to confirm");
-    return false;
-  }
-  complain("continue? [y/N]");
-  std::string answer;
-  if (std::getline(std::cin, answer) && (answer == "y" || answer == "Y" || answer == "yes")) {
-    return true;
-  }
-  complain("canceled; no locks were removed");
-  return false;
-}
-
 int prune_locks(PruneOptions options, bool yes, bool dry_run) {
   ProgressLine progress;
   options.on_progress = [&progress](std::size_t done, std::size_t total) {
@@ -83,7 +68,7 @@ int prune_locks(PruneOptions options, bool yes, bool dry_run) {
     return status;
   }
   const bool deletes_copies = options.delete_old_copies && plan.servers_with_old_copies > 0;
-  if ((plan.unused > 0 || deletes_copies) && !yes && !confirms_pruning()) {
+  if ((plan.unused > 0 || deletes_copies) && !yes && !is_confirmed("no locks were removed")) {
     return static_cast<int>(ExitStatus::usage);
   }
   const auto pruned = (*pruning)->run();

@@ -5,7 +5,9 @@
 
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/confirmation.hpp"
 #include "cli/text/status_of.hpp"
+#include "dexlock/exit_status.hpp"
 #include "dexlock/restored.hpp"
 #include "lock/fields.hpp"
 
@@ -22,18 +24,28 @@ int restored_command(std::span<const std::string> words) {
   app.footer(R"(examples:
   # the database was restored from last night's dump
   dex-lock restored
-  # the dump is older than a failover or restore, after which tokens reached 268435999
+  # tokens have reached 268435999 through a failover that the dump does not know of
   dex-lock restored --above 268435999
 )");
   std::string above_text = "0";
   app.add_option("--above", above_text, "the highest token that may have been granted")
       ->type_name("TOKEN");
+  bool yes = false;
+  app.add_flag("--yes", yes, "do not ask for confirmation");
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
   const auto above = parse_number(above_text, INT64_MAX);
-  const auto done = above ? declare_restored(*above)
-                          : fail(Errc::bad_argument, "--above must be a token, such as 268435999");
+  if (!above) {
+    return failed_by({Errc::bad_argument, "--above must be a token, such as 268435999"});
+  }
+  if (!yes) {
+    complain("this ends every lease in the database, and blocks all locks for max_timeout");
+    if (!is_confirmed("nothing was changed")) {
+      return static_cast<int>(ExitStatus::usage);
+    }
+  }
+  const auto done = declare_restored(*above);
   return done ? print("tokens continue in a higher range; the next acquire waits out max_timeout\n")
               : failed_by(done.error());
 }

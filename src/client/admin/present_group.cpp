@@ -216,6 +216,11 @@ class GroupSearch {
  private:
   Result<void> connect(const AddressList& list) {
     TRY_ASSIGN(config_.servers, parse_server_entries(list));
+    if (const std::string store = external_store(config_); !store.empty()) {
+      return fail(Errc::bad_config,
+                  "reconfigure cannot move locks out of " + store +
+                      ", which is the only member of its group; run dex-lock migrate instead");
+    }
     tried_.insert(in_order(list));
     servers_ = std::make_unique<BlockingQueries>(runtime_, config_, std::nullopt, kPlanningLimits);
     servers_->connect();

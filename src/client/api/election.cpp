@@ -55,7 +55,7 @@ class Observation final : public Election, private Engine::User {
 
   void on_change(std::size_t) override {
     if (!cluster_.group()) {
-      note_trouble(cluster_.assembly().waiting_for());
+      note_trouble(explain_no_group(cluster_));
     }
   }
 

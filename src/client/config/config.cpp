@@ -374,6 +374,22 @@ std::string external_store(const Config& config) {
   return std::string(config.servers.size() == 1 ? config.servers.front().external_store() : "");
 }
 
+Result<void> check_max_timeout(const Config& config, std::chrono::milliseconds length) {
+  for (const ServerEntry& entry : config.servers) {
+    if (entry.max_timeout.count() > 0 && length > entry.max_timeout) {
+      const auto seconds = [](auto time) {
+        return std::chrono::ceil<std::chrono::seconds>(time).count();
+      };
+      return fail(
+          Errc::bad_config,
+          fmt::format("{0}: the timeout plus the stop timeout is {1}s, but max_timeout is {2}s; "
+                      "shorten them, or add max_timeout={1}s to the URL on all clients",
+                      entry.shown, seconds(length), seconds(entry.max_timeout)));
+    }
+  }
+  return {};
+}
+
 bool is_single_network_address(const Config& config) {
   if (config.servers.size() != 1) {
     return false;

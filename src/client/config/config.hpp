@@ -53,6 +53,11 @@ Result<Config> load_config(const ConfigPlaces& places);
 // Returns "etcd", "PostgreSQL" or "Kubernetes" if the locks are there, and otherwise an empty text.
 [[nodiscard]] std::string external_store(const Config& config);
 
+// Fails with bad_config if the lock server does not allow a lease of this length, which is the timeout
+// plus the stop timeout.
+[[nodiscard]] Result<void> check_max_timeout(const Config& config,
+                                             std::chrono::milliseconds length);
+
 // Returns true if the list consists of one SSH, TCP or TLS server.
 [[nodiscard]] bool is_single_network_address(const Config& config);
 

@@ -61,6 +61,13 @@ bool has_never_formed(const Cluster& cluster, const std::string& name) {
          server_problems(cluster, name, nullptr).down == 0;
 }
 
+// The user of a compare-and-swap store has no reason to know of groups.
+std::string explain_no_group(const Cluster& cluster) {
+  const bool has_problem =
+      cluster.config().servers.front().is_cas() && server_problems(cluster, {}, nullptr).count > 0;
+  return has_problem ? explain_no_quorum(cluster, {}).text : cluster.assembly().waiting_for();
+}
+
 Error explain_no_quorum(const Cluster& cluster, const std::string& name, const Session* session) {
   if (std::string lost = cluster.assembly().lost_majority(); !lost.empty()) {
     return Error{Errc::no_quorum, std::move(lost)};
@@ -72,6 +79,9 @@ Error explain_no_quorum(const Cluster& cluster, const std::string& name, const S
                        cluster.size() - found.misconfigured < needed;
   const Errc refusal = found.denied ? Errc::not_permitted : Errc::bad_config;
   const Errc code = useless ? refusal : Errc::no_quorum;
+  if (found.count > 0 && cluster.config().servers.front().is_cas()) {
+    return Error{code, found.lines.substr(std::string_view(" | ").size())};
+  }
   if (!cluster.group() && !cluster.remembered_group()) {
     return Error{code, found.count == 0 ? cluster.assembly().waiting_for()
                                         : "some lock servers are unavailable" + found.lines};

@@ -20,6 +20,9 @@ namespace dexlock {
 // Returns true if all servers respond and have never formed a group, so no lock has been used.
 [[nodiscard]] bool has_never_formed(const Cluster& cluster, const std::string& name);
 
+// Says why the cluster has no group yet.
+[[nodiscard]] std::string explain_no_group(const Cluster& cluster);
+
 // Names each server that does not take part, and its problem. The code is no_quorum unless the user
 // has to correct something. With a session, servers that have never answered it are named too.
 [[nodiscard]] Error explain_no_quorum(const Cluster& cluster, const std::string& name,

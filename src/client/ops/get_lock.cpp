@@ -90,6 +90,7 @@ class GetLock final : public LockOperation {
     const LocalFallback& fallback = engine().context().fallback;
     if (!lock_.is_held_at(at)) {  // Refusing a renewal would only stop running work.
       TRY(fallback.check(name()));
+      TRY(check_max_timeout(cluster().config(), options_.timeout + options_.stop_timeout));
     }
     if (!lock_.state.is_known()) {
       if (auto warning = fallback.warning()) {

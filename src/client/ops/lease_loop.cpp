@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/engine/quorum_status.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/record_description.hpp"
 #include "lease/timing.hpp"
@@ -105,6 +106,11 @@ void LeaseLoop::acquire(Done done) {
     settle(std::unexpected(too_many_leases()));
     return;
   }
+  if (auto allowed = check_max_timeout(cluster_.config(), options_.timeout + options_.stop_timeout);
+      !allowed) {
+    settle(std::move(allowed));
+    return;
+  }
   engine_.enter(*this);
   if (!driver_) {
     on_change(0);  // what is known of the servers already may suffice
@@ -190,7 +196,7 @@ void LeaseLoop::on_change(std::size_t server) {
   if (cluster_.has_lost_majority()) {
     has_no_majority(cluster_.assembly().lost_majority());
   } else if (!driver_ && cluster_.settled() && !cluster_.group()) {
-    has_no_majority(cluster_.assembly().waiting_for());
+    has_no_majority(explain_no_group(cluster_));
   }
 }
 

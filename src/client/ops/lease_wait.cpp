@@ -150,7 +150,7 @@ void LeaseLoop::waits(Waiting waiting) {
 
 Error LeaseLoop::not_in_time() {
   if (!cluster_.group()) {
-    return Error{Errc::no_quorum, cluster_.assembly().waiting_for()};
+    return Error{Errc::no_quorum, explain_no_group(cluster_)};
   }
   if (admission_.waits()) {
     return not_admitted_in_time();
@@ -160,7 +160,10 @@ Error LeaseLoop::not_in_time() {
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const bool counts = last_reason_.empty() ? session != nullptr && session->states()[server]
                                              : !cluster_.view(server, name_).down;
-    usable += counts ? 1U : 0U;
+    // An external store can answer every read and promise, and still fail every write.
+    const bool cannot_write =
+        !external_store(cluster_.config()).empty() && !cluster_.view(server, name_).fault.empty();
+    usable += counts && !cannot_write ? 1U : 0U;
   }
   if (lacks_majority_) {
     return Error{Errc::no_quorum, "not acquired in time: " + last_reason_};
