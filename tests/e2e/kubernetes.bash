@@ -6,8 +6,9 @@
 #   kubernetes ACTION ARG...     runs an action of kubernetes-server, such as restart
 #   kube ARG...                  runs kubectl in $namespace as the administrator
 
+# The server must not inherit PLACE, because cluster_teardown kills the processes that have it.
 kubernetes() {
-  "$BATS_TEST_DIRNAME/../e2e/kubernetes-server" "$1" "$BATS_FILE_TMPDIR/kubernetes" "${@:2}" 3>&-
+  env -u PLACE "$BATS_TEST_DIRNAME/../e2e/kubernetes-server" "$1" "$BATS_FILE_TMPDIR/kubernetes" "${@:2}" 3>&-
 }
 
 kube() {

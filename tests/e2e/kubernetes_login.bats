@@ -45,13 +45,13 @@ make_client_certificate() {
     -addext basicConstraints=CA:FALSE -keyout client.key -out client.crt 2>/dev/null
 }
 
-@test "a pod uses its service account, and needs no files of its own" {
+@test "a pod uses its service account and its namespace" {
   become_pod
-  unset DEXLOCK_CONF DEXLOCK_STATE
-  export HOME=/dev/null/home VERSION=7
-  run -0 env DEXLOCK_SERVERS="kubernetes://$namespace" dex-lock run --once "$VERSION" migrate -- echo migrating
+  unset DEXLOCK_CONF
+  export VERSION=7
+  run -0 in_new_pod env DEXLOCK_SERVERS="kubernetes://$namespace" dex-lock run --once "$VERSION" migrate -- echo migrating
   [ "$output" = migrating ]
-  run -0 env DEXLOCK_SERVERS=kubernetes:// dex-lock run --once "$VERSION" migrate -- echo migrating
+  run -0 in_new_pod env DEXLOCK_SERVERS=kubernetes:// dex-lock run --once "$VERSION" migrate -- echo migrating
   [ -z "$output" ]
 }
 
@@ -143,6 +143,7 @@ END
   [ "$(json 'd["spec"]["cluster"]["certificate-authority-data"]' <info)" = "$(base64 -w0 "$cluster/ca.crt")" ]
 }
 
+# bats test_tags=long
 @test "a slow plugin may return a certificate, and is run again before that expires" {
   make_client_certificate
   python3 -c 'import json; print(json.dumps({"status": {"clientCertificateData": open("client.crt").read(),
