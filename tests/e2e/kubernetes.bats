@@ -167,6 +167,29 @@ is_forbidden() { # VERB
   [ ! -e proxy/failed.rule ]
 }
 
+# bats test_tags=long
+@test "a holder with many idle connections keeps its lock when they all stop responding" {
+  use_proxy
+  export PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python PYTHONDONTWRITEBYTECODE=1
+  within "$PATIENCE" python3 -c '
+import concurrent.futures, time
+import dexlock
+
+def cycle(number):
+    with dexlock.Lock("other%d" % number):
+        pass
+
+with concurrent.futures.ThreadPoolExecutor(16) as threads:
+    list(threads.map(cycle, range(32)))
+with dexlock.Lock("job", timeout=20) as lock:
+    open("proxy/forget", "w").close()
+    end = time.monotonic() + 21
+    while time.monotonic() < end:
+        lock.check()
+        time.sleep(0.2)'
+  [ "$(cut -d' ' -f2 proxy/log | sort -u | wc -l)" -gt 5 ]
+}
+
 @test "a 404 that does not come from the API server is not taken for a free lock" {
   next_token job
   use_proxy
