@@ -59,8 +59,9 @@ void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall
   }
   lock.history.resize(std::min(lock.history.size(), kPastHoldsMax));
   lock.beats.erase_if([&](const auto& beat) { return after.find(beat.first) == nullptr; });
+  // A refused `run --try` writes the record again, which must not make a dead holder look alive.
+  lock.active_at = after.is_free() || after.holders != before.holders ? wall_time : lock.active_at;
   lock.durable = std::move(next);
-  lock.active_at = wall_time;
 }
 
 // Such a handover would keep the others waiting for the whole claim time.
@@ -69,6 +70,14 @@ bool hands_to_absent_waiter(const StoredLock& lock, const Record& next) {
     return holder.ticket && lock.durable.value->find(holder.token) == nullptr &&
            std::ranges::find(lock.queue, holder.client, client_of) == lock.queue.end();
   });
+}
+
+// A lost record may have promised the same ballot, and its proposer still builds on that record.
+bool descends_from(const Record& base, const Record& next) {
+  return next.count >= base.count && std::ranges::all_of(next.holders, [&](const Holder& holder) {
+           return holder.token.value > base.count ||
+                  base.find(GrantId{holder.token, holder.op}) != nullptr;
+         });
 }
 
 bool store_ticket(StoredLock& lock, const Post& post, const std::string& mailbox) {
@@ -139,11 +148,7 @@ Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context
     return Answer{Verdict::state, shown_state(lock, read->long_queue)};
   }
   if (const auto* prepare = std::get_if<Prepare>(&request)) {
-    Answer answer{on_prepare(lock, *prepare), shown_state(lock)};
-    if (answer.verdict == Verdict::promise) {
-      answer.state.promised = prepare->ballot;
-    }
-    return answer;
+    return on_prepare(lock, *prepare);
   }
   if (const auto* accept = std::get_if<Accept>(&request)) {
     const Verdict verdict = on_accept(lock, *accept, context, effects);
@@ -163,16 +168,18 @@ Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context
   return Answer{step.verdict == Verdict::behind ? Verdict::gone : step.verdict, shown_state(lock)};
 }
 
-Verdict CasAcceptor::on_prepare(const StoredLock& lock, const Prepare& prepare) {
+Answer CasAcceptor::on_prepare(const StoredLock& lock, const Prepare& prepare) {
   Durable durable = lock.durable;
-  const Verdict verdict = promise_on(durable, lock, prepare);
-  if (verdict == Verdict::promise) {
+  Answer answer{promise_on(durable, lock, prepare), shown_state(lock)};
+  if (answer.verdict == Verdict::promise) {
+    answer.state.promised = durable.promised;
+    answer.state.fence = durable.fence;
     if (promises_.size() >= kPromisesKept) {
       promises_.clear();  // Their proposers are refused once, and start over.
     }
     promises_.insert_or_assign(prepare.ballot.proposer, Promise{prepare, lock.durable});
   }
-  return verdict;
+  return answer;
 }
 
 Verdict CasAcceptor::on_accept(StoredLock& lock, const Accept& accept, const Context& context,
@@ -189,7 +196,8 @@ Verdict CasAcceptor::on_accept(StoredLock& lock, const Accept& accept, const Con
                          : promise->basis == durable &&
                                promise_on(durable, lock, promise->prepare) == Verdict::promise;
   const bool is_repeated = accept.ballot == lock.durable.accepted;
-  if (!is_repeated && (!is_promised || hands_to_absent_waiter(lock, accept.value))) {
+  if (!is_repeated && (!is_promised || !descends_from(lock.durable.value, accept.value) ||
+                       hands_to_absent_waiter(lock, accept.value))) {
     return Verdict::low;
   }
   SoftState soft;
@@ -231,7 +239,7 @@ std::vector<std::string> mailboxes_of(const StoredLock& before, const StoredLock
 }
 
 bool is_news(const StoredLock& before, const StoredLock& after) {
-  return before.durable != after.durable ||
+  return before.durable.value != after.durable.value ||
          !std::ranges::equal(head_of(before), head_of(after), {}, client_of, client_of);
 }
 

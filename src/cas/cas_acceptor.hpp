@@ -39,7 +39,7 @@ class CasAcceptor {
     Durable basis;
   };
 
-  [[nodiscard]] Verdict on_prepare(const StoredLock& lock, const Prepare& prepare);
+  [[nodiscard]] Answer on_prepare(const StoredLock& lock, const Prepare& prepare);
   [[nodiscard]] Verdict on_accept(StoredLock& lock, const Accept& accept, const Context& context,
                                   Effects& effects) const;
 

@@ -68,8 +68,9 @@ CasRoot root_for(CasRoot root, const CasRead& seen, std::chrono::milliseconds ma
 }
 
 CasRoot after_restore(CasRoot root, std::uint64_t above) {
-  const std::uint64_t needed = above / kGenerationGap + 1;
-  return advanced(std::move(root), needed);
+  const std::uint64_t needed = std::max(above / kGenerationGap + 2, root.generation + 1);
+  const std::uint64_t steps = needed - root.generation;
+  return advanced(std::move(root), steps);
 }
 
 std::uint64_t count_in(const CasRoot& root, std::uint64_t from, std::uint64_t count) {

@@ -11,12 +11,14 @@
 #include <string_view>
 
 #include "cas/store.hpp"
+#include "lock/ids.hpp"
 
 namespace dexlock {
 
 // Each generation moves the tokens up by this much. Fewer grants of one lock must have been lost.
 inline constexpr std::uint64_t kGenerationGap = std::uint64_t{1} << 28U;
-inline constexpr std::uint64_t kGenerationMax = 1'000'000;
+// This generation has no tokens left, so it grants nothing.
+inline constexpr std::uint64_t kGenerationMax = (kTokenCountMax + 1) / kGenerationGap + 1;
 
 struct CasRoot {
   std::string incarnation;

@@ -14,9 +14,8 @@ using std::chrono::milliseconds;
 // The registry is written once for this many grants. After a deletion, tokens skip at most as many.
 constexpr std::uint64_t kRegisteredGrants = 1000;
 
-constexpr std::string_view kStandIn = "standin";
-
-OpId op_of(const CasRoot& root) { return OpId{"generation" + std::to_string(root.generation)}; }
+// Every stand-in of this generation has an operation ID that starts with this text.
+std::string op_prefix(const CasRoot& root) { return "gen" + std::to_string(root.generation) + 's'; }
 
 // The new ballot is above every promise, so no earlier proposal can replace this record.
 void replace_record(StoredLock& lock, Record record) {
@@ -35,7 +34,7 @@ void replace_record(StoredLock& lock, Record record) {
 void add_stand_in(Record& record, milliseconds span, std::string who) {
   const milliseconds lease = std::clamp(span, milliseconds(1), milliseconds(kSmallNumberMax));
   record.holders = {{.token = {record.count},
-                     .client = {std::string(kStandIn)},
+                     .client = {std::string(kStandInClient)},
                      .op = record.op,
                      .terms = {.lease = lease,
                                .stop = std::max(span - lease, milliseconds(0)),
@@ -58,7 +57,7 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
   const LockBounds bounds = was_deleted ? known->second : LockBounds{};
   Record record;
   record.count = std::max(shard.floor, bounds.count);
-  record.op = root.settled ? OpId{"registry"} : op_of(root);
+  record.op = OpId{root.settled ? "registry" : op_prefix(root)};
   // A client that saw the stand-in of this generation must not be offered its token.
   record.count = was_deleted || root.generation > 1 ? next_count(record.count) : record.count;
   if (!root.settled) {
@@ -66,9 +65,9 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
   } else if (was_deleted) {
     add_stand_in(record, bounds.longest, "whoever held it before its record was deleted");
   }
-  if (!record.is_free()) {
-    replace_record(lock, std::move(record));
-  } else if (record.count > 0) {
+  // The ballot stays zero. This count depends on the floor, so a client must not save it as a token.
+  if (record.count > 0) {
+    lock.durable.open = record.is_free();
     lock.durable.value = std::move(record);
   }
   return lock;
@@ -82,13 +81,16 @@ StoredLock lock_in(const CasRoot& root, StoredLock lock) {
   const auto holders = std::exchange(record.holders, {});
   record.count = next_count(count_in(root, lock.generation, record.count));
   record.capacity = 1;
-  record.op = op_of(root);
-  if (!root.settled) {
+  // After `dex-lock restored`, a client with a cached root may still renew or acquire the old record.
+  // Its write changes the serial, and with it the stand-in, so that observers start over.
+  record.op = OpId{op_prefix(root) + std::to_string(lock.serial)};
+  milliseconds span = root.settled ? milliseconds(0) : root.longest;
+  for (const Holder& holder : holders) {
+    span = std::max(span, span_of(holder.terms));
+  }
+  if (!root.settled || !holders.empty()) {
     // A fence hook needs the name of the real holder.
-    add_stand_in(record, root.longest, holders.empty() ? kLostInFailover : holders.back().who);
-  } else if (!holders.empty()) {
-    const Holder& last = holders.back();
-    record.last = Departed{last.token, last.client, EndKind::expired, false, last.who};
+    add_stand_in(record, span, holders.empty() ? kLostInFailover : holders.back().who);
   }
   for (PastHold& hold : lock.history) {
     hold.state = hold.state == HoldState::holding ? HoldState::ended : hold.state;
@@ -105,7 +107,7 @@ std::optional<LockBounds> missing_bounds(const StoredLock& lock) {
   const Record& record = lock.durable.value;
   LockBounds needed{.count = record.count};
   for (const Holder& holder : record.holders) {
-    if (holder.client.text != kStandIn) {
+    if (holder.client.text != kStandInClient) {
       needed.longest = std::max(needed.longest, span_of(holder.terms));
     }
   }
@@ -117,7 +119,8 @@ std::optional<LockBounds> missing_bounds(const StoredLock& lock) {
 }
 
 bool outlasts_earlier_generations(const CasRoot& root, const Holder& holder) {
-  return !root.settled && holder.op == op_of(root) && span_of(holder.terms) >= root.longest;
+  return !root.settled && std::string(holder.op.text).starts_with(op_prefix(root)) &&
+         span_of(holder.terms) >= root.longest;
 }
 
 }  // namespace dexlock

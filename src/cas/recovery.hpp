@@ -8,10 +8,13 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "cas/stored_lock.hpp"
 
 namespace dexlock {
+
+inline constexpr std::string_view kStandInClient = "standin";
 
 // Returns the state of a lock whose key is absent or a placeholder. `shard` must be converted to the
 // root's generation.

@@ -21,6 +21,17 @@ RegistryPlace registry_place(std::string_view digest) {
           .entry = std::string(digest.substr(1, 16))};
 }
 
+void register_lock(RegistryShard& shard, const std::string& entry, const LockBounds& bounds) {
+  LockBounds& stored = shard.entries[entry];
+  stored.count = std::min(std::max(stored.count, shard.floor) + 1, kTokenCountMax);
+  stored = highest_bounds(stored, bounds);
+}
+
+void unregister_lock(RegistryShard& shard, const std::string& entry, std::uint64_t count) {
+  shard.floor = std::max({shard.floor, shard.entries[entry].count, count});
+  shard.entries.erase(entry);
+}
+
 std::string shard_text(const RegistryShard& shard) {
   std::string text;
   append(text, kShardHeader, ' ', shard.generation, ' ', shard.serial, ' ', shard.floor, ' ',
@@ -41,7 +52,7 @@ std::optional<RegistryShard> parse_shard(std::string_view text) {
   const auto serial = parse_number((*fields)[2], INT64_MAX);
   const auto floor = parse_number((*fields)[3], kTokenCountMax);
   const auto size = parse_number((*fields)[4], kShardEntriesMax);
-  if (!generation || !serial || !floor || size != fields->size() - kHead) {
+  if (!generation || *generation == 0 || !serial || !floor || size != fields->size() - kHead) {
     return std::nullopt;
   }
   RegistryShard shard{.generation = *generation, .serial = *serial, .floor = *floor, .entries = {}};
@@ -58,7 +69,7 @@ std::optional<RegistryShard> parse_shard(std::string_view text) {
     shard.entries.emplace_hint(shard.entries.end(), parts->front(),
                                LockBounds{*count, std::chrono::milliseconds(*longest)});
   }
-  return shard;
+  return size == shard.entries.size() ? std::optional(std::move(shard)) : std::nullopt;
 }
 
 RegistryShard shard_in(const CasRoot& root, RegistryShard shard) {

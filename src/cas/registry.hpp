@@ -42,6 +42,12 @@ struct RegistryShard {
   std::map<std::string, LockBounds> entries;
 };
 
+// Raises the entry to at least `bounds`. A stand-in's token follows from the entry and the floor, so
+// this always raises the count above both. An old observation then never fits a later one.
+void register_lock(RegistryShard& shard, const std::string& entry, const LockBounds& bounds);
+// Replaces the entry of a free lock, which has granted `count` tokens, by a higher floor.
+void unregister_lock(RegistryShard& shard, const std::string& entry, std::uint64_t count);
+
 [[nodiscard]] std::string shard_text(const RegistryShard& shard);
 [[nodiscard]] std::optional<RegistryShard> parse_shard(std::string_view text);
 [[nodiscard]] RegistryShard shard_in(const CasRoot& root, RegistryShard shard);

@@ -89,8 +89,8 @@ std::optional<StoredLock> parse_stored_lock(std::string_view text) {
   auto durable = parse_durable(part[7]);
   auto beats = parse_beats(part[8]);
   auto queue = parse_queue(part[9]);
-  if (!generation || !serial || !news || !count || !longest || !active_at || !durable || !beats ||
-      !queue) {
+  if (!generation || *generation == 0 || !serial || !news || !count || !longest || !active_at ||
+      !durable || !beats || !queue) {
     return std::nullopt;
   }
   return StoredLock{.generation = *generation,

@@ -30,7 +30,7 @@ struct StoredLock {
   std::uint64_t serial = 0;  // Every write increases it, so every write changes the version.
   std::uint64_t news = 0;    // This increases when the record or the head of the queue changes.
   LockBounds registered;     // The registry has at least these bounds.
-  // This is the writer's wall clock at the latest heartbeat or change. Safety does not depend on it.
+  // This is the writer's wall clock at the latest heartbeat, grant or release. It is only a hint.
   std::chrono::milliseconds active_at{};
   Durable durable;
   Beats beats;

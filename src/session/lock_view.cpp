@@ -76,7 +76,8 @@ void LockView::recall(std::size_t server, const EarliestSight& sight) {
 // Of one server. Where it is the only one its record may be removed and made anew, with low
 // ballots; but what it counts never falls, but while there is none.
 bool LockView::is_older(const State& state, const State& than) const {
-  if (states_.size() == 1 && !state.value) {
+  // The count at ballot zero is a token floor, and a record may have been created below it.
+  if (states_.size() == 1 && (!state.value || than.accepted == zero_ballot(epoch_))) {
     return false;
   }
   const std::uint64_t count = record_of(state).count;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <type_traits>
 #include <utility>
 
 #include "cas/recovery.hpp"
@@ -14,6 +15,10 @@ namespace {
 constexpr std::uint32_t kImmediateRetries = 1;
 constexpr std::uint32_t kBackoffDoublings = 7;
 constexpr std::uint64_t kFirstBackoffMs = 4;
+
+// A waiter that may read but not write would wait forever, because its reads succeed. For this long
+// after a denied write or two failed ones, its reads therefore fail too.
+constexpr std::chrono::seconds kDenialLasts{1};
 
 std::string holders_text(const Record& record) {
   std::string text;
@@ -80,6 +85,13 @@ void CasLock::attempt() {
 
 template <class T>
 bool CasLock::proceeds(const Result<std::optional<T>>& result) {
+  if constexpr (std::is_same_v<std::optional<T>, CasWritten>) {
+    const bool failed_before = std::exchange(last_write_failed_, !result);
+    if (!result && (failed_before || must_correct(result.error().code))) {
+      denial_ = place_.fault_of(result.error());
+      denied_until_ = place_.runtime.steady_now() + kDenialLasts;
+    }
+  }
   if (!result) {
     give_up(result.error());
     return false;
@@ -142,8 +154,11 @@ void CasLock::resolve(const std::string& version) {
 void CasLock::evaluate(bool is_fresh) {
   const CasAcceptor::Context context{place_.wall_time(), place_.mailbox, place_.max_timeout};
   Plan plan{.next = known_->lock};
+  const bool is_denied = place_.runtime.steady_now() < denied_until_;
   for (const Asked& asked : batch_) {
-    plan.replies.push_back(acceptor_.serve(plan.next, asked.request, context, plan.effects));
+    plan.replies.push_back(is_denied && !std::holds_alternative<Heartbeat>(asked.request)
+                               ? Reply(denial_)
+                               : acceptor_.serve(plan.next, asked.request, context, plan.effects));
   }
   if (!plan.effects.changed) {
     is_fresh ? finish(std::move(plan.replies)) : load();
@@ -178,8 +193,7 @@ void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
     if (!proceeds(shard)) {
       return;
     }
-    LockBounds& entry = (*shard)->content.entries[registry_.entry];
-    entry = highest_bounds(entry, bounds);
+    register_lock((*shard)->content, registry_.entry, bounds);
     place_.catalog.write_shard(root_, registry_.key, std::move(**shard),
                                [this, plan](const Result<CasWritten>& written) {
                                  if (proceeds(written)) {

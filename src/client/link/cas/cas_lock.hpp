@@ -82,6 +82,9 @@ class CasLock {
   std::optional<Known> known_;
   std::uint32_t conflicts_ = 0;
   SteadyTime until_;
+  bool last_write_failed_ = false;
+  Fault denial_;
+  SteadyTime denied_until_;
   Timer next_attempt_;
 };
 

@@ -14,7 +14,7 @@ namespace {
 //
 //  1. Read the lock and its registry shard.
 //  2. Mark the lock as unregistered, so that its next grant must write the shard first.
-//  3. Replace its entry by a higher floor. This fails if anybody has written the shard since step 1.
+//  3. Replace its entry by a higher floor. This fails if the shard has changed since step 1.
 //  4. Delete the key.
 class CasRemoval : public std::enable_shared_from_this<CasRemoval> {
  public:
@@ -87,8 +87,7 @@ class CasRemoval : public std::enable_shared_from_this<CasRemoval> {
   }
 
   void raise_floor(const std::string& version) {
-    shard_.content.entries.erase(registry_.entry);
-    shard_.content.floor = std::max(shard_.content.floor, lock_.durable.value->count);
+    unregister_lock(shard_.content, registry_.entry, lock_.durable.value->count);
     place_.catalog.write_shard(root_, registry_.key, shard_,
                                if_done([this, version](const std::string&) { remove(version); }));
   }

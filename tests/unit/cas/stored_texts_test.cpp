@@ -1,0 +1,173 @@
+// The texts in a compare-and-swap store. The samples must stay readable in every later version.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "cas/cas_root.hpp"
+#include "cas/registry.hpp"
+#include "cas/stored_lock.hpp"
+#include "lock/fields.hpp"
+
+namespace dexlock::stored_texts_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Kubernetes allows 262,144 bytes for all annotations of an object.
+constexpr std::size_t kTextBytesMax = 256'000;
+
+const std::string kRoot = "dex-lock-root-1 k3x9 5f1c active 2 waiting 3 7412 300000";
+const std::string kShard =
+    "dex-lock-registry-1 2 17 1005 2 0a1b2c3d4e5f6071:2001:35000 ffee001122334455:1006:60000";
+const std::string kLock =
+    "dex-lock-1 1 9 4 1001 35000 1700000000000 "
+    "1;p=1.3.7.8.0;f=1.0.0.0.0;a=1.2.7.8.0;s=closed;v=1;n=2;o=op2;"
+    "h=2:ann:op2:x:1:30000:5000:3000:1000:own:ann@web1 "
+    "2:57 box=1:bob:x:1:1:4:9000:30000:5000:3000:1000:5.6:bob@web2 "
+    "2:1700000000000:-:holding:ann@web1,1:1690000000000:1690000001000:released:=";
+
+std::string replaced(std::string text, const std::string& part, const std::string& by) {
+  return text.replace(text.find(part), part.size(), by);
+}
+
+TEST(CasRootText, ReadsAndWritesTheSample) {
+  const CasRoot root{.incarnation = "k3x9",
+                     .group = "5f1c",
+                     .active = true,
+                     .generation = 2,
+                     .settled = false,
+                     .timeline = 3,
+                     .system = "7412",
+                     .longest = 5min};
+  EXPECT_EQ(parse_root(kRoot), root);
+  EXPECT_EQ(root_text(root), kRoot);
+  const CasRoot fresh{.incarnation = "k3x9"};
+  EXPECT_EQ(parse_root(root_text(fresh)), fresh);
+}
+
+TEST(CasRootText, RefusesDamage) {
+  for (const auto& [part, by] : {std::pair{"root-1", "root-2"},
+                                 {"5f1c", "-"},
+                                 {"active", "open"},
+                                 {" 2 ", " 0 "},
+                                 {" 2 ", " 4098 "},
+                                 {"waiting", "unknown"},
+                                 {" 3 ", " -3 "},
+                                 {" 300000", ""},
+                                 {"300000", "300000 1"}}) {
+    EXPECT_FALSE(parse_root(replaced(kRoot, part, by))) << part << " -> " << by;
+  }
+}
+
+TEST(CasShardText, ReadsAndWritesTheSample) {
+  const auto shard = parse_shard(kShard);
+  ASSERT_TRUE(shard);
+  EXPECT_EQ(shard->generation, 2U);
+  EXPECT_EQ(shard->floor, 1005U);
+  EXPECT_EQ(shard->entries.at("0a1b2c3d4e5f6071"), (LockBounds{2001, 35s}));
+  EXPECT_EQ(shard_text(*shard), kShard);
+  const RegistryPlace place = registry_place("c0a1b2c3d4e5f6071999");
+  EXPECT_EQ(place.key, "registry/c");
+  EXPECT_EQ(place.entry, "0a1b2c3d4e5f6071");
+}
+
+TEST(CasShardText, RefusesDamage) {
+  for (const auto& [part, by] : {std::pair{"registry-1", "registry-2"},
+                                 {"-1 2 ", "-1 0 "},
+                                 {"1005 2", "1005 3"},
+                                 {"1005", "1099511627776"},
+                                 {":2001", ""},
+                                 {":35000", ":x"},
+                                 {" ffee001122334455:1006:60000", ""},
+                                 {"ffee001122334455", "0a1b2c3d4e5f6071"}}) {
+    EXPECT_FALSE(parse_shard(replaced(kShard, part, by))) << part << " -> " << by;
+  }
+}
+
+TEST(CasShardText, FitsIntoAnObjectWhenItIsFull) {
+  RegistryShard shard{kGenerationMax, INT64_MAX, kTokenCountMax, {}};
+  const LockBounds largest{kTokenCountMax, std::chrono::milliseconds(2 * kSmallNumberMax)};
+  for (std::size_t at = 0; at < kShardEntriesMax; ++at) {
+    shard.entries[std::to_string(1'000'000'000'000'000 + at)] = largest;
+  }
+  const std::string text = shard_text(shard);
+  EXPECT_LT(text.size(), kTextBytesMax);
+  EXPECT_TRUE(parse_shard(text));
+}
+
+TEST(CasLockText, ReadsAndWritesTheSample) {
+  const auto lock = parse_stored_lock(kLock);
+  ASSERT_TRUE(lock);
+  EXPECT_EQ(lock->registered, (LockBounds{1001, 35s}));
+  EXPECT_EQ(lock->durable.value->holders.at(0).who, "ann@web1");
+  EXPECT_EQ(lock->beats.find(FencingToken{2})->second, 57U);
+  EXPECT_EQ(lock->queue.at(0).mailbox, "box");
+  EXPECT_EQ(lock->queue.at(0).ticket.who, "bob@web2");
+  EXPECT_EQ(lock->history.at(1).who, "ann@web1");
+  EXPECT_EQ(stored_lock_text(*lock), kLock);
+  EXPECT_EQ(kPlaceholderText, "dex-lock-placeholder-1");
+}
+
+TEST(CasLockText, RefusesDamage) {
+  for (const auto& [part, by] : {std::pair{"lock-1", "lock-2"},
+                                 {"-1 1 ", "-1 0 "},
+                                 {" 1001", " x"},
+                                 {"n=2", "n=x"},
+                                 {"2:57", "2:"},
+                                 {"box=", ""},
+                                 {"box=", "B/x="},
+                                 {":bob@web2", ""},
+                                 {":=", ":= more"}}) {
+    EXPECT_FALSE(parse_stored_lock(replaced(kLock, part, by))) << part << " -> " << by;
+  }
+  for (std::size_t size = 0; size <= kLock.rfind(' '); ++size) {
+    EXPECT_FALSE(parse_stored_lock(kLock.substr(0, size))) << size;
+  }
+}
+
+TEST(CasLockText, KeepsSeparatorsInTheNamesOfClients) {
+  StoredLock lock = parse_stored_lock(kLock).value();
+  lock.queue[0].ticket.who = lock.history[0].who = "a b,c=d:=";
+  lock.history[1].who = "=";
+  const auto again = parse_stored_lock(stored_lock_text(lock));
+  ASSERT_TRUE(again);
+  EXPECT_EQ(again->queue.at(0).ticket.who, "a b,c=d:=");
+  EXPECT_EQ(again->history, lock.history);
+}
+
+TEST(CasLockText, FitsIntoAnObjectWithAFullQueue) {
+  constexpr auto kMost = static_cast<std::uint32_t>(kSmallNumberMax);
+  constexpr std::chrono::milliseconds kLongest(kSmallNumberMax);
+  constexpr std::uint32_t kProposer = (1U << 30U) - 1;
+  const std::string id(kIdBytesMax, 'c');
+  StoredLock lock = parse_stored_lock(kLock).value();
+  const Ticket ticket{.number = kMost,
+                      .claim = {ClientId{id}, Mode::semaphore, kMost, kMost},
+                      .terms = {kLongest, kLongest, kLongest, kDriftPpmMax},
+                      .refresh = kMost,
+                      .ttl = kLongest,
+                      .proposer = {kProposer, kProposer},
+                      .who = std::string(kWhoBytesMax, 'w')};
+  lock.queue.assign(kCasQueueMax, {ticket, id});
+  lock.history.assign(kPastHoldsMax, lock.history[1]);
+  for (std::size_t at = 0; at < kPastHoldsMax; ++at) {
+    lock.history[at].who = std::string(kWhoBytesMax, at % 2 == 0 ? 'a' : 'b');
+  }
+  for (std::uint64_t at = 0; at < kHoldersMax; ++at) {
+    lock.beats[FencingToken{kTokenCountMax - at}] = kMost;
+  }
+  const std::string text = stored_lock_text(lock);
+  // The adapter also stores the names of the holders, which are shorter than the record.
+  EXPECT_LT(text.size() + 2 * kRecordBytesMax, kTextBytesMax);
+  lock.beats.clear();
+  EXPECT_TRUE(parse_stored_lock(stored_lock_text(lock)));
+  lock.queue.push_back(lock.queue.back());
+  EXPECT_FALSE(parse_stored_lock(stored_lock_text(lock)));
+}
+
+}  // namespace
+}  // namespace dexlock::stored_texts_test
