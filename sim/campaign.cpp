@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sim/world/cas_scenario.hpp"
+#include "sim/world/cas_world.hpp"
 #include "sim/world/etcd_world.hpp"
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
@@ -25,6 +27,10 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
   }
   if (limits.etcd || is_etcd_plant(limits.plant)) {
     EtcdWorld world(draw_mix(seed, limits), seed, limits.plant, tracing);
+    return world.run();
+  }
+  if (cas_flavor_of(limits) != CasFlavor::none) {
+    CasWorld world(draw_mix(seed, limits), seed, limits.plant, tracing);
     return world.run();
   }
   if (is_membership_seed(seed, limits)) {

@@ -52,13 +52,24 @@ void say_how_to_repeat(int) {
 }
 
 std::string servers_text(const MixLimits& limits) {
+  if (limits.cas != CasFlavor::none) {
+    return cas_name(limits.cas);
+  }
   return limits.etcd ? "etcd" : std::to_string(limits.servers);
+}
+
+void set_servers(MixLimits& limits, const std::string& text) {
+  limits.etcd = text == "etcd";
+  for (const CasFlavor flavor : {CasFlavor::postgresql, CasFlavor::kubernetes}) {
+    limits.cas = text == cas_name(flavor) ? flavor : limits.cas;
+  }
+  limits.servers = limits.has_external_store() ? 0 : std::stoul(text);
 }
 
 std::string run_command(const Options& options, std::uint64_t seed) {
   const MixLimits& limits = options.limits;
   std::string command = "dex-lock-sim run --seed " + std::to_string(seed) + " --count 1";
-  if (limits.etcd || limits.servers != 0) {
+  if (limits.has_external_store() || limits.servers != 0) {
     command += " --servers " + servers_text(limits);
   }
   if (limits.clients != 0) {
@@ -271,8 +282,8 @@ int main_or_throw(int argc, char** argv) {
   run_app->add_option("--seconds", options.seconds, "Seeds until so many seconds have passed");
   run_app
       ->add_option("--servers", options.servers,
-                   "Servers; 0: drawn per seed; etcd: an etcd cluster instead")
-      ->check(CLI::Range(0, 15) | CLI::IsMember({"etcd"}));
+                   "Servers; 0: drawn per seed; etcd, postgresql or kubernetes: that store instead")
+      ->check(CLI::Range(0, 15) | CLI::IsMember({"etcd", "postgresql", "kubernetes"}));
   run_app->add_option("--clients", options.limits.clients, "Clients; 0: drawn per seed")
       ->check(CLI::Range(0, 64));
   run_app->add_option("--trace", options.trace_lines, "Lines of trace shown of a finding");
@@ -313,8 +324,7 @@ int main_or_throw(int argc, char** argv) {
   if (check_app->parsed()) {
     return check(history);
   }
-  options.limits.etcd = options.servers == "etcd";
-  options.limits.servers = options.limits.etcd ? 0 : std::stoul(options.servers);
+  set_servers(options.limits, options.servers);
   if (exhaust_app->parsed()) {
     std::signal(SIGABRT, say_how_to_repeat);
     return exhaust(options);
@@ -328,10 +338,9 @@ int main_or_throw(int argc, char** argv) {
       return 64;
     }
     options.limits.plant = *plant;
-    if (options.limits.etcd && !fits_etcd(*plant)) {
-      std::fprintf(stderr,
-                   "dex-lock-sim: \"%s\" is an error of lock servers; leave out --servers etcd\n",
-                   options.plant.c_str());
+    if (options.limits.etcd ? !fits_etcd(*plant) : options.limits.cas != CasFlavor::none) {
+      std::fprintf(stderr, "dex-lock-sim: \"%s\" selects its own servers; leave out --servers %s\n",
+                   options.plant.c_str(), options.servers.c_str());
       return 64;
     }
   }

@@ -91,6 +91,12 @@ enum class Seen : std::size_t {
   etcd_stale_reads,
   etcd_records_made,
   etcd_records_removed,
+  cas_writes,
+  cas_races_lost,
+  cas_late_calls,
+  cas_deletions,
+  cas_failovers,
+  cas_restores,
   count,
 };
 
@@ -175,7 +181,13 @@ inline constexpr std::array<const char*, static_cast<std::size_t>(Seen::count)> 
     "etcd-compactions",
     "etcd-stale-reads",
     "etcd-records-made",
-    "etcd-records-removed"};
+    "etcd-records-removed",
+    "cas-writes",
+    "cas-races-lost",
+    "cas-late-calls",
+    "cas-deletions",
+    "cas-failovers",
+    "cas-restores"};
 
 class Counts {
  public:

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "lock/instant.hpp"
 
@@ -20,9 +22,12 @@ class Findings {
  public:
   // Only this judge is heard from now on (all, if empty); a run that cannot end always says so.
   void hear_only(std::string judge) { only_ = std::move(judge); }
+  // The rule of this checker does not apply to the rest of the run.
+  void ignore(std::string judge) { ignored_.insert(std::move(judge)); }
 
   void add(Nanoseconds at, std::string judge, std::string text) {
-    if (!first_ && (only_.empty() || judge == only_ || judge == "progress")) {
+    if (!first_ && !ignored_.contains(judge) &&
+        (only_.empty() || judge == only_ || judge == "progress")) {
       first_ = Finding{std::move(judge), std::move(text), at};
     }
   }
@@ -31,6 +36,7 @@ class Findings {
 
  private:
   std::string only_;
+  std::set<std::string> ignored_;
   std::optional<Finding> first_;
 };
 

@@ -112,6 +112,15 @@ enum class Plant : std::uint32_t {
   etcd_sent_again,
   etcd_count_begins_anew,
   etcd_restored_served,
+  // These are bugs of the compare-and-swap backend. The last two need PostgreSQL.
+  cas_version_ignored,
+  cas_lost_taken_for_done,
+  cas_lost_taken_for_refused,
+  cas_deletion_not_awaited,
+  cas_granted_before_registering,
+  cas_floor_ignored,
+  cas_timeline_ignored,
+  cas_settled_early,
   // what is done wrong when a group is formed
   group_activated_unseen,
   vote_while_proposed,
@@ -138,7 +147,12 @@ enum class Plant : std::uint32_t {
 
 // These need an etcd cluster.
 [[nodiscard]] constexpr bool is_etcd_plant(Plant plant) {
-  return plant >= Plant::etcd_beat_unguarded && !is_forming_plant(plant);
+  return plant >= Plant::etcd_beat_unguarded && plant <= Plant::etcd_restored_served;
+}
+
+// These need a compare-and-swap store.
+[[nodiscard]] constexpr bool is_cas_plant(Plant plant) {
+  return plant >= Plant::cas_version_ignored && plant <= Plant::cas_settled_early;
 }
 
 // These can be planted where the only server is an etcd cluster.

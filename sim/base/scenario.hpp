@@ -27,6 +27,13 @@ enum class ClockFaults {
 
 enum class ModeKind { exclusive, shared_too, semaphore };
 
+// The only server can be a store with compare-and-swap.
+enum class CasFlavor { none, postgresql, kubernetes };
+
+[[nodiscard]] constexpr const char* cas_name(CasFlavor flavor) {
+  return flavor == CasFlavor::postgresql ? "postgresql" : "kubernetes";
+}
+
 // Chances are in parts per million; an `every` of zero means never.
 struct Scenario {
   std::size_t servers = 3;
@@ -125,6 +132,17 @@ struct Scenario {
   Nanoseconds remove_every{};   // an operator removes the record
   std::chrono::seconds idle{};  // then a record that nobody uses goes by itself
 
+  // A compare-and-swap store has one member. It also uses `restore_every` and `remove_every`.
+  CasFlavor cas = CasFlavor::none;
+  bool notifies = true;
+  Nanoseconds failover_every{};
+  std::uint32_t loss_after_write = 0;  // A deletion or a failover follows these writes immediately.
+
+  // Returns true if a compare-and-swap store may lose the record of a held lock.
+  [[nodiscard]] bool loses_records() const {
+    return cas != CasFlavor::none && (remove_every + restore_every + failover_every).count() != 0;
+  }
+
   std::string only_judge;  // the findings of all others are passed over
 };
 
@@ -132,6 +150,7 @@ struct MixLimits {
   std::size_t servers = 0;  // 0: as drawn
   std::size_t clients = 0;
   bool etcd = false;  // an etcd cluster instead
+  CasFlavor cas = CasFlavor::none;
   bool unbounded_clocks = false;
   bool calm = false;  // no faults at all
 
@@ -143,6 +162,8 @@ struct MixLimits {
   bool only_membership = false;  // Every seed changes the members of its group.
   std::string only_judge;
   Plant plant = Plant::none;
+
+  [[nodiscard]] bool has_external_store() const { return etcd || cas != CasFlavor::none; }
 };
 
 // The same seed and limits, the same scenario. A plant makes sure of the faults that it needs.

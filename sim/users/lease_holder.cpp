@@ -121,7 +121,8 @@ void LeaseHolder::on_release_outcome(const Result<void>& outcome, bool job_done)
     // A real link never delivers the refusal of a duplicate in place of the original's reply.
     note("may have been misled by a duplicate of its release");
   } else if (outcome.error().code == Errc::lease_lost && !job_done &&
-             sim_.scenario.clocks != ClockFaults::unbounded && !sim_.scenario.expects_refusals) {
+             !sim_.scenario.loses_records() && sim_.scenario.clocks != ClockFaults::unbounded &&
+             !sim_.scenario.expects_refusals) {
     sim_.findings.add(sim_.now(), "releases",
                       name_ + " got a false alarm: " + outcome.error().text);
   } else {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "cas/recovery.hpp"
 #include "store/files/shell_acceptor.hpp"
 
 namespace dexlock::sim {
@@ -146,7 +147,8 @@ void OwnerScript::on_released(const OwnedLock& lock) {
     sim_.counts.add(Seen::releases);
     checkers.on_released(lock.saved.client);
     for (const Holder& holder : checkers.newest().holders) {
-      if (holder.who == lock.who) {
+      // A stand-in has the name of the holder that it replaces.
+      if (holder.who == lock.who && holder.client.text != kStandInClient) {
         checkers.on_released(holder.client);
       }
     }

@@ -13,8 +13,8 @@ bool is_forming_seed(std::uint64_t seed, const MixLimits& limits) {
   if (limits.plant != Plant::none) {
     return is_forming_plant(limits.plant);
   }
-  if (limits.etcd || limits.only_brief || limits.only_absences || limits.only_jobs ||
-      limits.only_membership || limits.only_pruning) {
+  if (limits.has_external_store() || limits.only_brief || limits.only_absences ||
+      limits.only_jobs || limits.only_membership || limits.only_pruning) {
     return false;
   }
   return limits.only_forming || seed % 10 == 9;

@@ -46,8 +46,8 @@ bool is_membership_seed(std::uint64_t seed, const MixLimits& limits) {
   if (limits.plant != Plant::none) {
     return is_membership_plant(limits.plant);
   }
-  if (limits.etcd || limits.only_brief || limits.only_absences || limits.only_jobs ||
-      limits.unbounded_clocks) {
+  if (limits.has_external_store() || limits.only_brief || limits.only_absences ||
+      limits.only_jobs || limits.unbounded_clocks) {
     return false;
   }
   return limits.only_membership || seed % 2 == 1;

@@ -5,6 +5,7 @@
 
 #include "lease/timing.hpp"
 #include "sim/base/draw.hpp"
+#include "sim/world/cas_scenario.hpp"
 #include "sim/world/etcd_scenario.hpp"
 #include "sim/world/pruning_scenario.hpp"
 #include "sim/world/scenario_shapes.hpp"
@@ -175,7 +176,7 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   constexpr std::uint64_t kBrief = 2;
   const bool brief = seed % kBriefEvery == kBrief && limits.plant == Plant::none;
   const bool absences = brief && (seed / kBriefEvery) % 2 == 1 && limits.servers == 0 &&
-                        !limits.etcd && !limits.only_brief;
+                        !limits.has_external_store() && !limits.only_brief;
   if (limits.only_absences || (absences && !limits.unbounded_clocks)) {
     need_absences(scenario);
   } else if (limits.only_brief || (brief && !limits.unbounded_clocks)) {
@@ -199,6 +200,8 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   }
   if (limits.etcd || is_etcd_plant(limits.plant)) {
     draw_etcd(scenario, seed, limits.plant);
+  } else if (cas_flavor_of(limits) != CasFlavor::none) {
+    draw_cas(scenario, seed, limits);
   } else if (!scenario.brief && is_pruning_seed(seed, limits)) {
     prepare_pruning(scenario, seed);
   }
@@ -233,7 +236,9 @@ std::string mix_text(const Scenario& scenario) {
     return ' ' + std::string(name) + '=' + (value.count() == 0 ? "never" : in_ms(value));
   };
   return "servers=" +
-         (scenario.members == 0 ? std::to_string(scenario.servers) : etcd_text(scenario)) +
+         (scenario.cas != CasFlavor::none ? cas_text(scenario)
+          : scenario.members == 0         ? std::to_string(scenario.servers)
+                                          : etcd_text(scenario)) +
          field("clients", scenario.clients) + span("faulty", scenario.faulty) +
          field("modes", static_cast<int>(scenario.modes)) + field("capacity", scenario.capacity) +
          span("lease", scenario.lease) + " stop=" + in_ms(scenario.stop) +

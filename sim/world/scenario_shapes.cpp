@@ -434,6 +434,14 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::etcd_sent_again:
     case Plant::etcd_count_begins_anew:
     case Plant::etcd_restored_served:
+    case Plant::cas_version_ignored:
+    case Plant::cas_lost_taken_for_done:
+    case Plant::cas_lost_taken_for_refused:
+    case Plant::cas_deletion_not_awaited:
+    case Plant::cas_granted_before_registering:
+    case Plant::cas_floor_ignored:
+    case Plant::cas_timeline_ignored:
+    case Plant::cas_settled_early:
     case Plant::group_activated_unseen:
     case Plant::vote_while_proposed:
     case Plant::incarnation_ignored:

@@ -1,0 +1,110 @@
+#include "sim/cas/cas_effects.hpp"
+
+#include <algorithm>
+#include <optional>
+
+#include "cas/cas_root.hpp"
+#include "cas/store.hpp"
+#include "lock/invariant.hpp"
+
+namespace dexlock::sim {
+
+void CasEffects::on_put(const std::string& key, const std::string& before,
+                        const std::string& text) {
+  if (key == kCasRootKey) {
+    on_root(text);
+  }
+  if (!key.starts_with(kCasLockPrefix) || text == kPlaceholderText) {
+    return;
+  }
+  const std::string name = key.substr(kCasLockPrefix.size());
+  RegisterCheckers& checkers = sim_.checkers.register_of(group_, name);
+  Lock& lock = locks_[name];
+  const auto stored = parse_stored_lock(text);
+  INVARIANT(stored);
+  const Durable& durable = stored->durable;
+  auto old = parse_stored_lock(before);
+  if (!old) {
+    checkers.registers.on_made(durable.value, sim_.now());
+    checkers.linearizable.on_made(lock.value, durable.value, sim_.now());
+    lock.value = durable.value;
+    old = StoredLock{.durable = durable};
+  } else if (old->generation != stored->generation) {
+    // The record that the client has derived for the new generation is never written by itself.
+    sim_.findings.ignore("linearizable");
+    Record first;
+    first.count = lock.granted;
+    checkers.registers.on_made(first, sim_.now());
+  }
+  checkers.registers.on_durable(0, durable, sim_.now());
+  on_queue(checkers, *old, *stored);
+  for (const auto& [token, beat] : stored->beats) {
+    checkers.evictions.on_beat_acknowledged(0, token, beat, sim_.now());
+  }
+  sim_.counts.add(Seen::beats_taken, stored->beats.empty() || stored->beats == old->beats ? 0 : 1);
+  if (durable.value && durable != old->durable) {
+    on_record(checkers, lock, old->durable, durable);
+  }
+}
+
+std::uint64_t CasEffects::highest_token() const {
+  std::uint64_t highest = 0;
+  for (const auto& [name, lock] : locks_) {
+    highest = std::max(highest, lock.granted);
+  }
+  return highest;
+}
+
+void CasEffects::on_root(const std::string& text) {
+  const auto root = parse_root(text);
+  INVARIANT(root);
+  if (!root->active) {
+    return;
+  }
+  if (group_.empty()) {
+    group_ = root->group;
+    sim_.checkers.on_epoch({.id = group_, .members = {root->incarnation}});
+  } else if (root->group != group_) {
+    sim_.findings.add(sim_.now(), "groups", "the root of an active group was replaced by " + text);
+  }
+}
+
+void CasEffects::on_record(RegisterCheckers& checkers, Lock& lock, const Durable& before,
+                           const Durable& after) {
+  const Record& value = after.value;
+  const bool is_fast = after.accepted.fast != 0;
+  sim_.counts.add(is_fast ? Seen::fast_chosen : Seen::accepts);
+  if (is_fast) {
+    Ballot parent = after.accepted;
+    parent.fast = 0;
+    if (parent != before.accepted) {  // The same write has also made the value before this one.
+      sim_.findings.ignore("linearizable");
+    }
+    checkers.linearizable.on_fast_vote(after.accepted, value.op, lock.value, value);
+  }
+  checkers.evictions.on_base(after.accepted, lock.value);
+  checkers.on_vote(0, after.accepted, value);
+  lock.value = value;
+  for (const Holder& holder : value.holders) {
+    lock.granted = std::max(lock.granted, holder.token.value);
+  }
+}
+
+// A ticket that a grant has used up is left to the checker.
+void CasEffects::on_queue(RegisterCheckers& checkers, const StoredLock& before,
+                          const StoredLock& after) {
+  const auto client_of = [](const QueuedTicket& queued) { return queued.ticket.claim.client; };
+  for (const QueuedTicket& queued : before.queue) {
+    const ClientId client = client_of(queued);
+    const bool is_granted = after.durable.value->find(client) != nullptr &&
+                            before.durable.value->find(client) == nullptr;
+    if (!is_granted && std::ranges::find(after.queue, client, client_of) == after.queue.end()) {
+      checkers.queue.on_posted(0, queued.ticket, true, sim_.now());
+    }
+  }
+  for (const QueuedTicket& queued : after.queue) {
+    checkers.queue.on_posted(0, queued.ticket, false, sim_.now());
+  }
+}
+
+}  // namespace dexlock::sim

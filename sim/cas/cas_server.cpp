@@ -1,0 +1,163 @@
+#include "sim/cas/cas_server.hpp"
+
+#include <algorithm>
+
+#include "cas/cas_root.hpp"
+
+namespace dexlock::sim {
+
+CasRead CasServer::read(const std::string& key) const {
+  const auto found = rows_.find(key);
+  const Row row = found == rows_.end() ? Row{} : found->second;
+  return {.version = row.version, .text = row.text, .timeline = timeline_, .system = {}};
+}
+
+CasWritten CasServer::write(const CasWrite& change) {
+  const CasRead present = read(change.key);
+  const bool ignores_version = sim_.planted(Plant::cas_version_ignored) &&
+                               change.key.starts_with(kCasLockPrefix) && !change.version.empty();
+  if ((present.version != change.version && !ignores_version) || change.timeline != timeline_) {
+    sim_.counts.add(Seen::cas_races_lost);
+    return std::nullopt;
+  }
+  sim_.counts.add(Seen::cas_writes);
+  sim_.counts.add(Seen::records_pruned, change.text ? 0 : 1);
+  put(change.key, change.text);
+  std::string version = read(change.key).version;
+  notify(change);
+  if (after_write) {
+    after_write();
+  }
+  return version;
+}
+
+void CasServer::put(const std::string& key, const std::optional<std::string>& text) {
+  sim_.trace([&] { return "store: " + key + " = " + text.value_or("(deleted)"); });
+  const Row before = rows_[key];
+  // The guarantees begin when the group's formation has been replicated.
+  if (const auto root = parse_root(read(std::string(kCasRootKey)).text); root && root->active) {
+    undo_.emplace_back(key, before);
+  }
+  rows_[key] = text ? Row{std::to_string(sim_.next_number()), *text} : Row{};
+  if (text) {
+    effects_.on_put(key, before.text, *text);
+  }
+}
+
+CasStore::Page CasServer::list(const std::string& cursor) const {
+  constexpr std::size_t kPageKeys = 2;
+  CasStore::Page page;
+  for (auto at = rows_.upper_bound(cursor); at != rows_.end() && page.next.empty(); ++at) {
+    if (at->first.starts_with(kCasLockPrefix) && !at->second.version.empty()) {
+      page.keys.push_back(at->first);
+      page.next = page.keys.size() == kPageKeys ? at->first : "";
+    }
+  }
+  return page;
+}
+
+void CasServer::listen(const std::string& name, Mailbox mailbox) {
+  if (sim_.scenario.notifies) {
+    sim_.after(4 * sim_.network.delay(mailbox.host, 0),
+               [this, name] { set_listening(name, true); });
+    mailboxes_.emplace(name, std::move(mailbox));
+  }
+}
+
+void CasServer::set_listening(const std::string& name, bool is_listening) {
+  const auto found = mailboxes_.find(name);
+  if (found != mailboxes_.end() &&
+      std::exchange(found->second.is_listening, is_listening) != is_listening) {
+    sim_.after({}, [on_listening = found->second.listener.on_listening, is_listening] {
+      on_listening(is_listening);
+    });
+  }
+}
+
+void CasServer::notify(const CasWrite& change) {
+  for (const std::string& name : change.mailboxes) {
+    const auto found = mailboxes_.find(name);
+    if (!change.is_news || found == mailboxes_.end() || !found->second.is_listening) {
+      continue;
+    }
+    const Mailbox& mailbox = found->second;
+    if (sim_.network.fate(mailbox.host, 0, Direction::to_client) == Fate::arrives) {
+      sim_.counts.add(Seen::pushes);
+      sim_.after(sim_.network.delay(mailbox.host, 0),
+                 [on_news = mailbox.listener.on_news, key = change.key, news = change.news] {
+                   on_news(key, news);
+                 });
+    }
+  }
+}
+
+void CasServer::disconnect_listeners() {
+  sim_.counts.add(Seen::resets);
+  for (const auto& mailbox : mailboxes_) {
+    set_listening(mailbox.first, false);
+    sim_.repair_later(sim_.scenario.down_max,
+                      [this, name = mailbox.first] { set_listening(name, true); });
+  }
+}
+
+void CasServer::begin_outage() {
+  sim_.trace([] { return "store: goes down"; });
+  sim_.counts.add(Seen::machine_crashes);
+  ++outages_;
+  disconnect_listeners();
+  sim_.repair_later(sim_.scenario.down_max, [this] { --outages_; });
+}
+
+void CasServer::hang() {
+  sim_.trace([] { return "store: hangs"; });
+  sim_.counts.add(Seen::hangs);
+  ++hangs_;
+  sim_.repair_later(2 * sim_.scenario.down_max, [this] {
+    --hangs_;
+    sim_.network.unblock();
+  });
+}
+
+void CasServer::delete_lock(const std::string& name) {
+  if (const std::string key = std::string(kCasLockPrefix) + name; !read(key).version.empty()) {
+    sim_.counts.add(Seen::cas_deletions);
+    put(key, std::nullopt);
+  }
+}
+
+// Usually only a few writes are lost, but sometimes all that may be.
+void CasServer::lose_writes() {
+  const std::size_t most = happens(sim_.random, 700'000) ? 12 : undo_.size();
+  const std::size_t lost = sim_.random.below(std::min(most, undo_.size()) + 1);
+  sim_.trace([&] { return "store: loses " + std::to_string(lost) + " writes"; });
+  for (std::size_t left = lost; left > 0; --left) {
+    rows_[undo_.back().first] = undo_.back().second;
+    undo_.pop_back();
+  }
+}
+
+void CasServer::fail_over() {
+  sim_.counts.add(Seen::cas_failovers);
+  lose_writes();
+  timeline_ += sim_.planted(Plant::cas_timeline_ignored) ? 0U : 1U;
+  sim_.trace([&] { return "store: is on timeline " + std::to_string(timeline_); });
+  disconnect_listeners();
+}
+
+void CasServer::restore_backup() {
+  ++restores_;
+  lose_writes();
+  declare_restored();
+}
+
+void CasServer::declare_restored() {
+  const CasRead seen = read(std::string(kCasRootKey));
+  if (const auto root = parse_root(seen.text)) {
+    sim_.counts.add(Seen::cas_restores);
+    const CasRoot next = after_restore(root_for(*root, seen, {}), effects_.highest_token());
+    put(std::string(kCasRootKey), root_text(next));
+    undo_.clear();  // The guarantees do not cover the loss of this command.
+  }
+}
+
+}  // namespace dexlock::sim

@@ -1,0 +1,84 @@
+// A simulated store with compare-and-swap, which is a PostgreSQL database or a Kubernetes API
+// server. All calls take effect in a single order.
+//
+// Threads: none.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cas/store.hpp"
+#include "sim/cas/cas_effects.hpp"
+#include "sim/runtime/simulation.hpp"
+
+namespace dexlock::sim {
+
+class CasServer {
+ public:
+  struct Mailbox {
+    std::size_t host = 0;
+    CasStore::Listener listener;
+    bool is_listening = false;
+  };
+
+  explicit CasServer(Simulation& sim)
+      : sim_(sim), effects_(sim), timeline_(sim.scenario.cas == CasFlavor::postgresql ? 1 : 0) {}
+
+  [[nodiscard]] CasRead read(const std::string& key) const;
+  [[nodiscard]] CasWritten write(const CasWrite& change);
+  [[nodiscard]] CasStore::Page list(const std::string& cursor) const;
+  void listen(const std::string& name, Mailbox mailbox);
+  void stop_listening(const std::string& name) { mailboxes_.erase(name); }
+
+  // Calls fail during an outage, and wait while the server hangs.
+  void begin_outage();
+  void hang();
+  [[nodiscard]] bool is_down() const { return outages_ > 0; }
+  [[nodiscard]] bool is_hung() const { return hangs_ > 0; }
+  // The listeners miss notifications until they have reconnected.
+  void disconnect_listeners();
+
+  // An operator deletes the key of a lock.
+  void delete_lock(const std::string& name);
+  // A standby that lacks the latest writes becomes the primary, on a new timeline.
+  void fail_over();
+  // A backup is restored on the same timeline, and the operator runs `dex-lock restored`.
+  void restore_backup();
+  // The operator runs `dex-lock restored`, whether or not any write was lost.
+  void declare_restored();
+  // A restore ends all calls that were sent before it.
+  [[nodiscard]] std::uint64_t restores() const { return restores_; }
+
+  // This is called after each write of a client.
+  std::function<void()> after_write;
+
+ private:
+  struct Row {
+    std::string version;
+    std::string text;
+  };
+
+  void put(const std::string& key, const std::optional<std::string>& text);
+  void lose_writes();
+  void notify(const CasWrite& change);
+  void set_listening(const std::string& name, bool is_listening);
+
+  Simulation& sim_;
+  CasEffects effects_;
+  std::map<std::string, Row> rows_;
+  // These are the keys of the writes that may still be lost, and their earlier rows.
+  std::vector<std::pair<std::string, Row>> undo_;
+  std::map<std::string, Mailbox> mailboxes_;
+  std::uint32_t timeline_;
+  std::uint32_t outages_ = 0;
+  std::uint32_t hangs_ = 0;
+  std::uint64_t restores_ = 0;
+};
+
+}  // namespace dexlock::sim

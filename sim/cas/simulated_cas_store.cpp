@@ -1,0 +1,194 @@
+#include "sim/cas/simulated_cas_store.hpp"
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cas/registry.hpp"
+#include "client/link/cas/cas_link.hpp"
+#include "sim/runtime/process.hpp"
+#include "system/alive.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+// The real adapters give up on a call after the same time.
+constexpr std::chrono::seconds kCasCallLimit{4};
+
+CasRead with_planted_error(Plant plant, CasRead seen) {
+  if (auto shard = parse_shard(seen.text)) {
+    shard->floor = plant == Plant::cas_floor_ignored ? 0 : shard->floor;
+    for (auto& [entry, bounds] : shard->entries) {
+      bounds.longest *= plant == Plant::cas_deletion_not_awaited ? 0 : 1;
+    }
+    seen.text = shard_text(*shard);
+  } else if (auto root = parse_root(seen.text); root && plant == Plant::cas_settled_early) {
+    root->settled = true;
+    seen.text = root_text(*root);
+  }
+  return seen;
+}
+
+// A call on its way to the server and back. It outlives its client.
+template <class T>
+struct CasCall : std::enable_shared_from_this<CasCall<T>> {
+  CasCall(Simulation& the_sim, CasServer& the_server, std::size_t the_host)
+      : sim(the_sim), server(the_server), host(the_host), restores(server.restores()) {}
+
+  void send() {
+    const Fate fate = sim.network.fate(host, 0, Direction::to_server);
+    if (fate == Fate::arrives) {
+      sim.after(sim.network.delay(host, 0), [self = this->shared_from_this()] { self->arrive(); });
+    } else if (fate == Fate::noticed) {
+      reply(broken());
+    }
+  }
+
+  void arrive() {
+    if (server.is_down() || server.restores() != restores) {
+      reply(broken());
+    } else if (server.is_hung()) {
+      sim.network.when_unblocked([self = this->shared_from_this()] { self->arrive(); });
+    } else {
+      Result<T> result = execute();
+      const Fate fate = sim.network.fate(host, 0, Direction::to_client);
+      if (fate != Fate::lost) {
+        const bool fails = fate == Fate::noticed || sim.fault(sim.scenario.write_error);
+        reply(fails ? broken() : std::move(result));
+      }
+    }
+  }
+
+  void reply(Result<T> result) {
+    sim.after(sim.network.delay(host, 0),
+              [receive = deliver, got = std::move(result)] { receive(got); });
+  }
+
+  static Result<T> broken() { return fail(Errc::no_quorum, "the connection was closed"); }
+
+  Simulation& sim;
+  CasServer& server;
+  std::size_t host;
+  std::uint64_t restores;
+  std::function<T()> execute;
+  std::function<void(const Result<T>&)> deliver;
+};
+
+class SimulatedCasStore final : public CasStore {
+ public:
+  SimulatedCasStore(Process& process, CasServer& server)
+      : process_(process), sim_(process.sim()), server_(server) {}
+  ~SimulatedCasStore() override { server_.stop_listening(mailbox_); }
+
+  void read(const std::string& key, Handler<CasRead> handler) override {
+    call<CasRead>(std::move(handler), [&server = server_, plant = sim_.plant, key] {
+      return plant == Plant::none ? server.read(key) : with_planted_error(plant, server.read(key));
+    });
+  }
+
+  void write(CasWrite change, Handler<CasWritten> handler) override {
+    if (sim_.planted(Plant::cas_granted_before_registering) &&
+        change.key.starts_with(kCasRegistryPrefix)) {
+      sim_.after(sim_.scenario.lease,
+                 [&server = server_, change] { static_cast<void>(server.write(change)); });
+      call<CasWritten>(std::move(handler), [] { return CasWritten("pending"); });
+      return;
+    }
+    const bool is_done = sim_.planted(Plant::cas_lost_taken_for_done);
+    if (change.key.starts_with(kCasLockPrefix) &&
+        (is_done || sim_.planted(Plant::cas_lost_taken_for_refused))) {
+      handler = [is_done, inner = std::move(handler)](const Result<CasWritten>& written) {
+        inner(written.value_or(is_done ? CasWritten("unknown") : std::nullopt));
+      };
+    }
+    call<CasWritten>(std::move(handler), [&server = server_, asked = std::move(change)] {
+      return server.write(asked);
+    });
+  }
+
+  void list(const std::string& cursor, Handler<Page> handler) override {
+    call<Page>(std::move(handler), [&server = server_, cursor] { return server.list(cursor); });
+  }
+
+  void listen(const std::string& mailbox, Listener listener) override {
+    mailbox_ = mailbox;
+    server_.listen(mailbox, {.host = process_.host().index(),
+                             .listener = {delivered(std::move(listener.on_news)),
+                                          delivered(std::move(listener.on_listening))}});
+  }
+
+  void examine(Handler<std::vector<StoreFinding>> handler) override {
+    call<std::vector<StoreFinding>>(std::move(handler), [] { return std::vector<StoreFinding>(); });
+  }
+
+ private:
+  // Returns a function that runs `handler` on the process's event loop, if this still exists then.
+  template <class... Arguments>
+  std::function<void(Arguments...)> delivered(std::function<void(Arguments...)> handler) {
+    return alive_.only([this, handler](Arguments... arguments) {
+      process_.deliver(alive_.only([handler, arguments...] { handler(arguments...); }));
+    });
+  }
+
+  // The handler receives either the reply or a timeout. A call that has timed out may still execute.
+  template <class T>
+  void call(Handler<T> handler, std::function<T()> execute) {
+    const std::uint64_t id = ++last_call_;
+    // The timer owns the handler, so a call in flight does not keep it alive.
+    const auto owned = std::make_shared<Handler<T>>(std::move(handler));
+    const std::weak_ptr pending = owned;
+    const auto finish = [this, id, pending](const Result<T>& result) {
+      if (const auto waiting = pending.lock()) {
+        timeouts_.erase(id);
+        (*waiting)(result);
+      }
+    };
+    const auto time_out = [finish, owned] { finish(fail(Errc::no_quorum, "no answer in time")); };
+    timeouts_.try_emplace(id, process_, time_out).first->second.set_after(kCasCallLimit);
+    if (!process_.survives_output()) {
+      return;
+    }
+    const auto sent = std::make_shared<CasCall<T>>(sim_, server_, process_.host().index());
+    sent->execute = [&counts = sim_.counts, pending, inner = std::move(execute)] {
+      counts.add(Seen::cas_late_calls, pending.expired() ? 1 : 0);
+      return inner();
+    };
+    sent->deliver = delivered(std::function<void(const Result<T>&)>(finish));
+    sent->send();
+  }
+
+  Process& process_;
+  Simulation& sim_;
+  CasServer& server_;
+  std::string mailbox_;
+  std::uint64_t last_call_ = 0;
+  std::map<std::uint64_t, Timer> timeouts_;
+  Alive alive_;
+};
+
+}  // namespace
+
+void route_cas_links(Simulation& sim, CasServer& server) {
+  const auto make = [&server](Process& process, const Config& config, std::size_t index,
+                              Link::Handlers handlers, const ServerLinkUse& use) {
+    const ServerEntry& entry = config.servers[index];
+    const auto make_store = [&process, &server]() -> Result<std::unique_ptr<CasStore>> {
+      return std::make_unique<SimulatedCasStore>(process, server);
+    };
+    return make_cas_link(
+        process,
+        {.shown = entry.shown,
+         .format = entry.kind == ServerEntry::Kind::postgresql ? "postgresql" : "kubernetes",
+         .max_timeout = entry.max_timeout,
+         .looks = use.looks,
+         .make_store = make_store},
+        std::move(handlers));
+  };
+  sim.link_makers[ServerEntry::Kind::postgresql] = make;
+  sim.link_makers[ServerEntry::Kind::kubernetes] = make;
+}
+
+}  // namespace dexlock::sim

@@ -1,0 +1,14 @@
+// The adapter through which a simulated process reaches the simulated compare-and-swap store. The
+// injected bugs of the backend are here, because each is equivalent to a store that misinforms it.
+//
+// Threads: none.
+#pragma once
+
+#include "sim/cas/cas_server.hpp"
+
+namespace dexlock::sim {
+
+// From now on, `server` is behind every PostgreSQL or Kubernetes entry. Clients use the shipped link.
+void route_cas_links(Simulation& sim, CasServer& server);
+
+}  // namespace dexlock::sim

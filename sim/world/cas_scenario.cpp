@@ -1,0 +1,107 @@
+#include "sim/world/cas_scenario.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include "lock/random.hpp"
+#include "sim/base/draw.hpp"
+#include "sim/world/pruning_scenario.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+void draw_cas_losses(Scenario& scenario, Random& random) {
+  const auto sometimes = [&](std::uint32_t share) {
+    const Nanoseconds lease = scenario.lease;
+    return happens(random, share) ? between(random, 2 * lease, 12 * lease) : Nanoseconds(0);
+  };
+  const bool is_postgresql = scenario.cas == CasFlavor::postgresql;
+  scenario.remove_every = sometimes(is_postgresql ? 200'000 : 600'000);
+  scenario.failover_every = sometimes(is_postgresql ? 500'000 : 0);
+  scenario.restore_every = sometimes(is_postgresql ? 200'000 : 0);
+  scenario.loss_after_write = happens(random, 500'000) ? between(random, 1U, 60'000U) : 0;
+  if (scenario.loses_records()) {
+    scenario.faulty *= 2;
+    scenario.events_max *= 2;
+  }
+  if (scenario.restore_every.count() != 0) {
+    scenario.package_share = 0;  // The operator can stop only users that have one process.
+  }
+}
+
+void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
+  const Nanoseconds lease = scenario.lease;
+  switch (plant) {
+    case Plant::cas_lost_taken_for_done:
+    case Plant::cas_lost_taken_for_refused:
+      scenario.lose_request = scenario.lose_reply = 100'000;
+      scenario.told_unreachable = 1'000'000;
+      scenario.slow_message = 50'000;
+      scenario.slow_max = lease / 2;
+      scenario.hold_max = scenario.think_max = lease / 10;
+      break;
+    case Plant::cas_floor_ignored:
+      prepare_pruning(scenario, seed);
+      break;
+    case Plant::cas_deletion_not_awaited:
+    case Plant::cas_granted_before_registering:
+      scenario.remove_every = lease;
+      break;
+    case Plant::cas_timeline_ignored:
+    case Plant::cas_settled_early:
+      scenario.failover_every = 2 * lease;
+      break;
+    default:
+      break;
+  }
+}
+
+}  // namespace
+
+CasFlavor cas_flavor_of(const MixLimits& limits) {
+  if (!is_cas_plant(limits.plant)) {
+    return limits.cas;
+  }
+  return limits.plant >= Plant::cas_timeline_ignored ? CasFlavor::postgresql
+                                                     : CasFlavor::kubernetes;
+}
+
+void draw_cas(Scenario& scenario, std::uint64_t seed, const MixLimits& limits) {
+  constexpr std::size_t kBeyondTheHead = 14;
+  scenario.cas = cas_flavor_of(limits);
+  Random random(seed * 0x9E3779B97F4A7C15U + 38 + static_cast<std::uint64_t>(scenario.cas));
+  scenario.servers = scenario.members = 1;
+  scenario.queues = true;
+  scenario.notifies = happens(random, 700'000);
+  if (limits.plant != Plant::none) {
+    prepare_cas_for(limits.plant, scenario, seed);
+    return;
+  }
+  if (!scenario.brief && (happens(random, 250'000) || limits.only_pruning)) {
+    prepare_pruning(scenario, seed);
+  } else if (!scenario.brief && limits.clients == 0 && happens(random, 100'000)) {
+    scenario.clients = kBeyondTheHead;
+    scenario.events_max *= 2;
+  }
+  if (scenario.calm) {
+    return;
+  }
+  if (happens(random, 125'000)) {  // Calls take as long as the observation before an eviction.
+    scenario.slow_message = 100'000;
+    scenario.slow_max = std::max<Nanoseconds>(2 * scenario.lease, std::chrono::seconds(6));
+  }
+  draw_cas_losses(scenario, random);
+}
+
+std::string cas_text(const Scenario& scenario) {
+  const auto span = [](const char* name, Nanoseconds value) {
+    return ' ' + std::string(name) + '=' +
+           (value.count() == 0 ? "never" : std::to_string(value.count() / 1'000'000) + "ms");
+  };
+  return std::string(cas_name(scenario.cas)) + (scenario.notifies ? " notifies=1" : " notifies=0") +
+         span("remove", scenario.remove_every) + span("failover", scenario.failover_every) +
+         span("restore", scenario.restore_every) +
+         " loss_after_write=" + std::to_string(scenario.loss_after_write);
+}
+
+}  // namespace dexlock::sim

@@ -1,0 +1,89 @@
+#include "sim/world/cas_world.hpp"
+
+#include <chrono>
+
+#include "cas/cas_root.hpp"
+#include "client/engine/cluster.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+std::chrono::milliseconds max_timeout_of(const Scenario& scenario) {
+  return (scenario.lease + scenario.stop) * scenario.lease_times_max;
+}
+
+}  // namespace
+
+void CasWorld::add_servers() {
+  route_cas_links(sim_, server_);
+  if (sim_.scenario.brief) {  // The `idle` checker would count the time that forming a group takes.
+    const std::string key(kCasRootKey);
+    const CasRoot root{.incarnation = "preformed",
+                       .group = group_digest("preformed\n"),
+                       .active = true,
+                       .timeline = server_.read(key).timeline};
+    static_cast<void>(server_.write({key, "", root.timeline, root_text(root)}));
+  }
+  if (sim_.scenario.loses_records()) {  // A lost record takes all of these with it.
+    for (const char* judge : {"jobs", "values", "freeze", "wishes"}) {
+      sim_.findings.ignore(judge);
+    }
+  }
+}
+
+std::vector<std::string> CasWorld::list_for_host() {
+  if (sim_.scenario.cas == CasFlavor::kubernetes) {
+    return {"kubernetes://locks"};
+  }
+  return {"postgresql://app@db/app?max_timeout=" +
+          std::to_string(max_timeout_of(sim_.scenario).count()) + "ms"};
+}
+
+void CasWorld::plan_server_faults() {
+  const Scenario& scenario = sim_.scenario;
+  repeat(scenario.machine_crash_every, [this] { server_.begin_outage(); });
+  repeat(scenario.hang_every, [this] { server_.hang(); });
+  repeat(scenario.reset_every, [this] { server_.disconnect_listeners(); });
+  repeat(scenario.remove_every, [this] { delete_lock(); });
+  repeat(scenario.failover_every, [this] { server_.fail_over(); });
+  repeat(scenario.restore_every, [this] { restore(); });
+  // The steps that create or prune a key take only milliseconds, so some faults are aimed at them.
+  server_.after_write = [this, &scenario] {
+    if (scenario.remove_every.count() != 0 && sim_.fault(scenario.loss_after_write)) {
+      sim_.after(between(sim_.random, {}, 4 * scenario.delay_max), [this] { delete_lock(); });
+    }
+    if (scenario.failover_every.count() != 0 && sim_.fault(scenario.loss_after_write / 4)) {
+      sim_.after(between(sim_.random, {}, 4 * scenario.delay_max), [this] { server_.fail_over(); });
+    }
+  };
+}
+
+void CasWorld::delete_lock() {
+  const std::size_t lock = sim_.random.below(sim_.scenario.locks);
+  server_.delete_lock(kLockName + (lock == 0 ? "" : std::to_string(lock)));
+}
+
+// The manual requires that clients are stopped during a restore, but their work may continue. If
+// nothing was restored, the command must be harmless even while they are running.
+void CasWorld::restore() {
+  if (happens(sim_.random, 500'000)) {
+    // A process with a cached root may find lower tokens than its host has seen since.
+    sim_.findings.ignore("set-back");
+    server_.declare_restored();
+    return;
+  }
+  for (const auto& user : users_) {
+    user->kill();
+  }
+  server_.restore_backup();
+}
+
+// Each lock may have a stand-in, and a set waits for one after the other.
+Nanoseconds CasWorld::progress_bound() const {
+  const Scenario& scenario = sim_.scenario;
+  const std::size_t stand_ins = scenario.loses_records() ? scenario.locks : 0;
+  return World::progress_bound() + max_timeout_of(scenario) * static_cast<std::int64_t>(stand_ins);
+}
+
+}  // namespace dexlock::sim

@@ -1,0 +1,32 @@
+// A run in which the only server is a PostgreSQL database or a Kubernetes API server.
+//
+// Threads: none.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "sim/cas/cas_server.hpp"
+#include "sim/world/world.hpp"
+
+namespace dexlock::sim {
+
+class CasWorld final : public World {
+ public:
+  using World::World;
+
+ private:
+  void add_servers() override;
+  std::vector<std::string> list_for_host() override;
+  void plan_server_faults() override;
+  Nanoseconds progress_bound() const override;
+  std::size_t places() const override { return 1; }
+
+  void delete_lock();
+  void restore();
+
+  CasServer server_{sim_};
+};
+
+}  // namespace dexlock::sim

@@ -1,0 +1,57 @@
+// The simulator with PostgreSQL or Kubernetes in place of lock servers.
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "sim/campaign.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+TEST(SimulatedCasStore, FindsNothingAndReachesEveryFault) {
+  Counts counts;
+  for (const CasFlavor flavor : {CasFlavor::postgresql, CasFlavor::kubernetes}) {
+    Campaign campaign({.cas = flavor});
+    for (std::uint64_t seed = 1; seed <= 60; ++seed) {
+      ASSERT_TRUE(campaign.run(seed))
+          << cas_name(flavor) << " seed " << seed << ": " << campaign.finding()->text;
+    }
+    counts.add_all(campaign.counts());
+  }
+  EXPECT_EQ(counts.of(Seen::check_gave_up), 0U);
+  for (const Seen what :
+       {Seen::told_chosen, Seen::grants, Seen::beats_taken, Seen::evictions, Seen::losses,
+        Seen::fast_chosen, Seen::inherited, Seen::pushes, Seen::freezes, Seen::records_pruned,
+        Seen::hangs, Seen::machine_crashes, Seen::cas_races_lost, Seen::cas_late_calls,
+        Seen::cas_deletions, Seen::cas_failovers, Seen::cas_restores}) {
+    EXPECT_GT(counts.of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
+  }
+}
+
+class PlantedInCasStore : public testing::TestWithParam<std::pair<const char*, const char*>> {};
+
+TEST_P(PlantedInCasStore, ErrorIsCaughtByTheJudgeOfItsRule) {
+  const auto [name, judge] = GetParam();
+  const auto plant = plant_named(name);
+  ASSERT_TRUE(plant);
+  PlantTrial trial;
+  for (std::uint64_t seed = 1; seed <= 300 && !trial.caught; ++seed) {
+    try_plant(*plant, seed, trial, judge);
+  }
+  EXPECT_TRUE(trial.caught);
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, PlantedInCasStore,
+                         testing::Values(std::pair{"cas-version-ignored", "holds"},
+                                         std::pair{"cas-lost-taken-for-done", "grants"},
+                                         std::pair{"cas-lost-taken-for-refused", "releases"},
+                                         std::pair{"cas-deletion-not-awaited", "holds"},
+                                         std::pair{"cas-granted-before-registering", "holds"},
+                                         std::pair{"cas-floor-ignored", "tokens"},
+                                         std::pair{"cas-timeline-ignored", "holds"},
+                                         std::pair{"cas-settled-early", "holds"}));
+
+}  // namespace
+}  // namespace dexlock::sim
