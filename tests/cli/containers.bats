@@ -32,3 +32,15 @@ in_container() {
   [[ $output == *nightly*held* ]]
   run -0 in_container b lock-server-init "$PLACE/store"
 }
+
+@test "a container with a read-only root can use lock servers, but not local locks" {
+  read_only() {
+    env -u DEXLOCK_STATE -u DEXLOCK_CONF -u DEXLOCK_SERVERS unshare --mount sh -c '
+      mount -t tmpfs -o ro none /var/lib && mount -t tmpfs -o ro none /var/tmp &&
+        mount -t tmpfs none /dev/shm && exec env "$@"' sh "$@"
+  }
+  run -0 read_only DEXLOCK_SERVERS="dir:$PLACE/store" dex-lock run job -- printenv DEXLOCK_TOKEN
+  [ "$output" = 1 ]
+  run -125 read_only DEXLOCK_LOCAL=1 dex-lock run job -- true
+  [[ $output == *"cannot store local locks"*DEXLOCK_STATE* ]]
+}

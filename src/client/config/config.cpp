@@ -272,6 +272,12 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts,
 // Without a configuration, the only server is this user's own store on this machine.
 Result<Config> embedded_config() {
   TRY_ASSIGN(const auto paths, local_paths());
+  if (paths.is_in_memory) {
+    return fail(
+        Errc::io,
+        "cannot store local locks, because neither the home directory nor /var/tmp is writable; "
+        "configure lock servers, or set DEXLOCK_STATE to a local directory that this user owns");
+  }
   Config config;
   config.embedded_default = true;
   config.servers.push_back({.kind = ServerEntry::Kind::dir,

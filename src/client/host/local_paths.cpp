@@ -211,8 +211,17 @@ Result<LocalPaths> local_paths_in(const LocalPlaces& places) {
     why = ready.error().why;
   }
   if (const auto ready = prepare_temporary(places); !ready) {
-    return fail(Errc::io, fmt::format("cannot find a directory for local state: {}, and {} {}", why,
-                                      ready.error().why, kRemedy));
+    LocalPlaces in_memory = places;
+    in_memory.temporary_root = places.memory_root.value_or("");
+    if (ready.error().may_go_on && places.memory_root && prepare_temporary(in_memory)) {
+      TRY_ASSIGN(auto paths, paths_below(temporary_dir(in_memory) / places.machine));
+      paths.is_in_memory = true;
+      return paths;
+    }
+    return fail(
+        Errc::io,
+        fmt::format("cannot find a directory for local state: {}, and {}; fix the problem {}", why,
+                    ready.error().why, kRemedy));
   }
   return paths_below(temporary_dir(places) / places.machine);
 }
@@ -221,7 +230,8 @@ LocalPlaces standard_local_places() {
   LocalPlaces places{.temporary_root = "/var/tmp",
                      .uid = ::geteuid(),
                      .machine = file_name_of(machine_id()),
-                     .is_on_network = on_network_file_system};
+                     .is_on_network = on_network_file_system,
+                     .memory_root = "/dev/shm"};
   if (const char* dir = std::getenv("DEXLOCK_STATE"); dir != nullptr) {
     places.explicit_dir = dir;
   }

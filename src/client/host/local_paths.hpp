@@ -27,6 +27,7 @@ struct LocalPaths {
   std::filesystem::path state_dir;  // exists
   std::filesystem::path store_dir;  // its parent exists; the store makes itself
   HostState* host = &system_host_state();
+  bool is_in_memory = false;  // A reboot empties it, so it must not hold a store.
 
   [[nodiscard]] StatePath state() const { return {*host, state_dir}; }
   friend bool operator==(const LocalPaths&, const LocalPaths&) = default;
@@ -41,6 +42,8 @@ struct LocalPlaces {
   uid_t uid{};
   std::string machine;
   std::function<bool(const std::filesystem::path&)> is_on_network;
+  // A container with a read-only root can write only here.
+  std::optional<std::filesystem::path> memory_root = {};
 };
 
 LocalPlaces standard_local_places();
