@@ -62,20 +62,12 @@ void KubeApi::send(const std::shared_ptr<Call>& call) {
       call->handler(std::unexpected(ready.error()));
       return;
     }
-    pool_.call(message_of(call->request), [this, call,
-                                           used = access_](const Result<KubeResponse>& response) {
-      response ? on_response(call, used, *response) : on_failure(*call, response.error());
-    });
+    pool_.call(message_of(call->request),
+               [this, call, used = access_](const Result<KubeResponse>& response) {
+                 response ? on_response(call, used, *response)
+                          : call->handler(std::unexpected(response.error()));
+               });
   });
-}
-
-// The other connections have probably died as well, and trying each could outlast a lease.
-void KubeApi::on_failure(const Call& call, const Error& error) {
-  if (Clock::now() >= renewable_at_) {
-    renewable_at_ = Clock::now() + kCallLimit;
-    pool_.renew_connections();
-  }
-  call.handler(std::unexpected(error));
 }
 
 void KubeApi::on_response(const std::shared_ptr<Call>& call, const KubeAccessPtr& used,

@@ -53,7 +53,6 @@ class KubeApi {
   };
 
   void send(const std::shared_ptr<Call>& call);
-  void on_failure(const Call& call, const Error& error);
   void on_response(const std::shared_ptr<Call>& call, const KubeAccessPtr& used,
                    const KubeResponse& response);
   void confirm_refusal(const std::shared_ptr<Call>& call, const KubeReply& refusal);
@@ -65,8 +64,7 @@ class KubeApi {
   const std::shared_ptr<KubeLogin> login_;
   KubeAccessPtr access_;
   Clock::time_point reload_at_;
-  Clock::time_point renewable_at_;  // The connections are not replaced again before this.
-  bool is_usable_ = false;          // The server has not rejected access_.
+  bool is_usable_ = false;  // The server has not rejected access_.
   bool is_loading_ = false;
   std::vector<std::function<void(const Result<void>&)>> waiting_;
   PluginLoop::Timer waiting_limit_;

@@ -140,6 +140,10 @@ class CallPool {
     Error why{Errc::no_quorum, "no answer in time; check the server and the network"};
     if (const auto slot = std::ranges::find(slots_, job, &Slot::job); slot != slots_.end()) {
       remove(slot);
+      // The idle ones have probably died as well, and trying each could outlast a lease.
+      for (auto other = slots_.begin(); other != slots_.end();) {
+        other = other->is_ready && !other->job ? remove(other) : std::next(other);
+      }
     } else if (waiting_.remove(job); pause_) {
       why = {Errc::store_busy, "the server is overloaded and has asked this client to wait"};
     }
