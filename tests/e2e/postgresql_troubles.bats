@@ -183,6 +183,7 @@ cancel_commits_while_running() { # NAME
   eventually waits_for_standby
   eventually cancel_commits_while_running cancelled
   ends_with 124 cancelled
+  grep -q 'may not be replicated.*check the standby' cancelled.err
   # The client gives these commits up by itself. The second call finds its own grant in the row.
   run -1 get-lock --owner me other 200
   run -1 get-lock --owner me other 200
@@ -196,6 +197,7 @@ has_blocked_sessions() { # COUNT
 }
 
 # The server does not notice that the client of a blocked statement is gone.
+# bats test_tags=long
 @test "writes behind a commit that waits for the standby do not use up the server's connections" {
   next_token job
   set_setting synchronous_standby_names missing
@@ -244,10 +246,25 @@ has_blocked_sessions() { # COUNT
   start_worker 6
   sql -o /dev/null --single-transaction -f dump.sql
   since=$(now_ms)
-  in_new_pod dex-lock restored
+  in_new_pod dex-lock restored --yes
   takes_over_after "$MAX_TIMEOUT" "$since"
-  in_new_pod dex-lock restored --above 5000000000
+  in_new_pod dex-lock restored --yes --above 5000000000
   [ "$(next_token --timeout 6 job)" -gt 5000000000 ]
+}
+
+# bats test_tags=long
+@test "a dump that is restored into another server is detected without a command" {
+  local since
+  configured "$URL?max_timeout=${MAX_TIMEOUT}s"
+  next_token --timeout 6 job
+  postgresql client "$PRIMARY" pg_dump --table dex_lock >dump.sql
+  STANDBY_URL=$(postgresql start "$STANDBY" 0)
+  postgresql sql "$STANDBY" -o /dev/null -f dump.sql
+  start_worker 6
+  postgresql halt "$PRIMARY"
+  since=$(now_ms)
+  configured "$STANDBY_URL?max_timeout=${MAX_TIMEOUT}s"
+  takes_over_after "$MAX_TIMEOUT" "$since"
 }
 
 # Prints the grades of doctor's findings whose text contains TEXT.

@@ -1,0 +1,300 @@
+# Connecting to PostgreSQL: credentials, permissions, poolers and notifications.
+bats_require_minimum_version 1.5.0
+load ../failover/cluster.bash
+load ../cli/json.bash
+load cas_commands.bash
+load postgresql.bash
+
+PASSWORD=Hunter2Secret
+
+setup_file() { postgresql_setup_file; }
+teardown_file() { postgresql_teardown_file; }
+
+setup() {
+  postgresql_setup
+  commands_setup "$URL"
+  read -r _ PORT <"$SERVER/address"
+  sql -c 'SET client_min_messages = warning' -c 'ALTER ROLE app RESET ALL' -c 'DROP ROLE IF EXISTS guarded' \
+    -c "CREATE ROLE guarded LOGIN PASSWORD '$PASSWORD'"
+}
+
+teardown() {
+  [ -n "${PLACE-}" ] || return 0
+  cluster_teardown
+  postgresql stop "$PLACE/pooler"
+}
+
+sql() {
+  postgresql sql "$SERVER" "$@"
+}
+
+# Runs the SQL that the manual gives to administrators, for the user guarded.
+create_table_by_hand() {
+  sed -n '/^```sql/,/^```/{/^```/d;s/ TO app;/ TO guarded;/;p}' "$BATS_TEST_DIRNAME/../../docs/postgresql.md" | sql
+}
+
+guarded_url() { # [PASSWORD]
+  echo "postgresql://guarded${1:+:$1}@127.0.0.1:$PORT/app"
+}
+
+start_pooler() {
+  local why
+  why=$(postgresql available pooler) || skip "$why"
+  configured "$(postgresql pooler "$PLACE/pooler" 0 "$SERVER")"
+}
+
+@test "a URL in DEXLOCK_SERVERS is all that a client needs" {
+  unset DEXLOCK_CONF
+  write_script report.sh <<<'echo "report $DEXLOCK_TOKEN"'
+  DEXLOCK_SERVERS=$URL run -0 in_new_pod dex-lock run --try nightly -- bin/report.sh
+  [ "$output" = "report 1" ]
+  DEXLOCK_SERVERS=postgres://${URL#*://} run -0 in_new_pod dex-lock run --try nightly -- bin/report.sh
+  [ "$output" = "report 2" ]
+  [ "$(sql -c "SELECT string_agg(tablename, ' ') FROM pg_tables WHERE schemaname = 'public'")" = dex_lock ]
+}
+
+@test "commands that only read do not create the table" {
+  dex-lock status
+  dex-lock list
+  dex-lock show job
+  dex-lock history job
+  [ -z "$(sql -c "SELECT to_regclass('dex_lock')")" ]
+}
+
+@test "the PG variables and .pgpass complete the URL" {
+  create_table_by_hand
+  export PGHOST=127.0.0.1 PGPORT=$PORT PGUSER=guarded PGDATABASE=app
+  configured postgresql://
+  [ "$(PGPASSWORD=$PASSWORD next_token job)" -eq 1 ]
+  (umask 077 && echo "127.0.0.1:$PORT:app:guarded:$PASSWORD" >"$HOME/.pgpass")
+  [ "$(next_token job)" -eq 2 ]
+  printf '%s\n' '[locks]' host=127.0.0.1 "port=$PORT" user=guarded >"$HOME/.pg_service.conf"
+  unset PGHOST PGUSER
+  configured 'postgresql://?service=locks&max_timeout=1m&application_name=mine'
+  start_holder holder job
+  [ "$(sql -c "SELECT DISTINCT usename FROM pg_stat_activity WHERE application_name = 'mine'")" = guarded ]
+}
+
+@test "each schema has its own locks" {
+  sql -c 'CREATE SCHEMA other AUTHORIZATION app'
+  start_holder holder job
+  configured "$URL?options=-csearch_path%3Dother"
+  [ "$(next_token --try job)" -eq 1 ]
+  sql -c 'DROP TABLE other.dex_lock' -c 'DROP SCHEMA other'
+}
+
+waits_for_table() { # CLIENTS
+  [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND usename = 'app'")" -ge "$1" ]
+}
+
+@test "clients that create the table concurrently share one group" {
+  local name
+  # An open transaction holds up every CREATE TABLE, and all of them race when it is rolled back.
+  beside blocker "$BATS_TEST_DIRNAME/postgresql.bash" sql "$SERVER" -c BEGIN -c 'CREATE TABLE dex_lock ()' \
+    -c "\\! touch $PLACE/blocking; until [ -e $PLACE/go ]; do /bin/sleep 0.05; done" -c ROLLBACK
+  eventually test -e blocking
+  for name in a b c d e f; do
+    on_host "$name" beside "$name" dex-lock run job -- printenv DEXLOCK_TOKEN
+  done
+  eventually waits_for_table 6
+  touch go
+  for name in a b c d e f; do ends_with 0 "$name"; done
+  [ "$(sort -u ./[a-f].out | wc -l)" -eq 6 ]
+}
+
+@test "a user who may not create tables is referred to the manual, whose SQL is enough" {
+  configured "$(guarded_url "$PASSWORD")"
+  run -77 get-lock job
+  [[ $output == *"permission denied for schema public"*"docs/postgresql.md"* ]]
+  create_table_by_hand
+  check_arrival_order
+  dex-lock doctor
+  run -0 dex-lock prune --idle 0 --yes
+  [[ $output == *"removed 1 lock" ]]
+}
+
+@test "the manual describes the table that dex-lock creates" {
+  local created
+  next_token job
+  created=$(sql -c '\d dex_lock' -c 'DROP TABLE dex_lock')
+  create_table_by_hand
+  [ "$(sql -c '\d dex_lock')" = "$created" ]
+}
+
+@test "a missing permission is an error with the fix, even for a run that would wait" {
+  create_table_by_hand
+  configured "$(guarded_url "$PASSWORD")"
+  next_token job
+  sql -c 'REVOKE UPDATE ON dex_lock FROM guarded'
+  run -77 get-lock job
+  [[ $output == *"permission denied for table dex_lock"*"grant"* ]]
+  run -125 next_token job
+  [[ $output == *"permission denied for table dex_lock"*"grant"* ]]
+}
+
+@test "a wrong password, a wrong database and an unreachable server are errors with the fix" {
+  local password
+  for password in wrong ''; do
+    configured "$(guarded_url "$password")"
+    run -77 get-lock job
+    [[ $output == *password*".pgpass"* ]]
+    run -125 next_token job
+    [[ $output == *password*".pgpass"* ]]
+  done
+  configured "${URL}lication"
+  run -78 get-lock job
+  [[ $output == *'"application" does not exist'*"correct the URL"* ]]
+  configured "$URL?colour=blue"
+  run -78 get-lock job
+  [[ $output == *"check its parameters"* ]]
+  sql -c 'ALTER ROLE guarded CONNECTION LIMIT 0'
+  configured "$(guarded_url "$PASSWORD")"
+  run -124 next_token --try job
+  [[ $output == *"too many connections"*"PgBouncer"* ]]
+  configured "$URL"
+  postgresql halt "$SERVER"
+  run next_token --try job
+  postgresql resume "$SERVER"
+  [ "$status" -eq 124 ]
+  [[ $output == *"127.0.0.1:$PORT"*"Connection refused"*"check that the URL leads to the running primary"* ]]
+}
+
+# Appends everything that the commands print to the file `printed`.
+print_everything() {
+  local words
+  for words in {status,list,'show job','history job',doctor,'failover status','value job'}{,' --json'} \
+    'run --verbose --try job -- true' 'get-lock --verbose job' 'init-lock --verbose' 'prune --yes' 'restored --yes' \
+    "reconfigure --yes --from dir:$PLACE/other"; do
+    # shellcheck disable=SC2086  # These are several arguments.
+    within "$PATIENCE" dex-lock $words </dev/null >>printed 2>&1 || true
+  done
+  echo '{"id":1,"do":"read_value","name":"job"}' | within "$PATIENCE" dex-lock agent >>printed 2>&1 || true
+}
+
+# Only the configuration may contain any part of the password.
+assert_password_is_hidden() {
+  run -1 grep -rIhE 'Hunter2|Secret' --exclude=lock_servers "$PLACE"
+  run -1 grep -rlE 'Hunter2|Secret' --exclude=lock_servers "$PLACE"
+}
+
+@test "a password in the URL is not printed, logged, stored or passed to a process" {
+  local pid
+  create_table_by_hand
+  configured "$(guarded_url "$PASSWORD")"
+  package web
+  supervise a web
+  start_holder holder --verbose job
+  eventually is_active a web
+  for pid in "${PID[holder]}" $(pgrep -P "${PID[holder]}") "$(supervisor_of a web)" "$(guard_of a web)"; do
+    cat "/proc/$pid/cmdline" "/proc/$pid/environ" >>processes
+  done
+  mkdir old
+  echo "dir:$PLACE/old/store" >old/lock_servers
+  DEXLOCK_CONF=$PLACE/old next_token moved
+  in_new_pod dex-lock migrate --from old --to conf moved >>printed 2>&1
+  print_everything
+  grep -q "guarded@127.0.0.1:$PORT" printed
+  sql -c 'TABLE dex_lock' >table
+  assert_password_is_hidden
+}
+
+@test "a password is not printed when the URL or the login is wrong" {
+  local at=127.0.0.1:$PORT entry
+  # A misread URL must not make libpq look up a name or try its default port.
+  export PGHOSTADDR=127.0.0.1 PGPORT=$PORT
+  for entry in "guarded:${PASSWORD}x@$at/app" "guarded@$at/app?password=${PASSWORD}x&sslpassword=$PASSWORD" \
+    "guarded@$at/app?%70assword=${PASSWORD}x" "guarded:Hunter2%zzSecret@$at/app" "guarded:Hunter2@Secret@$at/app" \
+    "guarded:Hunter2/Secret@$at/app" "guarded:Hunter2?Secret@$at/app" "guarded:Hunter2#Secret@$at/app" \
+    "guarded:$PASSWORD@$at/app?max_timeout=never" "guarded:$PASSWORD@$at/app dir:$PLACE/other"; do
+    configured "postgresql://$entry"
+    for words in status 'status --json' doctor 'get-lock job'; do
+      # shellcheck disable=SC2086  # These are several arguments.
+      run ! within "$PATIENCE" dex-lock $words
+      echo "$output" >>printed
+    done
+  done
+  assert_password_is_hidden
+}
+
+@test "names, values and notes with quotes stay text" {
+  local text="'); DROP TABLE dex_lock; -- \"\\' \$1"
+  dex-lock run 'a--b/c:d@e+f_' -- dex-lock value 'a--b/c:d@e+f_' --set "$text"
+  [ "$(dex-lock value 'a--b/c:d@e+f_')" = "$text" ]
+  dex-lock run --once "$text" job -- true
+  dex-lock once job "$text"
+  dex-lock freeze job --note "$text"
+  [ "$(dex-lock show --json job | json 'd["lock"]["closed"]')" = "on hold: $text" ]
+  run -64 get-lock "job'--"
+  [ "$(dex-lock list --json | json '[lock["name"] for lock in d["locks"]]')" = '["a--b/c:d@e+f_", "job"]' ]
+}
+
+@test "the user's isolation level and synchronous_commit do not matter" {
+  sql -c "ALTER ROLE app SET default_transaction_isolation = 'serializable'" \
+    -c 'ALTER ROLE app SET synchronous_commit = off'
+  check_tokens
+  dex-lock run job -- dex-lock value job --set kept
+  postgresql restart "$SERVER" immediate
+  [ "$(dex-lock history --json job | json 'd["holds"][0]["how"]')" = released ]
+  [ "$(dex-lock value job)" = kept ]
+}
+
+# Prints the channels that clients have listened to since log_statements.
+channels() {
+  tail -c "+$LOG_START" "$SERVER/files/log" | grep -oP 'LISTEN \Kdex_lock_\w+'
+}
+
+has_listened() { # TIMES
+  [ "$(channels | wc -l)" -ge "$1" ]
+}
+
+log_statements() {
+  sql -c 'ALTER ROLE app SET log_statement = "all"'
+  LOG_START=$(stat -c %s "$SERVER/files/log")
+}
+
+@test "a waiter listens again after a restart, and a release notifies it" {
+  start_holder holder --timeout 200 job
+  log_statements
+  on_host waiter beside waiter dex-lock run --timeout 200 job -- true
+  eventually has_listened 1
+  postgresql restart "$SERVER" fast
+  eventually has_listened 2
+  eventually has_waiters job 1
+  run -0 sql -c "LISTEN \"$(channels | tail -n 1 | tr '[:upper:]' '[:lower:]')\"" \
+    -c "\\! touch $PLACE/holder.end; until [ -e $PLACE/waiter.status ]; do /bin/sleep 0.05; done" -c SELECT
+  [[ $output == *"Asynchronous notification"*"lock/job"* ]]
+  ends_with 0 waiter
+  [[ $(dex-lock doctor) == *"waiters use LISTEN"* ]]
+}
+
+@test "PgBouncer in transaction mode: holders exclude each other" {
+  start_pooler
+  check_tokens
+}
+
+@test "PgBouncer in transaction mode: waiters poll, and leave no state in the shared sessions" {
+  log_statements
+  start_pooler
+  check_arrival_order
+  [[ $(dex-lock doctor) == *"waiters poll"* ]]
+  [ -z "$(channels)" ]
+  for _ in 1 2 3; do
+    [ "$(postgresql sql "$PLACE/pooler" -U app -c 'SELECT count(*) FROM pg_prepared_statements')" -eq 0 ]
+  done
+}
+
+@test "a timeout above max_timeout is refused" {
+  run -125 next_token --timeout 301 job
+  [[ $output == *"max_timeout is 300s"*"max_timeout=301s"* ]]
+  next_token --timeout 300 job
+  configured "$URL?max_timeout=40s"
+  run -125 next_token --timeout 30 --stop-timeout 11 job
+  run -78 get-lock job 41
+  [[ $output == *max_timeout* ]]
+  start_holder holder --timeout 30 --stop-timeout 10 job
+  run -125 next_token --timeout 41 job
+  has_waiters job 0
+  configured "$URL?max_timeout=soon"
+  run -78 get-lock job
+  [[ $output == *max_timeout* ]]
+}
