@@ -28,6 +28,7 @@ function(gtest_program name directory seconds)
   gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
+    TEST_FILTER -*/kubernetes
     PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
@@ -84,13 +85,16 @@ if(NOT DEXLOCK_SANITIZE)
 endif()
 gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)
-if(TARGET dexlock_etcd_plugin)
-  add_dependencies(conformance_tests dexlock_etcd_plugin)
-endif()
+target_sources(conformance_tests PRIVATE conformance/cas_ports.cpp)
+# An API server is slow to start, so these tests share one process.
+add_test(NAME conformance.kubernetes COMMAND conformance_tests --gtest_filter=*/kubernetes)
+set_tests_properties(conformance.kubernetes PROPERTIES
+  LABELS conformance TIMEOUT 600 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin
+  SKIP_REGULAR_EXPRESSION "is not (installed|built)")
 
 # Only these files get the path, so that ccache can reuse all others in another checkout.
 set_source_files_properties(unit/core/timing_test.cpp unit/failover/released_test.cpp
-  unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp PROPERTIES
+  unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp conformance/cas_ports.cpp PROPERTIES
   COMPILE_DEFINITIONS DEXLOCK_SOURCES="${PROJECT_SOURCE_DIR}")
 
 # bats_tests(KIND SECONDS): one ctest test for each tests/KIND/*.bats.

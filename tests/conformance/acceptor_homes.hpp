@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "conformance/acceptor_port.hpp"
+#include "conformance/cas_ports.hpp"
 #include "conformance/etcd_port.hpp"
 
 namespace dexlock::testing {
@@ -25,6 +26,10 @@ struct Home {
   // heartbeat goes with the record that no longer lists it.
   bool forgets_past_beats = false;
   std::string plugin = {};  // skipped as well
+  std::function<std::string()> why_no_server = {};
+  // In a compare-and-swap store, a grant removes its own ticket, and a value must descend from the
+  // stored one, because the promise may have been made by a record that was lost.
+  bool is_cas = false;
 
   friend std::ostream& operator<<(std::ostream& out, const Home& home) { return out << home.name; }
 };
@@ -42,6 +47,9 @@ inline std::string path_of(const std::string& program) {
 inline std::string why_skipped(const Home& home) {
   if (path_of(home.program).empty()) {
     return home.program + " is not installed";
+  }
+  if (std::string why = home.why_no_server ? home.why_no_server() : ""; !why.empty()) {
+    return why;
   }
   return home.plugin.empty() || ::access(home.plugin.c_str(), R_OK) == 0
              ? ""
@@ -63,6 +71,10 @@ inline std::vector<Home> homes() {
           {"served", [] { return std::make_unique<ServedPort>(); }, "sh"},
           {"etcd", [] { return std::make_unique<EtcdPort>(path_of("etcd")); }, "etcd", true, true,
            etcd_plugin()},
+          {"postgresql", make_postgresql_port, "bash", true, true, plugin_path("postgresql"),
+           why_no_postgresql, true},
+          {"kubernetes", make_kubernetes_port, "bash", true, true, plugin_path("kubernetes"),
+           why_no_kubernetes, true},
           shell("dash", {"dash"}),
           shell("bash", {"bash", "--posix"}),
           shell("busybox", {"busybox", "sh"}),

@@ -110,7 +110,7 @@ TEST_P(AcceptorHome, RemembersBeatsOfATokenThatIsListedAgain) {
   ask(Accept{.ballot = ballot(2), .value = Record{.count = 1, .op = {"gone"}}});
   ask(Prepare{.ballot = ballot(3)});
   const Answer again = ask(Accept{.ballot = ballot(3), .value = held_by("a", 1)});
-  EXPECT_EQ(again.verdict, Verdict::accepted);
+  EXPECT_EQ(again.verdict, GetParam().is_cas ? Verdict::low : Verdict::accepted);
   if (GetParam().forgets_past_beats) {
     EXPECT_EQ(again.state.beats.size(), 0U);
     return;

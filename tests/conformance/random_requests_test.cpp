@@ -98,39 +98,72 @@ class Script {
       Durable seen = durable_;
       const Verdict verdict = promise(seen, *prepare);
       if (verdict == Verdict::promise) {
-        tentative_.insert_or_assign(client, Tentative{*prepare, durable_});
+        tentative_.insert_or_assign(promise_key(client, prepare->ballot),
+                                    Tentative{*prepare, durable_});
       }
       return {verdict, state_of(seen, soft_, boot)};
     }
     Durable next = durable_;
     if (const auto* accept = std::get_if<Accept>(&request)) {
-      const auto at = tentative_.find(client);
-      std::optional<Tentative> promised;
-      if (at != tentative_.end() && at->second.prepare.ballot == accept->ballot) {
-        promised = std::move(at->second);
-        tentative_.erase(at);
-      }
-      const bool takes =
-          promised && promised->seen == durable_
-              ? promise(next, promised->prepare) == Verdict::promise
-              : accept->ballot == durable_.promised || accept->ballot == durable_.accepted;
-      if (!takes) {
+      if (!(home_.is_cas ? cas_takes(client, *accept, next) : takes(client, *accept, next))) {
         return {Verdict::low, state_of(durable_, soft_, boot)};
       }
     }
     Step step = apply(next, soft_, boot, request);
     if (const auto* beat = std::get_if<Heartbeat>(&request);
         beat != nullptr && home_.forgets_past_beats && step.verdict == Verdict::behind &&
-        durable_.value && beat->token.value <= durable_.value->count) {
+        (home_.is_cas || (durable_.value && beat->token.value <= durable_.value->count))) {
       step.verdict = Verdict::gone;  // it was granted, and nobody can overrule that it has ended
     }
     if (step.durable_changed) {
+      remove_used_tickets(next.value);
       durable_ = std::move(next);
       soft_.beats.erase_if([&](const auto& beat) {
         return !durable_.value || durable_.value->find(beat.first) == nullptr;
       });
     }
     return {step.verdict, state_of(durable_, soft_, boot)};
+  }
+
+  // A compare-and-swap link keeps one promise for each proposer, and the others keep one in all.
+  [[nodiscard]] std::pair<int, ProposerId> promise_key(int client, const Ballot& promised) const {
+    return {client, home_.is_cas ? promised.proposer : ProposerId{}};
+  }
+
+  bool takes(int client, const Accept& accept, Durable& next) {
+    const auto at = tentative_.find(promise_key(client, accept.ballot));
+    std::optional<Tentative> promised;
+    if (at != tentative_.end() && at->second.prepare.ballot == accept.ballot) {
+      promised = std::move(at->second);
+      tentative_.erase(at);
+    }
+    return promised && promised->seen == durable_
+               ? promise(next, promised->prepare) == Verdict::promise
+               : accept.ballot == durable_.promised || accept.ballot == durable_.accepted;
+  }
+
+  bool cas_takes(int client, const Accept& accept, Durable& next) {
+    const auto at = tentative_.find(promise_key(client, accept.ballot));
+    const bool is_promised =
+        at != tentative_.end() && at->second.prepare.ballot == accept.ballot
+            ? at->second.seen == durable_ && promise(next, at->second.prepare) == Verdict::promise
+            : accept.ballot == durable_.promised;
+    const Record& base = durable_.value;
+    const bool descends =
+        accept.value->count >= base.count &&
+        std::ranges::all_of(accept.value->holders, [&](const Holder& one) {
+          return one.token.value > base.count || base.find(GrantId{one.token, one.op}) != nullptr;
+        });
+    return accept.ballot == durable_.accepted || (is_promised && descends);
+  }
+
+  void remove_used_tickets(const Record& next) {
+    for (const Holder& holder : next.holders) {
+      if (home_.is_cas && durable_.value->find(holder.token) == nullptr) {
+        std::erase_if(soft_.tickets,
+                      [&](const Ticket& one) { return one.claim.client == holder.client; });
+      }
+    }
   }
 
   // A record that was removed and made anew begins below the rounds of its clients.
@@ -232,7 +265,7 @@ class Script {
 
   Random random_;
   const Home& home_;
-  std::map<int, Tentative> tentative_;  // by client, where promises are given on sight
+  std::map<std::pair<int, ProposerId>, Tentative> tentative_;  // where promises are given on sight
   Durable durable_ = absent_record(Epoch{1});
   SoftState soft_;
   std::vector<BootId> boots_;  // the present one last
@@ -288,7 +321,7 @@ class RandomRequests : public ::testing::TestWithParam<Home> {
     const auto port = GetParam().make();
     Script script(seed, ask(*port, Read{}).state.boot, GetParam(),
                   port->leaves_promises_unsynced());
-    if (GetParam().forgets_past_beats) {
+    if (GetParam().name == "etcd") {
       script.begin_with(ask(*port, Prepare{.ballot = ballot(1)}).state.value);
       port->reconnect();
     }

@@ -1,0 +1,110 @@
+#include "conformance/cas_ports.hpp"
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <functional>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "client/link/server_link.hpp"
+#include "conformance/link_client.hpp"
+#include "transport/program_output.hpp"
+
+namespace dexlock::testing {
+namespace {
+
+constexpr const char* kPostgresqlScript = DEXLOCK_SOURCES "/tests/e2e/postgresql.bash";
+constexpr const char* kKubernetesScript = DEXLOCK_SOURCES "/tests/e2e/kubernetes-server";
+
+// Runs the script that controls a server, and returns the first line of its output.
+std::string control(const std::vector<std::string>& words) {
+  const auto output = program_output(words, {});
+  EXPECT_TRUE(output) << output.error().text;
+  return output ? output->substr(0, output->find('\n')) : "";
+}
+
+class CasServer {
+ public:
+  CasServer(const char* script, const std::vector<std::string>& arguments) : script_(script) {
+    url_ = run("start", arguments);
+  }
+  CasServer(const CasServer&) = delete;
+  CasServer& operator=(const CasServer&) = delete;
+  ~CasServer() { run("stop"); }
+
+  std::string run(const std::string& action, std::vector<std::string> words = {}) {
+    words.insert(words.begin(), {script_, action, directory()});
+    return control(words);
+  }
+  [[nodiscard]] std::string directory() const { return scratch_.path() / "server"; }
+  [[nodiscard]] const std::string& url() const { return url_; }
+
+ private:
+  const char* script_;
+  ScratchDirectory scratch_;
+  std::string url_;
+};
+
+class CasPort final : public AcceptorPort {
+ public:
+  CasPort(std::shared_ptr<CasServer> server, const std::string& url)
+      : server_(std::move(server)), config_{.servers = {parse_server_entry(url).value()}} {}
+
+  Reply ask(const std::string& name, const Request& request) override {
+    auto& client = clients_[client_];
+    if (!client) {
+      client =
+          std::make_unique<LinkClient>([this](SystemRuntime& runtime, Link::Handlers handlers) {
+            return make_server_link(runtime, runtime.loop(), config_, 0, std::move(handlers), {});
+          });
+    }
+    return client->ask(name, request);
+  }
+
+  void reconnect() override { clients_.clear(); }
+  void reboot() override {
+    clients_.clear();
+    server_->run("restart");
+  }
+  void turn_to(int client) override { client_ = client; }
+
+  [[nodiscard]] bool keeps_beats_over_a_reboot() const override { return true; }
+  [[nodiscard]] bool keeps_tickets_over_a_reboot() const override { return true; }
+  [[nodiscard]] bool leaves_promises_unsynced() const override { return false; }
+  [[nodiscard]] bool shows_tickets() const override { return true; }
+
+ private:
+  const std::shared_ptr<CasServer> server_;
+  const Config config_;
+  std::map<int, std::unique_ptr<LinkClient>> clients_;
+  int client_ = 0;
+};
+
+}  // namespace
+
+std::string why_no_postgresql() {
+  return program_output({kPostgresqlScript, "available"}, {}) ? "" : "PostgreSQL is not installed";
+}
+
+std::string why_no_kubernetes() {
+  return program_output({kKubernetesScript, "find"}, {}) ? "" : "kube-apiserver is not installed";
+}
+
+std::unique_ptr<AcceptorPort> make_postgresql_port() {
+  const auto server = std::make_shared<CasServer>(kPostgresqlScript, std::vector<std::string>{"0"});
+  return std::make_unique<CasPort>(server, server->url() + "?max_timeout=2147483647ms");
+}
+
+std::unique_ptr<AcceptorPort> make_kubernetes_port() {
+  static const auto server =
+      std::make_shared<CasServer>(kKubernetesScript, std::vector<std::string>());
+  static int namespaces = 0;
+  const std::string name = "conformance-" + std::to_string(++namespaces);
+  server->run("namespace", {name});
+  ::setenv("KUBECONFIG", (server->directory() + '/' + name + ".kubeconfig").c_str(), 1);
+  return std::make_unique<CasPort>(server, "kubernetes://" + name);
+}
+
+}  // namespace dexlock::testing
