@@ -133,7 +133,7 @@ class SimulatedCasStore final : public CasStore {
     });
   }
 
-  // The handler receives either the reply or a timeout. A call that has timed out may still execute.
+  // The handler receives either the reply or a timeout. A call may still execute after that.
   template <class T>
   void call(Handler<T> handler, std::function<T()> execute) {
     const std::uint64_t id = ++last_call_;

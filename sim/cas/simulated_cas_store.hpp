@@ -8,7 +8,7 @@
 
 namespace dexlock::sim {
 
-// From now on, `server` is behind every PostgreSQL or Kubernetes entry. Clients use the shipped link.
+// Makes every PostgreSQL or Kubernetes entry lead to `server`, through the shipped link.
 void route_cas_links(Simulation& sim, CasServer& server);
 
 }  // namespace dexlock::sim

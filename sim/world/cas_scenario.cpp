@@ -50,6 +50,9 @@ void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
     case Plant::cas_timeline_ignored:
     case Plant::cas_settled_early:
       scenario.failover_every = 2 * lease;
+      scenario.loss_after_write = 200'000;
+      scenario.lose_request = scenario.lose_reply = 0;
+      scenario.think_max = lease / 4;
       break;
     default:
       break;

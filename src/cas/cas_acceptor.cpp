@@ -38,8 +38,8 @@ Verdict promise_on(Durable& durable, const StoredLock& lock, const Prepare& prep
   return apply(durable, soft, boot_of(lock), prepare).verdict;
 }
 
-// What the only acceptor accepts is chosen, so a grant uses up its ticket, and a token that has left
-// the record never returns.
+// What the only acceptor accepts is chosen, so a grant uses up its ticket, and a token that has
+// left the record never returns.
 void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall_time) {
   const Record& before = lock.durable.value;
   const Record& after = next.value;

@@ -1,6 +1,6 @@
 // The acceptor of one lock in a compare-and-swap store. The store is the only member of its group,
-// so a promise is not written. Instead, a value is accepted only on the very record that the promise
-// was made on.
+// so a promise is not written. Instead, a value is accepted only on the very record that the
+// promise was made on.
 //
 // The caller applies requests to a copy of the stored lock. The replies count if that copy replaces
 // the original atomically, or if nothing changed and the original was read after the requests came.

@@ -65,7 +65,8 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
   } else if (was_deleted) {
     add_stand_in(record, bounds.longest, "whoever held it before its record was deleted");
   }
-  // The ballot stays zero. This count depends on the floor, so a client must not save it as a token.
+  // The ballot stays zero. This count depends on the floor, so a client must not save it as a
+  // token.
   if (record.count > 0) {
     lock.durable.open = record.is_free();
     lock.durable.value = std::move(record);
@@ -81,8 +82,8 @@ StoredLock lock_in(const CasRoot& root, StoredLock lock) {
   const auto holders = std::exchange(record.holders, {});
   record.count = next_count(count_in(root, lock.generation, record.count));
   record.capacity = 1;
-  // After `dex-lock restored`, a client with a cached root may still renew or acquire the old record.
-  // Its write changes the serial, and with it the stand-in, so that observers start over.
+  // After `dex-lock restored`, a client with a cached root may still renew or acquire the old
+  // record. Its write changes the serial, and with it the stand-in, so that observers start over.
   record.op = OpId{op_prefix(root) + std::to_string(lock.serial)};
   milliseconds span = root.settled ? milliseconds(0) : root.longest;
   for (const Holder& holder : holders) {
@@ -105,7 +106,8 @@ milliseconds span_of(const Terms& terms) { return std::max(terms.lease, terms.cl
 
 std::optional<LockBounds> missing_bounds(const StoredLock& lock) {
   const Record& record = lock.durable.value;
-  LockBounds needed{.count = record.count};
+  // Any first write registers the lock. Quicker writes of tickets could otherwise starve a grant.
+  LockBounds needed{.count = std::max<std::uint64_t>(record.count, 1)};
   for (const Holder& holder : record.holders) {
     if (holder.client.text != kStandInClient) {
       needed.longest = std::max(needed.longest, span_of(holder.terms));

@@ -1,6 +1,6 @@
 // What a lock is after its store has lost writes. A lock that may have an unknown holder gets a
-// stand-in, which is a holder that never renews. Clients evict it like any dead holder, so they wait
-// on their own clocks.
+// stand-in, which is a holder that never renews. Clients evict it like any dead holder, so they
+// wait on their own clocks.
 //
 // Threads: pure functions.
 #pragma once
@@ -16,8 +16,8 @@ namespace dexlock {
 
 inline constexpr std::string_view kStandInClient = "standin";
 
-// Returns the state of a lock whose key is absent or a placeholder. `shard` must be converted to the
-// root's generation.
+// Returns the state of a lock whose key is absent or a placeholder. `shard` must be converted to
+// the root's generation.
 [[nodiscard]] StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
                                           const std::string& entry);
 

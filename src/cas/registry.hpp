@@ -42,8 +42,8 @@ struct RegistryShard {
   std::map<std::string, LockBounds> entries;
 };
 
-// Raises the entry to at least `bounds`. A stand-in's token follows from the entry and the floor, so
-// this always raises the count above both. An old observation then never fits a later one.
+// Raises the entry to at least `bounds`. A stand-in's token follows from the entry and the floor,
+// so this always raises the count above both. An old observation then never fits a later one.
 void register_lock(RegistryShard& shard, const std::string& entry, const LockBounds& bounds);
 // Replaces the entry of a free lock, which has granted `count` tokens, by a higher floor.
 void unregister_lock(RegistryShard& shard, const std::string& entry, std::uint64_t count);

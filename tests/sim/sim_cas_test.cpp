@@ -1,11 +1,17 @@
 // The simulator with PostgreSQL or Kubernetes in place of lock servers.
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 
+#include "cas/stored_lock.hpp"
+#include "scripted.hpp"
 #include "sim/campaign.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
+#include "store/digest.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -28,6 +34,37 @@ TEST(SimulatedCasStore, FindsNothingAndReachesEveryFault) {
         Seen::cas_deletions, Seen::cas_failovers, Seen::cas_restores}) {
     EXPECT_GT(counts.of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
+}
+
+class ScriptedCasStore : public Scripted {
+ protected:
+  void SetUp() override { route_cas_links(sim, server); }
+
+  Result<void> take_and_release(std::chrono::seconds timeout) {
+    Process& process = start_process(sim.add_host({"kubernetes://locks"}));
+    const auto lease = process.lease_source().acquire(
+        {.name = "a", .timeout = timeout, .wait = std::chrono::seconds(20)}, {}, {});
+    return lease ? (*lease)->release(timeout) : std::unexpected(lease.error());
+  }
+
+  CasServer server{sim};
+};
+
+// On a busy lock, some waiter refreshes its ticket during every access to the registry.
+TEST_F(ScriptedCasStore, AGrantThatNeedsARegistrationIsNotStarved) {
+  ASSERT_TRUE(take_and_release(std::chrono::seconds(10)));
+  const std::string shard = registry_place(sha256_hex("a")).key;
+  std::string version = server.read(shard).version;
+  int rivals = 0;
+  server.after_write = [&] {
+    if (std::exchange(version, server.read(shard).version) != server.read(shard).version) {
+      const CasRead seen = server.read("lock/a");
+      rivals += server.write({"lock/a", seen.version, seen.timeline, seen.text}) ? 1 : 0;
+    }
+  };
+  EXPECT_TRUE(take_and_release(std::chrono::seconds(30)));
+  EXPECT_EQ(rivals, 1);
+  server.after_write = nullptr;
 }
 
 class PlantedInCasStore : public testing::TestWithParam<std::pair<const char*, const char*>> {};

@@ -68,6 +68,7 @@ void CasLock::attempt() {
     conflicts_ = 0;
     until_ = place_.runtime.steady_now() + kCasRetryLimit;
   }
+  has_priority_ = false;
   std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
   place_.catalog.refresh([this](const Result<void>& done) {
     if (!done) {
@@ -121,6 +122,9 @@ void CasLock::load() {
       retry();
     } else if (lock) {
       known_ = {seen->version, lock_in(root_, std::move(*lock)), true};
+      if (conflicts_ > 0) {
+        on_served_();  // A successor must learn of its handover even if its own write keeps losing.
+      }
       evaluate(true);
     } else {
       resolve(seen->version);
@@ -160,6 +164,11 @@ void CasLock::evaluate(bool is_fresh) {
                                ? Reply(denial_)
                                : acceptor_.serve(plan.next, asked.request, context, plan.effects));
   }
+  // Every registration has bounds of its own, and prune clears them. If the key has the same bounds
+  // as before this client's registration, the entry therefore still exists.
+  if (registration_ && registration_->replaces == known_->lock.registered) {
+    plan.next.registered = registration_->entry;
+  }
   if (!plan.effects.changed) {
     is_fresh ? finish(std::move(plan.replies)) : load();
   } else if (!known_->is_stored) {
@@ -188,23 +197,30 @@ void CasLock::establish() {
 }
 
 void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
-  plan.next.registered = bounds;
-  place_.catalog.read_shard(root_, registry_.key, [this, plan, bounds](auto shard) {
+  place_.catalog.read_shard(root_, registry_.key, [this, plan, bounds](auto shard) mutable {
     if (!proceeds(shard)) {
       return;
     }
     register_lock((*shard)->content, registry_.entry, bounds);
-    place_.catalog.write_shard(root_, registry_.key, std::move(**shard),
-                               [this, plan](const Result<CasWritten>& written) {
-                                 if (proceeds(written)) {
-                                   write(plan);
-                                 }
-                               });
+    plan.next.registered = (*shard)->content.entries.at(registry_.entry);
+    place_.catalog.write_shard(
+        root_, registry_.key, std::move(**shard), [this, plan](const Result<CasWritten>& written) {
+          if (!proceeds(written)) {
+            return;
+          }
+          if (const LockBounds& old = known_->lock.registered; old.count > 0) {
+            registration_ = {old, plan.next.registered};
+          }
+          write(plan);
+        });
   });
 }
 
 void CasLock::write(Plan plan) {
   const bool news = is_news(known_->lock, plan.next);
+  // All waiters depend on a change of the record, and on the ticket of the first waiter.
+  has_priority_ = known_->lock.durable != plan.next.durable;
+  has_priority_ |= !plan.next.queue.empty() && plan.next.queue.front().mailbox == place_.mailbox;
   ++plan.next.serial;
   plan.next.news += news ? 1 : 0;
   CasWrite change{.key = key_,
@@ -241,8 +257,8 @@ void CasLock::retry() {
   };
   if (place_.runtime.steady_now() >= until_) {
     give_up(contended_error());
-  } else if (++conflicts_ <= kImmediateRetries || std::ranges::any_of(batch_, renews) ||
-             std::ranges::any_of(waiting_, renews)) {
+  } else if (++conflicts_ <= kImmediateRetries || has_priority_ ||
+             std::ranges::any_of(batch_, renews) || std::ranges::any_of(waiting_, renews)) {
     attempt();
   } else {
     const std::uint64_t longest = kFirstBackoffMs << std::min(conflicts_, kBackoffDoublings);

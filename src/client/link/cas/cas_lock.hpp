@@ -32,7 +32,7 @@ struct CasPlace {
 
 class CasLock {
  public:
-  // `on_served` is called after the replies to each batch of requests.
+  // `on_served` is called after the replies to each batch of requests, and after a lost race.
   CasLock(const CasPlace& place, const std::string& name, std::function<void()> on_served);
 
   void ask(Request request, Link::ReplyHandler handler);
@@ -50,6 +50,11 @@ class CasLock {
     std::string version;  // This is empty if the key is absent.
     StoredLock lock;
     bool is_stored = false;  // Otherwise the key is absent or a placeholder.
+  };
+  // A write that has lost a race does not register again, because that would make it lose again.
+  struct Registration {
+    LockBounds replaces;
+    LockBounds entry;
   };
   struct Plan {
     StoredLock next;
@@ -80,7 +85,9 @@ class CasLock {
   std::vector<Asked> batch_;
   CasRoot root_;  // The current attempt uses this root.
   std::optional<Known> known_;
+  std::optional<Registration> registration_;
   std::uint32_t conflicts_ = 0;
+  bool has_priority_ = false;  // If the present write loses a race, it is retried without a pause.
   SteadyTime until_;
   bool last_write_failed_ = false;
   Fault denial_;
