@@ -10,6 +10,8 @@ namespace {
 constexpr std::size_t kKubeConnectionsMax = 32;
 constexpr std::size_t kKubeMessageBytesMax = 400;
 constexpr std::chrono::seconds kKubeReloadRetry{10};
+// A command that only reads waits ten seconds for its first answer.
+constexpr std::chrono::milliseconds kKubeFirstLoginLimit{9000};
 
 // A proxy in front of the server might quote the request, including its token.
 std::string server_message(const KubeReply& reply, const std::string& token) {
@@ -28,9 +30,10 @@ std::string server_message(const KubeReply& reply, const std::string& token) {
 KubeApi::KubeApi(const CasStoreOptions& options, PluginLoop& loop)
     : loop_(loop),
       login_(KubeLogin::of(options)),
-      pool_(loop, {.connections = kKubeConnectionsMax}, [this](ConnectionEvents events) {
-        return std::make_shared<KubeConnection>(loop_, access_, std::move(events));
-      }) {}
+      pool_(loop, {.connections = kKubeConnectionsMax, .setup = kCallLimit},
+            [this](ConnectionEvents events) {
+              return std::make_shared<KubeConnection>(loop_, access_, std::move(events));
+            }) {}
 
 void KubeApi::call(KubeRequest request, Handler handler) {
   send(std::make_shared<Call>(
@@ -155,7 +158,7 @@ void KubeApi::with_access(std::function<void(const Result<void>&)> handler) {
   }
   waiting_.push_back(std::move(handler));
   if (waiting_.size() == 1) {
-    waiting_limit_ = loop_.after(kCallLimit, [this] {
+    waiting_limit_ = loop_.after(access_ ? kCallLimit : kKubeFirstLoginLimit, [this] {
       release_waiting(fail(Errc::no_quorum,
                            "the credentials were not ready in time; check that kubectl works, and "
                            "that its credential plugin is not waiting for a login"));

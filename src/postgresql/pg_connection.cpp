@@ -154,7 +154,9 @@ void PgConnection::start(std::shared_ptr<PGconn> connection) {
   }
   watch_->when_readable([this] { receive(); });
   // A pooler invents the process ID that it reports at login.
+  setup_limit_ = loop_.after(kCallLimit, [this] { events_.on_end(no_answer_error()); });
   send({"SELECT pg_backend_pid()"}, [this](const PgOutcome& outcome) {
+    setup_limit_.reset();
     is_pooled_ = outcome.at(0, 0) != std::to_string(PQbackendPID(connection_.get()));
     events_.on_ready();
   });
@@ -228,7 +230,12 @@ void PgConnection::on_result(std::shared_ptr<PGresult> result) {
   PgOutcome outcome{std::move(result), warning_, is_pooled_};
   // These mean that the server is a standby now, or that a pooler has changed the session.
   constexpr std::array<std::string_view, 3> kNeedsNewConnection{"25006", "55000", "26000"};
-  if (std::ranges::count(kNeedsNewConnection, outcome.error_code()) > 0) {
+  if (outcome.error_code() == "55000" && outcome.error_text().contains("wal_level")) {
+    watch_.reset();
+    events_.on_end({Errc::bad_config, "this database does not show its timeline (" +
+                                          outcome.error_text() +
+                                          "); see the requirements in docs/postgresql.md"});
+  } else if (std::ranges::count(kNeedsNewConnection, outcome.error_code()) > 0) {
     watch_.reset();
     events_.on_end({Errc::no_quorum,
                     outcome.error_text() + "; check that the URL leads to the running primary"});

@@ -65,6 +65,7 @@ class PgConnection {
   std::shared_ptr<PGconn> connection_;
   UniqueFd socket_;
   std::unique_ptr<PluginWatch> watch_;
+  PluginLoop::Timer setup_limit_;
   bool is_pooled_ = false;
   std::set<std::string> prepared_;
   PgStatement statement_;

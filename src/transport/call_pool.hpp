@@ -29,6 +29,10 @@ struct ConnectionEvents {
 // This is below the time after which the engine gives a request up, so the engine learns the cause.
 inline constexpr std::chrono::milliseconds kCallLimit{4000};
 
+[[nodiscard]] inline Error no_answer_error() {
+  return {Errc::no_quorum, "no answer in time; check the server and the network"};
+}
+
 template <class Connection>
 class CallPool {
  public:
@@ -40,6 +44,7 @@ class CallPool {
   struct Limits {
     std::size_t connections = 1;
     std::size_t backlog = 0;  // It opens another one if more calls than this wait for each.
+    std::chrono::milliseconds setup{};  // If it is set, a connection must be ready this soon.
   };
 
   CallPool(PluginLoop& loop, Limits limits, Connect connect)
@@ -79,6 +84,7 @@ class CallPool {
   struct Slot {
     std::shared_ptr<Connection> connection;
     std::shared_ptr<Job> job;
+    PluginLoop::Timer setup_limit;
     bool is_ready = false;
     bool is_outdated = false;
     Alive alive;
@@ -107,9 +113,14 @@ class CallPool {
       slot->connection =
           connect_({slot->alive.only([this, slot] {
                       slot->is_ready = true;
+                      slot->setup_limit.reset();
                       dispatch(true);
                     }),
                     slot->alive.only([this, slot](const Error& why) { on_end(slot, why); })});
+      if (limits_.setup.count() > 0) {
+        slot->setup_limit =
+            loop_.after(limits_.setup, [this, slot] { on_end(slot, no_answer_error()); });
+      }
     }
   }
 
@@ -137,7 +148,7 @@ class CallPool {
   }
 
   void expire(const std::shared_ptr<Job>& job) {
-    Error why{Errc::no_quorum, "no answer in time; check the server and the network"};
+    Error why = no_answer_error();
     if (const auto slot = std::ranges::find(slots_, job, &Slot::job); slot != slots_.end()) {
       remove(slot);
       // The idle ones have probably died as well, and trying each could outlast a lease.

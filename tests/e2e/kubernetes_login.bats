@@ -154,6 +154,7 @@ END
   [ "$(wc -l <calls)" -eq 1 ]
   eventually sh -c '[ "$(wc -l <calls)" -gt 1 ]'
   end_holder holder
+  dex-lock run --try job -- true
 }
 
 @test "a failing plugin is reported without its output" {
