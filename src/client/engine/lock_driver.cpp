@@ -18,6 +18,9 @@ constexpr std::chrono::milliseconds kLocalPoll{20};
 constexpr std::chrono::milliseconds kRemotePoll{100};
 constexpr std::chrono::milliseconds kPushedPoll{500};
 
+// The first waiters each write four times in their claim time, which the API server must bear.
+constexpr std::chrono::milliseconds kKubernetesClaim{10'000};
+
 // It tells by its revision that it was set back, and counts the tokens of a record that is made
 // anew from there.
 bool is_etcd(const Cluster& cluster) {
@@ -42,6 +45,9 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
   setup.fast_ballots = cluster.config().fast_ballots;
   if (has_server(cluster.config(), ServerEntry::Kind::ssh)) {  // It may store plain files.
     setup.holders_max = kFilesHoldersMax;
+  }
+  if (has_server(cluster.config(), ServerEntry::Kind::kubernetes)) {
+    setup.terms.claim = std::max(setup.terms.claim, std::min(setup.terms.lease, kKubernetesClaim));
   }
   if (cluster.has_files_store()) {
     setup.queues = false;
