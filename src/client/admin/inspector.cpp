@@ -225,7 +225,7 @@ std::string ServersStatus::verdict() const {
   if (group.empty() && reachable() == servers.size() && !has_majority()) {
     return text + ": no group yet, and a server has a problem; fix it before you use a lock";
   }
-  if (group.empty()) {
+  if (group.empty() && (servers.size() > 1 || has_majority())) {
     return text +
            (has_majority()
                 ? ": no group yet; it is formed when you first use a lock"

@@ -12,6 +12,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/host_examination.hpp"
 #include "client/config/remembered_servers.hpp"
+#include "client/config/store_url.hpp"
 #include "client/link/keeper_pool.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "lock/try.hpp"
@@ -35,7 +36,7 @@ Result<ClientContext> context_of(const std::optional<std::string>& dir, std::str
   std::error_code error;
   if (dir->empty() || !std::filesystem::is_directory(*dir, error)) {
     return fail(Errc::bad_config,
-                std::string(option) + " " + *dir +
+                std::string(option) + " " + with_passwords_hidden(*dir) +
                     ": not a directory; specify the directory that contains the lock_servers file");
   }
   return ClientContext::load(

@@ -25,12 +25,17 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
   if (used.empty() || std::ranges::find(used, group.id, &UsedGroup::id) != used.end()) {
     return std::nullopt;
   }
+  const auto other = parse_server_entries(used.front().servers);
+  const bool is_external =
+      !external_store(context.config).empty() ||
+      (other && other->size() == 1 && !other->front().external_store().empty());
   return fmt::format(
       "warning: the locks on {} are separate from those on {} | this host has now used both "
       "groups, and two jobs can hold the same lock, one in each group | if you meant to move the "
-      "locks, stop the jobs that use the new servers, then run dex-lock reconfigure to see the "
+      "locks, stop the jobs that use the new servers, then run dex-lock {} to see the "
       "next steps",
-      fmt::join(shown_names(context.config), " "), used_group_text(used.front()));
+      fmt::join(shown_names(context.config), " "), used_group_text(used.front()),
+      is_external ? "migrate --help" : "reconfigure");
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/config/config_places.hpp"
+#include "client/config/store_url.hpp"
 #include "client/host/local_paths.hpp"
 #include "client/host/who_text.hpp"
 #include "etcd/etcd_sight.hpp"
@@ -295,7 +296,7 @@ Result<Config> explicit_config(const ConfigPlaces& places) {
   std::error_code error;
   if (!std::filesystem::is_directory(dir, error)) {
     return fail(Errc::bad_config, fmt::format("DEXLOCK_CONF is set to {}: {}; correct or unset it",
-                                              quoted_text(dir.native()),
+                                              quoted_text(with_passwords_hidden(dir.native())),
                                               error ? error.message() : "not a directory"));
   }
   TRY_ASSIGN(const auto texts, read_texts(dir, !places.servers));

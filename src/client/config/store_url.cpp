@@ -75,6 +75,13 @@ Result<ServerEntry> parse_postgresql_url(std::string_view url) {
         "use postgresql://USER@HOST:PORT/DATABASE; in a user name or password, write @ as %40, / "
         "as %2F, ? as %3F and a space as %20, or put the password into ~/.pgpass or PGPASSWORD");
   }
+  const auto has_stray_password = [](std::string_view part) {
+    const auto found = part.rfind("password=");
+    return found != std::string_view::npos && found > 0 && part.substr(0, found) != "ssl";
+  };
+  if (hosts.contains("password=") || std::ranges::any_of(parameters, has_stray_password)) {
+    return refuse_postgresql("write ? before the first parameter, and & between parameters");
+  }
   const std::string_view user = has_login ? place.substr(0, std::min(place.find(':'), at)) : "";
   ServerEntry entry{.kind = ServerEntry::Kind::postgresql};
   entry.shown = fmt::format("postgresql://{}{}{}", user, user.empty() ? "" : "@", hosts);

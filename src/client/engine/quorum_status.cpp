@@ -79,8 +79,15 @@ Error explain_no_quorum(const Cluster& cluster, const std::string& name, const S
                        cluster.size() - found.misconfigured < needed;
   const Errc refusal = found.denied ? Errc::not_permitted : Errc::bad_config;
   const Errc code = useless ? refusal : Errc::no_quorum;
-  if (found.count > 0 && cluster.config().servers.front().is_cas()) {
-    return Error{code, found.lines.substr(std::string_view(" | ").size())};
+  if (const ServerEntry& store = cluster.config().servers.front();
+      store.is_cas() && (found.count > 0 || cluster.group())) {
+    if (found.count > 0) {
+      return Error{code, found.lines.substr(std::string_view(" | ").size())};
+    }
+    return Error{
+        code,
+        store.shown + ": a write did not finish in time; check the server's load" +
+            (store.kind == ServerEntry::Kind::postgresql ? " and its synchronous standby" : "")};
   }
   if (!cluster.group() && !cluster.remembered_group()) {
     return Error{code, found.count == 0 ? cluster.assembly().waiting_for()

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "client/config/config.hpp"
+#include "dexlock/maintenance.hpp"
 
 namespace dexlock::store_url_test {
 namespace {
@@ -58,21 +59,42 @@ TEST(StoreUrl, ShowsNoPassword) {
 }
 
 TEST(StoreUrl, RefusesAMalformedUrlWithoutQuotingItsPassword) {
-  for (const std::string_view list :
-       {"postgresql://app:open@sesame@db/app", "postgresql://app:sesame/open@db/app",
-        "postgresql://app:12/sesame@db/app", "postgresql://app:sesame?open@db/app",
-        "postgresql://app:12?sesame=1@db/app", "postgresql://app:sesame open@db/app",
-        "postgresql://app:12 sesame@db/app", "postgresql://app:sesame", "postgresql:/app:sesame@db",
-        "postgresql://db/app?password=open&sesame", "postgresql+psycopg://app:sesame@db/app",
-        "jdbc:postgresql://db/app?password=sesame", "password=sesame host=db", "app:sesame@db/app",
-        "host1 postgresql://app:sesame@db/app", "host1,postgresql://app:sesame@db/app",
-        "kubernetes://app:sesame@ns", "kubernetes://ns?token=sesame"}) {
+  for (const std::string_view list : {"postgresql://app:open@sesame@db/app",
+                                      "postgresql://app:sesame/open@db/app",
+                                      "postgresql://app:12/sesame@db/app",
+                                      "postgresql://app:sesame?open@db/app",
+                                      "postgresql://app:12?sesame=1@db/app",
+                                      "postgresql://app:sesame open@db/app",
+                                      "postgresql://app:12 sesame@db/app",
+                                      "postgresql://app:sesame",
+                                      "postgresql:/app:sesame@db",
+                                      "postgresql://db/app?password=open&sesame",
+                                      "postgresql+psycopg://app:sesame@db/app",
+                                      "jdbc:postgresql://db/app?password=sesame",
+                                      "password=sesame host=db",
+                                      "app:sesame@db/app",
+                                      "host1 postgresql://app:sesame@db/app",
+                                      "host1,postgresql://app:sesame@db/app",
+                                      "kubernetes://app:sesame@ns",
+                                      "kubernetes://ns?token=sesame",
+                                      "postgresql://db/app&password=sesame",
+                                      "postgresql://db/app?user=app;password=sesame",
+                                      "postgresql://db/app?user=app?password=sesame",
+                                      "postgresql://db/app?max_timeout=1m;password=sesame"}) {
     EXPECT_THAT(refusal(list), Not(HasSubstr("sesame")));
   }
   EXPECT_THAT(refusal("postgresql://app:sesame@db/" + std::string(2000, 'x')),
               Not(HasSubstr("sesame")));
   EXPECT_THAT(refusal("postgresql://app:sesame" + std::string(2000, 'x')),
               Not(HasSubstr("sesame")));
+}
+
+TEST(StoreUrl, HidesThePasswordOfAUrlThatWasGivenAsADirectory) {
+  constexpr const char* kUrl = "postgresql://app:sesame@db/app";
+  EXPECT_THAT(load_config({.explicit_dir = kUrl}).error().text, HasSubstr("app:***@db"));
+  Remarks remarks;
+  EXPECT_THAT(migrate_lock({.name = "job", .from = kUrl, .to = kUrl}, remarks).error().text,
+              HasSubstr("app:***@db"));
 }
 
 TEST(StoreUrl, ReadsANamespaceAndAContext) {

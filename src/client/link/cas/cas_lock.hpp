@@ -87,7 +87,7 @@ class CasLock {
   std::optional<Known> known_;
   std::optional<Registration> registration_;
   std::uint32_t conflicts_ = 0;
-  bool has_priority_ = false;  // If the present write loses a race, it is retried without a pause.
+  bool has_priority_ = false;  // If the current write loses a race, it is retried without a pause.
   SteadyTime until_;
   bool last_write_failed_ = false;
   Fault denial_;
