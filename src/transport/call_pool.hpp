@@ -1,8 +1,8 @@
 // Sends calls over a few connections to one server. Each connection carries one call at a time.
 //
-// A Connection is constructed with ConnectionEvents, and starts to connect. It has the types Request
-// and Response, and `send(const Request&, std::function<void(Response)>)`. It reports every failure
-// with on_end, and calls no handler from inside a call.
+// A Connection is constructed with ConnectionEvents, and starts to connect. It has the types
+// Request and Response, and `send(const Request&, std::function<void(Response)>)`. It reports every
+// failure with on_end, and calls no handler from inside a call.
 //
 // Threads: the event loop's. A handler may make calls, but must not destroy the pool.
 #pragma once

@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <chrono>
 
-#include "lock/try.hpp"
 #include "transport/child_process.hpp"
 #include "transport/printable_line.hpp"
 
@@ -36,7 +35,11 @@ void collect_output(pollfd& stream, std::string& text) {
 
 Result<std::string> program_output(const std::vector<std::string>& words,
                                    const std::vector<std::string>& settings) {
-  TRY_ASSIGN(auto started, ChildProcess::start(words, false, settings));
+  auto result = ChildProcess::start(words, false, settings);
+  if (!result) {
+    return std::unexpected(result.error());
+  }
+  ChildProcess::Started& started = *result;
   started.streams.stdin_socket = {};
   std::array<pollfd, 3> waits{{{started.streams.stdout_pipe.get(), POLLIN, 0},
                                {started.streams.stderr_pipe.get(), POLLIN, 0},

@@ -10,8 +10,8 @@
 
 namespace dexlock {
 
-// `settings` are additional NAME=VALUE variables. The program has no terminal and no input. An error
-// quotes its standard error, and never its standard output.
+// `settings` are additional NAME=VALUE variables. The program has no terminal and no input. An
+// error quotes its standard error, and never its standard output.
 [[nodiscard]] Result<std::string> program_output(const std::vector<std::string>& words,
                                                  const std::vector<std::string>& settings);
 

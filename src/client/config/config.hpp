@@ -53,8 +53,8 @@ Result<Config> load_config(const ConfigPlaces& places);
 // Returns "etcd", "PostgreSQL" or "Kubernetes" if the locks are there, and otherwise an empty text.
 [[nodiscard]] std::string external_store(const Config& config);
 
-// Fails with bad_config if the lock server does not allow a lease of this length, which is the timeout
-// plus the stop timeout.
+// Fails with bad_config if the lock server does not allow a lease of this length, which is the
+// timeout plus the stop timeout.
 [[nodiscard]] Result<void> check_max_timeout(const Config& config,
                                              std::chrono::milliseconds length);
 

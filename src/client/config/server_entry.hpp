@@ -35,8 +35,8 @@ struct ServerEntry {
   std::chrono::milliseconds max_timeout{};  // This limits leases on PostgreSQL.
 
   [[nodiscard]] bool is_cas() const { return kind == Kind::postgresql || kind == Kind::kubernetes; }
-  // Returns "etcd", "PostgreSQL" or "Kubernetes", which are the only members of their groups and have
-  // no epochs. For other servers, it returns an empty text.
+  // Returns "etcd", "PostgreSQL" or "Kubernetes", which are the only members of their groups and
+  // have no epochs. For other servers, it returns an empty text.
   [[nodiscard]] std::string_view external_store() const;
 
   friend bool operator==(const ServerEntry&, const ServerEntry&) = default;

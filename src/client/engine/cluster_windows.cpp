@@ -20,7 +20,7 @@ struct WindowSizes {
 constexpr WindowSizes kSocketWindows{.renewals = 1024, .ordinary = 256};
 // etcd handles requests concurrently, and 60 heartbeats share one transaction.
 constexpr WindowSizes kEtcdWindows{.renewals = 1024, .ordinary = 128};
-// Each lock takes a write of its own, and a renewal waits behind the requests that were sent before.
+// Each lock takes a write of its own, and a renewal waits behind all earlier requests.
 constexpr WindowSizes kCasWindows{.renewals = 128, .ordinary = 64};
 // SSH servers and local stores handle one request at a time, and sync each change.
 constexpr WindowSizes kSerialWindows{.renewals = 128, .ordinary = 32};
