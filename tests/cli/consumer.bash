@@ -28,7 +28,20 @@ unanswered() {
   mkdir -p conf
   [ -e web1.pem ] || { authority ca && certificate web1 ca; }
   shown web1
-  configured "$1://127.0.0.1:$(free_port)"
+  case $1 in
+    postgresql) configured "postgresql://app@127.0.0.1:$(free_port)/app" ;;
+    kubernetes)
+      export KUBECONFIG=$PWD/kubeconfig
+      cat >kubeconfig <<END
+current-context: test
+contexts: [{name: test, context: {cluster: test, user: test}}]
+clusters: [{name: test, cluster: {server: "https://127.0.0.1:$(free_port)", certificate-authority: ca.pem}}]
+users: [{name: test, user: {token: unused}}]
+END
+      configured kubernetes://locks
+      ;;
+    *) configured "$1://127.0.0.1:$(free_port)" ;;
+  esac
 }
 
 finds_plugins() {
@@ -38,7 +51,7 @@ finds_plugins() {
   for plugin in "${plugins[@]##*libdexlock_}"; do
     unanswered "${plugin%.so}"
     for program in "${@:2}"; do
-      [[ $("$program") == *"cannot be reached"* ]] || return
+      [[ $("$program") =~ "cannot be reached"|"Connection refused" ]] || return
     done
   done
 }

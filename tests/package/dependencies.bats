@@ -13,11 +13,11 @@ configure() {
 
 @test "one message names every missing dependency" {
   run -1 configure -DCMAKE_FIND_ROOT_PATH="$BATS_TEST_TMPDIR" -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY \
-    -DDEXLOCK_TESTS=ON -DDEXLOCK_ETCD=ON
+    -DDEXLOCK_TESTS=ON -DDEXLOCK_{ETCD,KUBERNETES,POSTGRESQL}=ON
   [ "$(grep -c 'CMake Error' <<<"$output")" -eq 1 ]
   local package report=${output#*CMake Error}
   for package in libboost-dev libfmt-dev libxxhash-dev libssl-dev liblmdb-dev nlohmann-json3-dev libcli11-dev \
-    libprotobuf-dev libgtest-dev; do
+    libprotobuf-dev libpq-dev libyaml-dev libgtest-dev; do
     [[ $report == *"$package"* ]]
   done
   [[ $output == *"will not use io_uring"* && $report != *liburing* ]]

@@ -11,7 +11,7 @@ setup_file() {
   export TOP INSTALLED
   local build=${DEXLOCK_BIN%/bin}-shared part
   cmake -S "$TOP" -B "$build" --preset ci -DBUILD_SHARED_LIBS=ON -DDEXLOCK_TESTS=OFF -DDEXLOCK_FMT=fmt::fmt \
-    -DDEXLOCK_ETCD=OFF
+    -DDEXLOCK_{ETCD,KUBERNETES,POSTGRESQL}=OFF
   cmake --build "$build" --parallel 2 --target dexlock dexlock_tls_plugin
   for part in src packaging/library; do
     cmake --install "$build/$part" --prefix "$BATS_FILE_TMPDIR/first"
@@ -75,6 +75,6 @@ configure_project_with_git_copy() {
   unanswered tls
   run -1 built/cron_job
   [[ $output == *"cannot be reached"* ]]
-  export LD_LIBRARY_PATH=${DEXLOCK_BIN%/bin}/lib/dex-lock # for etcd
+  export LD_LIBRARY_PATH=${DEXLOCK_BIN%/bin}/lib/dex-lock # for the plugins
   finds_plugins "$LD_LIBRARY_PATH" built/cron_job
 }

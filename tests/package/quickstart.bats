@@ -29,6 +29,6 @@ teardown() {
   [ "$output" = "making the report, token 1" ]
   [ -x "$prefix/libexec/dex-lock/compat/dex-show" ]
   [ -s "$prefix/share/man/man1/dex-lock-serve.1" ]
-  [ "$(find "$prefix" -name 'libdexlock_*.so' | wc -l)" -eq 2 ]
+  [ "$(find "$prefix" -name 'libdexlock_*.so' | wc -l)" -eq 4 ]
   finds_plugins "$prefix" ./job
 }
