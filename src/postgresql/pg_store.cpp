@@ -1,7 +1,9 @@
 // The compare-and-swap store in one PostgreSQL table. No statement relies on the state of a
 // session, so a pooler may run each on another one.
 #include <charconv>
+#include <deque>
 #include <random>
+#include <set>
 #include <utility>
 
 #include "cas/store.hpp"
@@ -13,6 +15,9 @@ namespace {
 constexpr std::string_view kNoTable = "42P01";
 constexpr std::size_t kPgPageKeys = 5000;
 constexpr std::chrono::seconds kPgListenRetry{1};
+// Updates wait while this many statements with updates are running, and then share one commit.
+constexpr std::size_t kPgUpdatesRunningMax = 4;
+constexpr std::size_t kPgBatchMax = 64;
 
 constexpr const char* kCreateTable =
     R"(CREATE TABLE IF NOT EXISTS dex_lock (key text COLLATE "C" PRIMARY KEY, )"
@@ -32,6 +37,28 @@ std::string write_conditions() {
          "THEN set_config('synchronous_commit', 'on', true) = 'on' ELSE true END AND "
          "set_config('client_min_messages', 'warning', true) <> '' AND "
          "set_config('lock_timeout', '3s', true) <> ''";
+}
+
+// Adds an element to the text of an array. The text must start as "{}".
+void append_element(std::string& array, std::string_view element) {
+  array.pop_back();
+  array += array.size() > 1 ? ",\"" : "\"";
+  for (const char c : element) {
+    if (c == '"' || c == '\\') {
+      array += '\\';
+    }
+    array += c;
+  }
+  array += "\"}";
+}
+
+// This skips locked rows, so batches cannot deadlock and a blocked row does not delay the others.
+std::string batch_update_text() {
+  return "UPDATE dex_lock AS t SET version = w.new, value = w.value FROM unnest($1::text[], "
+         "$3::bigint[], $4::text[], $5::bigint[]) AS w (key, new, value, old), LATERAL (SELECT key "
+         "FROM dex_lock WHERE key = w.key AND version = w.old FOR UPDATE SKIP LOCKED) AS free "
+         "WHERE t.key = ANY ($1) AND t.key = free.key AND t.version = w.old AND (SELECT " +
+         write_conditions() + ") RETURNING t.version";
 }
 
 template <class Number>
@@ -98,7 +125,7 @@ class PgStore final : public CasStore {
   PgStore(const CasStoreOptions& options, std::shared_ptr<PluginLoop> loop)
       : loop_(std::move(loop)),
         may_create_(options.may_create),
-        pool_(*loop_, {.connections = 4, .backlog = 4},
+        pool_(*loop_, {.connections = 4, .backlog = 2},
               [this, url = options.address](ConnectionEvents events) {
                 return std::make_shared<PgConnection>(*loop_, url, std::move(events));
               }) {}
@@ -123,19 +150,15 @@ class PgStore final : public CasStore {
   }
 
   void write(CasWrite change, Handler<CasWritten> handler) override {
+    const bool is_plain_update = change.text && !change.version.empty() && !notifies(change);
     // A counter would repeat after a deletion.
-    const std::string version = std::to_string(random_() >> 1U);
-    pool_.call(statement_of(std::move(change), version), [version, handler = std::move(handler)](
-                                                             const Result<PgOutcome>& done) {
-      if (done && done->error_code().starts_with("400")) {
-        handler(CasWritten());  // A stricter isolation level reports a lost race this way.
-      } else if (done && !done->warning.empty()) {
-        handler(fail(Errc::no_quorum, "the commit may not be replicated (" + done->warning +
-                                          "); check the standby"));
-      } else if (succeeded(done, handler)) {
-        handler(done->has_affected_rows() ? CasWritten(version) : std::nullopt);
-      }
-    });
+    Write write{std::move(change), std::to_string(random_() >> 1U), std::move(handler)};
+    if (is_plain_update) {
+      updates_.push_back(std::move(write));
+      send_updates();
+    } else {
+      send_alone(std::move(write), [] {});
+    }
   }
 
   void list(const std::string& cursor, Handler<Page> handler) override {
@@ -175,6 +198,83 @@ class PgStore final : public CasStore {
   }
 
  private:
+  struct Write {
+    CasWrite change;
+    std::string version;
+    Handler<CasWritten> handler;
+  };
+
+  static bool notifies(const CasWrite& change) {
+    return change.is_news && !change.mailboxes.empty();
+  }
+
+  static void report(const Write& write, const Result<PgOutcome>& done) {
+    if (done && done->error_code().starts_with("400")) {
+      write.handler(CasWritten());  // A stricter isolation level reports a lost race this way.
+    } else if (done && !done->warning.empty()) {
+      write.handler(fail(Errc::no_quorum, "the commit may not be replicated (" + done->warning +
+                                              "); check the standby"));
+    } else if (succeeded(done, write.handler)) {
+      write.handler(done->has_affected_rows() ? CasWritten(write.version) : std::nullopt);
+    }
+  }
+
+  void send_alone(Write write, std::function<void()> then) {
+    PgStatement statement = statement_of(std::exchange(write.change, {}), write.version);
+    pool_.call(std::move(statement),
+               [write = std::move(write), then = std::move(then)](const Result<PgOutcome>& done) {
+                 report(write, done);
+                 then();
+               });
+  }
+
+  void send_updates() {
+    if (updates_.empty() || updates_running_ >= kPgUpdatesRunningMax) {
+      return;
+    }
+    std::vector<Write> batch;
+    const std::uint32_t timeline = updates_.front().change.timeline;
+    while (!updates_.empty() && batch.size() < kPgBatchMax &&
+           updates_.front().change.timeline == timeline) {
+      batch.push_back(std::move(updates_.front()));
+      updates_.pop_front();
+    }
+    ++updates_running_;
+    const auto send_next = [this] {
+      --updates_running_;
+      send_updates();
+    };
+    batch.size() == 1 ? send_alone(std::move(batch.front()), send_next)
+                      : send_together(std::move(batch), send_next);
+  }
+
+  // An update that the batch did not apply is sent again alone, because it may have been skipped.
+  void send_together(std::vector<Write> batch, std::function<void()> then) {
+    static const std::string kText = batch_update_text();
+    std::vector<std::string> values{"{}", std::to_string(batch.front().change.timeline), "{}", "{}",
+                                    "{}"};
+    for (const Write& write : batch) {
+      append_element(values[0], write.change.key);
+      append_element(values[2], write.version);
+      append_element(values[3], *write.change.text);
+      append_element(values[4], write.change.version);
+    }
+    pool_.call({kText, std::move(values), "dex_lock_batch"},
+               [this, batch = std::move(batch),
+                then = std::move(then)](const Result<PgOutcome>& done) mutable {
+                 std::set<std::string> written;
+                 for (int row = 0; done && row < done->rows(); ++row) {
+                   written.insert(done->at(row, 0));
+                 }
+                 const bool has_run = done && done->error_code().empty();
+                 for (Write& write : batch) {
+                   has_run && !written.contains(write.version) ? send_alone(std::move(write), [] {})
+                                                               : report(write, done);
+                 }
+                 then();
+               });
+  }
+
   // Reports an error to `handler`.
   template <class T>
   static bool succeeded(const Result<PgOutcome>& outcome, const Handler<T>& handler) {
@@ -201,7 +301,7 @@ class PgStore final : public CasStore {
               std::move(values)};
     }
     values.push_back(change.version);
-    if (!change.is_news || change.mailboxes.empty()) {
+    if (!notifies(change)) {
       return {kUpdate, std::move(values), "dex_lock_update"};
     }
     values.push_back(std::to_string(change.news) + ' ' + change.key);
@@ -267,6 +367,8 @@ class PgStore final : public CasStore {
   const bool may_create_;
   bool has_table_ = false;
   std::mt19937_64 random_ = seeded();
+  std::deque<Write> updates_;
+  std::size_t updates_running_ = 0;
   std::string channel_;
   Listener listener_;
   PluginLoop::Timer retry_;
