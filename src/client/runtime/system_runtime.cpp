@@ -30,13 +30,14 @@ void SystemRuntime::post(Task task) {
   }
 }
 
-// Other links stay on the background thread. An ssh process is killed when the thread that started
-// it exits, and the requests to a plain-file store or to etcd have steps that a pause would delay.
+// Only the links to native servers, PostgreSQL and Kubernetes can be lent. An ssh process is killed
+// when the thread that started it exits, and the requests to a plain-file store or to etcd have
+// steps that a pause would delay.
 LoopLending& SystemRuntime::start_lending(std::function<bool()> is_unshared) {
   return lending_.emplace(loop_,
                           LoopLending::Conditions{.is_unshared =
                                                       [this, is_unshared = std::move(is_unshared)] {
-                                                        return has_only_sockets_ && is_unshared();
+                                                        return may_lend_links_ && is_unshared();
                                                       },
                                                   .next_timer = [this] { return next_expiry(); },
                                                   .run_timers = [this] { run_due_timers(); }});
@@ -53,8 +54,9 @@ bool SystemRuntime::run_until(const std::function<bool()>& done) {
 
 std::unique_ptr<Link> SystemRuntime::make_link(const Config& config, std::size_t server,
                                                Link::Handlers handlers, const ServerLinkUse& use) {
-  if (config.servers.at(server).kind != ServerEntry::Kind::socket) {
-    has_only_sockets_ = false;
+  const ServerEntry& entry = config.servers.at(server);
+  if (entry.kind != ServerEntry::Kind::socket && !entry.is_cas()) {
+    may_lend_links_ = false;
   }
   return make_server_link(*this, loop_, config, server, std::move(handlers), use);
 }

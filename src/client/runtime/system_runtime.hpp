@@ -58,7 +58,7 @@ class SystemRuntime final : public Runtime {
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_running_;
   boost::asio::steady_timer timer_;
   std::optional<LoopLending> lending_;
-  std::atomic<bool> has_only_sockets_ = true;
+  std::atomic<bool> may_lend_links_ = true;
 };
 
 }  // namespace dexlock
