@@ -209,7 +209,7 @@ class PgStore final : public CasStore {
   }
 
   static void report(const Write& write, const Result<PgOutcome>& done) {
-    if (done && done->error_code().starts_with("400")) {
+    if (done && done->error_code() == "40001") {
       write.handler(CasWritten());  // A stricter isolation level reports a lost race this way.
     } else if (done && !done->warning.empty()) {
       write.handler(fail(Errc::no_quorum, "the commit may not be replicated (" + done->warning +
