@@ -11,21 +11,24 @@ endforeach()
 
 # peers_bench measures the other lock services whose client libraries are there
 # (packaging/install-packages bench).
-target_sources(peers_bench PRIVATE peer/dex_lock.cpp peer/messages.cpp peer/waiters.cpp)
+target_sources(peers_bench PRIVATE peer/dex_lock.cpp peer/messages.cpp peer/waiters.cpp peer/bare_kubernetes.cpp)
+target_link_libraries(peers_bench PRIVATE OpenSSL::SSL)
 set_target_properties(peers_bench PROPERTIES UNITY_BUILD OFF)  # each peer has its own hold()
 
 # dexlock_peer(SOURCE DEFINITION HEADER LIBRARY)
 function(dexlock_peer source definition header library)
-  find_path(${definition}_HEADER ${header})
+  find_path(${definition}_HEADER ${header} PATH_SUFFIXES postgresql)
   find_library(${definition}_LIBRARY ${library})
   if(${definition}_HEADER AND ${definition}_LIBRARY)
     target_sources(peers_bench PRIVATE ${source})
     target_compile_definitions(peers_bench PRIVATE ${definition})
+    target_include_directories(peers_bench SYSTEM PRIVATE ${${definition}_HEADER})
     target_link_libraries(peers_bench PRIVATE ${${definition}_LIBRARY})
   endif()
 endfunction()
 dexlock_peer(peer/redlock.cpp DEXLOCK_BENCH_REDIS hiredis/hiredis.h hiredis)
 dexlock_peer(peer/zookeeper.cpp DEXLOCK_BENCH_ZOOKEEPER zookeeper/zookeeper.h zookeeper_mt)
+dexlock_peer(peer/bare_postgresql.cpp DEXLOCK_BENCH_POSTGRESQL libpq-fe.h pq)
 
 find_package(gRPC CONFIG QUIET)
 find_package(Protobuf QUIET)

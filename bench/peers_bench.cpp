@@ -12,6 +12,7 @@
 //            batched   the same of `messages`, on one connection to each server
 //            calls     of one client
 //            handoffs  among NUMBER clients
+//            wake      the time from a release to the grant to a waiter in another process
 //            queue     of NUMBER waiters of dex-lock in PROGRAMS processes, see waiters.hpp
 //            gap       when the server with the process id NUMBER is killed
 //            takeover  of a killed holder's lock, whose lease lasts SECONDS
@@ -19,7 +20,7 @@
 //            pause     the longest time between two grants of one client, from the first byte of
 //                      standard input to its end
 // SERVERS:   HOST:PORT,...
-// PIDS:      of the servers, PID,...
+// PIDS:      of the servers, PID,... or empty
 //
 // Threads: one for each client, except for `program`, `queue`, `messages` and `batched`.
 #include <signal.h>
@@ -39,6 +40,7 @@
 #include <map>
 #include <new>
 #include <optional>
+#include <random>
 #include <string_view>
 #include <thread>
 
@@ -167,6 +169,16 @@ struct Progress {
   std::atomic<bool> over = false;
 };
 
+template <class T>
+T& shared_with_children() {
+  void* shared =
+      ::mmap(nullptr, sizeof(T), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (shared == MAP_FAILED) {
+    throw std::runtime_error("no shared memory");
+  }
+  return *new (shared) T;
+}
+
 [[noreturn]] void cycle_until_over(const Order& order, std::size_t number, Progress& progress) {
   const auto client = order.peer.connect(
       {.servers = order.servers, .lock = numbered_lock(number), .number = number});
@@ -182,12 +194,7 @@ struct Progress {
 }
 
 void cycles_in_programs(const Order& order) {
-  void* shared =
-      ::mmap(nullptr, sizeof(Progress), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  if (shared == MAP_FAILED) {
-    throw std::runtime_error("no shared memory");
-  }
-  Progress& progress = *new (shared) Progress;
+  auto& progress = shared_with_children<Progress>();
   std::vector<pid_t> programs;
   for (std::size_t i = 0; i < order.number; ++i) {
     const pid_t pid = ::fork();  // before there is any thread
@@ -299,6 +306,45 @@ void handoffs(const Order& order) {
   say("greatest_share", static_cast<double>(most));
   say("most_between", static_cast<double>(most_between.load()));
   say("longest_wait", Seconds(std::ranges::max(longest_waits)).count());
+}
+
+// Two processes take turns. Each holds the lock long enough for the other to start waiting, and for
+// a random time, so that a release does not keep step with a polling waiter.
+void wake(const Order& order) {
+  struct Turns {  // The lock protects these fields.
+    pid_t releaser = 0;
+    Clock::time_point released;
+    std::size_t samples = 0;
+    std::array<double, 10'000> milliseconds{};
+  };
+  auto& turns = shared_with_children<Turns>();
+  const auto end = Clock::now() + order.length;
+  const pid_t child = ::fork();
+  if (child < 0) {
+    throw std::runtime_error("no further process");
+  }
+  const auto client =
+      order.peer.connect({.servers = order.servers, .lock = numbered_lock(0), .waits = true});
+  std::minstd_rand random(static_cast<unsigned>(::getpid()));
+  for (bool is_first = true; Clock::now() < end; is_first = false) {
+    client->acquire();
+    if (!is_first && turns.releaser != ::getpid() && turns.samples < turns.milliseconds.size()) {
+      turns.milliseconds[turns.samples++] = Seconds(Clock::now() - turns.released).count() * 1e3;
+    }
+    std::this_thread::sleep_for(std::chrono::microseconds(60'000 + random() % 80'000));
+    turns.releaser = ::getpid();
+    turns.released = Clock::now();
+    client->release();
+  }
+  if (child == 0) {
+    std::_Exit(0);
+  }
+  if (int status = 0; ::waitpid(child, &status, 0) != child || status != 0 || turns.samples == 0) {
+    throw std::runtime_error("the two processes did not take turns");
+  }
+  std::vector<double> times(turns.milliseconds.data(), turns.milliseconds.data() + turns.samples);
+  say("samples", static_cast<double>(times.size()));
+  say_times("wake", times);
 }
 
 void queue(const Order& order) {
@@ -419,7 +465,12 @@ void pause(const Order& order) {
 
 std::vector<Peer> peers() {
   return {
-      dex_lock_peer(),  messages_peer(),
+      dex_lock_peer(),
+      messages_peer(),
+      bare_kubernetes_peer(),
+#ifdef DEXLOCK_BENCH_POSTGRESQL
+      bare_postgresql_peer(),
+#endif
 #ifdef DEXLOCK_BENCH_REDIS
       redlock_peer(),
 #endif
@@ -451,6 +502,7 @@ int measure(const std::vector<std::string>& words) {
       {"programs", cycles_in_programs},
       {"calls", calls},
       {"handoffs", handoffs},
+      {"wake", wake},
       {"queue", queue},
       {"gap", gap},
       {"takeover", takeover},
@@ -478,7 +530,9 @@ int measure(const std::vector<std::string>& words) {
   }
   std::vector<pid_t> pids;
   for (const std::string& pid : split(words[3])) {
-    pids.push_back(std::atoi(pid.c_str()));
+    if (!pid.empty()) {
+      pids.push_back(std::atoi(pid.c_str()));
+    }
   }
   const Order order{.peer = *peer,
                     .servers = split(words[2]),
