@@ -257,6 +257,8 @@ log_statements() {
   log_statements
   on_host waiter beside waiter dex-lock run --timeout 200 job -- true
   eventually has_listened 1
+  # The waiter must not poll until it next refreshes its ticket.
+  [ "$(tail -c "+$LOG_START" "$SERVER/files/log" | sed '/LISTEN /q' | grep -c 'execute dex_lock_read')" -le 10 ]
   postgresql restart "$SERVER" fast
   eventually has_listened 2
   eventually has_waiters job 1

@@ -1,6 +1,7 @@
 #include "client/link/cas/cas_locks.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace dexlock {
@@ -42,13 +43,7 @@ CasLocks::Entry& CasLocks::entry_of(const std::string& name) {
 }
 
 void CasLocks::ask(const std::string& name, Request request, Link::ReplyHandler handler) {
-  Entry& entry = entry_of(name);
-  const auto* post = std::get_if<Post>(&request);
-  const bool waits = post != nullptr && !post->remove && !entry.watchers.empty();
-  entry.lock.ask(std::move(request), std::move(handler));
-  if (waits && !std::exchange(has_asked_to_listen_, true)) {
-    listen();
-  }
+  entry_of(name).lock.ask(std::move(request), std::move(handler));
 }
 
 void CasLocks::inspect(
@@ -103,16 +98,26 @@ void CasLocks::listen() {
   place_.store.listen(place_.mailbox, {on_news, on_listening});
 }
 
-void CasLocks::on_served(Entry& entry) const {
+bool CasLocks::Entry::is_own(const QueuedTicket& queued) const {
+  return watchers.contains(queued.ticket.claim.client);
+}
+
+void CasLocks::on_served(Entry& entry) {
   if (entry.watchers.empty()) {
     return;
+  }
+  // A waiter may post its ticket before or after it starts to watch.
+  const StoredLock* known = entry.lock.known();
+  if (!has_asked_to_listen_ && known != nullptr &&
+      std::ranges::any_of(known->queue, std::bind_front(&Entry::is_own, &entry))) {
+    has_asked_to_listen_ = true;
+    listen();
   }
   if (const auto period = poll_period_of(entry)) {
     entry.poll.set_after(*period);
   } else {
     entry.poll.cancel();
   }
-  const StoredLock* known = entry.lock.known();
   if (known == nullptr || entry.reported == std::pair(known->news, known->durable.accepted)) {
     return;
   }
@@ -128,9 +133,7 @@ std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& e
   if (known == nullptr) {
     return kWatchPoll;
   }
-  const auto is_own = [&entry](const QueuedTicket& queued) {
-    return entry.watchers.contains(queued.ticket.claim.client);
-  };
+  const auto is_own = std::bind_front(&Entry::is_own, &entry);
   const auto first = std::ranges::find_if(known->queue, is_own);
   if (first != known->queue.end() && !is_listening_) {
     return kWaiterPoll * (1 + (first - known->queue.begin()) / 2);

@@ -27,6 +27,7 @@ class CasLocks {
  private:
   struct Entry {
     Entry(CasLocks& owner, const std::string& name);
+    [[nodiscard]] bool is_own(const QueuedTicket& queued) const;
     CasLock lock;
     std::map<ClientId, Link::AnswerHandler> watchers;
     std::optional<std::pair<std::uint64_t, Ballot>> reported;  // The watchers have seen this.
@@ -35,7 +36,7 @@ class CasLocks {
 
   Entry& entry_of(const std::string& name);
   void listen();
-  void on_served(Entry& entry) const;
+  void on_served(Entry& entry);
   [[nodiscard]] std::optional<std::chrono::milliseconds> poll_period_of(const Entry& entry) const;
 
   const CasPlace& place_;
