@@ -80,6 +80,16 @@ bool descends_from(const Record& base, const Record& next) {
          });
 }
 
+// Nobody watches the tickets behind the head, and a waiter refreshes its own when it gets there.
+bool needs_no_write(const StoredLock& lock, const QueuedTicket& old, const Post& post,
+                    const std::string& mailbox) {
+  Ticket same = post.ticket;
+  if (std::cmp_greater_equal(&old - lock.queue.data(), kQueueHead)) {
+    same.refresh = old.ticket.refresh;
+  }
+  return !post.remove && old.mailbox == mailbox && ticket_text(same) == ticket_text(old.ticket);
+}
+
 bool store_ticket(StoredLock& lock, const Post& post, const std::string& mailbox) {
   const auto old = std::ranges::find(lock.queue, post.ticket.claim.client, client_of);
   if (old == lock.queue.end()) {
@@ -87,8 +97,7 @@ bool store_ticket(StoredLock& lock, const Post& post, const std::string& mailbox
       return false;
     }
   } else if (post.ticket.refresh < old->ticket.refresh ||
-             (!post.remove && old->mailbox == mailbox &&
-              ticket_text(post.ticket) == ticket_text(old->ticket))) {
+             needs_no_write(lock, *old, post, mailbox)) {
     return false;
   } else {
     lock.queue.erase(old);
@@ -135,7 +144,10 @@ Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context
                                         " to the URL on all clients"};
   }
   if (const auto* post = std::get_if<Post>(&request)) {
-    effects.changed |= store_ticket(lock, *post, context.mailbox);
+    const bool is_behind = !lock.queue.empty() && senior(lock.queue.front().ticket, post->ticket);
+    if (post->remove || !is_behind || !context.defers_tickets) {
+      effects.changed |= store_ticket(lock, *post, context.mailbox);
+    }
     State state = shown_state(lock);
     if (state.queue && !post->remove) {
       state.queue->position = static_cast<std::uint32_t>(

@@ -24,6 +24,7 @@ class CasAcceptor {
     std::chrono::milliseconds wall_time{};
     std::string mailbox;
     std::chrono::milliseconds max_timeout{};  // Zero means that there is no limit.
+    bool defers_tickets = false;              // Only the first ticket of the queue is stored.
   };
   struct Effects {
     bool changed = false;

@@ -38,6 +38,9 @@ struct StoredLock {
   std::vector<PastHold> history;    // The newest hold comes first.
 };
 
+// prune gives a lock these bounds before it removes the lock's entry from the registry.
+inline constexpr LockBounds kBeingPruned{.count = 0, .longest = std::chrono::milliseconds(1)};
+
 // A new key has this text until the registry has been consulted.
 inline constexpr std::string_view kPlaceholderText = "dex-lock-placeholder-1";
 

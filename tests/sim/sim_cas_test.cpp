@@ -67,6 +67,30 @@ TEST_F(ScriptedCasStore, AGrantThatNeedsARegistrationIsNotStarved) {
   server.after_write = nullptr;
 }
 
+// prune has read the lock, marked it and removed its entry, and is about to delete the key.
+TEST_F(ScriptedCasStore, APruneThatOverlapsAnAcquisitionLeavesNoStandIn) {
+  ASSERT_TRUE(take_and_release(std::chrono::seconds(30)));
+  const RegistryPlace place = registry_place(sha256_hex("a"));
+  const CasRead seen = server.read("lock/a");
+  auto lock = parse_stored_lock(seen.text).value();
+  RegistryShard shard = parse_shard(server.read(place.key).text).value();
+  lock.registered = kBeingPruned;
+  unregister_lock(shard, place.entry, lock.durable.value->count);
+  const auto marked = server.write({"lock/a", seen.version, seen.timeline, stored_lock_text(lock)});
+  const auto pruned =
+      server.write({place.key, server.read(place.key).version, seen.timeline, shard_text(shard)});
+  ASSERT_TRUE(marked && pruned);
+  bool has_tried = false;
+  server.after_write = [&] {
+    if (server.read(place.key).version != *pruned && !std::exchange(has_tried, true)) {
+      EXPECT_FALSE(server.write({"lock/a", *marked, seen.timeline, std::nullopt}));
+    }
+  };
+  EXPECT_TRUE(take_and_release(std::chrono::seconds(30)));
+  EXPECT_TRUE(has_tried);
+  server.after_write = nullptr;
+}
+
 class PlantedInCasStore : public testing::TestWithParam<std::pair<const char*, const char*>> {};
 
 TEST_P(PlantedInCasStore, ErrorIsCaughtByTheJudgeOfItsRule) {

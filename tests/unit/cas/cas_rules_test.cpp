@@ -86,6 +86,19 @@ TEST_F(CasRules, AWaiterBeyondAFullQueueGetsNoTicket) {
   EXPECT_EQ(lock.queue.back().ticket.number, kCasQueueMax);
 }
 
+TEST_F(CasRules, OnlyTheHeadOfTheQueueWritesItsRefreshes) {
+  for (const std::uint32_t refresh : {1U, 2U}) {
+    for (std::uint32_t number = 1; number <= kQueueHead + 1; ++number) {
+      verdict(Post{{.number = number,
+                    .claim = {{std::to_string(number)}},
+                    .refresh = refresh,
+                    .terms = kTerms}});
+    }
+  }
+  EXPECT_EQ(lock.queue.at(kQueueHead - 1).ticket.refresh, 2U);
+  EXPECT_EQ(lock.queue.at(kQueueHead).ticket.refresh, 1U);
+}
+
 TEST_F(CasRules, ALeaseAboveMaxTimeoutIsRefusedWithTheRemedy) {
   const Reply reply = serve(Post{{.claim = {{"bob"}}, .terms = {.lease = 60s, .stop = 1s}}});
   EXPECT_TRUE(std::get<Fault>(reply).text.contains("max_timeout=61s"));

@@ -11,10 +11,11 @@
 namespace dexlock {
 namespace {
 
-// After this many lost races, a client pauses for a random time that doubles up to about 0.5 s.
+// After this many lost races, a client pauses for a random time that doubles with each loss.
 constexpr std::uint32_t kImmediateRetries = 1;
 constexpr std::uint32_t kBackoffDoublings = 7;
-constexpr std::uint64_t kFirstBackoffMs = 4;
+constexpr std::chrono::milliseconds kFirstCasBackoff{4};
+constexpr std::chrono::milliseconds kLongestCasBackoff{1500};
 
 // A waiter that may read but not write would wait forever, because its reads succeed. For this long
 // after a denied write or two failed ones, its reads therefore fail too.
@@ -50,6 +51,7 @@ CasLock::CasLock(const CasPlace& place, const std::string& name, std::function<v
       key_(std::string(kCasLockPrefix) + name),
       registry_(registry_place(sha256_hex(name))),
       on_served_(std::move(on_served)),
+      tickets_(place.runtime, [this](Post post) { write_deferred(std::move(post)); }),
       next_attempt_(place.runtime, [this] { attempt(); }) {}
 
 void CasLock::ask(Request request, Link::ReplyHandler handler) {
@@ -62,6 +64,21 @@ void CasLock::ask(Request request, Link::ReplyHandler handler) {
   }
 }
 
+// The waiter may have left since, and its removal may be on its way already.
+void CasLock::write_deferred(Post post) {
+  const auto replaces = [&post](const Asked& asked) {
+    const auto* later = std::get_if<Post>(&asked.request);
+    return later != nullptr && later->ticket.claim.client == post.ticket.claim.client;
+  };
+  if (std::ranges::any_of(batch_, replaces) || std::ranges::any_of(waiting_, replaces)) {
+    return;
+  }
+  if (is_idle()) {
+    known_.reset();  // A write that is based on an old state would count as a lost race.
+  }
+  ask(std::move(post), [](const Reply&) {});
+}
+
 // Requests may join here, because everything that is read afterward is fresh for them too.
 void CasLock::attempt() {
   if (batch_.empty()) {
@@ -69,6 +86,7 @@ void CasLock::attempt() {
     until_ = place_.runtime.steady_now() + kCasRetryLimit;
   }
   has_priority_ = false;
+  attempt_began_ = place_.runtime.steady_now();
   std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
   place_.catalog.refresh([this](const Result<void>& done) {
     if (!done) {
@@ -156,10 +174,15 @@ void CasLock::resolve(const std::string& version) {
 }
 
 void CasLock::evaluate(bool is_fresh) {
-  const CasAcceptor::Context context{place_.wall_time(), place_.mailbox, place_.max_timeout};
+  const CasAcceptor::Context context{place_.wall_time(), place_.mailbox, place_.max_timeout,
+                                     tickets_.is_paused()};
   Plan plan{.next = known_->lock};
   const bool is_denied = place_.runtime.steady_now() < denied_until_;
   for (const Asked& asked : batch_) {
+    if (const auto* post = std::get_if<Post>(&asked.request)) {
+      context.defers_tickets && !post->remove ? tickets_.defer(*post)
+                                              : tickets_.forget(post->ticket.claim.client);
+    }
     plan.replies.push_back(is_denied && !std::holds_alternative<Heartbeat>(asked.request)
                                ? Reply(denial_)
                                : acceptor_.serve(plan.next, asked.request, context, plan.effects));
@@ -173,6 +196,8 @@ void CasLock::evaluate(bool is_fresh) {
     is_fresh ? finish(std::move(plan.replies)) : load();
   } else if (!known_->is_stored) {
     establish();
+  } else if (known_->lock.registered == kBeingPruned) {
+    interrupt_pruning();
   } else if (const auto bounds = missing_bounds(plan.next)) {
     register_bounds(std::move(plan), *bounds);
   } else {
@@ -193,6 +218,19 @@ void CasLock::establish() {
                        known_->version = **written;
                        known_->is_stored = !is_absent;
                        is_absent ? resolve(**written) : evaluate(true);
+                     });
+}
+
+// If prune deleted the key after a new registration, the lock would get a needless stand-in.
+void CasLock::interrupt_pruning() {
+  known_->lock.registered = {};
+  ++known_->lock.serial;
+  place_.store.write({key_, known_->version, root_.timeline, stored_lock_text(known_->lock)},
+                     [this](const Result<CasWritten>& written) {
+                       if (proceeds(written)) {
+                         known_->version = **written;
+                         evaluate(true);
+                       }
                      });
 }
 
@@ -231,23 +269,37 @@ void CasLock::write(Plan plan) {
                   .mailboxes = mailboxes_of(known_->lock, plan.next),
                   .news = plan.next.news,
                   .is_news = news};
-  place_.store.write(
-      std::move(change), [this, plan = std::move(plan)](const Result<CasWritten>& written) mutable {
-        if (!proceeds(written)) {
-          return;
-        }
-        known_ = {**written, std::move(plan.next), true};
-        if (!plan.effects.evicted || !outlasts_earlier_generations(root_, *plan.effects.evicted)) {
-          finish(std::move(plan.replies));
-          return;
-        }
-        // If this fails, the next lock is only waited for needlessly.
-        place_.catalog.change_root(
-            [victim = *plan.effects.evicted](CasRoot& root) {
-              root.settled = root.settled || outlasts_earlier_generations(root, victim);
-            },
-            [this, replies = std::move(plan.replies)](const Result<void>&) { finish(replies); });
-      });
+  const bool is_for_tickets = !has_priority_ && known_->lock.beats == plan.next.beats &&
+                              !tickets_.is_paused() &&
+                              std::ranges::any_of(batch_, [](const Asked& asked) {
+                                const auto* post = std::get_if<Post>(&asked.request);
+                                return post != nullptr && !post->remove;
+                              });
+  place_.store.write(std::move(change), [this, is_for_tickets, plan = std::move(plan)](
+                                            const Result<CasWritten>& written) mutable {
+    if (is_for_tickets && written && !*written) {
+      tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_);
+      known_.reset();
+      attempt();
+    } else if (proceeds(written)) {
+      on_written(**written, std::move(plan));
+    }
+  });
+}
+
+void CasLock::on_written(const std::string& version, Plan plan) {
+  tickets_.on_written();
+  known_ = {version, std::move(plan.next), true};
+  if (!plan.effects.evicted || !outlasts_earlier_generations(root_, *plan.effects.evicted)) {
+    finish(std::move(plan.replies));
+    return;
+  }
+  // If this fails, the next lock is only waited for needlessly.
+  place_.catalog.change_root(
+      [victim = *plan.effects.evicted](CasRoot& root) {
+        root.settled = root.settled || outlasts_earlier_generations(root, victim);
+      },
+      [this, replies = std::move(plan.replies)](const Result<void>&) { finish(replies); });
 }
 
 void CasLock::retry() {
@@ -261,8 +313,13 @@ void CasLock::retry() {
              std::ranges::any_of(batch_, renews) || std::ranges::any_of(waiting_, renews)) {
     attempt();
   } else {
-    const std::uint64_t longest = kFirstBackoffMs << std::min(conflicts_, kBackoffDoublings);
-    next_attempt_.set_after(std::chrono::milliseconds(place_.runtime.random_number() % longest));
+    const auto took =
+        std::chrono::ceil<std::chrono::milliseconds>(place_.runtime.steady_now() - attempt_began_);
+    const auto longest = std::min<std::chrono::milliseconds>(
+        std::max(took, kFirstCasBackoff) * (1U << std::min(conflicts_, kBackoffDoublings)),
+        kLongestCasBackoff);
+    next_attempt_.set_after(std::chrono::milliseconds(place_.runtime.random_number() %
+                                                      static_cast<std::uint64_t>(longest.count())));
   }
 }
 
@@ -273,6 +330,7 @@ void CasLock::give_up(const Error& error) {
 }
 
 void CasLock::finish(std::vector<Reply> replies) {
+  delay_ = place_.runtime.steady_now() - attempt_began_;
   for (std::size_t at = 0; at < batch_.size(); ++at) {
     batch_[at].handler(std::move(replies[at]));
   }

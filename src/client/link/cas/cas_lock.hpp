@@ -14,6 +14,7 @@
 #include "cas/cas_acceptor.hpp"
 #include "client/engine/link.hpp"
 #include "client/link/cas/cas_catalog.hpp"
+#include "client/link/cas/ticket_backoff.hpp"
 
 namespace dexlock {
 
@@ -40,6 +41,9 @@ class CasLock {
   [[nodiscard]] bool is_idle() const { return batch_.empty() && waiting_.empty(); }
   // Returns the state that the latest replies were based on, or null after a failure.
   [[nodiscard]] const StoredLock* known() const { return known_ ? &known_->lock : nullptr; }
+  [[nodiscard]] bool defers_tickets() const { return tickets_.is_paused(); }
+  // Returns how long the store took for the latest attempt.
+  [[nodiscard]] std::chrono::nanoseconds delay() const { return delay_; }
 
  private:
   struct Asked {
@@ -62,13 +66,16 @@ class CasLock {
     CasAcceptor::Effects effects;
   };
 
+  void write_deferred(Post post);
   void attempt();
   void load();
   void resolve(const std::string& version);
   void evaluate(bool is_fresh);
   void establish();
+  void interrupt_pruning();
   void register_bounds(Plan plan, const LockBounds& bounds);
   void write(Plan plan);
+  void on_written(const std::string& version, Plan plan);
   void retry();
   void finish(std::vector<Reply> replies);
   void give_up(const Error& error);
@@ -89,6 +96,9 @@ class CasLock {
   std::uint32_t conflicts_ = 0;
   bool has_priority_ = false;  // If the current write loses a race, it is retried without a pause.
   SteadyTime until_;
+  SteadyTime attempt_began_;
+  std::chrono::nanoseconds delay_{};
+  TicketBackoff tickets_;
   bool last_write_failed_ = false;
   Fault denial_;
   SteadyTime denied_until_;

@@ -12,7 +12,8 @@ constexpr std::size_t kCasLocksKept = 4096;
 
 constexpr std::chrono::milliseconds kFirstWatchPoll{20};
 constexpr std::chrono::milliseconds kWatchPoll{1000};
-// Without notifications, a waiter polls this often for each two positions ahead of it.
+// Without notifications, a waiter polls this often for each two positions ahead of it, unless
+// the store is slow.
 constexpr std::chrono::milliseconds kWaiterPoll{40};
 
 void read_again(CasLock& lock) {
@@ -136,12 +137,15 @@ std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& e
   const auto is_own = std::bind_front(&Entry::is_own, &entry);
   const auto first = std::ranges::find_if(known->queue, is_own);
   if (first != known->queue.end() && !is_listening_) {
-    return kWaiterPoll * (1 + (first - known->queue.begin()) / 2);
+    const auto delay = std::chrono::ceil<std::chrono::milliseconds>(entry.lock.delay());
+    return std::clamp(2 * delay, kWaiterPoll, kWatchPoll) *
+           (1 + (first - known->queue.begin()) / 2);
   }
   const bool all_have_tickets =
       std::cmp_equal(std::ranges::count_if(known->queue, is_own), entry.watchers.size());
-  // The sessions of waiters beyond a full queue poll by themselves.
-  const bool needs_no_poll = all_have_tickets || known->queue.size() >= kCasQueueMax;
+  // The sessions of waiters without a stored ticket poll by themselves.
+  const bool needs_no_poll =
+      all_have_tickets || known->queue.size() >= kCasQueueMax || entry.lock.defers_tickets();
   return needs_no_poll ? std::nullopt : std::optional(kWatchPoll);
 }
 

@@ -80,7 +80,7 @@ class CasRemoval : public std::enable_shared_from_this<CasRemoval> {
   }
 
   void unregister(const std::string& version) {
-    lock_.registered = {};
+    lock_.registered = kBeingPruned;
     ++lock_.serial;
     place_.store.write({key_, version, root_.timeline, stored_lock_text(lock_)},
                        if_done([this](const std::string& marked) { raise_floor(marked); }));
