@@ -65,8 +65,7 @@ Result<Connected> connect_blocking(const std::string& url) {
   const std::array<const char*, 5> values{
       std::getenv("PGCONNECT_TIMEOUT") == nullptr ? "3" : nullptr, "read-write", "dex-lock",
       url.c_str(), nullptr};
-  const std::shared_ptr<PGconn> connection(PQconnectdbParams(keys.data(), values.data(), 1),
-                                           PQfinish);
+  std::shared_ptr<PGconn> connection(PQconnectdbParams(keys.data(), values.data(), 1), PQfinish);
   if (PQstatus(connection.get()) != CONNECTION_OK) {
     return std::unexpected(connection_error(connection.get()));
   }

@@ -42,7 +42,7 @@ void CasCatalog::change_root(Change change, Handler<void> handler) {
 }
 
 Result<std::optional<CasRoot>> CasCatalog::root_in(const CasRead& seen) const {
-  const auto found = seen.version.empty() ? std::nullopt : parse_root(seen.text);
+  auto found = seen.version.empty() ? std::nullopt : parse_root(seen.text);
   if (!found && !seen.version.empty()) {
     return foreign_key(kCasRootKey);
   }
