@@ -18,7 +18,9 @@ std::unexpected<Error> foreign_key(std::string_view key) {
 }  // namespace
 
 Error contended_error() {
-  return {Errc::store_busy, "too many clients are updating this lock concurrently; try again"};
+  return {Errc::store_busy,
+          "too many clients are writing at the same time; if this persists, reduce the load or use "
+          "native servers"};
 }
 
 void CasCatalog::refresh(Handler<void> handler) {
