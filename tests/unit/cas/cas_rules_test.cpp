@@ -91,8 +91,8 @@ TEST_F(CasRules, OnlyTheHeadOfTheQueueWritesItsRefreshes) {
     for (std::uint32_t number = 1; number <= kQueueHead + 1; ++number) {
       verdict(Post{{.number = number,
                     .claim = {{std::to_string(number)}},
-                    .refresh = refresh,
-                    .terms = kTerms}});
+                    .terms = kTerms,
+                    .refresh = refresh}});
     }
   }
   EXPECT_EQ(lock.queue.at(kQueueHead - 1).ticket.refresh, 2U);
