@@ -24,7 +24,7 @@ int restored_command(std::span<const std::string> words) {
   app.footer(R"(examples:
   # the database was restored from last night's dump
   dex-lock restored
-  # tokens have reached 268435999 through a failover that the dump does not know of
+  # there was a failover after the dump, and tokens have reached 268435999
   dex-lock restored --above 268435999
 )");
   std::string above_text = "0";
