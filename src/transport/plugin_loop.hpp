@@ -1,10 +1,10 @@
-// What a store's plugin needs of the program's event loop. The plugin works on that thread, so that
-// a request does not change threads on its way to the store and back.
+// The part of the program's event loop that a store's plugin uses. The plugin runs on that thread,
+// so a request does not change threads on its way to the store and back.
 //
-// Boost.Asio's own loop cannot be shown to a plugin: each side finds only its own services in it.
+// A plugin cannot use Boost.Asio's loop directly, because each side finds only its own services.
 //
-// Threads: the event loop's. No handler is called from inside a call, and none after the end of
-// what it belongs to, which may be in that very handler.
+// Threads: the event loop's. No handler is called from inside a call, or after its owner has been
+//          destroyed. A handler may destroy its owner.
 #pragma once
 
 #include <chrono>
@@ -19,20 +19,20 @@ class io_context;
 
 namespace dexlock {
 
-// A TCP connection, closed by its end.
+// A TCP connection. The destructor closes it.
 class PluginWire {
  public:
   struct Handlers {
     std::function<void()> on_open;
     std::function<void(std::string_view)> on_bytes;
-    std::function<void(const std::string& why)> on_end;  // the last one
+    std::function<void(const std::string& why)> on_end;  // No handler is called after it.
   };
 
   PluginWire() = default;
   PluginWire(const PluginWire&) = delete;
   PluginWire& operator=(const PluginWire&) = delete;
   virtual ~PluginWire() = default;
-  // Requires: it is open.
+  // The connection must be open.
   virtual void send(std::string bytes) = 0;
 };
 
@@ -50,20 +50,20 @@ class PluginWatch {
 
 class PluginLoop {
  public:
-  using Timer = std::shared_ptr<void>;  // cancelled by its end
+  using Timer = std::shared_ptr<void>;  // Destroying a timer cancels it.
 
   PluginLoop() = default;
   PluginLoop(const PluginLoop&) = delete;
   PluginLoop& operator=(const PluginLoop&) = delete;
   virtual ~PluginLoop() = default;
 
-  // `host`: an address or a name.
+  // `host` is an address or a name.
   [[nodiscard]] virtual std::unique_ptr<PluginWire> connect(const std::string& host,
                                                             const std::string& port,
                                                             PluginWire::Handlers handlers) = 0;
   [[nodiscard]] virtual Timer after(std::chrono::milliseconds delay,
                                     std::function<void()> what) = 0;
-  // After what is being done now; also when whoever asks has ended.
+  // Runs `what` after the current handler, even if the caller has been destroyed by then.
   virtual void soon(std::function<void()> what) = 0;
   // Returns null if the loop cannot watch the descriptor.
   [[nodiscard]] virtual std::unique_ptr<PluginWatch> watch(int fd) = 0;

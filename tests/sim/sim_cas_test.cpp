@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -89,6 +90,40 @@ TEST_F(ScriptedCasStore, APruneThatOverlapsAnAcquisitionLeavesNoStandIn) {
   EXPECT_TRUE(take_and_release(std::chrono::seconds(30)));
   EXPECT_TRUE(has_tried);
   server.after_write = nullptr;
+}
+
+// Each lost race costs the store a write and a read, and takes that time from the holder.
+TEST_F(ScriptedCasStore, AWaiterOnABusyLockDefersItsTicketAndStoresItLater) {
+  using std::chrono::seconds;
+  const auto source = [this] {
+    return start_process(sim.add_host({"kubernetes://locks"})).lease_source();
+  };
+  const auto held = source().acquire({.name = "a", .timeout = seconds(600)}, {}, {});
+  ASSERT_TRUE(held);
+  const auto stored = [this] { return parse_stored_lock(server.read("lock/a").text).value(); };
+  const auto rewrite = [this](const std::string& text) {
+    const CasRead seen = server.read("lock/a");
+    EXPECT_TRUE(server.write({"lock/a", seen.version, seen.timeline, text}));
+  };
+  auto lock = stored();
+  lock.queue.push_back(
+      {{.number = 1, .claim = {{"first"}}, .terms = {seconds(30)}, .ttl = seconds(600)}, "box"});
+  rewrite(stored_lock_text(lock));
+
+  const std::stop_source stop;
+  source().start_acquire({.name = "a"}, {}, stop.get_token(),
+                         [](const auto& granted) { EXPECT_FALSE(granted); });
+  const auto write_as_rival = [&] {
+    rewrite(server.read("lock/a").text);
+    return false;
+  };
+  static_cast<void>(advance_until(write_as_rival, seconds(30)));
+  EXPECT_EQ(stored().queue.size(), 1U);
+  EXPECT_GT(sim.counts.of(Seen::cas_races_lost), 0U);
+  EXPECT_LE(sim.counts.of(Seen::cas_races_lost), 30U);
+  EXPECT_TRUE(advance_until([&] { return stored().queue.size() == 2; }, seconds(9)));
+  stop.request_stop();
+  advance(seconds(5));
 }
 
 class PlantedInCasStore : public testing::TestWithParam<std::pair<const char*, const char*>> {};
