@@ -88,7 +88,8 @@ while :; do
   sleep 0.05
 done
 END
-  beside guardian dex-lock run --timeout=3 x -- ticks
+  # SIGKILL comes at 96% of the timeout, which leaves a busy machine 400 ms to deliver it.
+  beside guardian dex-lock run --timeout=10 x -- ticks
   eventually grep -q tick guardian.out
   stop_between_writes "${PID[guardian]}"
   tries_until_held 0 get-lock --owner b x 30
@@ -97,6 +98,29 @@ END
   [ "$(status_of guardian)" -eq 121 ]
   grep -q 'lost' guardian.err
   get-lock --owner b x 30
+}
+
+# stop_after_start ARGUMENT...: starts `dex-lock run`, and pauses it when it learns that its command has started.
+stop_after_start() {
+  needs_linux "strace"
+  beside stopped strace -o calls -e trace=recvfrom -e inject=recvfrom:signal=STOP:when=1 dex-lock run "$@"
+  eventually grep -q 'stopped by SIGSTOP' calls
+  eventually grep -q ready stopped.out
+}
+
+@test "a command that was killed in time while its run was paused is not reported as late" {
+  stop_after_start --timeout=3 --stop-timeout=7 x -- sh -c 'echo ready; exec sleep 600'
+  tries_until_held 0 get-lock --owner b x 30
+  resume_stopped
+  [ "$(status_of stopped)" -eq 121 ]
+  grep -q 'the command was killed during the pause' stopped.err
+}
+
+@test "a command that finished while its run was paused for longer than the lease keeps its exit status" {
+  stop_after_start --timeout=3 x -- sh -c 'echo ready; exit 7'
+  tries_until_held 0 get-lock --owner b x 30
+  resume_stopped
+  [ "$(status_of stopped)" -eq 7 ]
 }
 
 @test "a run whose grant comes too late to be of use tries again" {

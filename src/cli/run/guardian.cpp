@@ -44,6 +44,9 @@ void Guardian::watch() {
     hear();
     limit_time();
     feed_watchdog();
+    if (finished()) {
+      break;
+    }
     wait();
     pass_signals();
     process_.reap();
@@ -60,8 +63,9 @@ void Guardian::watch() {
                      " is lost: this process was paused for too long (by a suspend, SIGSTOP or "
                      "overload); the command was killed during the pause");
   }
-  if (!stopping_ && !too_long_ &&
-      !process_.unguarded()) {  // else all that was left had to end as well
+  // A command that was being stopped has ended only when its last process is gone. The sentinel
+  // reports that moment if it killed the command itself.
+  if (process_.overdue() || (!stopping_ && !too_long_ && !process_.unguarded())) {
     ended_at_ -= boot_time() - process_.ended_at();
   }
 }
@@ -77,7 +81,7 @@ bool Guardian::finished() const {
 
 // By itself, but when the lease was over already: this process was stopped, or starved.
 bool Guardian::ended_late() const {
-  return process_.ended() &&
+  return process_.ended() && !process_.overdue() &&
          elapsed() - (boot_time() - process_.ended_at()) >= nanoseconds(options_.lease.timeout);
 }
 
@@ -141,7 +145,7 @@ void Guardian::feed_watchdog() const {
 // It holds the lock until all of it is gone.
 void Guardian::limit_time() {
   const bool in_time = !limit_ || age() < *limit_;
-  if (in_time || stopping_ || (process_.ended() && !too_long_)) {
+  if (in_time || stopping_ || (process_.reap() && !too_long_)) {
     return;
   }
   const bool kill = age() >= *limit_ + (ladder_.kill_at - ladder_.signal_at);
@@ -160,8 +164,9 @@ void Guardian::limit_time() {
 
 void Guardian::step_ladder() {
   const nanoseconds so_far = elapsed();
-  const bool begins = !stopping_ && (!process_.ended() || too_long_ || ended_late()) &&
-                      (!lease_.holds() || so_far >= ladder_.signal_at);
+  // This process may just have been paused, so it checks the command after it has read the clock.
+  const bool begins = !stopping_ && (!lease_.holds() || so_far >= ladder_.signal_at) &&
+                      (!process_.reap() || too_long_ || ended_late());
   if (begins) {
     stopping_at_ = boot_time();
     stopping_from_ = so_far;
