@@ -43,21 +43,17 @@ Verdict promise_on(Durable& durable, const StoredLock& lock, const Prepare& prep
 void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall_time) {
   const Record& before = lock.durable.value;
   const Record& after = next.value;
-  for (PastHold& hold : lock.history) {
-    const Holder* holder = before.find(hold.token);
-    if (holder != nullptr && after.find(hold.token) == nullptr) {
-      hold.to = wall_time;
-      hold.state = how_ended(*holder, after);
+  for (const Holder& holder : before.holders) {
+    if (after.find(holder.token) == nullptr) {
+      lock.history.end(holder, after, wall_time);
     }
   }
   for (const Holder& holder : after.holders) {
     if (before.find(holder.token) == nullptr) {
-      lock.history.insert(lock.history.begin(),
-                          {.token = holder.token, .from = wall_time, .who = holder.who});
+      lock.history.add({.token = holder.token, .from = wall_time, .who = holder.who});
       std::erase_if(lock.queue, [&](const auto& one) { return client_of(one) == holder.client; });
     }
   }
-  lock.history.resize(std::min(lock.history.size(), kPastHoldsMax));
   lock.beats.erase_if([&](const auto& beat) { return after.find(beat.first) == nullptr; });
   // A refused `run --try` writes the record again, which must not make a dead holder look alive.
   lock.active_at = after.is_free() || after.holders != before.holders ? wall_time : lock.active_at;

@@ -93,9 +93,11 @@ StoredLock lock_in(const CasRoot& root, StoredLock lock) {
     // A fence hook needs the name of the real holder.
     add_stand_in(record, span, holders.empty() ? kLostInFailover : holders.back().who);
   }
-  for (PastHold& hold : lock.history) {
+  std::vector<PastHold> holds = lock.history.holds();
+  for (PastHold& hold : holds) {
     hold.state = hold.state == HoldState::holding ? HoldState::ended : hold.state;
   }
+  lock.history = StoredHistory(holds);
   lock.generation = root.generation;
   lock.registered = {};
   replace_record(lock, std::move(record));

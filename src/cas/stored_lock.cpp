@@ -29,37 +29,12 @@ std::optional<std::vector<QueuedTicket>> parse_queue(std::string_view text) {
   return queue;
 }
 
-// An entry omits its holder, and ends with `=`, if the entry before it has the same holder.
-void append_history(std::string& text, const std::vector<PastHold>& history) {
-  for (std::size_t at = 0; at < history.size(); ++at) {
-    const PastHold& hold = history[at];
-    const bool repeats = at > 0 && history[at - 1].who == hold.who;
-    append(
-        text, at > 0 ? "," : "",
-        past_hold_text(repeats ? PastHold{hold.token, hold.from, hold.to, hold.state, {}} : hold),
-        repeats ? "=" : "");
-  }
-  text += history.empty() ? "-" : "";
-}
-
-// A history that cannot be read is dropped, because nothing depends on it.
-std::vector<PastHold> parse_history(std::string_view text) {
-  std::vector<PastHold> history;
-  for (std::string_view entry : split_fields(text, ',', kPastHoldsMax).value_or(Fields{})) {
-    const bool repeats = entry.ends_with(":=") && !history.empty();
-    entry.remove_suffix(repeats ? 1 : 0);
-    if (auto hold = parse_past_hold(entry)) {
-      hold->who = repeats ? history.back().who : hold->who;
-      history.push_back(std::move(*hold));
-    }
-  }
-  return history;
-}
-
 }  // namespace
 
 std::string stored_lock_text(const StoredLock& lock) {
+  constexpr std::size_t kUsualBytes = 768;
   std::string text;
+  text.reserve(kUsualBytes);
   append(text, kLockHeader, ' ', lock.generation, ' ', lock.serial, ' ', lock.news, ' ',
          lock.registered.count, ' ', lock.registered.longest.count(), ' ', lock.active_at.count(),
          ' ');
@@ -70,7 +45,7 @@ std::string stored_lock_text(const StoredLock& lock) {
     append_ticket(text, queued.ticket);
   }
   text += lock.queue.empty() ? "- " : " ";
-  append_history(text, lock.history);
+  lock.history.append_to(text);
   return text;
 }
 
@@ -101,7 +76,7 @@ std::optional<StoredLock> parse_stored_lock(std::string_view text) {
                     .durable = std::move(*durable),
                     .beats = std::move(*beats),
                     .queue = std::move(*queue),
-                    .history = parse_history(part[10])};
+                    .history = StoredHistory::parse(part[10])};
 }
 
 }  // namespace dexlock

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "cas/registry.hpp"
+#include "cas/stored_history.hpp"
 #include "register/acceptor.hpp"
-#include "wire/past_hold.hpp"
 
 namespace dexlock {
 
@@ -35,7 +35,7 @@ struct StoredLock {
   Durable durable;
   Beats beats;
   std::vector<QueuedTicket> queue;  // The senior ticket comes first.
-  std::vector<PastHold> history;    // The newest hold comes first.
+  StoredHistory history;
 };
 
 // prune gives a lock these bounds before it removes the lock's entry from the registry.

@@ -154,24 +154,29 @@ void PgConnection::start(std::shared_ptr<PGconn> connection) {
   watch_->when_readable([this] { receive(); });
   // A pooler invents the process ID that it reports at login.
   setup_limit_ = loop_.after(kCallLimit, [this] { events_.on_end(no_answer_error()); });
-  send({"SELECT pg_backend_pid()"}, [this](const PgOutcome& outcome) {
+  const PgStatement setup{
+      "SELECT set_config('client_min_messages', 'warning', false), "
+      "set_config('lock_timeout', '3s', false) WHERE pg_backend_pid()::text = $1",
+      {std::to_string(PQbackendPID(connection_.get()))}};
+  send(setup, [this](const PgOutcome& outcome) {
     setup_limit_.reset();
-    is_pooled_ = outcome.at(0, 0) != std::to_string(PQbackendPID(connection_.get()));
+    is_pooled_ = outcome.rows() == 0;
     events_.on_ready();
   });
 }
 
-void PgConnection::send(const PgStatement& statement, std::function<void(PgOutcome)> handler) {
-  statement_ = statement;
+void PgConnection::send(PgStatement statement, std::function<void(PgOutcome)> handler) {
+  statement_ = std::move(statement);
   handler_ = std::move(handler);
-  if (statement.on_notification) {
-    on_notification_ = statement.on_notification;
+  if (statement_.on_notification) {
+    on_notification_ = statement_.on_notification;
   }
   transmit();
 }
 
 void PgConnection::transmit() {
   std::vector<const char*> values;
+  values.reserve(statement_.parameters.size());
   for (const std::string& value : statement_.parameters) {
     values.push_back(value.c_str());
   }

@@ -49,7 +49,7 @@ class PgConnection {
   PgConnection& operator=(const PgConnection&) = delete;
   ~PgConnection();
 
-  void send(const PgStatement& statement, std::function<void(PgOutcome)> handler);
+  void send(PgStatement statement, std::function<void(PgOutcome)> handler);
 
  private:
   void start(std::shared_ptr<PGconn> connection);

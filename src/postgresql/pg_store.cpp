@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kPgListenRetry{1};
 // Updates wait while this many statements with updates are running, and then share one commit.
 constexpr std::size_t kPgUpdatesRunningMax = 4;
 constexpr std::size_t kPgBatchMax = 64;
+constexpr std::size_t kPgParametersMax = 7;
 
 constexpr const char* kCreateTable =
     R"(CREATE TABLE IF NOT EXISTS dex_lock (key text COLLATE "C" PRIMARY KEY, )"
@@ -31,12 +32,23 @@ constexpr const char* kTimeline =
 // - Without a synchronous commit, a crash loses writes and keeps the timeline.
 // - Without warnings, a commit whose wait for the standby was cancelled would look replicated.
 // - Without a lock timeout, abandoned writes pile up behind a commit that waits for the standby.
+// Changing a setting is slow, so a direct connection sets the last two once, for its session.
 std::string write_conditions() {
-  return std::string(kTimeline) +
-         " = $2::bigint AND CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') "
-         "THEN set_config('synchronous_commit', 'on', true) = 'on' ELSE true END AND "
-         "set_config('client_min_messages', 'warning', true) <> '' AND "
-         "set_config('lock_timeout', '3s', true) <> ''";
+  return "starts_with(pg_walfile_name(pg_current_wal_lsn()), $2) AND "
+         "(current_setting('synchronous_commit') NOT IN ('off', 'local') OR "
+         "set_config('synchronous_commit', 'on', true) <> '') AND "
+         "(current_setting('client_min_messages') = 'warning' OR "
+         "set_config('client_min_messages', 'warning', true) <> '') AND "
+         "(current_setting('lock_timeout') = '3s' OR set_config('lock_timeout', '3s', true) <> '')";
+}
+
+// Returns the start of the names of the timeline's WAL files.
+std::string wal_prefix(std::uint32_t timeline) {
+  std::string digits(8, '0');
+  for (auto digit = digits.rbegin(); timeline != 0; ++digit, timeline /= 16) {
+    *digit = std::string_view("0123456789ABCDEF")[timeline % 16];
+  }
+  return digits;
 }
 
 // Adds an element to the text of an array. The text must start as "{}".
@@ -251,7 +263,7 @@ class PgStore final : public CasStore {
   // An update that the batch did not apply is sent again alone, because it may have been skipped.
   void send_together(std::vector<Write> batch, std::function<void()> then) {
     static const std::string kText = batch_update_text();
-    std::vector<std::string> values{"{}", std::to_string(batch.front().change.timeline), "{}", "{}",
+    std::vector<std::string> values{"{}", wal_prefix(batch.front().change.timeline), "{}", "{}",
                                     "{}"};
     for (const Write& write : batch) {
       append_element(values[0], write.change.key);
@@ -289,12 +301,15 @@ class PgStore final : public CasStore {
     static const std::string kIf = write_conditions();
     static const std::string kUpdate =
         "UPDATE dex_lock SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " + kIf;
-    const std::string timeline = std::to_string(change.timeline);
+    const std::string timeline = wal_prefix(change.timeline);
     if (!change.text) {
       return {"DELETE FROM dex_lock WHERE key = $1 AND version = $3 AND " + kIf,
               {change.key, timeline, change.version}};
     }
-    std::vector<std::string> values{change.key, timeline, version, std::move(*change.text)};
+    std::vector<std::string> values;
+    values.reserve(kPgParametersMax);
+    values.insert(values.end(), {change.key, timeline, version});
+    values.push_back(std::move(*change.text));
     if (change.version.empty()) {
       return {"INSERT INTO dex_lock (key, version, value) SELECT $1, $3::bigint, $4 WHERE " + kIf +
                   " ON CONFLICT DO NOTHING",

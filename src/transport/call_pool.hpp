@@ -1,7 +1,7 @@
 // Sends calls over a few connections to one server. Each connection carries one call at a time.
 //
 // A Connection is constructed with ConnectionEvents, and starts to connect. It has the types
-// Request and Response, and `send(const Request&, std::function<void(Response)>)`. It reports every
+// Request and Response, and `send(Request, std::function<void(Response)>)`. It reports every
 // failure with on_end, and calls no handler from inside a call.
 //
 // Threads: the event loop's. A handler may make calls, but must not destroy the pool.
@@ -52,10 +52,10 @@ class CallPool {
 
   void call(Request request, Handler handler) {
     const auto job = std::make_shared<Job>(std::move(request), std::move(handler));
-    job->deadline =
-        loop_.after(kCallLimit, [this, late = std::weak_ptr(job)] { expire(late.lock()); });
     waiting_.push_back(job);
     dispatch(true);
+    job->deadline =
+        loop_.after(kCallLimit, [this, late = std::weak_ptr(job)] { expire(late.lock()); });
   }
 
   // Sends nothing for this long.
@@ -99,7 +99,7 @@ class CallPool {
       if (slot->is_ready && !slot->job) {
         slot->job = std::move(waiting_.front());
         waiting_.pop_front();
-        slot->connection->send(slot->job->request,
+        slot->connection->send(std::move(slot->job->request),
                                slot->alive.only([this, slot](Response response) {
                                  on_response(slot, std::move(response));
                                }));

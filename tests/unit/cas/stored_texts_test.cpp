@@ -11,6 +11,7 @@
 #include "cas/registry.hpp"
 #include "cas/stored_lock.hpp"
 #include "lock/fields.hpp"
+#include "lock/random.hpp"
 
 namespace dexlock::stored_texts_test {
 namespace {
@@ -28,7 +29,7 @@ const std::string kLock =
     "1;p=1.3.7.8.0;f=1.0.0.0.0;a=1.2.7.8.0;s=closed;v=1;n=2;o=op2;"
     "h=2:ann:op2:x:1:30000:5000:3000:1000:own:ann@web1 "
     "2:57 box=1:bob:x:1:1:4:9000:30000:5000:3000:1000:5.6:bob@web2 "
-    "2:1700000000000:-:holding:ann@web1,1:1690000000000:1690000001000:released:=";
+    "2:1700000000000:-:holding:ann@web1,=1:1690000000000:1690000001000:expired:";
 
 std::string replaced(std::string text, const std::string& part, const std::string& by) {
   return text.replace(text.find(part), part.size(), by);
@@ -107,7 +108,7 @@ TEST(CasLockText, ReadsAndWritesTheSample) {
   EXPECT_EQ(lock->beats.find(FencingToken{2})->second, 57U);
   EXPECT_EQ(lock->queue.at(0).mailbox, "box");
   EXPECT_EQ(lock->queue.at(0).ticket.who, "bob@web2");
-  EXPECT_EQ(lock->history.at(1).who, "ann@web1");
+  EXPECT_EQ(lock->history.holds().at(1).who, "ann@web1");
   EXPECT_EQ(stored_lock_text(*lock), kLock);
   EXPECT_EQ(kPlaceholderText, "dex-lock-placeholder-1");
 }
@@ -121,7 +122,7 @@ TEST(CasLockText, RefusesDamage) {
                                  {"box=", ""},
                                  {"box=", "B/x="},
                                  {":bob@web2", ""},
-                                 {":=", ":= more"}}) {
+                                 {",=", " ="}}) {
     EXPECT_FALSE(parse_stored_lock(replaced(kLock, part, by))) << part << " -> " << by;
   }
   for (std::size_t size = 0; size <= kLock.rfind(' '); ++size) {
@@ -131,12 +132,49 @@ TEST(CasLockText, RefusesDamage) {
 
 TEST(CasLockText, KeepsSeparatorsInTheNamesOfClients) {
   StoredLock lock = parse_stored_lock(kLock).value();
-  lock.queue[0].ticket.who = lock.history[0].who = "a b,c=d:=";
-  lock.history[1].who = "=";
+  std::vector<PastHold> holds = lock.history.holds();
+  lock.queue[0].ticket.who = holds[0].who = "a b,c=d:=";
+  holds[1].who = "=";
+  lock.history = StoredHistory(holds);
   const auto again = parse_stored_lock(stored_lock_text(lock));
   ASSERT_TRUE(again);
   EXPECT_EQ(again->queue.at(0).ticket.who, "a b,c=d:=");
-  EXPECT_EQ(again->history, lock.history);
+  EXPECT_EQ(again->history.holds(), holds);
+}
+
+// This compares it with a plain list, through gaps in the tokens, overlaps and steps of the clock.
+TEST(CasHistory, KeepsTheLatestHoldsExactly) {
+  Random random(1);
+  StoredHistory history;
+  std::vector<PastHold> expected;
+  std::chrono::milliseconds now(1'700'000'000'000);
+  const auto tick = [&] { return now += std::chrono::milliseconds(random.below(40)) - 3ms; };
+  for (std::uint64_t token = 1; token < 2000; token += random.below(10) == 0 ? 5U : 1U) {
+    const PastHold hold{
+        .token = FencingToken{token}, .from = tick(), .who = random.below(8) == 0 ? "" : "ann"};
+    history.add(hold);
+    expected.insert(expected.begin(), hold);
+    expected.resize(std::min(expected.size(), kPastHoldsMax));
+    PastHold& ended = expected[random.below(6) == 0 ? random.below(expected.size()) : 0];
+    const Holder holder{.token = ended.token};
+    const auto how = random.below(8) == 0 ? EndKind::expired : EndKind::released;
+    const Record after{.last = Departed{.token = ended.token, .how = how}};
+    ended.to = tick();
+    ended.state = how_ended(holder, after);
+    history.end(holder, after, *ended.to);
+    std::string text;
+    history.append_to(text);
+    ASSERT_EQ(StoredHistory::parse(text).holds(), expected) << text;
+  }
+}
+
+TEST(CasHistory, StopsAtAnUnreadableEntry) {
+  for (const std::string bad : {"", "+", "x+1", "1+900", "900+1", "=1:2", "1+1+1"}) {
+    const auto history = StoredHistory::parse("9:100:-:holding:ann,10+20," + bad + ",1+1");
+    ASSERT_EQ(history.holds().size(), 2U) << bad;
+    EXPECT_EQ(history.holds()[1],
+              (PastHold{FencingToken{8}, 70ms, 90ms, HoldState::released, "ann"}));
+  }
 }
 
 TEST(CasLockText, FitsIntoAnObjectWithAFullQueue) {
@@ -153,9 +191,10 @@ TEST(CasLockText, FitsIntoAnObjectWithAFullQueue) {
                       .proposer = {kProposer, kProposer},
                       .who = std::string(kWhoBytesMax, 'w')};
   lock.queue.assign(kCasQueueMax, {ticket, id});
-  lock.history.assign(kPastHoldsMax, lock.history[1]);
   for (std::size_t at = 0; at < kPastHoldsMax; ++at) {
-    lock.history[at].who = std::string(kWhoBytesMax, at % 2 == 0 ? 'a' : 'b');
+    PastHold hold = lock.history.holds().back();
+    hold.who = std::string(kWhoBytesMax, at % 2 == 0 ? 'a' : 'b');
+    lock.history.add(hold);
   }
   for (std::uint64_t at = 0; at < kHoldersMax; ++at) {
     lock.beats[FencingToken{kTokenCountMax - at}] = kMost;

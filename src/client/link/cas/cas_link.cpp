@@ -180,7 +180,7 @@ class CasLink final : public Link {
   }
   void answer(const ListHolds& asked, const ToldHandler& reply) {
     inspect(asked.where, asked.key, reply,
-            [](const StoredLock& lock) { return PastHolds{lock.history}; });
+            [](const StoredLock& lock) { return PastHolds{lock.history.holds()}; });
   }
   void answer(const AskQuiet& asked, const ToldHandler& reply) {
     inspect(asked.where, asked.key, reply,
