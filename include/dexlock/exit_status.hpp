@@ -61,7 +61,7 @@ inline constexpr std::array kExitStatuses{
         "the arguments are invalid, or you did not confirm the action; nothing was changed"},
     ExitStatusText{ExitStatus::damaged, "all except run, guard",
                    "a store is damaged, or a system call failed"},
-    ExitStatusText{ExitStatus::unavailable, "once, value, ask",
+    ExitStatusText{ExitStatus::unavailable, "once, value, ask, reserve, unreserve",
                    "too few lock servers are reachable; try again later"},
     ExitStatusText{ExitStatus::not_permitted, "all except run, guard",
                    "permission was denied, or the server's key or certificate is wrong; for "
@@ -69,9 +69,9 @@ inline constexpr std::array kExitStatuses{
     ExitStatusText{ExitStatus::configuration, "all except run, guard",
                    "the configuration is invalid"},
     ExitStatusText{ExitStatus::line_full, "run", "the queue is full (--waiting-max)"},
-    ExitStatusText{
-        ExitStatus::superseded, "run",
-        "a newer run with --replace took over; the command was stopped or never started"},
+    ExitStatusText{ExitStatus::superseded, "run",
+                   "a newer run with --replace or --latest took over; the command was stopped or "
+                   "never started"},
     ExitStatusText{ExitStatus::lost, "run",
                    "the lock was lost; the command was stopped in time or never started"},
     ExitStatusText{ExitStatus::lost, "guard",
@@ -83,6 +83,8 @@ inline constexpr std::array kExitStatuses{
     ExitStatusText{ExitStatus::not_acquired, "run",
                    "the lock was not acquired in time, --try found it held, or too few lock "
                    "servers are reachable"},
+    ExitStatusText{ExitStatus::not_acquired, "reserve",
+                   "the lock was not reserved in time, or --try found it held or reserved"},
     ExitStatusText{ExitStatus::not_acquired, "guard",
                    "another guarded command is still running on the resource"},
     ExitStatusText{ExitStatus::failed, "run, guard",

@@ -51,6 +51,9 @@ struct JobOptions {
   // With `once`, receives the number of old keys that were dropped to record this job. Their jobs
   // would run again. It is called on the background thread, before the release completes.
   std::function<void(std::size_t)> on_keys_dropped{};
+  // Supersedes older waiters as `replace` does, but lets the holder finish. It has the same
+  // restrictions, and also takes `order` and `started`.
+  bool latest = false;
 };
 
 // Lease::acquire() for a job. Errors: as there, and done_already, superseded, line_full.

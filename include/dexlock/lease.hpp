@@ -52,6 +52,7 @@ struct Waiting {
   std::vector<std::uint64_t> holders{};  // their fencing tokens, as far as is known
   bool queues = false;                   // the lock servers keep a line
   bool short_queue = false;  // A server has an older version, whose queue ends at 64 waiters.
+  bool reserved = false;     // The lock has a reservation, which `why` describes.
 };
 
 struct LeaseOptions {
@@ -67,6 +68,11 @@ struct LeaseOptions {
   bool try_once = false;                              // do not wait for a live holder at all
   std::function<void(const Waiting&)> on_wait{};      // each time it has looked
   std::function<void(const std::string&)> on_lost{};  // why; once, and never after release()
+  // If the lock is reserved under this key, the client goes ahead of other waiters. Otherwise the
+  // key has no effect. See reservation.hpp.
+  std::string reservation_key{};
+  // Reports bad_config instead of held_by_other if no wait can help, as when the lock has moved.
+  bool strict_busy = false;
 };
 
 // Where calls are to be made, for example on a thread or a loop of the program's own. It may make

@@ -37,6 +37,7 @@ struct OneShotOptions {
   std::chrono::milliseconds delay{0};
   // get_lock: the longest call; without: three steps, but 5 s at least.
   std::optional<std::chrono::milliseconds> patience;
+  std::string reservation_key{};  // For get_lock; see LeaseOptions.
 };
 
 // What a call has to say besides its result; each one line. `warnings` are worth showing, `notes`

@@ -30,6 +30,7 @@
 #include "cli/one_shot_commands.hpp"
 #include "cli/prune_command.hpp"
 #include "cli/reconfigure_command.hpp"
+#include "cli/reserve_commands.hpp"
 #include "cli/restored_command.hpp"
 #include "cli/retire_command.hpp"
 #include "cli/run/remaining_command.hpp"
@@ -51,6 +52,8 @@ constexpr std::array kCommands{
     Command{"get-lock", get_lock_command, true, "try once to acquire or renew a lock"},
     Command{"release-lock", release_lock_command, true, "release a lock"},
     Command{"show-lock", show_lock_command, true, "show the holder and waiters of a lock"},
+    Command{"reserve", reserve_command, false, "keep a lock for one key, across jobs and hosts"},
+    Command{"unreserve", unreserve_command, false, "end a reservation"},
     Command{"once", once_command, false, "show which `run --once` jobs are done"},
     Command{"value", value_command, false, "read or store the value of a lock"},
     Command{"ask", ask_command, false, "ask the holder of a lock to release it"},

@@ -52,7 +52,9 @@ std::optional<int> read_arguments(CLI::App& app, Takes takes, std::span<const st
            "stop timeout: extra seconds to stop work before another client can take a lost lock")
         ->capture_default_str();
   }
+  const CLI::Option* key = nullptr;
   if (takes == Takes::step) {
+    key = add_key_option(app, "use the reservation with this key");
     app.add_option("STEP", step, "seconds until your next call")->capture_default_str();
     arguments.sharing.add_to(app);
     app.add_flag("--print-token", arguments.print_token,
@@ -66,6 +68,7 @@ std::optional<int> read_arguments(CLI::App& app, Takes takes, std::span<const st
     return status;
   }
   arguments.options.owner = owner_in(*owner);
+  arguments.options.reservation_key = reservation_key_in(key);
   const char* verbose = std::getenv("verbose");
   arguments.verbose = arguments.verbose || (verbose != nullptr && *verbose != '\0');
   arguments.options.name = name;

@@ -6,6 +6,7 @@
 #include "lock/invariant.hpp"
 #include "lock/migration.hpp"
 #include "lock/record_text.hpp"
+#include "lock/reservation.hpp"
 
 namespace dexlock {
 namespace {
@@ -30,11 +31,16 @@ bool remove_holders(Record& record, EndKind how, bool keep_unfenced, Predicate g
   return removed;
 }
 
+bool has_reservation(const Record& record, const AcquireSpec& spec) {
+  return find_reservation(record, spec.reservation_key, spec.now) != nullptr;
+}
+
 std::optional<Declined> refusal(const Record& record, const AcquireSpec& spec) {
   if (record.gate.state != GateState::open) {
     return Declined::gate_closed;
   }
-  if (!compatible(record, spec.claim)) {
+  if (!compatible(record, spec.claim) ||
+      is_reserved_against(record, spec.claim, spec.reservation_key, spec.now)) {
     return Declined::held;
   }
   if (spec.claim.weight == 0 || spec.claim.capacity == 0) {
@@ -66,6 +72,9 @@ void grant(Record& record, const AcquireSpec& spec, std::optional<std::uint32_t>
                                   .ticket = ticket,
                                   .who = spec.who,
                                   .later_fields = {}});
+  if (spec.claim.mode == Mode::semaphore && has_reservation(record, spec)) {
+    mark_with_key(record.holders.back(), spec.reservation_key);
+  }
 }
 
 // Grants to as many of `chosen` as there is room for. If that makes one of them the only holder, it
@@ -103,17 +112,6 @@ Record as_written(Record base, const OpId& op) {
   return base;
 }
 
-// `next`, from which somebody has left or in whose way nothing is any more, with those who wait.
-Change passed_on(Record next, const ReleaseSpec& spec) {
-  Change change;
-  next.op = spec.op;
-  if (next.gate.state == GateState::open) {
-    change.heir = grant_to(next, heirs(next, spec.waiting), spec.epoch, spec.holders_max);
-  }
-  change.next = std::move(next);
-  return change;
-}
-
 template <class Predicate>
 Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predicate gone) {
   if (base.version > kRecordVersion) {
@@ -122,6 +120,9 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
   Record next = base;
   if (!remove_holders(next, how, spec.keep_unfenced, gone)) {
     return Change::write(as_written(base, spec.op));
+  }
+  if (spec.outcome) {
+    note_outcome(next, std::ranges::find_if(base.holders, gone)->token, *spec.outcome);
   }
   if (spec.done) {
     note_done(next, {*spec.done});
@@ -133,6 +134,17 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
 
 Change Change::write_if_room(Record record) {
   return can_be_read_back(record) ? write(std::move(record)) : decline(Declined::no_room);
+}
+
+Change passed_on(Record next, const ReleaseSpec& spec) {
+  Change change;
+  next.op = spec.op;
+  drop_expired_reservations(next, spec.now);
+  if (next.gate.state == GateState::open) {
+    change.heir = grant_to(next, heirs(next, spec.waiting), spec.epoch, spec.holders_max);
+  }
+  change.next = std::move(next);
+  return change;
 }
 
 bool is_unfenced(const std::optional<Departed>& departed) {
@@ -162,6 +174,7 @@ Change acquire(const Record& base, const AcquireSpec& spec) {
   Record next = base;
   remove_holders(next, EndKind::released, spec.keep_unfenced,
                  [&](const Holder& holder) { return holder.client == spec.claim.client; });
+  drop_expired_reservations(next, spec.now);
   if (const auto why = refusal(next, spec)) {
     return Change::decline(*why);
   }
@@ -262,7 +275,7 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
   const Holder* own = base.find(spec.claim.client);
   const bool inherited = own != nullptr && own->ticket;
   if (seniors.empty() || base.version > kRecordVersion || base.gate.state != GateState::open ||
-      inherited) {
+      inherited || has_reservation(base, spec)) {
     return acquire(base, spec);
   }
   // Another grant of its own it does not rely on, or it would not ask: a vote of a fast ballot,
@@ -271,6 +284,7 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
   next.op = spec.op;  // first of all: an absent record has no text to which a holder could be added
   remove_holders(next, EndKind::released, spec.keep_unfenced,
                  [&](const Holder& holder) { return holder.client == spec.claim.client; });
+  drop_expired_reservations(next, spec.now);
   Change change;
   change.heir = grant_to(next, heirs(next, seniors), spec.epoch, spec.holders_max);
   const bool handed_over = next.count > base.count;
@@ -290,7 +304,8 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
 
 Change acquire_unless_waited_for(const Record& base, const AcquireSpec& spec,
                                  const std::vector<Ticket>& waiting) {
-  const bool joins = !base.is_free() && base.find(spec.claim.client) == nullptr;
+  const bool joins =
+      !base.is_free() && base.find(spec.claim.client) == nullptr && !has_reservation(base, spec);
   const bool waited_for = std::ranges::any_of(
       waiting, [&](const Ticket& ticket) { return !compatible(base, ticket.claim); });
   return joins && waited_for ? Change::decline(Declined::held) : acquire(base, spec);

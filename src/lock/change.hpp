@@ -18,7 +18,7 @@
 namespace dexlock {
 
 enum class Declined {
-  held,         // incompatible holders
+  held,         // incompatible holders or reservations
   gate_closed,  // held for maintenance, or moved
   no_room,      // holders or bytes of the record are at their limit
   not_held,     // the caller is not a holder
@@ -52,6 +52,8 @@ struct AcquireSpec {
   std::size_t holders_max = kHoldersMax;  // 16 where a `files` store is among the servers
   bool keep_unfenced = false;             // see is_unfenced()
   std::string job;                        // its key: once that is done, nothing is granted for it
+  std::string reservation_key;
+  WallTime now{};  // Reservations that have expired by then are dropped.
 };
 
 // It did not give the lock up by itself, and nobody has made sure that it works no more. Where
@@ -72,7 +74,9 @@ struct ReleaseSpec {
   std::vector<Ticket> waiting;  // merged and senior first; empty = release to FREE
   std::size_t holders_max = kHoldersMax;
   bool keep_unfenced = false;
-  std::optional<DoneJob> done;  // stored by the change that ends the holding, and by no other
+  std::optional<DoneJob> done;        // stored by the change that ends the holding, and by no other
+  std::optional<RunOutcome> outcome;  // It is stored in the same way.
+  WallTime now{};                     // Reservations that have expired by then are dropped.
 };
 
 // The operation that a grant by this very ticket is known by. It names the refresh that the lease
@@ -82,6 +86,9 @@ struct ReleaseSpec {
 
 // Removes the client's entries and hands over to the heirs among `waiting`, never to that client.
 [[nodiscard]] Change release(const Record& base, ReleaseSpec spec);
+
+// Writes `next`, after handing it over to the waiters that it now has room for.
+[[nodiscard]] Change passed_on(Record next, const ReleaseSpec& spec);
 
 // An operator takes `token` from whoever holds it, and hands over as release() does. Another token
 // than a listed one changes nothing. `spec`: as for release(), but for its client and token.

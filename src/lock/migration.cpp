@@ -88,6 +88,9 @@ Change arrive(const Record& base, const Migration& migration, const OpId& op) {
   if (base.gate.state != GateState::open && !comes_back) {
     return Change::decline(Declined::gate_closed);
   }
+  if (!base.reservations.empty()) {
+    return Change::decline(Declined::held);  // They would be replaced by those of the old lock.
+  }
   Record next = base;
   next.gate = Gate{.state = GateState::hold,
                    .note = arriving_note(migration.from) + std::string(kMove) + op.text};
@@ -134,6 +137,10 @@ Change inherit(const Record& base, const Record& old, bool same_epoch, const Mig
   if (old.last && (!base.last || old.last->token > base.last->token)) {
     next.last = old.last;
   }
+  if (old.last_run && (!base.last_run || old.last_run->token > base.last_run->token)) {
+    next.last_run = old.last_run;
+  }
+  next.reservations = old.reservations;
   note_done(next, old.done, older_keys(old));
   inherit_order_number(next, old);
   if (next == base) {
@@ -154,11 +161,12 @@ Change moved(const Record& base, const Record& old, const Migration& migration, 
     return Change::decline(Declined::gate_closed);
   }
   if (!base.is_free() || base.count != old.count || base.data_token != old.data_token ||
-      base.last != old.last) {
+      base.last != old.last || base.reservations != old.reservations) {
     return Change::decline(Declined::held);  // the hold was lifted, and is on again
   }
   Record next = base;
   next.gate = Gate{.state = GateState::moved, .note = where_to(migration)};
+  next.reservations.clear();
   next.op = op;
   return Change::write_if_room(std::move(next));
 }

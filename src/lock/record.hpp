@@ -90,6 +90,41 @@ struct Plea {
   friend bool operator==(const Plea&, const Plea&) = default;
 };
 
+// This is a time since 1970 on some client's wall clock. It never decides who holds a lock.
+using WallTime = std::chrono::milliseconds;
+
+// Only clients with the key are granted the lock, or the reserved permits. See reservation.hpp.
+struct Reservation {
+  std::string key;
+  Mode mode = Mode::exclusive;
+  std::uint32_t weight = 1;
+  std::uint32_t capacity = 1;
+  WallTime since{};
+  std::optional<WallTime> until;
+  std::string who;
+  std::string note;
+  friend bool operator==(const Reservation&, const Reservation&) = default;
+
+  [[nodiscard]] bool has_expired(WallTime now) const { return until && *until <= now; }
+};
+
+struct RunOutcome {
+  std::uint8_t status = 0;
+  bool succeeded = false;
+  WallTime started{};
+  std::chrono::milliseconds duration{};
+  std::string host;
+  friend bool operator==(const RunOutcome&, const RunOutcome&) = default;
+};
+
+// The latest outcome that a holder has stored with its release.
+struct LastRun {
+  FencingToken token;
+  RunOutcome outcome;
+  std::optional<WallTime> last_success;  // This is when the latest successful run ended.
+  friend bool operator==(const LastRun&, const LastRun&) = default;
+};
+
 struct Record {
   std::uint32_t version = 1;
   std::uint64_t count = 0;      // grants so far in this epoch, below 2^40
@@ -98,12 +133,14 @@ struct Record {
   std::vector<Holder> holders;  // all of one mode; empty = FREE
   std::optional<Departed> last;
   Gate gate;
-  std::string note;                       // free text of an operator
-  std::string data;                       // value stored with the lock
-  FencingToken data_token;                // of the holder that stored it; 0: nobody did
-  std::vector<DoneJob> done;              // the latest first
-  Boxed<Plea> plea;                       // the latest
-  Boxed<Plea> newer;                      // the latest for work that is newer than the holder's
+  std::string note;           // free text of an operator
+  std::string data;           // value stored with the lock
+  FencingToken data_token;    // of the holder that stored it; 0: nobody did
+  std::vector<DoneJob> done;  // the latest first
+  Boxed<Plea> plea;           // the latest
+  Boxed<Plea> newer;          // the latest for work that is newer than the holder's
+  Boxed<LastRun> last_run;
+  std::vector<Reservation> reservations;
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Record&, const Record&) = default;
 
@@ -123,7 +160,12 @@ inline constexpr std::size_t kWhoBytesMax = 160;    // escaped
 inline constexpr std::size_t kNoteBytesMax = 200;   // escaped
 inline constexpr std::size_t kDataBytesMax = 2048;  // escaped
 inline constexpr std::size_t kDoneJobsMax = 16;
-inline constexpr std::size_t kJobKeyBytesMax = 100;    // escaped
+inline constexpr std::size_t kJobKeyBytesMax = 100;  // escaped
+inline constexpr std::size_t kReservationsMax = 64;
+inline constexpr std::size_t kReservationKeyBytesMax = 100;  // escaped
+inline constexpr std::size_t kHostBytesMax = 64;             // escaped
+// This is in the year 2223. A time point in nanoseconds can still hold it.
+inline constexpr WallTime kWallTimeMax{8'000'000'000'000};
 inline constexpr std::size_t kRecordBytesMax = 12288;  // leaves room for the rest of a 16 KiB line
 
 // Of the latest grant; 0: there was none. A record that came from an earlier epoch counts on there,

@@ -8,6 +8,7 @@
 #include "lock/byte_set.hpp"
 #include "lock/escape.hpp"
 #include "lock/fields.hpp"
+#include "lock/record_extensions.hpp"
 
 namespace dexlock {
 namespace {
@@ -152,20 +153,6 @@ std::optional<Departed> parse_departed(std::string_view text) {
   departed.fenced = *fenced == 1;
   departed.who = std::move(*who);
   return departed;
-}
-
-bool parse_gate(std::string_view text, Gate& gate) {
-  const auto at = text.find(':');
-  if (at == std::string_view::npos) {
-    return false;
-  }
-  const std::string_view state = text.substr(0, at);
-  const auto note = parse_free_text(text.substr(at + 1), kNoteBytesMax);
-  if (!note || (state != "hold" && state != "moved")) {
-    return false;
-  }
-  gate = Gate{state == "hold" ? GateState::hold : GateState::moved, *note};
-  return true;
 }
 
 // Those behind the first `known` parts; nothing if one may not stand in a record.
@@ -317,7 +304,7 @@ bool is_plain_grant(const Record& record) {
   if (record.holders.size() != 1 || record.version != kRecordVersion || record.capacity != 1 ||
       record.gate.state != GateState::open || !record.note.empty() || !record.data.empty() ||
       record.data_token.value != 0 || !record.done.empty() || record.plea || record.newer ||
-      !record.later_fields.empty()) {
+      !record.reservations.empty() || !record.later_fields.empty()) {
     return false;
   }
   const auto& [token, client, op, mode, weight, terms, ticket, who, later] = record.holders.front();
@@ -330,6 +317,24 @@ bool is_plain_grant(const Record& record) {
 }
 
 }  // namespace
+
+bool parse_gate(std::string_view text, Gate& gate) {
+  const auto at = text.find(':');
+  if (at == std::string_view::npos) {
+    return false;
+  }
+  const std::string_view state = text.substr(0, at);
+  const auto note = parse_free_text(text.substr(at + 1), kNoteBytesMax);
+  if (!note || (state != "hold" && state != "moved")) {
+    return false;
+  }
+  gate = Gate{state == "hold" ? GateState::hold : GateState::moved, *note};
+  return true;
+}
+
+void append_gate(std::string& out, const Gate& gate) {
+  append(out, gate.state == GateState::hold ? "hold:" : "moved:", Escaped{gate.note});
+}
 
 std::string record_text(const Record& record) {
   constexpr std::size_t kUsualBytes = 512;
@@ -353,9 +358,9 @@ void append_record(std::string& out, const Record& record) {
            kEnds[static_cast<std::size_t>(last->how)],
            last->fenced ? ":1:" : ":0:", Escaped{last->who});
   }
-  if (record.gate.state != GateState::open) {
-    append(out, record.gate.state == GateState::hold ? ";g=hold:" : ";g=moved:",
-           Escaped{record.gate.note});
+  if (const Gate& gate = gate_as_written(record); gate.state != GateState::open) {
+    append(out, ";g=");
+    append_gate(out, gate);
   }
   if (!record.note.empty()) {
     append(out, ";note=", Escaped{record.note});
@@ -374,6 +379,7 @@ void append_record(std::string& out, const Record& record) {
   }
   append_plea(out, ";plea=", record.plea);
   append_plea(out, ";newer=", record.newer);
+  append_extensions(out, record);
   for (const std::string& field : record.later_fields) {
     append(out, ';', field);
   }
@@ -401,6 +407,7 @@ std::optional<Record> parse_record(std::string_view text) {
       return std::nullopt;
     }
   }
+  read_extensions(record);
   return record;
 }
 

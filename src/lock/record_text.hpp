@@ -22,4 +22,8 @@ namespace dexlock {
 void append_record(std::string& out, const Record& record);
 [[nodiscard]] std::optional<Record> parse_record(std::string_view text);
 
+// These convert a gate that is not open.
+void append_gate(std::string& out, const Gate& gate);
+[[nodiscard]] bool parse_gate(std::string_view text, Gate& gate);
+
 }  // namespace dexlock

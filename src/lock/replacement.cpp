@@ -72,7 +72,8 @@ bool has_newer_run(const Record& record, const RunOrder& mine) {
 
 bool has_order_number(const Record& record) { return order_number(record).has_value(); }
 
-Change request_replacement(const Record& base, Plea request, const RunOrder& order, Epoch epoch) {
+Change request_replacement(const Record& base, Plea request, const RunOrder& order, Epoch epoch,
+                           bool spares_holder) {
   if (base.gate.state == GateState::moved) {
     return Change::decline(Declined::gate_closed);
   }
@@ -87,7 +88,7 @@ Change request_replacement(const Record& base, Plea request, const RunOrder& ord
   Record open = base;
   open.gate = {};
   Change change = make_way(open, std::move(request), epoch);
-  if (!change.next || base.gate.state == GateState::open) {
+  if (!change.next || (base.gate.state == GateState::open && !spares_holder)) {
     return change;
   }
   change.next->gate = base.gate;

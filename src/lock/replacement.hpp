@@ -33,9 +33,9 @@ struct RunOrder {
 [[nodiscard]] bool has_order_number(const Record& record);
 
 // Records `request` as the latest one, or writes `base` back if a newer run is already recorded.
-// On a frozen lock the request supersedes waiters but does not stop the holder.
+// On a frozen lock, or with `spares_holder`, the request only supersedes waiters.
 [[nodiscard]] Change request_replacement(const Record& base, Plea request, const RunOrder& order,
-                                         Epoch epoch);
+                                         Epoch epoch, bool spares_holder = false);
 
 // Addresses the request `id`, which was recorded during a freeze, to the current holder. Declines
 // if the lock is frozen again, if the request was superseded, or if `requester` has the lock.

@@ -33,8 +33,8 @@ Record floor_record(const TokenFloor& floor, const BootId& boot) {
 bool is_disposable(const Record& record) {
   return record.is_free() && record.gate.state == GateState::open && record.note.empty() &&
          record.data.empty() && record.data_token.value == 0 && record.done.empty() &&
-         record.later_fields.empty() && record.version == kRecordVersion &&
-         !is_unfenced(record.last) && !has_order_number(record);
+         record.reservations.empty() && record.later_fields.empty() &&
+         record.version == kRecordVersion && !is_unfenced(record.last) && !has_order_number(record);
 }
 
 bool may_remove(const State& state, const TokenFloor& floor, const Ballot& everywhere) {

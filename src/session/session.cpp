@@ -85,7 +85,8 @@ Saved Session::saved() const {
     // Where the promise may serve a hand-over, no copy of it may serve anything.
     // Elsewhere it is for one value only, a function of its base.
     const auto& sticky = sticky_ ? sticky_ : plain_sticky_;
-    if (!setup_.queues && sticky && has_plain_release(sticky->base, token_)) {
+    if (!setup_.queues && setup_.saves_promise && sticky &&
+        has_plain_release(sticky->base, token_)) {
       saved.sticky = sticky;
     }
   }

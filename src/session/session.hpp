@@ -170,6 +170,13 @@ class Session {
   // DoneJob. Requires: a job.
   [[nodiscard]] SessionOutput finish(std::uint64_t at, Instant now);
 
+  // The next release stores this outcome, unless the lock has been taken away.
+  void set_outcome(RunOutcome outcome) { outcome_ = std::move(outcome); }
+  // Only the expiry of reservations depends on this clock.
+  void set_wall_time(WallTime now) { wall_time_ = now; }
+  // Returns true if reservations would exclude this client even if `record` had no holders.
+  [[nodiscard]] bool is_kept_out(const Record& record) const;
+
   // Gives the lock to `successor`, which waits in line, or to who is next: HandedOver, and
   // Released. If that one does not wait, NotHandedOver, and all is as before. The belief ends
   // before the first value leaves; if what became of that is not known, the lock is released.
@@ -232,8 +239,10 @@ class Session {
   }
   void recall(std::size_t server, const EarliestSight& sight) { view_.recall(server, sight); }
   [[nodiscard]] std::vector<Ticket> others_waiting() const { return place_.others(); }
-  // How many wait before this one.
-  [[nodiscard]] std::size_t rank() const { return place_.rank(view_.record()); }
+  // How many wait before this one. The owner of a reservation goes ahead of everybody.
+  [[nodiscard]] std::size_t rank() const {
+    return has_reservation() ? 0 : place_.rank(view_.record());
+  }
   [[nodiscard]] std::vector<TicketSighting> tickets_seen() const { return place_.sightings(); }
   void recall(const TicketSighting& sighting) { place_.recall(sighting); }
 
@@ -324,6 +333,8 @@ class Session {
   void on_look_reply(SessionOutput& output, std::size_t server, bool answered, Instant now);
   void on_look_failed(SessionOutput& output, Instant now);
   void hasten(Instant now);
+  [[nodiscard]] bool is_blocked_by(const Record& record) const;
+  [[nodiscard]] bool has_reservation() const;
 
   // session_queue.cpp: waiting in line, inheriting the lock, passing it on
   [[nodiscard]] bool in_line() const;
@@ -386,7 +397,9 @@ class Session {
   std::optional<Sticky> plain_sticky_;  // saved by an earlier process: for the plain release only
   std::optional<Storing> storing_;      // not known to be chosen yet
   std::optional<DoneJob> done_;         // to be stored with the release
-  std::set<OpId> heard_;                // pleas
+  std::optional<RunOutcome> outcome_;   // likewise
+  WallTime wall_time_{};
+  std::set<OpId> heard_;       // pleas
   std::optional<OpId> newer_;  // the latest newer one that it knows; nothing: not asked yet
   Listed listed_ = Listed::no;
   // How many grants there were by the last of this client's; nothing: an earlier process had that.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lock/invariant.hpp"
+#include "lock/reservation.hpp"
 #include "session/session.hpp"
 
 namespace dexlock {
@@ -25,12 +26,16 @@ SessionOutput Session::acquire(Patience patience, Instant now, bool all_up) {
   conflicts_ = 0;
   pause_until_.reset();
   done_.reset();
+  outcome_.reset();
+  // A fast ballot carries no key, so it would take a free permit instead of a reserved one.
+  const bool uses_reserved_permits =
+      !setup_.reservation_key.empty() && setup_.claim.mode == Mode::semaphore;
   // Servers refuse a request for the client that had the lock last if it cannot name that grant.
-  task_ =
-      Acquiring{.patience = patience,
-                .since = now,
-                .op = draw_op(),
-                .tries_fast = setup_.fast_ballots && all_up && last_grant_ && setup_.job.empty()};
+  task_ = Acquiring{.patience = patience,
+                    .since = now,
+                    .op = draw_op(),
+                    .tries_fast = setup_.fast_ballots && all_up && last_grant_ &&
+                                  setup_.job.empty() && !uses_reserved_permits};
   SessionOutput output;
   place_.forget_ticket();
   if (patience == Patience::once && place_.saved()) {
@@ -62,7 +67,9 @@ Operation Session::granting(GrantChange grant, Instant now) {
                          .who = setup_.who,
                          .holders_max = setup_.holders_max,
                          .keep_unfenced = setup_.fences,
-                         .job = setup_.job};
+                         .job = setup_.job,
+                         .reservation_key = setup_.reservation_key,
+                         .now = wall_time_};
   return Operation{.claim = setup_.claim,
                    .change =
                        [spec, grant = std::move(grant), departed = place_.departed(now),
@@ -163,7 +170,7 @@ void Session::on_grant_failed(SessionOutput& output, const Refused* refused, Ins
     }
     return;
   }
-  if (refused != nullptr && (!compatible(view_.record(), setup_.claim) || is_far_back())) {
+  if (refused != nullptr && (is_blocked_by(view_.record()) || is_far_back())) {
     if (acquiring.evicts) {
       report_busy(output, view_.record(), now);  // it lives, or somebody else is evicting it
     } else {
@@ -211,7 +218,7 @@ void Session::on_busy(SessionOutput& output, const Record& record, Instant now) 
     report_busy(output, record, now);
     return;
   }
-  if (!compatible(record, setup_.claim)) {
+  if (is_blocked_by(record)) {
     if (const auto basis = view_.dead_holder(record, delay_of_rank(), now)) {
       start_evict(output, *basis, now);
       return;
@@ -229,7 +236,9 @@ void Session::on_busy(SessionOutput& output, const Record& record, Instant now) 
 void Session::report_busy(SessionOutput& output, const Record& record, Instant now) {
   conflicts_ = 1;
   const auto takeover = view_.takeover_wait(record, delay_of_rank(), now);
-  output.events.emplace_back(Busy{record, takeover});
+  Busy busy{record, is_kept_out(record) ? std::nullopt : takeover};
+  drop_expired_reservations(busy.record, wall_time_);
+  output.events.emplace_back(std::move(busy));
   auto& acquiring = std::get<Acquiring>(task_);
   if (acquiring.patience == Patience::once) {
     task_ = Nothing{};
@@ -275,7 +284,7 @@ void Session::look(SessionOutput& output, Instant now) {
 void Session::hasten(Instant now) {
   const auto* acquiring = std::get_if<Acquiring>(&task_);
   if (acquiring == nullptr || acquiring->retries || acquiring->sleeps || !pause_until_ ||
-      !compatible(view_.record(), setup_.claim)) {
+      is_blocked_by(view_.record())) {
     return;
   }
   const bool handed = view_.record().find(setup_.claim.client) != nullptr;
@@ -302,8 +311,7 @@ void Session::on_look_reply(SessionOutput& output, std::size_t server, bool answ
   sweep_queue(output);
   const Record& record = view_.record();
   const bool waits = std::get<Acquiring>(task_).patience == Patience::wait;
-  if (!compatible(record, setup_.claim) || is_far_back() ||
-      (waits && record.gate.state == GateState::hold)) {
+  if (is_blocked_by(record) || is_far_back() || (waits && record.gate.state == GateState::hold)) {
     on_busy(output, record, now);
     return;
   }
@@ -331,8 +339,22 @@ void Session::on_look_failed(SessionOutput& output, Instant now) {
 
 bool Session::may_be_had(Instant now) const {
   const Record& record = view_.record();
-  return view_.newest() != nullptr &&
-         (compatible(record, setup_.claim) || view_.dead_holder(record, delay_of_rank(), now));
+  return view_.newest() != nullptr && !is_kept_out(record) &&
+         (!is_blocked_by(record) || view_.dead_holder(record, delay_of_rank(), now));
+}
+
+bool Session::is_blocked_by(const Record& record) const {
+  return !compatible(record, setup_.claim) ||
+         is_reserved_against(record, setup_.claim, setup_.reservation_key, wall_time_);
+}
+
+bool Session::is_kept_out(const Record& record) const {
+  return dexlock::is_kept_out(record, setup_.claim, setup_.reservation_key, wall_time_);
+}
+
+bool Session::has_reservation() const {
+  return !setup_.reservation_key.empty() &&
+         find_reservation(view_.record(), setup_.reservation_key, wall_time_) != nullptr;
 }
 
 }  // namespace dexlock

@@ -44,7 +44,7 @@ void Session::post(SessionOutput& output, const std::optional<Post>& post) {
 }
 
 bool Session::is_far_back() const {
-  return in_line() && place_.is_behind_head() &&
+  return in_line() && place_.is_behind_head() && !has_reservation() &&
          view_.record().find(setup_.claim.client) == nullptr;
 }
 
@@ -144,7 +144,9 @@ ReleaseSpec Session::release_spec(OpId op, std::vector<Ticket> waiting) const {
                      .waiting = std::move(waiting),
                      .holders_max = setup_.holders_max,
                      .keep_unfenced = setup_.fences,
-                     .done = done_};
+                     .done = done_,
+                     .outcome = outcome_,
+                     .now = wall_time_};
 }
 
 // `change` gets the waiters that the servers show with their promises.

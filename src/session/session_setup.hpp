@@ -38,12 +38,16 @@ struct SessionSetup {
   bool fences = false;
   // The key of a job that is done once: whoever finds it done does not want the lock any more.
   std::string job;
+  std::string reservation_key;
   // Where it queues: waits only while fewer are before it.
   std::optional<std::size_t> waiting_max;
   // Holding the lock, tells of pleas that were made after it had asked for it.
   bool listens = false;
   // Waits no longer once somebody asks to replace whoever has the lock: that one is newer.
   bool replaceable = false;
+  // If this is false, saved() leaves out the promise for the next ballot. No other process can then
+  // use that promise, so the release may use it for any value.
+  bool saves_promise = true;
   // The highest token that this host knows to have been granted. Where the servers know of none so
   // high, they were set back to an earlier state, and nothing is taken from them.
   FencingToken known_token;

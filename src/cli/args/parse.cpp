@@ -141,6 +141,24 @@ const CLI::Option* add_owner_option(CLI::App& app) {
       ->type_name("OWNER");
 }
 
+CLI::Option* add_key_option(CLI::App& app, const std::string& description) {
+  const auto is_given = [](const std::string& key) {
+    return key.empty() ? std::string("the key must not be empty") : std::string();
+  };
+  return app.add_option("--as")
+      ->description(description + " (default: $DEXLOCK_AS)")
+      ->type_name("KEY")
+      ->check(is_given);
+}
+
+std::string reservation_key_in(const CLI::Option* option) {
+  if (option != nullptr && option->count() > 0) {
+    return option->as<std::string>();
+  }
+  const char* const from_environment = std::getenv("DEXLOCK_AS");
+  return from_environment != nullptr ? from_environment : "";
+}
+
 std::optional<std::string> owner_in(const CLI::Option& option) {
   const char* const from_environment = std::getenv("DEXLOCK_OWNER");
   return option.count() > 0            ? std::optional(option.as<std::string>())

@@ -46,4 +46,8 @@ void see_app(int (*run)(std::span<const std::string> words),
 [[nodiscard]] const CLI::Option* add_owner_option(CLI::App& app);
 [[nodiscard]] std::optional<std::string> owner_in(const CLI::Option& option);
 
+// Adds --as. reservation_key_in() returns its value, or that of DEXLOCK_AS, or an empty text.
+CLI::Option* add_key_option(CLI::App& app, const std::string& description);
+[[nodiscard]] std::string reservation_key_in(const CLI::Option* option);
+
 }  // namespace dexlock

@@ -33,6 +33,7 @@
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/one_shot.hpp"
+#include "dexlock/outcome.hpp"
 #include "lock/lock_name.hpp"
 #include "platform/machine.hpp"
 #include "process/cgroup.hpp"
@@ -61,12 +62,28 @@ int run_status_of(const RunOptions& options, const Error& error) {
     case Errc::line_full:
       return static_cast<int>(ExitStatus::line_full);
     case Errc::held_by_other:
+      return options.not_acquired;
     case Errc::no_quorum:
     case Errc::lease_lost:
-      return options.not_acquired;
+      return options.quiet ? static_cast<int>(ExitStatus::not_acquired) : options.not_acquired;
     default:
       return static_cast<int>(ExitStatus::failed);
   }
+}
+
+// Reports why the lock was not acquired, and returns the exit status.
+int report_refusal(const RunOptions& options, const Acquired& acquired) {
+  const Error& error = acquired.lease.error();
+  if (acquired.is_deadlock && options.quiet) {
+    complain(error.text);
+    return static_cast<int>(ExitStatus::not_acquired);
+  }
+  const bool is_busy = error.code == Errc::held_by_other || error.code == Errc::line_full ||
+                       error.code == Errc::superseded;
+  if (error.code == Errc::done_already ? options.verbose : !(is_busy && options.quiet)) {
+    complain(error.text);
+  }
+  return run_status_of(options, error);
 }
 
 int watchdog_status(const Error& error) {
@@ -119,6 +136,7 @@ class Holding {
       finish_job(command.told_to_end);
     }
     if (!command.lost) {
+      record_outcome(status, was_interrupted(command.told_to_end));
       leave_streams({STDIN_FILENO, STDOUT_FILENO});  // errors are still to be told
       stay(status);
       release();
@@ -156,8 +174,21 @@ class Holding {
 
   // A command that was asked to terminate may exit with 0 before its work is complete. SIGHUP is
   // different: a command that survives it has treated it as a request to reload.
+  static bool was_interrupted(std::optional<int> signal) { return signal && *signal != SIGHUP; }
+
+  void record_outcome(int wait_status, bool interrupted) {
+    constexpr int kSignalStatusBase = 128;
+    const auto duration = std::chrono::floor<milliseconds>(boot_time() - began_at_);
+    note_outcome(
+        lease_, {.exit_status = WIFSIGNALED(wait_status) ? kSignalStatusBase + WTERMSIG(wait_status)
+                                                         : WEXITSTATUS(wait_status),
+                 .succeeded = wait_status == 0 && !interrupted,
+                 .started = std::chrono::system_clock::now() - duration,
+                 .duration = duration});
+  }
+
   void finish_job(std::optional<int> signal) {
-    if (signal && *signal != SIGHUP) {
+    if (signal && was_interrupted(signal)) {
       complain_at_once("job " + options_.job.once +
                        " does not count as done, because dex-lock received " +
                        signal_name(*signal) + "; the next run will repeat it");
@@ -324,6 +355,7 @@ class Holding {
   // What a hook may have left ends before others can have the lock.
   int give_up(int status) {
     sentinel_.end();
+    record_outcome(status, true);
     release();
     tell_loss();
     return status;
@@ -401,6 +433,7 @@ class Holding {
   const DeadlineFile deadline_file_;
   const Guardian::Watched watched_;
   nanoseconds granted_at_;  // on the clock that runs through suspend
+  const nanoseconds began_at_ = boot_time();
   bool lost_ = false;
   bool job_done_ = false;
 };
@@ -490,10 +523,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
     return W_EXITCODE(0, *acquired.signal);
   }
   if (!acquired.lease) {
-    if (acquired.lease.error().code != Errc::done_already || options.verbose) {
-      complain(acquired.lease.error().text);
-    }
-    return W_EXITCODE(run_status_of(options, acquired.lease.error()), 0);
+    return W_EXITCODE(report_refusal(options, acquired), 0);
   }
   Lease& lease = **acquired.lease;
   if (!options.any.empty()) {

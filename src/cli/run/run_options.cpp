@@ -52,12 +52,12 @@ void group_options(CLI::App& app) {
     }
   };
   group("common options", {"--help", "--timeout", "--wait", "--try", "--conflict-exit-code",
-                           "--max-run", "--verbose"});
+                           "--max-run", "--quiet", "--verbose"});
   group("stopping COMMAND",
         {"--stop-timeout", "--signal", "--signals-to", "--watchdog", "--no-cgroup", "--explain"});
   group("multiple locks and shared locks", {"--also", "--any", "--shared", "--permits", "--of"});
-  group("jobs and queueing", {"--once", "--done-exit-code", "--replace", "--order", "--replaceable",
-                              "--waiting-max", "--fifo", "--min-hold"});
+  group("jobs and queueing", {"--as", "--once", "--done-exit-code", "--latest", "--replace",
+                              "--order", "--replaceable", "--waiting-max", "--fifo", "--min-hold"});
   group("hooks", {"--before", "--on-acquire", "--fence-previous", "--on-degraded", "--on-lost",
                   "--on-wanted", "--hook-timeout"});
 }
@@ -68,6 +68,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   // `NAME -- COMMAND` leaves all as it is, and needs no table of what there might be.
   if (words.size() > 2 && words[1] == "--" && !words[0].empty() && !words[0].starts_with('-')) {
     options.lease.name = words[0];
+    options.lease.reservation_key = reservation_key_in(nullptr);
     options.command = words.subspan(2);
     options.lease.command = options.command.front();
     return std::nullopt;
@@ -107,6 +108,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
              "acquire the first free lock among NAME and these locks; requires -- before COMMAND")
           ->type_name("NAME")
           ->excludes(also_option);
+  const auto* key_option = add_key_option(app, "use the reservation with this key");
   auto* once_option = app.add_option("--once", options.job.once,
                                      "run the job KEY only once across all hosts; later runs skip "
                                      "COMMAND and exit with status 0")
@@ -120,12 +122,18 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
                                     "must use --replace or --replaceable")
                            ->excludes(once_option)
                            ->excludes(try_flag);
+  auto* latest_flag = app.add_flag("--latest", options.job.latest,
+                                   "let the current holder finish, then run only the newest "
+                                   "waiter; older waiters exit with status 120")
+                          ->excludes(once_option)
+                          ->excludes(replace_flag)
+                          ->excludes(try_flag);
   std::string order;
   app.add_option("--order", order,
-                 "rank this run by N, such as a build number; the highest N wins (by default, the "
+                 "with --latest or --replace, rank this run by N, such as a build number; the "
+                 "highest N wins (by default, the "
                  "run that started last wins)")
-      ->type_name("N")
-      ->needs(replace_flag);
+      ->type_name("N");
   auto* replaceable_flag =
       app.add_flag("--replaceable", options.job.replaceable,
                    "let a run with --replace stop COMMAND; this run then exits with status 120");
@@ -134,6 +142,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
                                         "exit with status 119 if N clients are already waiting")
                              ->type_name("N")
                              ->check(CLI::Range(0, 1'000'000))
+                             ->excludes(latest_flag)
                              ->excludes(replace_flag);
   app.add_flag("--fifo", options.lease.fifo,
                "serve waiters strictly in order of arrival; costs one extra round trip");
@@ -188,7 +197,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
                                        "another client requests the lock with `dex-lock ask`")
                             ->type_name("COMMAND");
   for (CLI::Option* one :
-       {once_option, replace_flag, replaceable_flag, waiting_option, wanted_option}) {
+       {once_option, latest_flag, replace_flag, replaceable_flag, waiting_option, wanted_option}) {
     one->excludes(also_option)->excludes(any_option);
   }
   std::string hook_limit = "60";
@@ -203,7 +212,10 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   app.add_flag("!--no-cgroup", options.cgroup, "do not run COMMAND in its own cgroup");
   app.add_flag("--explain", options.explain,
                "print the timeline for stopping COMMAND if the lock is lost, then run COMMAND");
-  app.add_flag("-v,--verbose", options.verbose, "print progress messages");
+  auto* quiet_flag = app.add_flag("-q,--quiet", options.quiet,
+                                  "print nothing if the lock is busy; an outage is still reported, "
+                                  "and exits with status 124 even with -E");
+  app.add_flag("-v,--verbose", options.verbose, "print progress messages")->excludes(quiet_flag);
   group_options(app);
   app.add_option("NAME", options.lease.name, "name of the lock to hold")->required();
   // Behind `--` all is the command's. Without it, all behind NAME is.
@@ -232,6 +244,9 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   }
   if (with_plain_dashes(options.command.front()) == "--") {
     return usage_error("run: --" + std::string(kLongDash));
+  }
+  if (app.count("--order") > 0 && !options.job.replace && !options.job.latest) {
+    return usage_error("run: --order requires --replace or --latest; see dex-lock run --help");
   }
   if (!order.empty()) {
     order.erase(0, std::min(order.find_first_not_of('0'), order.size() - 1));
@@ -268,6 +283,8 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
       options.lease.try_once = true;
     }
   }
+  options.lease.reservation_key = reservation_key_in(key_option);
+  options.lease.strict_busy = options.quiet;
   options.signal = *number;
   options.signals_command_alone = signals_to == "command";
   options.job.waiting_max = waiting_max;

@@ -44,6 +44,7 @@ struct RunOptions {
   bool cgroup = true;    // if it may have one
   bool explain = false;
   bool verbose = false;
+  bool quiet = false;                    // A busy lock is not reported.
   std::span<const std::string> command;  // the last of the words
 };
 

@@ -16,6 +16,7 @@ namespace dexlock {
 struct Acquired {
   Result<std::unique_ptr<Lease>> lease;
   std::optional<int> signal;  // ended the wait
+  bool is_deadlock = false;   // An enclosing run holds the lock.
 };
 
 [[nodiscard]] Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals);

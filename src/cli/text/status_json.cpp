@@ -16,17 +16,7 @@ std::optional<std::int64_t> in_us(const std::optional<std::chrono::nanoseconds>&
 JsonObject holder_object(std::uint64_t token, const std::string& who, const Sharing& sharing) {
   JsonObject object;
   object.add("token", token).add("who", who);
-  switch (sharing.mode) {
-    case Sharing::Mode::exclusive:
-      object.add("mode", "exclusive");
-      break;
-    case Sharing::Mode::shared:
-      object.add("mode", "shared");
-      break;
-    case Sharing::Mode::permits:
-      object.add("mode", "permits").add("permits", sharing.permits).add("of", sharing.of);
-      break;
-  }
+  add_sharing(object, sharing);
   return object;
 }
 
@@ -55,6 +45,20 @@ std::string json_list(const std::vector<Sight>& sights) {
 }
 
 }  // namespace
+
+void add_sharing(JsonObject& object, const Sharing& sharing) {
+  switch (sharing.mode) {
+    case Sharing::Mode::exclusive:
+      object.add("mode", "exclusive");
+      break;
+    case Sharing::Mode::shared:
+      object.add("mode", "shared");
+      break;
+    case Sharing::Mode::permits:
+      object.add("mode", "permits").add("permits", sharing.permits).add("of", sharing.of);
+      break;
+  }
+}
 
 JsonObject json_answer() { return JsonObject().add("format", kJsonFormat); }
 

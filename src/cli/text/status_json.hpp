@@ -25,6 +25,8 @@ inline constexpr int kJsonFormat = 1;
 [[nodiscard]] std::optional<std::string> json_of(const std::string& name,
                                                  const Result<ChangeOutcome>& outcome);
 
+// Adds the mode, and the permits if there are any.
+void add_sharing(JsonObject& object, const Sharing& sharing);
 // Adds what is known of the group and the majority.
 void add_group(JsonObject& object, const ServersStatus& servers);
 // The troubles of the servers and `more`, each once.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "dexlock/lease.hpp"
+#include "dexlock/reservation.hpp"
 #include "dexlock/value.hpp"
 
 namespace dexlock {
@@ -30,6 +31,13 @@ void async_fenced(Lease& lease, std::chrono::milliseconds limit, Executor execut
                   ResultHandler done);
 void async_answer_wanted(Lease& lease, std::string text, std::chrono::milliseconds limit,
                          Executor executor, ResultHandler done);
+
+void async_reserve(ReserveOptions options, Executor executor,
+                   std::function<void(Result<LockReservation>)> done, std::stop_token stop);
+// Without a key, this ends all reservations. It reports those that it has ended.
+void async_unreserve(const std::string& name, const std::optional<std::string>& key,
+                     Executor executor,
+                     std::function<void(Result<std::vector<LockReservation>>)> done);
 
 // Unlike read_value(), this connects the process as Client::connect() does.
 void async_read_value(const std::string& name, std::chrono::milliseconds limit, Executor executor,

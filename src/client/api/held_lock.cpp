@@ -139,6 +139,9 @@ class HeldLock final : public BlockingLease {
   // The destructor releases only a lease that is still held.
   void abandon() override { facts_->end("abandoned"); }
   void note_job_done() override { job_done_ = has_job_; }
+  void note_outcome(const RunOutcome& outcome) override {
+    post([outcome](LeaseLoop& loop) { loop.note_outcome(outcome); });
+  }
 
   std::map<std::string, std::uint64_t> tokens() const override { return {{name_, token()}}; }
   std::uint64_t token() const override { return facts_->token().value; }

@@ -72,6 +72,12 @@ class HeldSet final : public BlockingLease {
     done(fail(Errc::bad_argument, "answer_wanted() needs a lease on a single lock"));
   }
 
+  void note_outcome(const RunOutcome& outcome) override {
+    for (const auto& one : set_.members) {
+      one.lease->note_outcome(outcome);
+    }
+  }
+
   void abandon() override {
     for (const auto& one : set_.members) {
       one.lease->abandon();
@@ -108,13 +114,17 @@ void LeaseSource::start_acquire_all(LeaseOptions options, std::vector<std::strin
   start_detached<LeaseSet>(engine, start, on_set);
 }
 
-void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::string> names,
-                                    std::stop_token stop, Completion<LeasePointer> done) const {
-  // Each client has its own order, so that clients which start together ask for different locks.
+std::vector<std::string> LeaseSource::shuffled(std::vector<std::string> names) const {
   Random random(engine->engine().runtime().random_number());
   for (std::size_t left = names.size(); left > 1; --left) {
     std::swap(names[left - 1], names[random.below(left)]);
   }
+  return names;
+}
+
+void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::string> names,
+                                    std::stop_token stop, Completion<LeasePointer> done) const {
+  names = shuffled(std::move(names));
   const SeveralLocks locks{std::move(options), names, acquirer(names), std::move(stop)};
   const auto start = [locks](Engine& on, Completion<LeasePointer> finished) {
     return start_lease_pool(on.runtime(), locks, std::move(finished));

@@ -87,7 +87,9 @@ Result<void> change_record(const std::string& name, RecordChange change) {
 std::string why_closed(const std::string& name, const Record& record) {
   const Gate& gate = record.gate;
   if (gate.state == GateState::open) {
-    return "";
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    const auto reserved = reservations_of(name, record, std::chrono::floor<WallTime>(now));
+    return reserved.empty() ? "" : reservation_text(reserved.front());
   }
   if (gate.state == GateState::moved || is_note_of_migration(gate.note)) {
     return gate_text(gate);
@@ -109,6 +111,18 @@ bool has_answer(const Record& record) { return record.plea && !record.plea->answ
 Result<std::optional<StoredValue>> read_value(const std::string& name, milliseconds limit) {
   TRY_ASSIGN(const auto record, read_record(name, limit));
   return stored_value(record);
+}
+
+Result<std::optional<LastJob>> last_job(const std::string& name, milliseconds limit) {
+  TRY_ASSIGN(const auto record, read_record(name, limit));
+  return last_job_of(record);
+}
+
+Result<std::vector<LockReservation>> list_reservations(const std::string& name,
+                                                       milliseconds limit) {
+  TRY_ASSIGN(const auto record, read_record(name, limit));
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return reservations_of(name, record, std::chrono::floor<WallTime>(now));
 }
 
 Result<JobList> list_jobs(const std::string& name, const std::string& key, milliseconds limit) {

@@ -2,96 +2,41 @@
 // shared engine.
 #include "dexlock/lease.hpp"
 
-#include <unistd.h>
-
 #include <chrono>
-#include <cstdlib>
 #include <memory>
-#include <stdexcept>
 #include <string>
 #include <utility>
 
 #include "client/api/async_calls.hpp"
 #include "client/api/blocking_lease.hpp"
-#include "client/api/lease_source.hpp"
 #include "client/api/shared_engine.hpp"
+#include "client/api/shared_source.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/who_text.hpp"
-#include "client/ops/lease_preparation.hpp"
 #include "client/ops/read_record.hpp"
 #include "client/ops/several_locks.hpp"
 #include "client/ops/stored_value.hpp"
 #include "dexlock/job.hpp"
+#include "dexlock/outcome.hpp"
 #include "lock/escape.hpp"
-#include "lock/fields.hpp"
 #include "lock/lock_name.hpp"
 #include "lock/try.hpp"
 #include "platform/quiet_thread.hpp"
-#include "system/mutex.hpp"
-#include "system/of_this_process.hpp"
 
 namespace dexlock {
 namespace {
 
-using Clock = std::chrono::steady_clock;
-
-constexpr std::chrono::seconds kReadAgain{1};
-
-struct LatestContext {
-  Mutex mutex;
-  std::string surroundings GUARDED_BY(mutex);
-  Clock::time_point read_at GUARDED_BY(mutex);
-  std::shared_ptr<const LeaseContext> context GUARDED_BY(mutex);
-};
-
-// What leads to the files. A program may change it between two locks.
-std::string surroundings() {
-  constexpr std::size_t kUsualBytes = 256;
-  std::string all;
-  all.reserve(kUsualBytes);
-  append(all, ::geteuid());
-  for (const char* name : {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_LOCAL", "DEXLOCK_STATE",
-                           "HOME", "XDG_CONFIG_HOME"}) {
-    const char* value = std::getenv(name);
-    append(all, value != nullptr ? "\n=" : "\n", value != nullptr ? value : "");
-  }
-  return all;
-}
-
-// Returns what every lease of this process begins with: the configuration, this user's paths, and
-// the holder's name. It is cached for a second, so that a program which takes locks all the time
-// need not ask the disk each time. It fails like ClientContext::load().
-Result<std::shared_ptr<const LeaseContext>> lease_context() {
-  auto& latest = of_this_process<LatestContext>();
-  std::string present = surroundings();
-  const auto now = Clock::now();
-  {
-    const MutexLock lock(latest.mutex);
-    if (latest.context && latest.surroundings == present && now - latest.read_at < kReadAgain) {
-      return latest.context;
-    }
-  }
-  TRY_ASSIGN(auto client, ClientContext::load());
-  auto context = std::make_shared<LeaseContext>(std::move(client),
-                                                who_text(who_here(::getpid(), "")), nullptr);
-  const MutexLock lock(latest.mutex);
-  context->first_uses = latest.surroundings == present
-                            ? latest.context->first_uses
-                            : std::make_shared<std::atomic<std::size_t>>();
-  latest.surroundings = std::move(present);
-  latest.read_at = now;
-  latest.context = context;
-  return context;
-}
-
 using std::chrono::milliseconds;
 using LeaseResult = Result<std::unique_ptr<Lease>>;
 
-// What the texts of a lock have room for.
-constexpr milliseconds kLongest{kSmallNumberMax};
-
 Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   const bool makes_way = job.replace || job.replaceable;
+  if (job.latest && (options.sharing.mode != Sharing::Mode::exclusive || job.replace ||
+                     !job.once.empty() || job.waiting_max || options.try_once)) {
+    return fail(Errc::bad_argument,
+                "the 'latest' option requires an exclusive lock, and cannot be combined with "
+                "'replace', 'once', 'waiting_max' or 'try_once'");
+  }
   if ((!job.once.empty() || makes_way) && options.sharing.mode != Sharing::Mode::exclusive) {
     return fail(Errc::bad_argument,
                 "the 'once', 'replace' and 'replaceable' options require an exclusive lock");
@@ -100,8 +45,9 @@ Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
     return fail(Errc::bad_argument,
                 "the 'replace' option cannot be combined with 'once', 'waiting_max' or 'try_once'");
   }
-  if (job.order && !job.replace) {
-    return fail(Errc::bad_argument, "the 'order' option can only be used with 'replace'");
+  if (job.order && !job.replace && !job.latest) {
+    return fail(Errc::bad_argument,
+                "the 'order' option can only be used with 'replace' or 'latest'");
   }
   if (escaped_size(job.once) > kJobKeyBytesMax) {
     return fail(Errc::bad_argument,
@@ -111,40 +57,9 @@ Result<void> check_job(const LeaseOptions& options, const JobOptions& job) {
   return {};
 }
 
-Result<void> check_options(const LeaseOptions& options) {
-  if (options.timeout < kShortestLease || options.timeout > kLongest) {
-    return fail(Errc::bad_argument, "the timeout must be between 100 ms and 2^31 - 1 ms");
-  }
-  if (options.stop_timeout < milliseconds(0) || options.stop_timeout > kLongest) {
-    return fail(Errc::bad_argument, "the stop timeout must be between 0 and 2^31 - 1 ms");
-  }
-  const Sharing& sharing = options.sharing;
-  if (sharing.mode == Sharing::Mode::permits &&
-      (sharing.permits == 0 || sharing.permits > sharing.of || sharing.of > kSmallNumberMax)) {
-    return fail(Errc::bad_argument,
-                "the number of permits must be between 1 and the semaphore's total");
-  }
-  if (options.fences && options.sharing.mode != Sharing::Mode::exclusive) {
-    return fail(Errc::bad_argument,
-                "the option fences (--fence-previous) requires an exclusive lock");
-  }
-  return {};
-}
-
-// Refuses the lock `name`, if one is given, where it would be a local lock by mistake.
-Result<LeaseSource> shared_source(const std::string* name = nullptr) {
-  TRY_ASSIGN(auto context, lease_context());
-  TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
-  try {
-    return LeaseSource{SharedEngine::of(context->client), context};
-  } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
-    return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
-  }
-}
-
 Result<LeaseSource> source_for_one(const LeaseOptions& options, const JobOptions& job) {
   TRY(LockName::parse(options.name));
-  TRY(check_options(options));
+  TRY(check_lease_options(options));
   TRY(check_job(options, job));
   return shared_source(&options.name);
 }
@@ -155,7 +70,7 @@ Result<LeaseSource> source_for_any(const LeaseOptions& options,
     return fail(Errc::bad_argument, "no lock name was given");
   }
   TRY(check_names(names));
-  TRY(check_options(options));
+  TRY(check_lease_options(options));
   return shared_source();
 }
 
@@ -171,16 +86,6 @@ Result<LeaseSource> source_for_all(const LeaseOptions& options,
 std::vector<std::string> with_name(std::vector<std::string> names, const std::string& name) {
   names.push_back(name);
   return names;
-}
-
-// The result is shared, because an executor may copy the function that it is given.
-template <class T, class Handler>
-Completion<T> through(Executor executor, Handler done) {
-  return [executor = std::move(executor), done = std::move(done)](Result<T> result) {
-    executor([done, shared = std::make_shared<Result<T>>(std::move(result))] {
-      done(std::move(*shared));
-    });
-  };
 }
 
 }  // namespace
@@ -322,6 +227,16 @@ void abandon_lease(std::unique_ptr<Lease> lease) {
 void note_job_done(Lease& lease) {
   if (auto* ours = dynamic_cast<AsyncLease*>(&lease)) {
     ours->note_job_done();
+  }
+}
+
+void note_outcome(Lease& lease, const JobOutcome& outcome) {
+  if (auto* ours = dynamic_cast<AsyncLease*>(&lease)) {
+    ours->note_outcome({.status = static_cast<std::uint8_t>(outcome.exit_status),
+                        .succeeded = outcome.succeeded,
+                        .started = std::chrono::floor<WallTime>(outcome.started.time_since_epoch()),
+                        .duration = outcome.duration,
+                        .host = outcome.host.empty() ? short_host_name() : outcome.host});
   }
 }
 

@@ -13,6 +13,7 @@
 #include "client/ops/lease_preparation.hpp"
 #include "client/ops/several_locks.hpp"
 #include "dexlock/job.hpp"
+#include "dexlock/reservation.hpp"
 
 namespace dexlock {
 
@@ -33,6 +34,11 @@ struct LeaseSource {
   void start_acquire_any(LeaseOptions options, std::vector<std::string> names, std::stop_token stop,
                          Completion<LeasePointer> done) const;
 
+  void start_reserve(ReserveOptions options, std::stop_token stop,
+                     Completion<LockReservation> done) const;
+
+  // Each client has its own order, so that clients which start together ask for different locks.
+  [[nodiscard]] std::vector<std::string> shuffled(std::vector<std::string> names) const;
   // Returns a function with which the event loop can request any of `names`, any number of times.
   [[nodiscard]] AcquireOne acquirer(const std::vector<std::string>& names) const;
 };

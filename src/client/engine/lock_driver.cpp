@@ -101,39 +101,49 @@ LockDriver::~LockDriver() {
   cluster_.unwatch(name_, client_);
 }
 
+WallTime wall_time_of(const Runtime& runtime) {
+  const auto now = std::chrono::floor<WallTime>(runtime.wall_now().time_since_epoch());
+  return std::clamp(now, WallTime(0), kWallTimeMax);
+}
+
+Instant LockDriver::input_time() {
+  session_.set_wall_time(wall_time_of(cluster_.runtime()));
+  return now_();
+}
+
 void LockDriver::ask_anew() {
   asker_ = std::make_shared<const Cluster::Asker>(
       name_, alive_.only([this](std::size_t server, AttemptId attempt, const Reply& reply) {
-        carry_out(session_.on_reply(server, attempt, reply, now_()));
+        carry_out(session_.on_reply(server, attempt, reply, input_time()));
       }));
 }
 
 void LockDriver::on_new_members() {
   alive_.forget();
   ask_anew();
-  carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, now_()));
+  carry_out(session_.follow(cluster_.size(), cluster_.group()->epoch, input_time()));
 }
 
 void LockDriver::on_connected(std::size_t server) {
   carry_out(cluster_.has_files_store() ? session_.disable_queue() : SessionOutput());
-  carry_out(session_.on_connected(server, now_()));
+  carry_out(session_.on_connected(server, input_time()));
 }
 
 void LockDriver::acquire(Patience patience) {
   wants_news_ = listens_ || patience == Patience::wait;
-  carry_out(session_.acquire(patience, now_(), cluster_.all_up()));
+  carry_out(session_.acquire(patience, input_time(), cluster_.all_up()));
 }
 
 void LockDriver::release() {
   wants_news_ = false;
-  carry_out(session_.release(now_()));
+  carry_out(session_.release(input_time()));
 }
 
 void LockDriver::finish() {
   wants_news_ = false;
   const auto since_1970 = cluster_.runtime().wall_now().time_since_epoch();
   const auto at = std::chrono::duration_cast<std::chrono::milliseconds>(since_1970).count();
-  carry_out(session_.finish(static_cast<std::uint64_t>(at), now_()));
+  carry_out(session_.finish(static_cast<std::uint64_t>(at), input_time()));
 }
 
 // Most locks are free, so only who has to wait or listens asks to be told of changes. The servers
@@ -141,7 +151,7 @@ void LockDriver::finish() {
 void LockDriver::watch() {
   if (std::exchange(wants_news_, false)) {
     cluster_.watch(name_, client_, [this](std::size_t server, const Answer& news) {
-      carry_out(session_.on_news(server, news, now_()));
+      carry_out(session_.on_news(server, news, input_time()));
     });
   }
 }
@@ -275,7 +285,7 @@ void LockDriver::schedule_timer() {
 
 void LockDriver::on_timer() {
   watch();
-  carry_out(session_.on_wake(now_()));
+  carry_out(session_.on_wake(input_time()));
 }
 
 }  // namespace dexlock

@@ -40,18 +40,21 @@ class LockDriver final : private Cluster::Follower {
   [[nodiscard]] const ClientId& client() const { return client_; }
   void resume(const Saved& saved) { session_.resume(saved); }
   void acquire(Patience patience);
-  void renew() { carry_out(session_.renew(now_())); }
-  void store(std::string text) { carry_out(session_.store(std::move(text), now_())); }
-  void mark_fenced(FencingToken departed) { carry_out(session_.mark_fenced(departed, now_())); }
-  void answer(std::string text) { carry_out(session_.answer(std::move(text), now_())); }
+  void renew() { carry_out(session_.renew(input_time())); }
+  void store(std::string text) { carry_out(session_.store(std::move(text), input_time())); }
+  void mark_fenced(FencingToken departed) {
+    carry_out(session_.mark_fenced(departed, input_time()));
+  }
+  void answer(std::string text) { carry_out(session_.answer(std::move(text), input_time())); }
   void set_waiting_max(std::optional<std::size_t> limit) { session_.set_waiting_max(limit); }
+  void set_outcome(RunOutcome outcome) { session_.set_outcome(std::move(outcome)); }
   void release();
   void finish();  // as Session::finish()
   void hand_over(std::optional<ClientId> heir) {
-    carry_out(session_.hand_over(std::move(heir), now_()));
+    carry_out(session_.hand_over(std::move(heir), input_time()));
   }
-  void view() { carry_out(session_.view(now_())); }
-  void amend(Amendment amendment) { carry_out(session_.amend(std::move(amendment), now_())); }
+  void view() { carry_out(session_.view(input_time())); }
+  void amend(Amendment amendment) { carry_out(session_.amend(std::move(amendment), input_time())); }
 
   // To be called when a server has greeted: only now is it known which one it is.
   void recall(std::size_t server);
@@ -69,6 +72,8 @@ class LockDriver final : private Cluster::Follower {
   void on_new_members() override;
   void on_connected(std::size_t server) override;
   [[nodiscard]] Instant now_() const { return cluster_.runtime().now(); }
+  // Returns the time for an input of the session, and passes the wall clock on to it.
+  [[nodiscard]] Instant input_time();
   void carry_out(const SessionOutput& output);
   void watch();
   void schedule_timer();
@@ -87,6 +92,8 @@ class LockDriver final : private Cluster::Follower {
   Timer timer_;
   Alive alive_;  // last: it ends first
 };
+
+[[nodiscard]] WallTime wall_time_of(const Runtime& runtime);
 
 // The shortest lease that anybody may ask for.
 inline constexpr std::chrono::milliseconds kShortestLease{100};

@@ -154,7 +154,8 @@ Result<OwnerIdentity> named_owner(const std::string& name, const std::string& re
       .shown = fmt::format("owner {}", quoted_text(name)),
       .command = stat ? stat->command : name,
       .pid = caller,
-      .began = program ? std::optional(boot_time_of_start(program->stat.start)) : std::nullopt};
+      .began = program ? std::optional(boot_time_of_start(program->stat.start)) : std::nullopt,
+      .is_named = true};
 }
 
 }  // namespace

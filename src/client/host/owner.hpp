@@ -38,6 +38,7 @@ struct OwnerIdentity {
   // When the calling program began, on the boot clock. Nothing: it is not known.
   std::optional<Nanoseconds> began;
   bool ends_with_call = false;  // it is a shell that was started for this call alone
+  bool is_named = false;        // It comes from --owner or DEXLOCK_OWNER.
 };
 
 // Whether an owner with this key has been seen with the lock at hand.

@@ -77,6 +77,11 @@ std::string with_command(std::string who, std::string_view command) {
   return who;
 }
 
+std::string short_host_name() {
+  const std::string name = host_name();
+  return name.substr(0, name.find('.'));
+}
+
 WhoParts who_here(pid_t pid, std::string command) {
   return {.user = user_name(), .host = host_name(), .pid = pid, .command = std::move(command)};
 }

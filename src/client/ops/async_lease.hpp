@@ -13,6 +13,7 @@
 
 #include "client/engine/async_operation.hpp"
 #include "dexlock/lease.hpp"
+#include "lock/record.hpp"
 
 namespace dexlock {
 
@@ -27,6 +28,7 @@ class AsyncLease : public Lease {
   // After this, the destructor leaves the lock to expire instead of releasing it.
   virtual void abandon() = 0;
   virtual void note_job_done() {}
+  virtual void note_outcome(const RunOutcome& outcome) = 0;
 };
 
 using LeasePointer = std::unique_ptr<AsyncLease>;

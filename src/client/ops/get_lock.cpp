@@ -6,6 +6,7 @@
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
+#include "client/ops/stored_value.hpp"
 #include "lease/timing.hpp"
 #include "lock/try.hpp"
 #include "system/duration_text.hpp"
@@ -90,6 +91,7 @@ class GetLock final : public LockOperation {
     const LocalFallback& fallback = engine().context().fallback;
     if (!lock_.is_held_at(at)) {  // Refusing a renewal would only stop running work.
       TRY(fallback.check(name()));
+      TRY(check_optional_key(options_.reservation_key));
       TRY(check_max_timeout(cluster().config(), options_.timeout + options_.stop_timeout));
     }
     if (!lock_.state.is_known()) {
@@ -178,7 +180,8 @@ class GetLock final : public LockOperation {
     const Claim claim = claim_of(lock_.saved.client, options_.sharing);
     const Terms terms{options_.timeout, options_.stop_timeout,
                       claim_lease(options_.timeout, options_.step), kDriftPpm};
-    LockDriver& started = drive(claim, terms, options_.step, lock_.who, lock_.state);
+    LockDriver& started =
+        drive(claim, terms, options_.step, lock_.who, lock_.state, options_.reservation_key);
     started.resume(lock_.saved);
     if (renews_ && started.session().holds(now())) {
       started.renew();

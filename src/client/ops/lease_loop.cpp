@@ -66,7 +66,7 @@ LeaseLoop::LeaseLoop(Engine& engine, std::shared_ptr<const LeaseContext> context
       seen_file_(std::move(preparation.seen_file)),
       options_(std::move(options)),
       job_(std::move(job)),
-      asks_first_(job_.replace),
+      asks_first_(job_.replace || job_.latest),
       facts_(std::move(facts)),
       prepared_{.name = name_,
                 .setup = {.claim = claim_of(preparation.client, options_.sharing),
@@ -77,9 +77,11 @@ LeaseLoop::LeaseLoop(Engine& engine, std::shared_ptr<const LeaseContext> context
                           .queues = true,
                           .fences = options_.fences,
                           .job = job_.once,
+                          .reservation_key = options_.reservation_key,
                           .waiting_max = options_.try_once ? std::nullopt : job_.waiting_max,
                           .listens = job_.on_wanted != nullptr,
-                          .replaceable = job_.replaceable || job_.replace},
+                          .replaceable = job_.replaceable || job_.replace || job_.latest,
+                          .saves_promise = false},
                 .seen = std::move(preparation.seen)},
       started_(runtime_.now().boot -
                (job_.started ? runtime_.steady_now() - *job_.started : Nanoseconds(0))) {}
@@ -151,7 +153,8 @@ void LeaseLoop::close() {
 
 // A request that may be refused or may replace others has to reach the servers immediately.
 void LeaseLoop::on_ready() {
-  const bool only_waits = !options_.try_once && !job_.waiting_max && !job_.replace;
+  const bool only_waits =
+      !options_.try_once && !job_.waiting_max && !asks_first_ && options_.reservation_key.empty();
   const auto on_turn = [this] {
     runtime_.post([self = shared_from_this()] {
       if (self->facts_ && !self->given_up_) {
@@ -395,6 +398,12 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
     send_release(job_done);
   } else if (!admission_.waits()) {
     engine_.admission().release(admission_, [this, job_done] { send_release(job_done); });
+  }
+}
+
+void LeaseLoop::note_outcome(RunOutcome outcome) {
+  if (driver_ && taken_ && !given_up_) {
+    driver_->set_outcome(std::move(outcome));
   }
 }
 

@@ -40,6 +40,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   // `send` starts a change of the record. Changes run one at a time, in the order of the calls.
   using SendChange = std::function<void(LockDriver&)>;
   void write(SendChange send, std::chrono::milliseconds limit, Done done);
+  void note_outcome(RunOutcome outcome);
   // `job_done`: so it says, too.
   void release(std::chrono::milliseconds limit, bool job_done, Done done);
   void close();
@@ -147,7 +148,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
 
   Nanoseconds started_;               // This is a time on the boot clock.
   bool requested_ = false;            // The request to replace the holder is recorded.
-  bool request_is_deferred_ = false;  // It was recorded during a freeze and has stopped no holder.
+  bool request_is_deferred_ = false;  // A freeze or a reservation kept it from stopping the holder.
   OperationHandle addressing_;
 
   // A lease that finds the queue full leaves it, and then checks whether the holder is dead.

@@ -1,4 +1,4 @@
-// How a lease with `replace` or `replaceable` takes part in replacing older work.
+// How a lease with `replace`, `latest` or `replaceable` takes part in replacing older work.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -6,6 +6,7 @@
 #include "client/ops/lease_loop.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "lock/replacement.hpp"
+#include "lock/reservation.hpp"
 
 namespace dexlock {
 namespace {
@@ -25,9 +26,13 @@ RunOrder run_order_now(const Runtime& runtime, Nanoseconds started,
 void LeaseLoop::request_to_replace() {
   const auto change = [&runtime = runtime_,
                        request = Plea{.op = request_id(), .who = prepared_.setup.who},
-                       started = started_,
+                       started = started_, latest = job_.latest, claim = prepared_.setup.claim,
+                       key = options_.reservation_key,
                        number = job_.order](const Record& base, const ReleaseSpec& as) {
-    return request_replacement(base, request, run_order_now(runtime, started, number), as.epoch);
+    // A client must not stop a holder to make room that a reservation would deny to it.
+    const bool spares_holder = latest || is_kept_out(base, claim, key, as.now);
+    return request_replacement(base, request, run_order_now(runtime, started, number), as.epoch,
+                               spares_holder);
   };
   driver_->amend(Alter{.change = change, .opens = true});
 }
@@ -40,21 +45,22 @@ void LeaseLoop::on_request_recorded(const Record& record) {
   requested_ = true;
   // A request that was recorded during a freeze names no holder. The freeze may have ended before
   // this client received the confirmation.
-  request_is_deferred_ =
-      record.newer && (record.gate.state != GateState::open ||
-                       (record.newer->token == FencingToken{} && !record.is_free()));
+  request_is_deferred_ = !job_.latest && record.newer &&
+                         (record.gate.state != GateState::open ||
+                          (record.newer->token == FencingToken{} && !record.is_free()));
 }
 
 // A request that was recorded during a freeze stops the holder once the lock is open again. A
 // second session makes that change, so that this one keeps its place in the queue.
 void LeaseLoop::address_deferred_request(const Record& record) {
   if (!request_is_deferred_ || record.gate.state != GateState::open || record.is_free() ||
-      addressing_) {
+      addressing_ || driver_->session().is_kept_out(record)) {
     return;
   }
-  const auto change = [id = request_id(), client = prepared_.setup.claim.client](
-                          const Record& base, const ReleaseSpec& as) {
-    return address_replacement(base, id, client, as);
+  const auto change = [id = request_id(), claim = prepared_.setup.claim,
+                       key = options_.reservation_key](const Record& base, const ReleaseSpec& as) {
+    return is_kept_out(base, claim, key, as.now) ? Change::decline(Declined::gate_closed)
+                                                 : address_replacement(base, id, claim.client, as);
   };
   const auto on_outcome = [this](const Result<AmendOutcome>& outcome) {
     const auto* declined = outcome ? std::get_if<NotAmended>(&*outcome) : nullptr;

@@ -62,7 +62,7 @@ void LeaseLoop::find_dead_on_this_host(const Record& record, std::function<void(
 
 // A single try does not wait for a live holder, but it waits until a dead one may be evicted.
 void LeaseLoop::outlast(const Record& record, const std::string& why) {
-  if (record.is_free()) {
+  if (record.is_free() || driver_->session().is_kept_out(record)) {
     settle(fail(Errc::held_by_other, why));
     return;
   }
@@ -79,6 +79,7 @@ void LeaseLoop::outlast(const Record& record, const std::string& why) {
 // The session has begun to leave the queue. The holder is checked once it has left.
 void LeaseLoop::on_queue_full() {
   const bool may_be_dead = !blocking_.is_free() && blocking_.gate.state == GateState::open &&
+                           !driver_->session().is_kept_out(blocking_) &&
                            holder_tokens(blocking_) != checked_for_queue_;
   if (may_be_dead) {
     checked_for_queue_ = holder_tokens(blocking_);
@@ -111,8 +112,8 @@ void LeaseLoop::refuse_for_full_queue() {
 // A host with saved state adds up its observations over several calls, so its limit stays strict.
 void LeaseLoop::extend_short_wait(const Record& record) {
   if (!options_.wait || options_.try_once || prepared_.seen || record.is_free() ||
-      record.gate.state != GateState::open || queue_ != Queue::open ||
-      std::exchange(checked_for_wait_, true) ||
+      record.gate.state != GateState::open || driver_->session().is_kept_out(record) ||
+      queue_ != Queue::open || std::exchange(checked_for_wait_, true) ||
       wait_left() >= time_to_take_over(record, runtime_)) {
     return;
   }

@@ -73,7 +73,7 @@ void LeaseLoop::on_busy(const Busy& busy) {
   remember();
   const std::string why = held_text(busy.record, options_.sharing);
   if (!options_.try_once || outlasts_) {
-    Waiting waiting{.why = why};
+    Waiting waiting{.why = why, .reserved = !busy.record.reservations.empty()};
     if (busy.takeover) {
       waiting.takeover = std::chrono::ceil<std::chrono::milliseconds>(*busy.takeover);
     }
@@ -81,7 +81,8 @@ void LeaseLoop::on_busy(const Busy& busy) {
                            [](const Holder& holder) { return holder.token.value; });
     waits(std::move(waiting));
   }
-  if (outlasts_ && show_life(busy.record, shown_when_quiet_, driver_->session().states())) {
+  if (outlasts_ && (driver_->session().is_kept_out(busy.record) ||
+                    show_life(busy.record, shown_when_quiet_, driver_->session().states()))) {
     settle(fail(Errc::held_by_other, why));
     return;
   }
@@ -113,7 +114,7 @@ void LeaseLoop::on_closed(const Closed& closed) {
     const Gate& gate = closed.record.gate;
     const bool frozen = gate.state == GateState::hold && !is_note_of_migration(gate.note);
     settle(fail(
-        Errc::held_by_other,
+        options_.strict_busy && !may_open(closed) ? Errc::bad_config : Errc::held_by_other,
         (gate.state == GateState::open ? "" : "lock " + name_ + " is ") + why +
             (frozen ? "; to allow it to be acquired again, run dex-lock unfreeze " + name_ : "")));
   } else {

@@ -102,12 +102,13 @@ void LockOperation::set_step_limit(std::chrono::milliseconds limit) {
 void LockOperation::later(Runtime::Task task) { runtime().post(alive_.only(std::move(task))); }
 
 LockDriver& LockOperation::drive(Claim claim, Terms terms, Nanoseconds step, std::string who,
-                                 const OwnerState& state) {
+                                 const OwnerState& state, std::string reservation_key) {
   return drive({.name = name_,
                 .setup = {.claim = std::move(claim),
                           .terms = terms,
                           .who = std::move(who),
                           .queues = true,
+                          .reservation_key = std::move(reservation_key),
                           .step = step},
                 .seen = seen_},
                [this, &state](const Saved& saved) {

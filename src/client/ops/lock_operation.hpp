@@ -48,7 +48,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
 
   // Drives the lock for an owner, whose state is saved before every request.
   LockDriver& drive(Claim claim, Terms terms, Nanoseconds step, std::string who,
-                    const OwnerState& state);
+                    const OwnerState& state, std::string reservation_key = {});
   // Drives the lock for a client that does not want it. With `queues`, that client may pass the
   // lock on to the next waiter.
   LockDriver& drive_as_bystander(bool queues = true);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -51,6 +52,31 @@ std::string mismatch_text(const Sharing& held, const Sharing& asked) {
       is_writer ? "" : "; use the same option in every call");
 }
 
+std::chrono::system_clock::time_point time_point_of(WallTime time) {
+  return std::chrono::system_clock::time_point(time);
+}
+
+// Returns a text that starts with "; ", or an empty one if the record has no reservation.
+std::string reserved_text(const Record& record, const std::optional<Sharing>& asked) {
+  constexpr std::size_t kShownMax = 3;
+  const auto& all = record.reservations;
+  std::string text;
+  for (std::size_t at = 0; at < std::min(all.size(), kShownMax); ++at) {
+    text += "; " + reservation_text(reservation_of("", all[at]));
+  }
+  if (all.size() > kShownMax) {
+    text += fmt::format("; {} more reserved", all.size() - kShownMax);
+  }
+  if (asked && !all.empty() && all.front().mode == Mode::semaphore) {
+    const Sharing reserved = reservation_of("", all.front()).sharing;
+    if (asked->mode != reserved.mode || asked->of != reserved.of) {
+      text += fmt::format("; this call uses {} but the reservation uses {}", option_text(*asked),
+                          option_text(reserved));
+    }
+  }
+  return text;
+}
+
 }  // namespace
 
 Claim claim_of(ClientId client, const Sharing& sharing) {
@@ -93,8 +119,11 @@ std::string sharing_text(const Sharing& sharing) {
 }
 
 std::string held_text(const Record& record, const std::optional<Sharing>& asked) {
+  const std::string reserved = reserved_text(record, asked);
   if (record.holders.empty()) {
-    return record.gate.state == GateState::open ? "free" : gate_text(record.gate);
+    return record.gate.state != GateState::open ? gate_text(record.gate) + reserved
+           : reserved.empty()                   ? "free"
+                                                : reserved.substr(2);
   }
   const Holder& first = record.holders.front();
   std::string text =
@@ -114,6 +143,7 @@ std::string held_text(const Record& record, const std::optional<Sharing>& asked)
   if (asked) {
     text += mismatch_text(sharing_of(record, first.token), *asked);
   }
+  text += reserved;
   return record.gate.state == GateState::open ? text : text + "; " + gate_text(record.gate);
 }
 
@@ -134,6 +164,10 @@ std::string closed_text(const Closed& closed) {
              "the store directory on each server, and run dex-lock init-lock --new-group on every "
              "client host";
     case Declined::held:
+      if (closed.record.gate.state == GateState::open) {
+        return held_text(closed.record);
+      }
+      break;
     case Declined::gate_closed:
     case Declined::not_held:
       break;
@@ -158,6 +192,59 @@ std::string gate_text(const Gate& gate) {
       return "moved" + (gate.note.empty() ? "" : ": " + gate.note);
   }
   std::unreachable();
+}
+
+LockReservation reservation_of(const std::string& name, const Reservation& stored) {
+  return {.name = name,
+          .key = stored.key,
+          .who = stored.who,
+          .note = stored.note,
+          .sharing = sharing_of(
+              Claim{.mode = stored.mode, .weight = stored.weight, .capacity = stored.capacity}),
+          .since = time_point_of(stored.since),
+          .until = stored.until.transform(time_point_of)};
+}
+
+std::vector<LockReservation> reservations_of(const std::string& name, const Record& record,
+                                             WallTime now) {
+  std::vector<LockReservation> current;
+  for (const Reservation& stored : record.reservations) {
+    if (!stored.has_expired(now)) {
+      current.push_back(reservation_of(name, stored));
+    }
+  }
+  return current;
+}
+
+std::string reservation_text(const LockReservation& reservation) {
+  const Sharing& sharing = reservation.sharing;
+  const auto& until = reservation.until;
+  return fmt::format(
+      "reserved as {}{} by {} {}{}", reservation.key,
+      sharing.mode == Sharing::Mode::permits
+          ? fmt::format(" ({} of {} permits)", sharing.permits, sharing.of)
+          : (sharing.mode == Sharing::Mode::shared ? " (shared)" : ""),
+      reservation.who.substr(0, reservation.who.find(" pid ")),
+      until ? "until " + moment_text(std::chrono::floor<WallTime>(until->time_since_epoch()))
+            : "with no end time",
+      reservation.note.empty() ? "" : ": " + reservation.note);
+}
+
+JobOutcome job_outcome_of(const RunOutcome& outcome) {
+  return {.exit_status = outcome.status,
+          .succeeded = outcome.succeeded,
+          .started = time_point_of(outcome.started),
+          .duration = outcome.duration,
+          .host = outcome.host};
+}
+
+std::optional<LastJob> last_job_of(const Record& record) {
+  if (!record.last_run) {
+    return std::nullopt;
+  }
+  return LastJob{.token = record.last_run->token.value,
+                 .outcome = job_outcome_of(record.last_run->outcome),
+                 .last_success = record.last_run->last_success.transform(time_point_of)};
 }
 
 Wanted wanted_of(const Plea& plea, bool newer) {

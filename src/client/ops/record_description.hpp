@@ -10,6 +10,8 @@
 
 #include "dexlock/job.hpp"
 #include "dexlock/maintenance.hpp"
+#include "dexlock/outcome.hpp"
+#include "dexlock/reservation.hpp"
 #include "dexlock/sharing.hpp"
 #include "lock/record.hpp"
 #include "session/session.hpp"
@@ -34,6 +36,14 @@ namespace dexlock {
 
 // "on hold: NOTE"
 [[nodiscard]] std::string gate_text(const Gate& gate);
+
+[[nodiscard]] LockReservation reservation_of(const std::string& name, const Reservation& stored);
+// Returns those that have not expired.
+[[nodiscard]] std::vector<LockReservation> reservations_of(const std::string& name,
+                                                           const Record& record, WallTime now);
+
+[[nodiscard]] JobOutcome job_outcome_of(const RunOutcome& outcome);
+[[nodiscard]] std::optional<LastJob> last_job_of(const Record& record);
 
 [[nodiscard]] Wanted wanted_of(const Plea& plea, bool newer);
 [[nodiscard]] JobDone job_of(const DoneJob& done);

@@ -124,12 +124,22 @@ class ReleaseLock final : public OwnerRelease {
              [this](bool viewed) {
                const Record record = viewed ? newest_record(driver()->session()) : Record();
                if (!record.is_free()) {
-                 remarks_.warnings.push_back("nothing released: " + lock_.owner.shown +
-                                             " does not hold this lock. It is " +
-                                             held_text(record) + ". " + kNameTheOwner);
+                 remarks_.warnings.push_back(why_nothing_released(record));
                }
                complete(done_, {});
              });
+  }
+
+  // The state of a named owner belongs to one user, host and boot.
+  [[nodiscard]] std::string why_nothing_released(const Record& record) const {
+    const std::string text = "nothing released: " + lock_.owner.shown + " does not hold this lock";
+    if (!lock_.owner.is_named) {
+      return text + ". It is " + held_text(record) + ". " + kNameTheOwner;
+    }
+    return text + " on this host in this boot. It is " + held_text(record) +
+           " | release-lock cannot end a hold of another owner, or from another host or boot; wait "
+           "until it expires, or run dex-lock break " +
+           name() + " | to keep a lock across hosts and reboots, use dex-lock reserve";
   }
 };
 

@@ -37,4 +37,25 @@ Result<void> check_line(std::string_view what, const std::string& text) {
   return {};
 }
 
+Result<void> check_reservation_key(const std::string& key) {
+  return key.empty() ? fail(Errc::bad_argument, "the reservation key must not be empty")
+                     : check_optional_key(key);
+}
+
+Result<void> check_optional_key(const std::string& key) {
+  if (std::ranges::any_of(key, [](unsigned char c) { return c < ' ' || c == 127; }) ||
+      key.starts_with(' ') || key.ends_with(' ')) {
+    return fail(Errc::bad_argument,
+                "the reservation key must not contain control characters, such as a carriage "
+                "return, and must not start or end with a space");
+  }
+  if (escaped_size(key) > kReservationKeyBytesMax) {
+    return fail(Errc::bad_argument,
+                "the reservation key is too long; the limit is " +
+                    std::to_string(kReservationKeyBytesMax) +
+                    " bytes, and each byte outside A-Z a-z 0-9 . _ @ / + - counts as three");
+  }
+  return {};
+}
+
 }  // namespace dexlock

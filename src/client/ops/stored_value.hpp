@@ -21,4 +21,8 @@ namespace dexlock {
 // bad_argument: several lines, or too long. `what` it is, as "the note".
 [[nodiscard]] Result<void> check_line(std::string_view what, const std::string& text);
 
+[[nodiscard]] Result<void> check_reservation_key(const std::string& key);
+// This also accepts an empty text, which stands for no key.
+[[nodiscard]] Result<void> check_optional_key(const std::string& key);
+
 }  // namespace dexlock

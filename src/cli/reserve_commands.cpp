@@ -1,0 +1,257 @@
+#include "cli/reserve_commands.hpp"
+
+#include <sys/wait.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <stop_token>
+#include <utility>
+#include <vector>
+
+#include "cli/args/parse.hpp"
+#include "cli/args/sharing_options.hpp"
+#include "cli/run/awaited_result.hpp"
+#include "cli/run/die_of.hpp"
+#include "cli/run/outer_runs.hpp"
+#include "cli/run/wait_display.hpp"
+#include "cli/text/complain.hpp"
+#include "cli/text/reservation_json.hpp"
+#include "cli/text/status_of.hpp"
+#include "client/api/async_calls.hpp"
+#include "dexlock/exit_status.hpp"
+#include "dexlock/one_shot.hpp"
+#include "dexlock/reservation.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr const char* kReserveNotes = R"notes(examples:
+  # keep staging for all jobs of a pipeline
+  dex-lock reserve staging --as "pipeline-$ID" --for 2h --note "release 4.2"
+  dex-lock run --as "pipeline-$ID" staging -- ./deploy.sh
+  dex-lock unreserve staging --as "pipeline-$ID"
+  # take one of two slots before a reboot
+  dex-lock reserve reboot --of 2 --as "$(hostname)"
+  # reserve whichever environment is free first
+  name=$(dex-lock reserve --any test1 test2 test3 --as "pipeline-$ID")
+)notes";
+
+struct ReserveArguments {
+  ReserveOptions options;
+  std::vector<std::string> names;
+  bool any = false;
+  bool quiet = false;
+  bool verbose = false;
+  bool json = false;
+  int busy_status = static_cast<int>(ExitStatus::not_acquired);
+};
+
+int missing_key(const std::string& command, const std::string& alternative = "") {
+  return usage_error(command + ": a key is required; pass --as KEY or set DEXLOCK_AS" +
+                     alternative);
+}
+
+int reservation_failure(const Error& error) {
+  complain(error.text);
+  const bool is_outage = error.code == Errc::no_quorum || error.code == Errc::outcome_unknown;
+  return is_outage ? static_cast<int>(ExitStatus::unavailable) : status_of(error);
+}
+
+// Returns false after a complaint.
+bool read_reserve_times(const CLI::Option& length, const CLI::Option& wait,
+                        ReserveOptions& options) {
+  if (length.count() > 0) {
+    const auto read = parse_idle_time(length.as<std::string>(), std::chrono::seconds(1), "--for");
+    if (!read) {
+      complain(read.error().text);
+      return false;
+    }
+    options.duration = *read;
+  }
+  return wait.count() == 0 ||
+         read_duration(wait.as<std::string>(), kStopLimits, "--wait", options.wait.emplace());
+}
+
+// Returns an exit status, or nothing if the command can go on.
+std::optional<int> read_reserve_arguments(std::span<const std::string> words,
+                                          ReserveArguments& arguments) {
+  CLI::App app(
+      "Waits for the lock NAME, and reserves it for a key. Until the reservation ends, only "
+      "clients with that key can acquire the lock. Reserving again with the same key extends the "
+      "reservation.",
+      "dex-lock reserve");
+  app.group("Hold a lock")->footer(kReserveNotes);
+  ReserveOptions& options = arguments.options;
+  app.add_option("NAME", arguments.names, "name of the lock, or several with --any")->required();
+  const auto* key = add_key_option(app, "the key, such as the ID of a pipeline");
+  const auto* length =
+      app.add_option("--for", "end the reservation after this long, such as 2h (default: no end)")
+          ->type_name("SECONDS");
+  app.add_option("--note", options.note, "the reason, which waiting clients see")
+      ->type_name("TEXT");
+  app.add_flag("--any", arguments.any,
+               "reserve the first free lock of those named, and print its name");
+  auto* wait = app.add_option("--wait", "wait at most this long for the lock; default: no limit")
+                   ->type_name("SECONDS");
+  app.add_flag("--try", options.try_once, "exit instead of waiting if the lock is held or reserved")
+      ->excludes(wait);
+  app.add_option("-E,--conflict-exit-code", arguments.busy_status,
+                 "exit status if the lock is busy")
+      ->check(CLI::Range(0, 255))
+      ->capture_default_str();
+  SharingOptions sharing;
+  sharing.add_to(app);
+  app.add_flag("--json", arguments.json, "print the reservation as JSON");
+  auto* quiet = app.add_flag("-q,--quiet", arguments.quiet, "report only errors and outages");
+  app.add_flag("-v,--verbose", arguments.verbose, "print progress messages")->excludes(quiet);
+  if (const auto status = parse_words(app, words)) {
+    return status;
+  }
+  if (arguments.names.size() > 1 && !arguments.any) {
+    return usage_error("reserve: give one lock name, or add --any to reserve one of several");
+  }
+  options.key = reservation_key_in(key);
+  if (options.key.empty()) {
+    return missing_key("reserve");
+  }
+  const auto shares = sharing.read();
+  if (!shares || !read_reserve_times(*length, *wait, options)) {
+    return static_cast<int>(ExitStatus::usage);
+  }
+  options.sharing = *shares;
+  options.name = arguments.names.front();
+  options.any.assign(arguments.names.begin() + 1, arguments.names.end());
+  return std::nullopt;
+}
+
+struct ReserveResult {
+  Result<LockReservation> reservation;
+  std::optional<int> signal;  // It has ended the wait.
+};
+
+ReserveResult wait_for_reservation(const ReserveArguments& arguments) {
+  using Style = WaitDisplay::Style;
+  const CaughtSignals signals;
+  WaitDisplay display(
+      arguments.any ? "any of the listed locks" : arguments.options.name,
+      arguments.quiet ? Style::quiet : (arguments.verbose ? Style::verbose : Style::normal));
+  std::stop_source stop;
+  bool is_deadlock = false;  // This is read only after the result has arrived.
+  const bool is_nested = std::ranges::all_of(arguments.names, is_held_by_outer_run);
+  ReserveOptions options = arguments.options;
+  options.on_wait = [&, show = display.listener()](const Waiting& waiting) {
+    if (is_nested && waits_for_outer_run(waiting, arguments.options.sharing)) {
+      is_deadlock = true;
+      stop.request_stop();
+    } else {
+      show(waiting);
+    }
+  };
+  AwaitedResult<LockReservation> result;
+  async_reserve(
+      std::move(options), [](const std::function<void()>& call) { call(); },
+      [&result](Result<LockReservation> made) { result.set(std::move(made)); }, stop.get_token());
+  const auto signal = display.wait_for(result.fd(), signals, stop);
+  auto reservation = result.take();
+  if (is_deadlock && !reservation) {
+    reservation = fail(Errc::bad_argument,
+                       "the lock is held by the enclosing dex-lock run, so waiting for it would "
+                       "deadlock; reserve it first, and then use run --as");
+  }
+  return {std::move(reservation), signal};
+}
+
+int unreserve_one(const std::string& name, const std::string& key, bool quiet) {
+  const auto ended = unreserve_lock(name, key);
+  if (ended && !quiet) {
+    complain(*ended ? name + " is no longer reserved as " + key
+                    : name + " was not reserved as " + key + "; nothing was changed");
+  }
+  return ended ? static_cast<int>(ExitStatus::ok) : reservation_failure(ended.error());
+}
+
+int unreserve_by_force(const std::string& name, bool quiet) {
+  const auto ended = unreserve_all(name);
+  if (!ended) {
+    return reservation_failure(ended.error());
+  }
+  if (!quiet) {
+    for (const LockReservation& one : *ended) {
+      complain(name + " is no longer " + reservation_text(one));
+    }
+    if (ended->empty()) {
+      complain(name + " was not reserved; nothing was changed");
+    }
+  }
+  return static_cast<int>(ExitStatus::ok);
+}
+
+}  // namespace
+
+int reserve_command(std::span<const std::string> words) {
+  constexpr std::chrono::seconds kCloseLimit{5};
+  ReserveArguments arguments;
+  if (const auto status = read_reserve_arguments(words, arguments)) {
+    return *status;
+  }
+  if (const auto change = change_of_locks()) {
+    complain(*change);
+  }
+  const auto [reservation, signal] = wait_for_reservation(arguments);
+  static_cast<void>(Lease::wait_for_background(kCloseLimit));
+  if (reservation) {
+    if (!arguments.quiet && !arguments.json) {
+      complain(reservation->name + " is " + reservation_text(*reservation));
+    }
+    return arguments.json ? print(reserved_lock_json(*reservation) + '\n')
+                          : print(arguments.any ? reservation->name + '\n' : "");
+  }
+  if (signal) {
+    return end_like(W_EXITCODE(0, *signal));
+  }
+  if (reservation.error().code != Errc::held_by_other) {
+    return reservation_failure(reservation.error());
+  }
+  if (!arguments.quiet) {
+    complain(reservation.error().text);
+  }
+  return arguments.busy_status;
+}
+
+int unreserve_command(std::span<const std::string> words) {
+  CLI::App app(
+      "Ends the reservation with the given key. If there is none, the command succeeds and changes "
+      "nothing. A running job keeps the lock, and a frozen lock stays frozen.",
+      "dex-lock unreserve");
+  app.group("Hold a lock")->footer(R"(examples:
+  # in the last job of a pipeline, whether or not it has reserved the lock
+  dex-lock unreserve staging --as "pipeline-$ID"
+  # end a forgotten reservation, whatever its key is
+  dex-lock unreserve staging --force
+)");
+  std::vector<std::string> names;
+  bool by_force = false;
+  bool quiet = false;
+  app.add_option("NAME", names, "names of the locks")->required();
+  auto* key_option = add_key_option(app, "the key of the reservation");
+  app.add_flag("--force", by_force, "end all reservations of the lock")->excludes(key_option);
+  app.add_flag("-q,--quiet", quiet, "report only errors");
+  if (const auto status = parse_words(app, words)) {
+    return *status;
+  }
+  const std::string key = reservation_key_in(key_option);
+  if (key.empty() && !by_force) {
+    return missing_key("unreserve", ", or end all reservations with --force");
+  }
+  int worst = static_cast<int>(ExitStatus::ok);
+  for (const std::string& name : names) {
+    worst = std::max(worst,
+                     by_force ? unreserve_by_force(name, quiet) : unreserve_one(name, key, quiet));
+  }
+  return worst;
+}
+
+}  // namespace dexlock

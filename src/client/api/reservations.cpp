@@ -1,0 +1,108 @@
+// The public functions for reservations. They validate their arguments and start an operation.
+#include <utility>
+
+#include "client/api/async_calls.hpp"
+#include "client/api/blocking_lease.hpp"
+#include "client/api/call_engine.hpp"
+#include "client/api/shared_source.hpp"
+#include "client/host/who_text.hpp"
+#include "client/ops/reservation_ops.hpp"
+#include "client/ops/stored_value.hpp"
+#include "dexlock/reservation.hpp"
+#include "lock/lock_name.hpp"
+#include "lock/try.hpp"
+
+namespace dexlock {
+namespace {
+
+using Reservations = std::vector<LockReservation>;
+
+std::vector<std::string> names_to_reserve(const ReserveOptions& options) {
+  std::vector<std::string> names{options.name};
+  names.insert(names.end(), options.any.begin(), options.any.end());
+  return names;
+}
+
+Result<LeaseSource> source_to_reserve(const ReserveOptions& options) {
+  TRY(check_names(names_to_reserve(options)));
+  TRY(check_reservation_key(options.key));
+  TRY(check_line("the note", options.note));
+  TRY(check_lease_options({.sharing = options.sharing}));
+  if (options.duration && (options.duration->count() <= 0 || *options.duration > kWallTimeMax)) {
+    return fail(Errc::bad_argument,
+                "the duration of a reservation must be positive; omit it for one without an end");
+  }
+  TRY_ASSIGN(auto source, shared_source());
+  for (const std::string& name : names_to_reserve(options)) {
+    TRY(source.context->client.admit(name));
+  }
+  return source;
+}
+
+Result<Reservations> end_reservations(const std::string& name,
+                                      const std::optional<std::string>& key) {
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
+  return call.run<Reservations>([&](Engine& engine, auto done) {
+    return start_unreserve(engine, name, key, std::move(done));
+  });
+}
+
+}  // namespace
+
+void LeaseSource::start_reserve(ReserveOptions options, std::stop_token stop,
+                                Completion<LockReservation> done) const {
+  const auto names = shuffled(names_to_reserve(options));
+  const ReserveRequest request{std::move(options), names, with_command(context->who, "reserve"),
+                               acquirer(names), std::move(stop)};
+  const auto start = [request](Engine& on, Completion<LockReservation> finished) {
+    return dexlock::start_reserve(on, request, std::move(finished));
+  };
+  start_detached<LockReservation>(engine, start, std::move(done));
+}
+
+Result<LockReservation> reserve_lock(ReserveOptions options, std::stop_token stop) {
+  TRY_ASSIGN(const auto source, source_to_reserve(options));
+  return wait_outside_callback<LockReservation>(*source.engine, [&](auto done) {
+    source.start_reserve(std::move(options), stop, std::move(done));
+  });
+}
+
+void async_reserve(ReserveOptions options, Executor executor,
+                   std::function<void(Result<LockReservation>)> done, std::stop_token stop) {
+  auto report = through<LockReservation>(std::move(executor), std::move(done));
+  if (const auto source = source_to_reserve(options)) {
+    source->start_reserve(std::move(options), std::move(stop), std::move(report));
+  } else {
+    report(std::unexpected(source.error()));
+  }
+}
+
+Result<bool> unreserve_lock(const std::string& name, const std::string& key) {
+  TRY(check_reservation_key(key));
+  TRY_ASSIGN(const auto ended, end_reservations(name, key));
+  return !ended.empty();
+}
+
+Result<Reservations> unreserve_all(const std::string& name) {
+  return end_reservations(name, std::nullopt);
+}
+
+void async_unreserve(const std::string& name, const std::optional<std::string>& key,
+                     Executor executor, std::function<void(Result<Reservations>)> done) {
+  auto report = through<Reservations>(std::move(executor), std::move(done));
+  const auto source = [&]() -> Result<LeaseSource> {
+    TRY(LockName::parse(name));
+    TRY(key ? check_reservation_key(*key) : Result<void>());
+    return shared_source(&name);
+  }();
+  if (!source) {
+    report(std::unexpected(source.error()));
+    return;
+  }
+  const auto start = [name, key](Engine& engine, Completion<Reservations> finished) {
+    return start_unreserve(engine, name, key, std::move(finished));
+  };
+  start_detached<Reservations>(source->engine, start, std::move(report));
+}
+
+}  // namespace dexlock

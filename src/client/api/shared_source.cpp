@@ -1,0 +1,109 @@
+#include "client/api/shared_source.hpp"
+
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <stdexcept>
+
+#include "client/api/shared_engine.hpp"
+#include "client/engine/lock_driver.hpp"
+#include "client/host/who_text.hpp"
+#include "client/ops/lease_preparation.hpp"
+#include "client/ops/stored_value.hpp"
+#include "lock/fields.hpp"
+#include "lock/try.hpp"
+#include "system/mutex.hpp"
+#include "system/of_this_process.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+using Clock = std::chrono::steady_clock;
+
+constexpr std::chrono::seconds kReadAgain{1};
+
+struct LatestContext {
+  Mutex mutex;
+  std::string surroundings GUARDED_BY(mutex);
+  Clock::time_point read_at GUARDED_BY(mutex);
+  std::shared_ptr<const LeaseContext> context GUARDED_BY(mutex);
+};
+
+// What leads to the files. A program may change it between two locks.
+std::string surroundings() {
+  constexpr std::size_t kUsualBytes = 256;
+  std::string all;
+  all.reserve(kUsualBytes);
+  append(all, ::geteuid());
+  for (const char* name : {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_LOCAL", "DEXLOCK_STATE",
+                           "HOME", "XDG_CONFIG_HOME"}) {
+    const char* value = std::getenv(name);
+    append(all, value != nullptr ? "\n=" : "\n", value != nullptr ? value : "");
+  }
+  return all;
+}
+
+// Returns what every lease of this process begins with: the configuration, this user's paths, and
+// the holder's name. It is cached for a second, so that a program which takes locks all the time
+// need not ask the disk each time. It fails like ClientContext::load().
+Result<std::shared_ptr<const LeaseContext>> lease_context() {
+  auto& latest = of_this_process<LatestContext>();
+  std::string present = surroundings();
+  const auto now = Clock::now();
+  {
+    const MutexLock lock(latest.mutex);
+    if (latest.context && latest.surroundings == present && now - latest.read_at < kReadAgain) {
+      return latest.context;
+    }
+  }
+  TRY_ASSIGN(auto client, ClientContext::load());
+  auto context = std::make_shared<LeaseContext>(std::move(client),
+                                                who_text(who_here(::getpid(), "")), nullptr);
+  const MutexLock lock(latest.mutex);
+  context->first_uses = latest.surroundings == present
+                            ? latest.context->first_uses
+                            : std::make_shared<std::atomic<std::size_t>>();
+  latest.surroundings = std::move(present);
+  latest.read_at = now;
+  latest.context = context;
+  return context;
+}
+
+// What the texts of a lock have room for.
+constexpr milliseconds kLongest{kSmallNumberMax};
+
+}  // namespace
+
+Result<void> check_lease_options(const LeaseOptions& options) {
+  if (options.timeout < kShortestLease || options.timeout > kLongest) {
+    return fail(Errc::bad_argument, "the timeout must be between 100 ms and 2^31 - 1 ms");
+  }
+  if (options.stop_timeout < milliseconds(0) || options.stop_timeout > kLongest) {
+    return fail(Errc::bad_argument, "the stop timeout must be between 0 and 2^31 - 1 ms");
+  }
+  const Sharing& sharing = options.sharing;
+  if (sharing.mode == Sharing::Mode::permits &&
+      (sharing.permits == 0 || sharing.permits > sharing.of || sharing.of > kSmallNumberMax)) {
+    return fail(Errc::bad_argument,
+                "the number of permits must be between 1 and the semaphore's total");
+  }
+  if (options.fences && options.sharing.mode != Sharing::Mode::exclusive) {
+    return fail(Errc::bad_argument,
+                "the option fences (--fence-previous) requires an exclusive lock");
+  }
+  return check_optional_key(options.reservation_key);
+}
+
+Result<LeaseSource> shared_source(const std::string* name) {
+  TRY_ASSIGN(auto context, lease_context());
+  TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
+  try {
+    return LeaseSource{SharedEngine::of(context->client), context};
+  } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
+    return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
+  }
+}
+
+}  // namespace dexlock

@@ -1,0 +1,34 @@
+// Makes and ends reservations. A new reservation is written under a short ordinary lease, so it
+// waits in the queue and takes over from a dead holder like any other client.
+//
+// Threads: the event loop's.
+#pragma once
+
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "client/engine/engine.hpp"
+#include "client/ops/async_lease.hpp"
+#include "dexlock/reservation.hpp"
+
+namespace dexlock {
+
+struct ReserveRequest {
+  ReserveOptions options;          // They have been validated.
+  std::vector<std::string> names;  // The locks are tried in this order.
+  std::string who;
+  AcquireOne acquire;
+  std::stop_token stop;  // To cancel the operation, use this and wait for the completion.
+};
+
+[[nodiscard]] OperationHandle start_reserve(Engine& engine, ReserveRequest request,
+                                            Completion<LockReservation> done);
+
+// Ends the reservation of `key`, or all of them. Returns those that this call has ended.
+[[nodiscard]] OperationHandle start_unreserve(Engine& engine, const std::string& name,
+                                              const std::optional<std::string>& key,
+                                              Completion<std::vector<LockReservation>> done);
+
+}  // namespace dexlock
