@@ -18,6 +18,8 @@
 #include "dexlock/api.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/one_shot.hpp"
+#include "dexlock/outcome.hpp"
+#include "dexlock/reservation.hpp"
 #include "dexlock/sharing.hpp"
 
 namespace dexlock {
@@ -89,7 +91,7 @@ struct LastHolderStatus {
 };
 
 // The newest record that any server with a vote shows.
-struct LockStatus {
+struct DEXLOCK_API LockStatus {
   std::string name;
   std::uint64_t last_token = 0;  // of the latest grant; 0: never granted
   std::string closed;            // nothing is granted, because of this; or empty
@@ -101,7 +103,15 @@ struct LockStatus {
   std::size_t shown_by = 0;          // so many servers show this very record
   std::size_t unlisted_waiters = 0;  // These wait behind `waiters`, which lists about 64 at most.
 
+  std::vector<LockReservation> reservations{};  // These have not expired by this host's clock.
+  std::optional<LastJob> last_run{};            // This is the latest stored outcome.
+
   [[nodiscard]] bool is_held() const { return !holders.empty(); }
+  [[nodiscard]] bool is_reserved() const { return !reservations.empty(); }
+  // Returns true if a holder after `last_run` expired or was broken, and so stored no outcome.
+  [[nodiscard]] bool is_latest_run_lost() const {
+    return last_run && last && last->how != "released" && last->token > last_run->token;
+  }
   [[nodiscard]] std::size_t waiter_count() const { return waiters.size() + unlisted_waiters; }
 };
 
