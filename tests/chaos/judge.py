@@ -10,6 +10,7 @@ late then, not wrong, and a resource that compares tokens would refuse them; the
 
 import re
 from dataclasses import dataclass, field
+from typing import Any, Optional
 
 SECOND = 1_000_000_000
 GRACE = SECOND // 2  # to be scheduled again, and to kill
@@ -18,6 +19,10 @@ STARVED_AFTER = 30 * SECOND  # plus T + T2, with a majority all the time
 PASSED_MAX = 5  # times that others who came later get the lock before a waiter with a majority
 
 NOT_ACQUIRED, LOST, LOST_LATE, SUPERSEDED = 124, 121, 122, 120
+UNAVAILABLE = 75
+QUIET_BUSY = 99  # The workers pass this status to -E together with --quiet.
+OTHER_STATUSES = {"reserve": (NOT_ACQUIRED, UNAVAILABLE), "unreserve": (UNAVAILABLE,)}
+BUSY_MESSAGE = re.compile(r"^dex-lock: (waiting[^:]*: |not acquired in time: )?(held by|reserved as)", re.MULTILINE)
 # What `run` says if the servers may not know that a job is done.
 UNSURE = ("done once more", "the job may run again", "not confirmed")
 KILLED, TERMINATED = -9, -15
@@ -33,6 +38,18 @@ class Verdict:
     refused_ticks: int = 0     # how many ticks of those a resource would refuse by their token
     longest_gap: int = 0       # ns, that a waiter with a majority saw a free lock
     hangs: int = 0
+    reservations: int = 0      # This many were confirmed.
+    reserved_grants: int = 0   # This many went to the owner of a confirmed reservation.
+
+
+@dataclass
+class Reservation:
+    """It may exist from `requested` to `ended`. It must exist from the exit of `confirmed_by` to `given_up`."""
+    key: str
+    requested: int
+    confirmed_by: Optional[dict[str, Any]]
+    given_up: int
+    ended: int
 
 
 def subtract(spans, holes):
@@ -149,7 +166,22 @@ def moving_locks(facts):
     return [(change["moving"], change["to"] or facts["end"]) for change in facts["changes"] if change.get("moving")]
 
 
+def reservations_of(lock: str, facts: dict[str, Any]) -> list[Reservation]:
+    """An `unreserve` may take effect as soon as it starts, and even if it fails."""
+    runs = sorted((run for run in facts["runs"] if run["lock"] == lock), key=lambda run: run["from"])
+    unreserves = [run for run in runs if run["kind"] == "unreserve"]
+    found = []
+    for run in (run for run in runs if run["kind"] == "reserve"):
+        later = [one for one in unreserves if one["key"] == run["key"] and one["to"] > run["from"]]
+        found.append(Reservation(
+            run["key"], run["from"], run if run["status"] == 0 else None,
+            given_up=min((one["from"] for one in later), default=facts["end"]),
+            ended=min((one["to"] for one in later if one["status"] == 0), default=facts["end"])))
+    return found
+
+
 def judge_gaps(lock, holders, facts, verdict):
+    reservations = reservations_of(lock, facts)
     held = [(holder.first, holder.last) for holder in holders]
     came = {run["pid"]: run["from"] for run in facts["runs"]}
     for run in facts["runs"]:
@@ -160,6 +192,7 @@ def judge_gaps(lock, holders, facts, verdict):
         waits = [(run["from"], min(mine) if mine else run["to"])]
         away = facts["pauses"].get(run["pid"], []) + majority_lost(
             facts["clients"].index(run["client"]), facts) + moving_locks(facts)
+        away += [(one.requested, one.ended) for one in reservations if one.key != run["key"]]
         ready = subtract(waits, away)
         passed = sum(1 for holder in holders if came.get(holder.lives[0].guardian, 0) > run["from"] and
                      any(start <= holder.first < end for start, end in ready))
@@ -183,10 +216,12 @@ def status_is_expected(run):
         return run["told_to_end"]
     if run["kind"] == "loop":
         return status == 0 and not run["said"].startswith("status ")
-    if status == NOT_ACQUIRED:
+    if run["kind"] in OTHER_STATUSES:
+        return status in (0, *OTHER_STATUSES[run["kind"]])
+    if status == NOT_ACQUIRED or (status == QUIET_BUSY and "--quiet" in run["options"]):
         return run["kind"] in ("limited", "try")
     if status == SUPERSEDED:
-        return run["gives_way"]
+        return run["gives_way"] or "--latest" in run["options"]
     if status == 0 and run["job"]:
         return True  # it is done already
     if status == LOST_LATE:
@@ -217,6 +252,49 @@ def judge_jobs(lock, holders, facts, verdict):
             done[run["job"]] = holder, run
 
 
+def runs_by_holder(holders: list[Holder], facts: dict[str, Any]) -> list[tuple[Holder, dict[str, Any]]]:
+    runs = {(run["client"], run["pid"]): run for run in facts["runs"]}
+    processes = [(holder, (holder.lives[0].client, holder.lives[0].guardian)) for holder in holders]
+    return [(holder, runs[process]) for holder, process in processes if process in runs]
+
+
+def judge_reservations(lock: str, holders: list[Holder], facts: dict[str, Any], verdict: Verdict) -> None:
+    """Only the owner of the key works while a reservation is certain to exist."""
+    keys = {holder.token: run["key"] for holder, run in runs_by_holder(holders, facts)}
+    for reservation in reservations_of(lock, facts):
+        reserve = reservation.confirmed_by
+        if reserve is None:
+            continue
+        verdict.reservations += 1
+        # A store may also have lost the grant of an outsider whose lease is still running.
+        writes = {**reserve, "from": reserve["from"] - facts["longest_lease"] * SECOND}
+        for holder in holders:
+            if holder.last < reserve["to"] or holder.first >= reservation.given_up:
+                continue
+            inside = [tick for tick in holder.strict if reserve["to"] <= tick < reservation.given_up]
+            if keys.get(holder.token) == reservation.key:
+                verdict.reserved_grants += 1
+            elif inside and not may_be_forgotten(writes, inside[0], facts):
+                verdict.findings.append("lock %s: the outsider with %s worked at %d, inside the reservation %s" % (
+                    lock, holder.named(), inside[0], reservation.key))
+
+
+def judge_replacements(lock: str, holders: list[Holder], facts: dict[str, Any], verdict: Verdict) -> None:
+    """Only --replace stops a running command, and only a replaceable one. --latest supersedes only waiters."""
+    replacing = [run for run in facts["runs"] if run["lock"] == lock and "--replace" in run["options"]]
+    for holder, run in runs_by_holder(holders, facts):
+        has_rival = any(one is not run and one["from"] <= run["to"] and run["from"] <= one["to"] for one in replacing)
+        if run["status"] == SUPERSEDED and not (run["gives_way"] and has_rival):
+            verdict.findings.append("lock %s: %s was superseded after its command had started" % (lock, holder.named()))
+
+
+def breaks_quiet(run: dict[str, Any]) -> bool:
+    """A run with --quiet must report an outage, and must not report a busy lock."""
+    if "--quiet" not in run["options"]:
+        return False
+    return not run["said"] if run["status"] == NOT_ACQUIRED else bool(BUSY_MESSAGE.search(run["said"]))
+
+
 def late_guardians(holders):
     """Those whose command worked on when a higher token was in use already, excused or not."""
     late, first = set(), None
@@ -229,8 +307,9 @@ def late_guardians(holders):
 
 def judge_runs(facts, late, verdict):
     for run in facts["runs"]:
+        command = run["kind"] if run["kind"] in OTHER_STATUSES else "run --" + run["kind"]
         about = "%s of %s for %s (pid %d, %.1f s)" % (
-            "script" if run["kind"] == "loop" else "run --" + run["kind"], run["client"], run["lock"],
+            "script" if run["kind"] == "loop" else " ".join([command] + run["options"]), run["client"], run["lock"],
             run["pid"], (run["to"] - run["from"]) / SECOND)
         if run["hung"]:
             verdict.hangs += 1
@@ -240,6 +319,9 @@ def judge_runs(facts, late, verdict):
         elif not status_is_expected(run):
             verdict.findings.append("status %d: %s; it said: %s" % (
                 run["status"], about, run["said"]))
+        elif breaks_quiet(run):
+            verdict.findings.append("wrong output with status %d: %s; it said: %s" % (
+                run["status"], about, run["said"] or "nothing"))
     for hang in facts["hangs"]:
         verdict.hangs += 1
         verdict.findings.append("hang: " + hang)
@@ -279,6 +361,8 @@ def judge(lives, facts):
         judge_overlaps(lock, holders, verdict)
         judge_gaps(lock, holders, facts, verdict)
         judge_jobs(lock, holders, facts, verdict)
+        judge_reservations(lock, holders, facts, verdict)
+        judge_replacements(lock, holders, facts, verdict)
         late |= late_guardians(holders)
     judge_runs(facts, late, verdict)
     judge_changes(facts, verdict)

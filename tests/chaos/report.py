@@ -40,6 +40,9 @@ def show(seed, verdict, chaos, facts, frames, stall):
     print("faults: %s" % counted(chaos.counts))
     print("frames: %s; worst stall of the driver %d ms" % (counted(frames), stall * 1000))
     print("statuses: %s" % statuses(facts["runs"]))
+    print("reservations: %d confirmed, with %d grants to their owners; options: %s" % (
+        verdict.reservations, verdict.reserved_grants,
+        counted(Counter(option for run in facts["runs"] for option in run["options"]))))
     print("%s: seed %d: %d grants, %d faults, largest overlap %d ms, of stopped guardians %d ms "
           "(%d ticks that a resource refuses by their token), longest gap %.1f s, hangs %d, "
           "findings %d" % (

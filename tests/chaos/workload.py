@@ -29,6 +29,7 @@ LOOK = 0.05
 LIVES = ((0.2, 3.0), (6.0, 16.0))
 BRIEF_LIFE = (0.1, 0.5)
 CHILD_STATUS = 7
+QUIET_BUSY_STATUS = 99  # With --quiet, -E applies only to a busy lock.
 
 # A job of one key is done once; another key comes up every few seconds, on all hosts at one moment.
 KEY_EVERY = 8  # seconds
@@ -62,6 +63,8 @@ class Running:
 class Worker(threading.Thread):
     """One loop on one client. `kind`: wait, limited, try (of `run`), or loop (the script)."""
 
+    rest = (0.05, 0.5)  # These are the seconds between two processes.
+
     def __init__(self, client, kind, lock, times, seed, manners):
         super().__init__(daemon=True)
         self.client = client
@@ -73,6 +76,8 @@ class Worker(threading.Thread):
         self.random = random.Random(seed)
         self.job = None
         self.gives_way = False
+        self.options = []  # The current process has these among --replace, --latest and --quiet.
+        self.key = None  # This is the key of the worker's reservation.
         self.ending = threading.Event()
         self.running = None
         self.records = []
@@ -82,7 +87,7 @@ class Worker(threading.Thread):
         try:
             while not self.ending.is_set():
                 self.once()
-                self.ending.wait(self.random.uniform(0.05, 0.5))
+                self.ending.wait(self.random.uniform(*self.rest))
         except Exception as error:  # it must not pass for a worker that found nothing
             self.broken = repr(error)
 
@@ -112,20 +117,28 @@ class Worker(threading.Thread):
             words += ["--try"]
         else:
             limit = None  # until it is told to end
-        words += self.agreed(heard=not reader) + [self.lock, "--", "env", "-u", "LD_PRELOAD", "python3", "-BIS"]
+        words += self.agreed(heard=not reader) + (["--as", self.key] if self.key else [])
+        if not reader and self.random.random() < 0.3:
+            self.options.append("--quiet")
+            words += ["-E", str(QUIET_BUSY_STATUS)]
+        words += self.options + [self.lock, "--", "env", "-u", "LD_PRELOAD", "python3", "-BIS"]
         return words + [HOLDER, "%.2f" % life, str(status), manner], status, limit, reader
 
     def agreed(self, heard):
-        """Some do a job that is done once, some make way for others, a few take their place."""
+        """Some do a job that is done once, some make way for others, a few take their place or use --latest."""
         self.job = "k%d" % (now() // (KEY_EVERY * 10**9)) if heard and self.random.random() < 0.4 else None
         way = self.random.random()
         self.gives_way = way < 0.4
-        takes_over = way < 0.15 and not self.job and self.kind != "try"
+        if not self.job and self.kind != "try":
+            self.options += ["--replace"] if way < 0.15 else ["--latest"] if 0.3 < way < 0.6 else []
         words = ["--once", self.job] if self.job else []
-        return words + (["--replace"] if takes_over else ["--replaceable"] if self.gives_way else [])
+        return words + (["--replaceable"] if self.gives_way and "--replace" not in self.options else [])
+
+    def is_to_end(self):
+        return self.ending.is_set()
 
     def once(self):
-        self.job, self.gives_way = None, False
+        self.job, self.gives_way, self.options = None, False, []
         words, status, limit, reader = self.command()
         errors_path = os.path.join(self.client.folder, self.errors_name)
         with open(errors_path, "ab") as errors:
@@ -148,7 +161,7 @@ class Worker(threading.Thread):
             "from": started, "to": now(), "status": running.process.returncode, "wanted": status,
             "killed": running.killed, "told_to_end": running.told_to_end, "hung": hung,
             "job": self.job, "gives_way": self.gives_way, "paused": running.paused, "said": said,
-            "timeout": self.timeout, "stop_timeout": self.stop_timeout})
+            "options": self.options, "key": self.key, "timeout": self.timeout, "stop_timeout": self.stop_timeout})
 
     def watch(self, running, limit):
         """Waits for its end; what hangs is described and killed."""
@@ -157,7 +170,7 @@ class Worker(threading.Thread):
         while running.process.poll() is None:
             time.sleep(LOOK)
             spent = time.monotonic() - start - running.paused
-            if self.ending.is_set() and told_at is None:
+            if self.is_to_end() and told_at is None:
                 told_at = spent
                 running.told_to_end = True
                 running.process.terminate()
