@@ -29,6 +29,7 @@ inline constexpr std::string_view kOverview =
     "configured\n"
     "  DEXLOCK_STATE  absolute path of this user's state directory\n"
     "  DEXLOCK_OWNER  owner name to use instead of the calling program; same as `--owner`\n"
+    "  DEXLOCK_AS  key of a reservation; same as `--as`\n"
     "  DEXLOCK_KEEPER_IDLE  number of seconds that SSH connections stay open for the next command; "
     "0 closes them immediately\n"
     "  DEXLOCK_SSH  program to run instead of ssh\n"

@@ -1,0 +1,174 @@
+# Reservations on native servers. Each `on_host` name is a host with no saved state from the others.
+# shellcheck disable=SC2154  # `run --separate-stderr` sets stderr.
+
+bats_require_minimum_version 1.5.0
+load place.bash
+load json.bash
+
+setup() {
+  place_setup
+  three_sockets
+}
+
+teardown() {
+  place_teardown
+}
+
+@test "a reservation outlives its process, admits only its key, and is ended from any host" {
+  run --separate-stderr -0 on_host a dex-lock reserve staging --as ci-7 --for 2h --note 'release 4.2'
+  [ -z "$output" ]
+  run -124 dex-lock run --try staging -- touch ran
+  [[ $output == *"reserved as ci-7 by "*@*" until 2"*": release 4.2" ]]
+  run -124 dex-lock run --as ci-8 --try --shared staging -- touch ran
+  run -1 get-lock --owner me --verbose staging
+  [[ $output == *"reserved as ci-7"* ]]
+  run -124 dex-lock reserve --try staging --as ci-8
+  on_host b dex-lock run --as ci-7 --try staging -- true
+  DEXLOCK_AS=ci-7 on_host c dex-lock run staging -- true
+  DEXLOCK_AS=ci-7 get-lock --owner me staging
+  release-lock --owner me staging
+
+  run -0 on_host d dex-lock unreserve staging --as ci-8
+  [[ $output == *"nothing was changed" ]]
+  run -124 dex-lock run --try staging -- touch ran
+  DEXLOCK_AS=ci-7 on_host d dex-lock unreserve staging
+  dex-lock run --as ci-7 --try staging -- true
+  dex-lock run --try staging -- true
+  [ ! -e ran ]
+  dex-lock unreserve never-used --as ci-7
+}
+
+@test "reserve waits in the queue, and the key's owner goes ahead of the remaining waiters" {
+  get-lock --owner me staging 600
+  beside first dex-lock run --verbose staging -- sh -c 'echo first >>order'
+  eventually grep -q waiting first.err
+  eventually has_waiters 1
+  beside reserver dex-lock reserve --verbose staging --as ci
+  eventually has_waiters 2
+  beside last dex-lock run staging -- sh -c 'echo last >>order'
+  eventually has_waiters 3
+  release-lock --owner me staging
+  [ "$(status_of reserver)" -eq 0 ]
+  eventually grep -q 'waiting: .*reserved as ci' last.err
+  dex-lock run --as ci staging -- sh -c 'echo owner >>order'
+  run -0 dex-lock unreserve staging --force
+  [[ $output == *"staging is no longer reserved as ci by "* ]]
+  [ "$(status_of last)" -eq 0 ]
+  [ "$(xargs <order)" = "first owner last" ]
+}
+
+has_waiters() {
+  [ "$(dex-lock show staging --json | json 'len(d["lock"]["waiters"])')" -eq "$1" ]
+}
+
+until_ms() {
+  dex-lock reserve staging --as ci --json "$@" | json 'd["reservation"]["until_ms"]'
+}
+
+@test "reserving again extends a reservation, even under its own job, and never shortens it" {
+  first=$(until_ms --for 1h)
+  beside job dex-lock run --as ci staging -- sh -c 'echo ready; sleep 600'
+  eventually grep -q ready job.out
+  second=$(until_ms --try --for 90d)
+  ((second - first > 89 * 86400 * 1000))
+  [ "$(until_ms --for 1m)" -eq "$second" ]
+  [ "$(until_ms)" = null ]
+}
+
+@test "a waiter gets the lock when the reservation expires" {
+  end=$(until_ms --for 1)
+  started=$(dex-lock run staging -- date +%s%3N)
+  ((started >= end))
+}
+
+@test "--of N lets N keys reserve a slot, and a key's job uses its own slot" {
+  dex-lock reserve reboot --of 2 --as web1
+  dex-lock reserve reboot --of 2 --as web2
+  dex-lock reserve reboot --of 2 --as web2 --try
+  run -124 dex-lock run --try --of 2 reboot -- true
+  [[ $output == *"reserved as web1 (1 of 2 permits)"*"reserved as web2"* ]]
+  run -124 dex-lock reserve --try reboot --of 3 --as web3
+  [[ $output == *"this call uses --of 3 but the reservation uses --of 2" ]]
+  dex-lock run --try --of 2 --as web1 reboot -- true
+  beside third dex-lock reserve --verbose reboot --of 2 --as web3
+  eventually grep -q waiting third.err
+  on_host rebooted dex-lock unreserve reboot --as web1
+  [ "$(status_of third)" -eq 0 ]
+  run -124 dex-lock reserve --try reboot --of 2 --as web1
+}
+
+@test "--any prints the name of a free lock, and the same name again for the same key" {
+  local key
+  for key in x y z; do
+    beside "$key" dex-lock reserve --any env1 env2 env3 --as "$key"
+  done
+  for key in x y z; do
+    [ "$(status_of "$key")" -eq 0 ]
+  done
+  [ "$(sort ./[xyz].out | xargs)" = "env1 env2 env3" ]
+  run -124 dex-lock reserve --try --any env1 env2 env3 --as d
+  dex-lock unreserve env1 env2 env3 --as y
+  [ "$(dex-lock reserve -q --any env1 env2 env3 --as x)" = "$(<x.out)" ]
+  [ "$(dex-lock reserve -q --any env1 env2 env3 --as d)" = "$(<y.out)" ]
+}
+
+@test "a freeze stops the key's owner, and neither unreserve nor unfreeze ends the other" {
+  dex-lock reserve staging --as ci
+  dex-lock freeze staging --note disks
+  run -124 dex-lock run --try --as ci staging -- true
+  [[ $output == *disks* ]]
+  dex-lock unfreeze staging
+  run -124 dex-lock run --try staging -- true
+  dex-lock freeze staging
+  dex-lock unreserve staging --force
+  run -124 dex-lock run --try staging -- true
+  run -124 dex-lock reserve --try staging --as ci
+}
+
+@test "an outage is reported with status 75, and a waiting reserve continues afterward" {
+  dex-lock reserve staging --as ci
+  kill "${PID[a]}" "${PID[b]}"
+  status_of a && status_of b
+  run -75 dex-lock reserve --try -E 0 other --as ci
+  run -75 dex-lock unreserve staging --as ci
+  beside reserver dex-lock reserve --verbose other --as ci
+  eventually grep -q waiting reserver.err
+  serve a --listen "unix:$PLACE/a.sock"
+  [ "$(status_of reserver)" -eq 0 ]
+  run -124 dex-lock run --try staging -- true
+  run -124 dex-lock run --try other -- true
+}
+
+@test "a reserve that is terminated or runs out of time leaves nothing behind" {
+  dex-lock reserve staging --as first
+  run -7 dex-lock reserve staging --as late --wait 0 -E 7
+  beside second dex-lock reserve staging --as second
+  eventually has_waiters 1
+  kill "${PID[second]}"
+  [ "$(status_of second)" -eq 143 ]
+  dex-lock unreserve staging --as first
+  dex-lock run staging -- true
+}
+
+@test "wrong arguments are refused with their cause" {
+  run -64 dex-lock reserve staging
+  [[ $output == *"--as KEY or set DEXLOCK_AS"* ]]
+  run -64 dex-lock unreserve staging
+  [[ $output == *--force* ]]
+  run -64 dex-lock run --as '' staging -- true
+  run -64 dex-lock reserve a b --as ci
+  run -64 dex-lock reserve staging --as ci --for 0
+  run -64 dex-lock reserve staging --as ci --for ''
+  run -64 dex-lock reserve staging --as "$(printf 'k%.0s' {1..101})"
+  run -64 env DEXLOCK_AS=$'ci\r' dex-lock reserve staging
+  [[ $output == *"carriage return"* ]]
+  run -64 dex-lock run staging -- dex-lock reserve staging --as ci
+  [[ $output == *deadlock* ]]
+  dex-lock run --try staging -- true
+}
+
+@test "release-lock --owner points to break and reserve for a hold from another host" {
+  get-lock --owner node7 reboot 1h
+  run -0 on_host other release-lock --owner node7 reboot
+  [[ $output == *"another host or boot"*"dex-lock break reboot"*"dex-lock reserve"* ]]
+}
