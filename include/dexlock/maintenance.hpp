@@ -14,6 +14,7 @@
 #include "dexlock/api.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/one_shot.hpp"
+#include "dexlock/reservation.hpp"
 #include "dexlock/sharing.hpp"
 
 namespace dexlock {
@@ -33,6 +34,8 @@ struct ChangeOutcome {
   bool done = false;
   std::string reason;
   std::vector<LockHolder> holders;  // afterwards
+  // break_lock() and lift_hold() list the reservations that remain.
+  std::vector<LockReservation> reservations{};
 };
 
 // Errors of all: bad_argument, bad_config, not_permitted, no_quorum (nothing was changed),

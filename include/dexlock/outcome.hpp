@@ -22,6 +22,9 @@ struct JobOutcome {
   std::string host{};  // note_outcome() fills in this host's name if it is empty.
 };
 
+// Returns "succeeded", "failed with exit status N" or "was interrupted".
+DEXLOCK_API [[nodiscard]] std::string outcome_result(const JobOutcome& outcome);
+
 // The release of `lease` will store `outcome`, unless the lock is taken away first.
 DEXLOCK_API void note_outcome(Lease& lease, const JobOutcome& outcome);
 

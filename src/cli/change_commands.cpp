@@ -95,6 +95,17 @@ std::optional<std::uint64_t> token_of(const std::string& text) {
   return whole && fits ? std::optional(token) : std::nullopt;
 }
 
+// Neither `break` nor `unfreeze` ends a reservation, so both say which command does.
+void report_reservations(const std::string& name, const std::vector<LockReservation>& remaining) {
+  for (const LockReservation& reservation : remaining) {
+    complain(name + " remains " + reservation_text(reservation));
+  }
+  if (!remaining.empty()) {
+    complain(fmt::format("to end {}, run: dex-lock unreserve {} --force",
+                         remaining.size() == 1 ? "the reservation" : "all reservations", name));
+  }
+}
+
 // Without the token nothing is broken: whoever gives it has seen whom it belongs to.
 int show_whom_to_break(const std::string& name, bool verbose) {
   Remarks remarks;
@@ -104,7 +115,9 @@ int show_whom_to_break(const std::string& name, bool verbose) {
     return failed_by(holders.error());
   }
   if (holders->empty()) {
-    return refused(name + " is not held");
+    complain(name + " is not held");
+    report_reservations(name, list_reservations(name).value_or(std::vector<LockReservation>()));
+    return kRefused;
   }
   for (const LockHolder& holder : *holders) {
     complain(fmt::format("{} is held by {}", name, holder_shown(holder)));
@@ -149,16 +162,19 @@ int break_command(std::span<const std::string> words) {
   Remarks remarks;
   const auto outcome = break_lock(name, *token, remarks);
   const int status = told(name, outcome, remarks, "the lock was not broken: ", "", telling);
-  if (!outcome || !outcome->done) {
+  if (!outcome) {
     return status;
   }
-  complain(fmt::format("broken: token {} no longer holds {}; {}", *token, name,
-                       outcome->holders.empty()
-                           ? "the lock is now free"
-                           : "the lock is now " + holders_shown(outcome->holders)));
-  complain(
-      "the previous holder's token is stale, but its command may keep running until its next "
-      "renewal");
+  if (outcome->done) {
+    complain(fmt::format("broken: token {} no longer holds {}; the lock {}", *token, name,
+                         !outcome->holders.empty() ? "is now " + holders_shown(outcome->holders)
+                         : outcome->reservations.empty() ? "is now free"
+                                                         : "has no holder"));
+    complain(
+        "the previous holder's token is stale, but its command may keep running until its next "
+        "renewal");
+  }
+  report_reservations(name, outcome->reservations);
   return status;
 }
 
@@ -212,17 +228,22 @@ struct Freezing {
 int unfreeze(const std::string& name, bool by_force, const char* not_done, const Telling& telling) {
   Remarks remarks;
   const auto outcome = lift_hold(name, remarks, by_force);
-  return told(name, outcome, remarks, not_done, name + " is no longer frozen; ", telling);
+  const int status =
+      told(name, outcome, remarks, not_done, name + " is no longer frozen; ", telling);
+  if (outcome) {
+    report_reservations(name, outcome->reservations);
+  }
+  return status;
 }
 
-// As a mistyped name is. Only all servers together can tell: a dark one may have what a `freeze`
-// without an answer has left.
-bool is_open_everywhere(const std::string& name) {
+// Returns the lock if no server has it frozen, as happens with a mistyped name. All servers must
+// answer, because an unreachable one may hold what an unconfirmed `freeze` has left.
+std::optional<LockStatus> lock_if_open_everywhere(const std::string& name) {
   const auto inspector = Inspector::open({.majority_is_enough = true});
   const auto seen = inspector ? (*inspector)->lock(name) : std::unexpected(inspector.error());
-  return seen && std::ranges::all_of(seen->on_server, [](const LockOnServer& server) {
-           return server.lock && server.lock->closed.empty();
-         });
+  const auto is_open = [](const LockOnServer& one) { return one.lock && one.lock->closed.empty(); };
+  return seen && std::ranges::all_of(seen->on_server, is_open) ? std::optional(seen->lock)
+                                                               : std::nullopt;
 }
 
 constexpr const char* kForce =
@@ -264,8 +285,9 @@ int unfreeze_command(std::span<const std::string> words) {
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
-  if (is_open_everywhere(name)) {
+  if (const auto lock = lock_if_open_everywhere(name)) {
     complain(name + " was not frozen");
+    report_reservations(name, lock->reservations);
     return static_cast<int>(ExitStatus::ok);
   }
   return unfreeze(name, by_force, "cannot unfreeze the lock: ", telling);

@@ -21,6 +21,7 @@
 #include "cli/health_command.hpp"
 #include "cli/job_commands.hpp"
 #include "cli/keeper_command.hpp"
+#include "cli/look/check_command.hpp"
 #include "cli/look/doctor_command.hpp"
 #include "cli/look/history_command.hpp"
 #include "cli/look/list_command.hpp"
@@ -70,6 +71,7 @@ constexpr std::array kCommands{
     Command{"show", show_command, false, "same as show-lock, with optional JSON output"},
     Command{"list", list_command, false, "list locks with their holders and waiters"},
     Command{"history", history_command, false, "show the latest holders of a lock"},
+    Command{"check", check_command, false, "check that a job has succeeded recently"},
     Command{"doctor", doctor_command, false, "diagnose problems and suggest fixes"},
     Command{"top", top_command, false, "monitor locks and servers in a full-screen view"},
     Command{"dashboard", dashboard_command, false,

@@ -7,10 +7,12 @@
 
 namespace dexlock {
 
-// Since 1970.
+// Both return the time since 1970.
+inline std::chrono::milliseconds unix_time_of(std::chrono::system_clock::time_point time) {
+  return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch());
+}
 inline std::chrono::milliseconds wall_time() {
-  return std::chrono::floor<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
+  return unix_time_of(std::chrono::system_clock::now());
 }
 
 }  // namespace dexlock

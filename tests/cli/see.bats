@@ -87,6 +87,77 @@ held() {
   [ "$(dex-lock show --json job | json 'd["lock"]["closed"]')" = "on hold: disk swap" ]
 }
 
+@test "a reserved lock does not look free, whether or not it is frozen or held" {
+  dex-lock reserve staging --as p1 --for 2h --note 'release 4.2'
+  reservation='reserved as p1 by *@* until 2*: release 4.2'
+  run -0 fields dex-lock list
+  [[ $output == "staging reserved 1 - 0 "$reservation ]]
+  run -0 show-lock staging
+  [[ ${lines[0]} == "lock staging is "$reservation && $output == *": reserved, last token 1"* ]]
+  dex-lock show --json staging | json 'd["lock"]' >lock.json
+  [ "$(json 'd["held"], d["closed"], [(r["key"], r["note"]) for r in d["reservations"]]' <lock.json)" = \
+    "(False, None, [('p1', 'release 4.2')])" ]
+  get-lock --owner me --as p1 staging 300
+  run -0 fields dex-lock list
+  [[ ${lines[0]} == "staging held 2 "* && ${lines[1]} == "staging reserved "*$reservation ]]
+  release-lock --owner me staging
+  dex-lock freeze staging --note disks
+  run -0 fields dex-lock list
+  [[ ${lines[0]} == "staging closed 2 - 0 (on hold: disks)" && ${lines[1]} == *$reservation ]]
+  run -0 dex-lock show staging
+  [[ ${lines[0]} == "lock staging is closed and "$reservation && $output == *"on hold: disks"* ]]
+  run -0 dex-lock doctor --clock-time 0
+  [[ $output == *"1 read, none damaged"* ]]
+}
+
+@test "each reservation of a semaphore is shown until it expires" {
+  dex-lock reserve reboot --of 3 --as web1
+  dex-lock reserve reboot --of 3 --as web2
+  dex-lock reserve reboot --of 3 --as web3 --for 1s
+  has_two_rows() { [ "$(fields dex-lock list | wc -l)" -eq 2 ]; }
+  eventually has_two_rows
+  run -0 dex-lock show reboot
+  [ "${lines[0]}" = "lock reboot is reserved under 2 keys" ]
+  [[ $output == *"reserved as web1 (1 of 3 permits)"*"reserved as web2"* && $output != *web3* ]]
+}
+
+@test "unfreeze and break say that a reservation remains, and how to end it" {
+  dex-lock reserve staging --as p1
+  advice='staging remains reserved as p1 *run: dex-lock unreserve staging --force'
+  run -0 dex-lock unfreeze staging
+  [[ $output == *"was not frozen"*$advice ]]
+  dex-lock freeze staging
+  run -0 dex-lock unfreeze staging
+  [[ $output == *$advice ]]
+  run -1 dex-lock break staging
+  [[ $output == *"is not held"*$advice ]]
+  run -1 dex-lock break staging --token 9
+  [[ $output == *$advice && $output != *free* ]]
+  get-lock --owner me --as p1 staging 300
+  run -0 dex-lock break staging --token 2
+  [[ $output == *"broken: "*$advice && $output != *free* ]]
+}
+
+@test "the last run is shown, and so is a later run that was lost" {
+  dex-lock run job -- true
+  run -3 dex-lock run job -- sh -c 'exit 3'
+  run -0 dex-lock show job
+  [[ $output == *"last run: token 2 failed with exit status 3 on "*"last success: 2"* ]]
+  run -0 fields dex-lock list
+  [[ $output == "job free 2 - 0 - (last run: failed with exit status 3 on "*"; last success: 2"*")" ]]
+  dex-lock list --json | json 'd["locks"][0]' >lock.json
+  [ "$(json 'd["last_run"]["exit_status"], d["last_run_lost"]' <lock.json)" = "(3, False)" ]
+  [ "$(json 'd["last_run"]["last_success_ms"] <= d["last_run"]["started_ms"]' <lock.json)" = true ]
+  get-lock --owner me job 300
+  dex-lock break job --token 3
+  run -0 dex-lock show job
+  [[ $output == *"last run: token 3 was lost, because the lock was broken"*"earlier run: token 2 failed"* ]]
+  [ "$(dex-lock show --json job | json 'd["lock"]["last_run_lost"]')" = true ]
+  dex-lock run job -- true
+  run -0 dex-lock show job
+  [[ $output == *"last run: token 4 succeeded on "* && $output != *"was lost"* ]]
+}
+
 @test "show tells the same as show-lock, and more with --json" {
   get-lock --owner me x 30
   [ "$(show-lock --owner me x | sed 's/, [0-9]* ms left//')" = \

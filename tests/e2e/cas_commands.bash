@@ -162,6 +162,8 @@ check_inspection() {
     '[["A/free", false], ["job", true]]' ]
   run -0 dex-lock show job
   [[ $output == *"held by"*"pid ${PID[holder]} "*"token 2"* ]]
+  run -0 dex-lock check A/free --succeeded-within 26h
+  run -2 dex-lock check never-used --succeeded-within 26h
   run -0 dex-lock show never-used
   [[ $output == *": free"* ]]
   run -0 dex-lock history --json job

@@ -31,6 +31,16 @@ long_name() {
   [ "$(json 'len(d["locks"])' <<<"$output")" = 1 ]
 }
 
+@test "plain SSH servers show reservations and the last run, and support check" {
+  dex-lock run backup -- true
+  dex-lock reserve backup --as p1 --note 'release 4.2'
+  mkdir "$BATS_TEST_TMPDIR/new"
+  export DEXLOCK_STATE=$BATS_TEST_TMPDIR/new
+  run -0 dex-lock check backup --succeeded-within 26h --patience 120
+  run -0 --separate-stderr dex-lock list backup
+  [[ ${lines[1]} == "backup  reserved "*"reserved as p1 "*": release 4.2 (last run: succeeded on "* ]]
+}
+
 @test "commands that only look make no directory on servers that have none" {
   rm -r "$SSHD_DIR"/[123]/home/locks
   mkdir "$BATS_TEST_TMPDIR/new"
@@ -40,6 +50,7 @@ long_name() {
   run -0 dex-lock show x
   [[ $output == *"s2: free"* ]]
   run -0 dex-lock list
+  run -2 dex-lock check x --succeeded-within 26h --patience 120
   run -0 --separate-stderr dex-lock doctor --clock-time 0
   run ls -d "$SSHD_DIR"/[123]/home/locks
   [ "$status" -ne 0 ]

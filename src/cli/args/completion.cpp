@@ -62,7 +62,9 @@ std::string known_locks(const std::string& before) {
   const auto inspector = Inspector::open({.patience = kPatience, .majority_is_enough = true});
   if (const auto seen = inspector ? (*inspector)->locks("*") : std::unexpected(inspector.error())) {
     for (const LockStatus& lock : seen->locks) {
-      out += offer(before + lock.name, lock.is_held() ? "held" : "free");
+      out += offer(before + lock.name, lock.is_held()       ? "held"
+                                       : lock.is_reserved() ? "reserved"
+                                                            : "free");
     }
   }
   return out;

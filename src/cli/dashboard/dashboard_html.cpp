@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "cli/failover/failover_text.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -190,6 +192,13 @@ std::string closed_state(const std::string& closed) {
   return closed.starts_with(kFrozen) ? "frozen" + closed.substr(kFrozen.size()) : closed;
 }
 
+Cell unheld_state(const LockStatus& lock) {
+  if (!lock.closed.empty()) {
+    return {closed_state(lock.closed), "busy"};
+  }
+  return lock.is_reserved() ? Cell{"reserved", "busy"} : Cell{"free", "plain"};
+}
+
 Table locks_table(const DashboardLook& look) {
   Table table{.id = "locks",
               .title = "Locks",
@@ -204,7 +213,8 @@ Table locks_table(const DashboardLook& look) {
   }
   if (locks.size() > kRowsMax) {
     std::ranges::sort(locks, {}, [](const LockStatus* lock) {
-      const bool idle = !lock->is_held() && lock->waiters.empty() && lock->closed.empty();
+      const bool idle =
+          !lock->is_held() && !lock->is_reserved() && lock->waiters.empty() && lock->closed.empty();
       return std::pair(idle, lock);  // The locks are stored in the order of their names.
     });
   }
@@ -230,14 +240,84 @@ Table locks_table(const DashboardLook& look) {
     }
     if (!lock.is_held()) {
       table.rows.push_back({{lock.name, ""},
-                            {lock.closed.empty() ? "free" : closed_state(lock.closed),
-                             lock.closed.empty() ? "plain" : "busy"},
+                            unheld_state(lock),
                             {"-", ""},
                             {"-", ""},
                             {std::to_string(lock.last_token), ""},
                             waits});
     }
   }
+  return table;
+}
+
+// Says in the title if the table has fewer than `total` rows.
+void note_omitted_rows(Table& table, std::size_t total) {
+  if (table.rows.size() < total) {
+    table.title +=
+        fmt::format(" ({} of {}; run dex-lock list to see all)", table.rows.size(), total);
+  }
+}
+
+std::string reserved_share(const Sharing& sharing) {
+  if (sharing.mode == Sharing::Mode::permits) {
+    return fmt::format("{} of {} permits", sharing.permits, sharing.of);
+  }
+  return sharing.mode == Sharing::Mode::shared ? "shared" : "exclusive";
+}
+
+Table reservations_table(const DashboardLook& look) {
+  Table table{.id = "reservations",
+              .title = "Reservations",
+              .heads = {"Lock", "Key", "Reserved by", "Note", "Mode", "Since", "Until"},
+              .none = "No locks are reserved.",
+              .rows = {}};
+  std::size_t total = 0;
+  for (const LockStatus& lock : look.locks.locks) {
+    for (const LockReservation& one : lock.reservations) {
+      if (++total <= kRowsMax) {
+        table.rows.push_back(
+            {{lock.name, ""},
+             {one.key, ""},
+             {one.who, ""},
+             {one.note, ""},
+             {reserved_share(one.sharing), ""},
+             moment_cell(unix_time_of(one.since)),
+             one.until ? moment_cell(unix_time_of(*one.until)) : Cell{"no end", ""}});
+      }
+    }
+  }
+  note_omitted_rows(table, total);
+  return table;
+}
+
+// A lost run stored no outcome, so the details of the run before it are left out.
+Cells last_run_row(const LockStatus& lock, const LastJob& run) {
+  const Cell success =
+      run.last_success ? moment_cell(unix_time_of(*run.last_success)) : Cell{"never", ""};
+  if (lock.is_latest_run_lost()) {
+    return {{lock.name, ""}, {"lost", "bad"}, {"-", ""}, {"-", ""}, {"-", ""}, success};
+  }
+  return {{lock.name, ""},
+          {outcome_result(run.outcome), run.outcome.succeeded ? "good" : "bad"},
+          {run.outcome.host, ""},
+          moment_cell(unix_time_of(run.outcome.started)),
+          {shown_time(run.outcome.duration), ""},
+          success};
+}
+
+Table last_runs_table(const DashboardLook& look) {
+  Table table{.id = "runs",
+              .title = "Last runs",
+              .heads = {"Lock", "Outcome", "Host", "Started", "Duration", "Last success"},
+              .none = "No run has stored an outcome yet.",
+              .rows = {}};
+  const std::vector<const LockStatus*> jobs = locks_with_runs(look.locks.locks);
+  for (const LockStatus* lock : jobs) {
+    if (lock->last_run && table.rows.size() < kRowsMax) {
+      table.rows.push_back(last_run_row(*lock, *lock->last_run));
+    }
+  }
+  note_omitted_rows(table, jobs.size());
   return table;
 }
 
@@ -294,6 +374,7 @@ std::string changes_html(const DashboardLook& look, const std::string& token) {
 std::string tables_html(const DashboardLook& look) {
   return table_html(packages_table(look)) + table_html(hosts_table(look)) +
          table_html(timeline_table(look)) + table_html(locks_table(look)) +
+         table_html(reservations_table(look)) + table_html(last_runs_table(look)) +
          table_html(servers_table(look));
 }
 

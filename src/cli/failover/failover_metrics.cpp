@@ -7,6 +7,7 @@
 #include <functional>
 #include <tuple>
 
+#include "cli/failover/job_metrics.hpp"
 #include "cli/text/shown_text.hpp"
 #include "failover/cluster_view.hpp"
 #include "package/package_records.hpp"
@@ -107,6 +108,8 @@ class FailoverMetrics {
              });
     of_locks("lock_waiters", "Number of waiters in the lock's queue.", locks,
              [](const LockStatus& lock) { return lock.waiter_count(); });
+    write_reservation_metrics(out_, all);
+    write_job_metrics(out_, all);
   }
 
   [[nodiscard]] std::string take() { return out_.take(); }

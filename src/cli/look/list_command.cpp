@@ -4,9 +4,11 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <utility>
 
 #include "cli/look/look_options.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
@@ -16,15 +18,18 @@ namespace {
 
 std::string table(const std::vector<LockStatus>& locks) {
   constexpr std::size_t kNameColumnsMax = 40;
+  constexpr std::string_view kReserved = "reserved";
   std::size_t width = 4;
+  std::size_t state_width = 6;
   for (const LockStatus& lock : locks) {
+    state_width = lock.is_reserved() ? kReserved.size() : state_width;
     width = std::max(width, std::min(lock.name.size(), kNameColumnsMax));
   }
   std::string text;
   const auto row = [&](std::string_view name, std::string_view state, std::string_view token,
                        std::string_view age, std::string_view waiting, std::string_view holder) {
-    text += fmt::format("{:<{}}  {:<6}  {:>6}  {:>8}  {:>4}  {}\n", name, width, state, token, age,
-                        waiting, holder);
+    text += fmt::format("{:<{}}  {:<{}}  {:>6}  {:>8}  {:>4}  {}\n", name, width, state,
+                        state_width, token, age, waiting, holder);
   };
   row("LOCK", "STATE", "TOKEN", "BEAT", "WAIT", "HOLDER");
   for (const LockStatus& lock : locks) {
@@ -36,9 +41,18 @@ std::string table(const std::vector<LockStatus>& locks) {
           shown_time(holder.heartbeat_age), waiting,
           shown_text(holder.who) + lapse + (closed.empty() ? "" : ' ' + closed));
     }
-    if (!lock.is_held()) {
-      row(lock.name, closed.empty() ? "free" : "closed", std::to_string(lock.last_token), "-",
-          waiting, closed.empty() ? "-" : closed);
+    const std::string token = std::to_string(lock.last_token);
+    // Only the first row of a lock without a holder has room for the last run.
+    std::string run = lock.last_run && !lock.is_held()
+                          ? " (last run: " + shown_text(last_run_summary(lock)) + ")"
+                          : "";
+    if (!lock.is_held() && !(lock.is_reserved() && closed.empty())) {
+      row(lock.name, closed.empty() ? "free" : "closed", token, "-", waiting,
+          (closed.empty() ? "-" : closed) + std::exchange(run, ""));
+    }
+    for (const LockReservation& reservation : lock.reservations) {
+      row(lock.name, kReserved, token, "-", waiting,
+          shown_text(reservation_text(reservation)) + std::exchange(run, ""));
     }
   }
   return text;
@@ -51,7 +65,8 @@ int list_command(std::span<const std::string> words) {
       "Lists all locks on the reachable lock servers. TOKEN is the holder's fencing token, or the "
       "last token granted. BEAT is the time since the last heartbeat, shown only for holders on "
       "this machine. WAIT is the number of waiters. The state \"lapsed\" means that the holder's "
-      "lease has expired, so the next client that requests the lock will acquire it.",
+      "lease has expired, so the next client that requests the lock will acquire it. Each "
+      "reservation has a row with the state \"reserved\".",
       "dex-lock list");
   app.group("Inspect locks");
   app.footer(R"(examples:

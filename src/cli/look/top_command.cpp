@@ -145,8 +145,8 @@ std::optional<int> show(Looker& looker, CaughtSignals& signals) {
 
 int top_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows lock servers, held locks and waiters in a full-screen view that refreshes every "
-      "second. Press q or Ctrl-C to quit.",
+      "Shows lock servers, held and reserved locks, waiters and the last runs in a full-screen "
+      "view that refreshes every second. Press q or Ctrl-C to quit.",
       "dex-lock top");
   app.group("Inspect locks");
   app.footer(R"(examples:

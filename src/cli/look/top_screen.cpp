@@ -4,12 +4,14 @@
 
 #include <algorithm>
 
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::size_t kWaitersShownMax = 5;
+constexpr std::size_t kLastRunsShownMax = 10;
 constexpr std::size_t kNameColumnsMax = 32;
 
 enum class Ink { plain, bold, good, bad };
@@ -69,6 +71,11 @@ void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const Top
                                (holder.lapsed ? " (" + holder.lapse() + ")" : "")),
                holder.lapsed ? Ink::bad : Ink::plain);
   }
+  for (const LockReservation& reservation : lock.reservations) {
+    paper.line(fmt::format("{:<{}}  {:>6}  {:>8}  {:>4}  {}", cut_text(lock.name, width), width,
+                           "-", "-", lock.waiter_count(),
+                           shown_text(reservation_text(reservation), look.utf8)));
+  }
   const std::size_t shown = std::min(lock.waiters.size(), kWaitersShownMax);
   for (std::size_t at = 0; at < shown; ++at) {
     paper.line(fmt::format(
@@ -84,21 +91,48 @@ void add_lock(Paper& paper, const LockStatus& lock, std::size_t width, const Top
 void add_locks(Paper& paper, const std::vector<LockStatus>& locks, const TopLook& look) {
   std::size_t width = 4;
   std::size_t held = 0;
+  std::size_t reserved = 0;
   for (const LockStatus& lock : locks) {
     held += lock.is_held() ? 1U : 0U;
-    if (lock.is_held()) {
+    reserved += lock.is_reserved() && !lock.is_held() ? 1U : 0U;
+    if (lock.is_held() || lock.is_reserved()) {
       width = std::max(width, std::min(lock.name.size(), kNameColumnsMax));
     }
   }
-  paper.line(fmt::format("{} locks held, {} free", held, locks.size() - held));
+  paper.line(fmt::format("{} locks held, {}{} free", held,
+                         reserved > 0 ? fmt::format("{} reserved, ", reserved) : "",
+                         locks.size() - held - reserved));
   paper.line("");
   paper.line(fmt::format("{:<{}}  {:>6}  {:>8}  {:>4}  {}", "LOCK", width, "TOKEN", "BEAT", "WAIT",
                          "HOLDER"),
              Ink::bold);
   for (const LockStatus& lock : locks) {
-    if (lock.is_held()) {
+    if (lock.is_held() || lock.is_reserved()) {
       add_lock(paper, lock, width, look);
     }
+  }
+}
+
+void add_last_runs(Paper& paper, const std::vector<LockStatus>& locks, const TopLook& look) {
+  std::vector<const LockStatus*> jobs = locks_with_runs(locks);
+  if (jobs.empty()) {
+    return;
+  }
+  const std::size_t omitted = jobs.size() - std::min(jobs.size(), kLastRunsShownMax);
+  jobs.resize(jobs.size() - omitted);
+  std::size_t width = 4;
+  for (const LockStatus* lock : jobs) {
+    width = std::max(width, std::min(lock->name.size(), kNameColumnsMax));
+  }
+  paper.line("");
+  paper.line(fmt::format("{:<{}}  LAST RUN", "LOCK", width), Ink::bold);
+  for (const LockStatus* lock : jobs) {
+    paper.line(fmt::format("{:<{}}  {}", cut_text(lock->name, width), width,
+                           shown_text(last_run_summary(*lock), look.utf8)),
+               has_failed_run(*lock) ? Ink::bad : Ink::plain);
+  }
+  if (omitted > 0) {
+    paper.line(fmt::format("and {} more; run dex-lock list to see all", omitted));
   }
 }
 
@@ -116,6 +150,7 @@ std::vector<std::string> top_screen(const ServersStatus& servers, const LocksSta
   add_servers(paper, servers, look);
   paper.line("");
   add_locks(paper, locks.locks, look);
+  add_last_runs(paper, locks.locks, look);
   std::vector<std::string> lines = paper.take();
   if (lines.size() > look.rows) {
     const std::size_t shown = look.rows - std::min<std::size_t>(look.rows, 1);

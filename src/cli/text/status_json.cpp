@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "cli/text/last_run_json.hpp"
+#include "cli/text/reservation_json.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -85,6 +88,9 @@ std::string json_of(const LockStatus& lock) {
   return object.add("value", lock.value)
       .add("value_token", lock.value ? std::optional(lock.value_token) : std::nullopt)
       .add("shown_by", lock.shown_by)
+      .add_json("reservations", json_list(lock.reservations))
+      .add_json("last_run", last_run_json(lock.last_run))
+      .add("last_run_lost", lock.is_latest_run_lost())
       .text();
 }
 

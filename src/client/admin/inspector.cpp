@@ -14,6 +14,7 @@
 #include "lock/quorum.hpp"
 #include "lock/try.hpp"
 #include "store/files/shell_acceptor.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -60,8 +61,7 @@ class ClusterInspector final : public Inspector {
     LocksStatus sight;
     const auto scans =
         scan_locks(queries_, pattern, [&](const std::string& name, const auto& states) {
-          sight.locks.push_back(
-              lock_sight(name, states, queries_.size(), look(name, states), now()));
+          sight.locks.push_back(lock_status(name, states, look(name, states)));
         });
     sight.servers = servers_sight(queries_);
     for (std::size_t server = 0; server < queries_.size(); ++server) {
@@ -118,6 +118,13 @@ class ClusterInspector final : public Inspector {
  private:
   [[nodiscard]] Instant now() const { return queries_.runtime().now(); }
 
+  [[nodiscard]] LockStatus lock_status(const std::string& name,
+                                       const std::vector<ShownState>& shown,
+                                       const Silence& silence) const {
+    return lock_sight(name, shown, queries_.size(), silence, now(),
+                      unix_time_of(queries_.runtime().wall_now()));
+  }
+
   OneLockStatus read_one(const std::string& name) {
     std::map<std::size_t, ShownState> shown;
     std::map<std::size_t, std::string> troubles;
@@ -141,7 +148,7 @@ class ClusterInspector final : public Inspector {
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       LockOnServer on_server;
       if (shown.contains(server)) {
-        on_server.lock = lock_sight(name, {shown[server]}, queries_.size(), silence, now());
+        on_server.lock = lock_status(name, {shown[server]}, silence);
       } else if (troubles.contains(server)) {
         on_server.trouble = troubles[server];
       } else {
@@ -154,7 +161,7 @@ class ClusterInspector final : public Inspector {
       }
       sight.on_server.push_back(std::move(on_server));
     }
-    sight.lock = lock_sight(name, all, queries_.size(), silence, now());
+    sight.lock = lock_status(name, all, silence);
     return sight;
   }
 

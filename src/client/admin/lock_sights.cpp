@@ -107,7 +107,8 @@ std::string HolderStatus::lapse() const {
 }
 
 LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& shown,
-                      std::size_t servers, const Silence& silence, const Instant& now) {
+                      std::size_t servers, const Silence& silence, const Instant& now,
+                      WallTime wall_now) {
   LockStatus sight{.name = name};
   if (shown.empty()) {
     return sight;
@@ -148,6 +149,8 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
     sight.value = record.data;
     sight.value_token = record.data_token.value;
   }
+  sight.reservations = reservations_of(name, record, wall_now);
+  sight.last_run = last_job_of(record);
   return sight;
 }
 

@@ -23,7 +23,7 @@ struct ShownState {
 // By the newest record of `shown`; heartbeats and waiters of all of them. `servers`: so many are
 // configured. `silence`: has seen all of `shown`.
 [[nodiscard]] LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& shown,
-                                    std::size_t servers, const Silence& silence,
-                                    const Instant& now);
+                                    std::size_t servers, const Silence& silence, const Instant& now,
+                                    WallTime wall_now);
 
 }  // namespace dexlock

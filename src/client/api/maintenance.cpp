@@ -7,7 +7,9 @@
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
 #include "lock/migration.hpp"
+#include "lock/reservation.hpp"
 #include "lock/try.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -37,14 +39,17 @@ Result<ChangeOutcome> break_lock(const std::string& name, std::uint64_t token, R
     return declined_outcome(*declined);
   }
   const auto* amended = std::get_if<Amended>(&outcome);
-  const Record& record = amended != nullptr ? amended->record : declined->record;
+  Record record = amended != nullptr ? amended->record : declined->record;
+  const WallTime now = wall_time();
+  drop_expired_reservations(record, now);
   const bool was_broken = record.last && record.last->token == FencingToken{token} &&
                           record.last->how == EndKind::broken;
   ChangeOutcome shown{.done = (amended != nullptr && amended->sent) || was_broken,
-                      .holders = shown_holders(record)};
+                      .holders = shown_holders(record),
+                      .reservations = reservations_of(name, record, now)};
   if (!shown.done) {
     shown.reason = "the lock is not held with token " + std::to_string(token) + "; it is " +
-                   (record.is_free() ? "free" : held_text(record));
+                   (record.is_free() && record.reservations.empty() ? "free" : held_text(record));
   }
   return shown;
 }
@@ -81,7 +86,10 @@ Result<ChangeOutcome> lift_hold(const std::string& name, Remarks& remarks, bool 
             : "";
     return declined_outcome(*declined, remedy);
   }
-  return ChangeOutcome{.done = true, .holders = shown_holders(std::get<Amended>(outcome).record)};
+  const Record& record = std::get<Amended>(outcome).record;
+  return ChangeOutcome{.done = true,
+                       .holders = shown_holders(record),
+                       .reservations = reservations_of(name, record, wall_time())};
 }
 
 }  // namespace dexlock

@@ -14,7 +14,10 @@
 #include "lock/try.hpp"
 #include "store/files/files_store_check.hpp"
 #include "store/lmdb/embedded_store.hpp"
+#include "system/duration_text.hpp"
+#include "system/moment_text.hpp"
 #include "system/one_line.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -27,10 +30,13 @@ std::string holder_line(const HolderStatus& holder) {
 }
 
 std::string lock_text(const LockStatus& lock) {
-  std::string text =
-      fmt::format("{}, last token {}\n", lock.is_held() ? "held" : "free", lock.last_token);
+  const char* state = lock.is_held() ? "held" : lock.is_reserved() ? "reserved" : "free";
+  std::string text = fmt::format("{}, last token {}\n", state, lock.last_token);
   for (const HolderStatus& holder : lock.holders) {
     text += holder_line(holder);
+  }
+  for (const LockReservation& reservation : lock.reservations) {
+    text += "    " + one_line(reservation_text(reservation)) + '\n';
   }
   if (!lock.closed.empty()) {
     text += "    " + one_line(lock.closed) + '\n';
@@ -61,7 +67,35 @@ std::string summary(const OneLockStatus& seen) {
   for (const HolderStatus& holder : seen.lock.holders) {
     holders += (holders.empty() ? " is held by " : " and ") + one_line(holder.who);
   }
-  return !holders.empty() ? holders : seen.lock.closed.empty() ? " is free" : " is closed";
+  if (!holders.empty()) {
+    return holders;
+  }
+  const auto& reservations = seen.lock.reservations;
+  if (reservations.empty()) {
+    return seen.lock.closed.empty() ? " is free" : " is closed";
+  }
+  return (seen.lock.closed.empty() ? " is " : " is closed and ") +
+         (reservations.size() == 1 ? one_line(reservation_text(reservations.front()))
+                                   : fmt::format("reserved under {} keys", reservations.size()));
+}
+
+std::string last_run_lines(const LockStatus& lock) {
+  if (!lock.last_run) {
+    return "";
+  }
+  const LastJob& run = *lock.last_run;
+  std::string text = "  last run: ";
+  if (lock.last && lock.is_latest_run_lost()) {
+    text += fmt::format(
+        "token {} was lost, because {}; its outcome is unknown\n  earlier run: ", lock.last->token,
+        lock.last->how == "broken" ? "the lock was broken" : "its lease expired");
+  }
+  return text +
+         fmt::format("token {} {} on {}; started {}, took {}\n  last success: {}\n", run.token,
+                     outcome_result(run.outcome), one_line(run.outcome.host),
+                     moment_text(unix_time_of(run.outcome.started)),
+                     duration_text(run.outcome.duration),
+                     run.last_success ? moment_text(unix_time_of(*run.last_success)) : "never");
 }
 
 std::string own_text(const OwnHoldStatus& own) {
@@ -96,6 +130,7 @@ Result<std::string> show_lock(const OneShotOptions& options, const InspectorOpti
     text += "  " + (shown.trouble.starts_with(named) ? "" : named) +
             (shown.lock ? lock_text(*shown.lock) : one_line(shown.trouble) + '\n');
   }
+  text += last_run_lines(seen.lock);
   for (const HolderStatus& holder : seen.lock.holders) {
     if (holder.lapsed) {
       text += fmt::format("  token {}: {}\n", holder.token, holder.lapse());

@@ -238,6 +238,14 @@ JobOutcome job_outcome_of(const RunOutcome& outcome) {
           .host = outcome.host};
 }
 
+std::string outcome_result(const JobOutcome& outcome) {
+  if (outcome.succeeded) {
+    return "succeeded";
+  }
+  return outcome.exit_status == 0 ? "was interrupted"
+                                  : fmt::format("failed with exit status {}", outcome.exit_status);
+}
+
 std::optional<LastJob> last_job_of(const Record& record) {
   if (!record.last_run) {
     return std::nullopt;

@@ -84,6 +84,37 @@ TEST(Dashboard, HostileTextsStayText) {
   EXPECT_THAT(html, HasSubstr("&lt;/table&gt;&lt;b&gt;"));
 }
 
+TEST(Dashboard, ShowsReservationsAndOutcomesAsText) {
+  DashboardLook look;
+  look.locks.locks = {{.name = "a",
+                       .reservations = {{.key = "<i>", .who = "<b>", .note = "<u>"}},
+                       .last_run = LastJob{.outcome = {.exit_status = 3, .host = "<s>"}}},
+                      {.name = "b",
+                       .last = LastHolderStatus{.token = 2, .how = "expired"},
+                       .last_run = LastJob{.token = 1, .outcome = {.succeeded = true}}}};
+  const std::string html = dashboard_html({.look = &look, .nonce = "n"});
+  for (const std::string tag : {"i", "b", "u", "s"}) {
+    EXPECT_THAT(html, Not(HasSubstr('<' + tag + '>')));
+    EXPECT_THAT(html, HasSubstr("&lt;" + tag + "&gt;"));
+  }
+  for (const char* cell : {R"("busy">reserved<)", R"("bad">failed with exit status 3<)",
+                           R"("bad">lost<)", ">no end<", ">never<"}) {
+    EXPECT_THAT(html, HasSubstr(cell));
+  }
+}
+
+TEST(Dashboard, LimitsTheRowsOfReservationsAndOutcomes) {
+  DashboardLook look;
+  look.locks.locks.assign(600, {.name = "a",
+                                .reservations = {{.key = "k"}},
+                                .last_run = LastJob{.outcome = {.succeeded = true}}});
+  look.locks.locks.push_back({.name = "z", .last_run = LastJob{.outcome = {.exit_status = 9}}});
+  const std::string html = dashboard_html({.look = &look, .nonce = "n"});
+  EXPECT_THAT(html, HasSubstr("Reservations (500 of 600;"));
+  EXPECT_THAT(html, HasSubstr("Last runs (500 of 601;"));
+  EXPECT_THAT(html, HasSubstr("failed with exit status 9"));
+}
+
 TEST(Dashboard, SaysWhenNothingWasSeen) {
   const std::string html = dashboard_html({.nonce = "n"});
   EXPECT_THAT(html, HasSubstr("No data yet."));

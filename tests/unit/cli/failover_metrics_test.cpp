@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,29 @@ TEST(FailoverMetricsTest, DoNotGrowWithFreeLocksAndKeepTheLocksInUse) {
   for (const char* line : {"lock_held{lock=\"held\"} 1", "lock_waiters{lock=\"queued\"} 1",
                            "lock_held{lock=\"nightly\"} 0", "lock_held{lock=\"failover/web\"} 0",
                            "locks_omitted 1501"}) {
+    EXPECT_TRUE(text.contains(std::string("\ndexlock_") + line + '\n')) << line;
+  }
+}
+
+TEST(FailoverMetricsTest, KeepRecurringJobsAndOldReservationsAmongManyLocks) {
+  const auto metrics = [](int count) {
+    const std::chrono::system_clock::time_point early(std::chrono::milliseconds(1500));
+    std::vector<LockStatus> locks{
+        {.name = "nightly", .last_token = 30, .last_run = LastJob{.last_success = early}},
+        {.name = "staging", .reservations = {{.since = early}}}};
+    for (int number = 0; number < count; ++number) {
+      locks.push_back({.name = "a/" + std::to_string(number),
+                       .last_token = 1,
+                       .reservations = {{.since = early + std::chrono::hours(1)}},
+                       .last_run = LastJob{}});
+    }
+    return failover_metrics({}, locks);
+  };
+  const std::string text = metrics(3'000);
+  EXPECT_EQ(std::ranges::count(text, '\n'), std::ranges::count(metrics(1'000), '\n'));
+  for (const char* line :
+       {"job_last_success_time_seconds{lock=\"nightly\"} 1.5", "jobs_omitted 2001",
+        "lock_reserved_since_time_seconds{lock=\"staging\"} 1.5", "locks_reserved 3001"}) {
     EXPECT_TRUE(text.contains(std::string("\ndexlock_") + line + '\n')) << line;
   }
 }

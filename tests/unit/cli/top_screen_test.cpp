@@ -47,6 +47,25 @@ TEST(TopScreen, ShowsServersHoldersAndTheFirstOfThoseWhoWait) {
   EXPECT_THAT(lines, Each(Not(HasSubstr("\x1b"))));
 }
 
+TEST(TopScreen, ShowsReservationsAndPutsFailedRunsFirst) {
+  LocksStatus locks;
+  for (int n = 0; n < 20; ++n) {
+    locks.locks.push_back({.name = "job" + std::to_string(n),
+                           .last_run = LastJob{.outcome = {.succeeded = true, .host = "web1"}}});
+  }
+  locks.locks.push_back({.name = "staging",
+                         .waiters = {{.who = "bob"}},
+                         .reservations = {{.key = "k", .who = "ann", .note = "\x1b[2J"}},
+                         .last_run = LastJob{.outcome = {.exit_status = 3, .host = "\x1b"}}});
+  const auto lines =
+      top_screen(three_servers(), locks, "now", {.colour = false, .columns = 120, .rows = 50});
+  EXPECT_THAT(lines, Contains("0 locks held, 1 reserved, 20 free"));
+  EXPECT_THAT(lines, Contains(HasSubstr("reserved as k by ann with no end time: ?[2J")));
+  EXPECT_THAT(lines, Contains(HasSubstr("waiting: bob")));
+  EXPECT_THAT(lines, Contains(HasSubstr("staging  failed with exit status 3 on ? at ")));
+  EXPECT_THAT(lines, Contains(HasSubstr("and 11 more")));
+}
+
 TEST(TopScreen, FitsIntoAnyTerminal) {
   for (const std::size_t rows : {0UL, 1UL, 2UL, 7UL, 100UL}) {
     for (const std::size_t columns : {1UL, 10UL, 79UL}) {

@@ -1,0 +1,100 @@
+#include "cli/failover/job_metrics.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "cli/text/last_run_text.hpp"
+#include "cli/text/shown_text.hpp"
+
+namespace dexlock {
+namespace {
+
+struct ExportedJob {
+  const LockStatus* lock;
+  const LastJob* run;
+};
+
+struct ExportedReservations {
+  const LockStatus* lock;
+  std::chrono::system_clock::time_point oldest;
+};
+
+double unix_seconds(std::chrono::system_clock::time_point time) {
+  const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch());
+  return std::chrono::duration<double>(since_1970).count();
+}
+
+template <class Entry, class Value>
+void write_lock_gauge(MetricsWriter& out, std::string_view name, std::string_view help,
+                      const std::vector<Entry>& entries, Value value) {
+  out.begin(name, MetricKind::gauge, help);
+  for (const Entry& entry : entries) {
+    out.sample("", metric_labels({{"lock", shown_text(entry.lock->name, true)}}), value(entry));
+  }
+}
+
+}  // namespace
+
+void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks) {
+  std::vector<ExportedJob> jobs;
+  for (const LockStatus& lock : locks) {
+    if (lock.last_run) {
+      jobs.push_back({&lock, &*lock.last_run});
+    }
+  }
+  // A recurring job has a higher token than the many locks that are used only once.
+  std::ranges::sort(jobs, [](const ExportedJob& a, const ExportedJob& b) {
+    return std::tie(b.lock->last_token, a.lock->name) < std::tie(a.lock->last_token, b.lock->name);
+  });
+  const std::size_t exported = std::min(jobs.size(), kJobsExportedMax);
+  out.single("jobs_omitted", MetricKind::gauge,
+             "Number of locks with a stored outcome that have no job series.",
+             jobs.size() - exported);
+  jobs.resize(exported);
+  write_lock_gauge(out, "job_last_success_time_seconds",
+                   "Unix time at which the last successful run ended, or 0 if none has succeeded.",
+                   jobs, [](const ExportedJob& job) {
+                     return job.run->last_success.transform(unix_seconds).value_or(0);
+                   });
+  write_lock_gauge(out, "job_last_run_failed",
+                   "1 if the latest run failed, was interrupted or was lost.", jobs,
+                   [](const ExportedJob& job) { return has_failed_run(*job.lock) ? 1 : 0; });
+  write_lock_gauge(out, "job_last_run_exit_status",
+                   "Exit status of the last run that stored an outcome.", jobs,
+                   [](const ExportedJob& job) { return job.run->outcome.exit_status; });
+  write_lock_gauge(out, "job_last_run_start_time_seconds",
+                   "Unix time at which the last run that stored an outcome started.", jobs,
+                   [](const ExportedJob& job) { return unix_seconds(job.run->outcome.started); });
+  write_lock_gauge(out, "job_last_run_duration_seconds",
+                   "Duration of the last run that stored an outcome.", jobs,
+                   [](const ExportedJob& job) {
+                     return std::chrono::duration<double>(job.run->outcome.duration).count();
+                   });
+}
+
+void write_reservation_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks) {
+  std::vector<ExportedReservations> reserved;
+  for (const LockStatus& lock : locks) {
+    if (lock.is_reserved()) {
+      const auto oldest = std::ranges::min_element(lock.reservations, {}, &LockReservation::since);
+      reserved.push_back({&lock, oldest->since});
+    }
+  }
+  out.single("locks_reserved", MetricKind::gauge, "Number of locks that are reserved.",
+             reserved.size());
+  // The oldest reservations are the ones that are most likely to have been forgotten.
+  std::ranges::sort(reserved, [](const ExportedReservations& a, const ExportedReservations& b) {
+    return std::tie(a.oldest, a.lock->name) < std::tie(b.oldest, b.lock->name);
+  });
+  reserved.resize(std::min(reserved.size(), kReservedLocksExportedMax));
+  write_lock_gauge(out, "lock_reservations", "Number of reservations of the lock.", reserved,
+                   [](const ExportedReservations& one) { return one.lock->reservations.size(); });
+  write_lock_gauge(out, "lock_reserved_since_time_seconds",
+                   "Unix time at which the lock's oldest reservation was made.", reserved,
+                   [](const ExportedReservations& one) { return unix_seconds(one.oldest); });
+}
+
+}  // namespace dexlock

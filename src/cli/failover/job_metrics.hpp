@@ -1,0 +1,21 @@
+// Writes the Prometheus metrics about the outcomes of jobs and about reservations.
+//
+// Invariants:  the number of series is bounded, and lock names are the only labels.
+// Threads:     pure functions.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "dexlock/inspection.hpp"
+#include "server/metrics_writer.hpp"
+
+namespace dexlock {
+
+inline constexpr std::size_t kJobsExportedMax = 1000;
+inline constexpr std::size_t kReservedLocksExportedMax = 500;
+
+void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks);
+void write_reservation_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks);
+
+}  // namespace dexlock

@@ -1,0 +1,32 @@
+// Decides whether a job is overdue, and formats the result for monitoring systems.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "dexlock/exit_status.hpp"
+#include "dexlock/outcome.hpp"
+
+namespace dexlock {
+
+struct JobCheck {
+  ExitStatus status = ExitStatus::unknown;  // This is ok, overdue or unknown.
+  std::string name{};
+  std::string message{};
+  std::optional<std::chrono::milliseconds> within{};
+  std::optional<std::chrono::milliseconds> age{};  // This is the time since the last success.
+  std::optional<LastJob> last_run{};
+};
+
+// `now` is the time since 1970.
+[[nodiscard]] JobCheck check_job(const std::string& name, const std::optional<LastJob>& job,
+                                 std::chrono::milliseconds within, std::chrono::milliseconds now);
+
+// Returns "STATE - NAME: MESSAGE | PERFORMANCE DATA".
+[[nodiscard]] std::string job_check_line(const JobCheck& check);
+[[nodiscard]] std::string job_check_json(const JobCheck& check);
+
+}  // namespace dexlock

@@ -1,0 +1,16 @@
+// The last run of a lock as JSON. docs/json.md describes the fields.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "dexlock/outcome.hpp"
+
+namespace dexlock {
+
+// Returns "null" if no run has stored an outcome.
+[[nodiscard]] std::string last_run_json(const std::optional<LastJob>& run);
+
+}  // namespace dexlock

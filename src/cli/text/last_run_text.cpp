@@ -1,0 +1,47 @@
+#include "cli/text/last_run_text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "system/moment_text.hpp"
+#include "system/wall_time.hpp"
+
+namespace dexlock {
+
+bool has_failed_run(const LockStatus& lock) {
+  return lock.last_run && (!lock.last_run->outcome.succeeded || lock.is_latest_run_lost());
+}
+
+std::string last_run_summary(const LockStatus& lock) {
+  if (!lock.last_run) {
+    return "";
+  }
+  const JobOutcome& outcome = lock.last_run->outcome;
+  std::string text =
+      lock.is_latest_run_lost()
+          ? "lost"
+          : fmt::format("{} on {} at {}", outcome_result(outcome), outcome.host,
+                        moment_text(unix_time_of(outcome.started + outcome.duration)));
+  if (has_failed_run(lock)) {
+    const auto& success = lock.last_run->last_success;
+    text += "; last success: " + (success ? moment_text(unix_time_of(*success)) : "never");
+  }
+  return text;
+}
+
+std::vector<const LockStatus*> locks_with_runs(const std::vector<LockStatus>& locks) {
+  std::vector<const LockStatus*> found;
+  for (const LockStatus& lock : locks) {
+    if (lock.last_run) {
+      found.push_back(&lock);
+    }
+  }
+  // The addresses keep the locks in the order of their names.
+  std::ranges::sort(found, {},
+                    [](const LockStatus* lock) { return std::pair(!has_failed_run(*lock), lock); });
+  return found;
+}
+
+}  // namespace dexlock

@@ -1,0 +1,23 @@
+// Describes the last run of a lock for the tables of `list`, `top` and the dashboard.
+//
+// Threads: pure functions. The results may contain any bytes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "dexlock/inspection.hpp"
+
+namespace dexlock {
+
+// Returns true if the latest run failed, was interrupted or was lost.
+[[nodiscard]] bool has_failed_run(const LockStatus& lock);
+
+// Returns "failed with exit status 3 on HOST at TIME; last success: TIME", or a similar text. The
+// text is empty if the lock has no stored outcome.
+[[nodiscard]] std::string last_run_summary(const LockStatus& lock);
+
+// Returns the locks that have a stored outcome, starting with those whose latest run failed.
+[[nodiscard]] std::vector<const LockStatus*> locks_with_runs(const std::vector<LockStatus>& locks);
+
+}  // namespace dexlock
