@@ -424,3 +424,63 @@ has_events() {
     told one "$reply"
   done
 }
+
+@test "a reservation outlives the agent, and admits only its key" {
+  three_sockets
+  begin one
+  ask one '"id":1,"do":"reserve","any":["x"],"key":"p1","duration_ms":3600000,"note":"v4.2"'
+  [ "$(event one '"reserved"' '[d["id"], d["name"], d["reservation"]["note"]]')" = '[1, "x", "v4.2"]' ]
+  ask one '"id":2,"do":"reserve","name":"x","key":"p2"'
+  told one '"waiting","id":2.*v4.2'
+  ask one '"id":2,"do":"acquire","name":"y"'
+  told one '"refused","id":2.*already in use'
+  end_input one
+  [ "$(status_of one)" = 0 ]
+  told one '"refused","id":2,"error":"cancelled"'
+  DEXLOCK_AS=p1 begin two
+  ask two '"id":1,"do":"acquire","name":"x","try":true'
+  told two '"refused","id":1,"error":"held_by_other"'
+  ask two '"id":2,"do":"acquire_extended","name":"x","reservation_key":"p1"'
+  told two '"held","id":2'
+  ask two '"id":3,"do":"release","lock":2,"exit_status":7'
+  told two '"released","id":3'
+  ask two '"id":4,"do":"last_job","name":"x"'
+  [ "$(event two '"last_job"' '[d["job"]["exit_status"], d["job"]["last_success_ms"]]')" = '[7, null]' ]
+  ask two '"id":5,"do":"list_reservations","name":"x"'
+  told two '"reservations","id":5,"reservations":\[\{"key":"p1"'
+  ask two '"id":6,"do":"unreserve","name":"x"'
+  told two '"refused","id":6.*key is missing'
+  ask two '"id":7,"do":"unreserve","name":"x","force":true'
+  told two '"unreserved","id":7,"reservations":\[\{"key":"p1"'
+  is_free x
+}
+
+@test "an unreserve does not overtake a cancelled reserve" {
+  three_sockets
+  begin one
+  for id in {10..29}; do
+    ask one "\"id\":1$id,\"do\":\"reserve\",\"name\":\"x$id\",\"key\":\"k\""
+    sleep "0.00${id:1}" # The cancellation arrives at different stages.
+    ask one "\"id\":2$id,\"do\":\"cancel\",\"request\":1$id"
+    ask one "\"id\":3$id,\"do\":\"unreserve\",\"name\":\"x$id\",\"key\":\"k\""
+  done
+  eventually has_events one '"event":"(reserved|refused|cancelled|unreserved)"' 60
+  for id in {10..29}; do
+    [[ $(grep -E "\"id\":[13]$id," "$PLACE/one.out" | tail -1) == *'"unreserved"'* ]]
+    ask one "\"id\":4$id,\"do\":\"list_reservations\",\"name\":\"x$id\""
+  done
+  eventually has_events one '"id":4[0-9]+,"reservations":\[\]' 20
+}
+
+@test "a reserve can be cancelled during an outage" {
+  three_sockets
+  begin one
+  ask one '"id":1,"do":"reserve","name":"x","key":"p1"'
+  told one '"reserved"'
+  kill -KILL "${PID[a]}" "${PID[b]}"
+  ask one '"id":2,"do":"reserve","name":"y","key":"p1"'
+  told one '"waiting","id":2'
+  ask one '"id":3,"do":"cancel","request":2'
+  told one '"refused","id":2,"error":"cancelled"'
+  told one '"cancelled","id":3'
+}

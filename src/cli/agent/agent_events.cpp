@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cli/text/json_text.hpp"
+#include "cli/text/reservation_json.hpp"
 #include "lease/timing.hpp"
 #include "platform/clock.hpp"
 
@@ -167,6 +168,42 @@ std::string leader_event(AgentId id, const std::optional<Leader>& leader) {
       .add("value", leader ? std::optional(leader->value) : std::nullopt)
       .add("token", leader ? std::optional(leader->token) : std::nullopt)
       .text();
+}
+
+std::string reserved_event(AgentId id, const LockReservation& reservation) {
+  return event_object("reserved", id)
+      .add("name", reservation.name)
+      .add_json("reservation", json_of(reservation))
+      .text();
+}
+
+std::string reservations_event(const std::string& event, AgentId id,
+                               const std::vector<LockReservation>& reservations) {
+  std::vector<std::string> items;
+  items.reserve(reservations.size());
+  for (const LockReservation& reservation : reservations) {
+    items.push_back(json_of(reservation));
+  }
+  return event_object(event, id).add_json("reservations", json_array(items)).text();
+}
+
+std::string last_job_event(AgentId id, const std::optional<LastJob>& job) {
+  const auto unix_ms = [](std::chrono::system_clock::time_point time) {
+    return std::chrono::floor<milliseconds>(time.time_since_epoch()).count();
+  };
+  std::string text = "null";
+  if (job) {
+    text = JsonObject()
+               .add("token", job->token)
+               .add("exit_status", job->outcome.exit_status)
+               .add("succeeded", job->outcome.succeeded)
+               .add("host", job->outcome.host)
+               .add("started_ms", unix_ms(job->outcome.started))
+               .add("duration_ms", job->outcome.duration.count())
+               .add("last_success_ms", job->last_success.transform(unix_ms))
+               .text();
+  }
+  return event_object("last_job", id).add_json("job", text).text();
 }
 
 std::string refused_event(AgentId id, const Error& error) {

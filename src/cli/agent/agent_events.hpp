@@ -13,6 +13,8 @@
 #include "dexlock/election.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
+#include "dexlock/outcome.hpp"
+#include "dexlock/reservation.hpp"
 #include "dexlock/value.hpp"
 
 namespace dexlock {
@@ -37,6 +39,11 @@ struct TimeLeft {
 [[nodiscard]] std::string lost_event(AgentId id, const std::string& why);
 [[nodiscard]] std::string value_event(AgentId id, const std::optional<StoredValue>& value);
 [[nodiscard]] std::string leader_event(AgentId id, const std::optional<Leader>& leader);
+[[nodiscard]] std::string reserved_event(AgentId id, const LockReservation& reservation);
+// `event` is "reservations" or "unreserved".
+[[nodiscard]] std::string reservations_event(const std::string& event, AgentId id,
+                                             const std::vector<LockReservation>& reservations);
+[[nodiscard]] std::string last_job_event(AgentId id, const std::optional<LastJob>& job);
 
 [[nodiscard]] std::string refused_event(AgentId id, const Error& error);
 [[nodiscard]] std::string cancelled_request_event(AgentId id);

@@ -50,12 +50,12 @@ void AgentLocks::obey(AgentRequest request) {
 }
 
 bool AgentLocks::admit_locks(AgentId id, std::size_t count) {
-  if (locks_.contains(id) || observed_.contains(id)) {
+  if (locks_.contains(id) || observed_.contains(id) || reservations_.is_reserving(id)) {
     output_.put(refused_event(id, {Errc::bad_argument, "this id is already in use"}));
     return false;
   }
   static const std::size_t kMost = agent_locks_max();
-  if (names_ + observed_.size() + count > kMost) {
+  if (names_ + reservations_.names() + observed_.size() + count > kMost) {
     output_.put(refused_event(
         id,
         {Errc::store_busy,
@@ -69,7 +69,7 @@ bool AgentLocks::admit_locks(AgentId id, std::size_t count) {
 }
 
 bool AgentLocks::admit_call(AgentId id) {
-  if (calls_ + reads_ >= kAgentCallsMax) {
+  if (calls_ + reads_ + reservations_.unreserving() >= kAgentCallsMax) {
     output_.put(refused_event(
         id, {Errc::store_busy, "a program can have at most " + std::to_string(kAgentCallsMax) +
                                    " reads and writes in progress; wait for some to finish, and "
@@ -152,6 +152,7 @@ void AgentLocks::on_acquired(AgentId id, Outcome outcome) {
     return;
   }
   lock.lease = std::move(*outcome);
+  lock.granted_at = boot_time();
   if (unwanted) {
     give_back(id, kEndLimit, tell_cancelled);
     return;
@@ -284,6 +285,13 @@ void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
     carry_out(id, AbandonRequest{request.lock});
   } else if (const Lock* lock = held(id, request.lock)) {
     auto limit = request.limit;
+    if (request.exit_status) {
+      const auto duration = std::chrono::floor<milliseconds>(boot_time() - lock->granted_at);
+      note_outcome(*lock->lease, {.exit_status = *request.exit_status,
+                                  .succeeded = *request.exit_status == 0 && lock->lease->holds(),
+                                  .started = std::chrono::system_clock::now() - duration,
+                                  .duration = duration});
+    }
     if (request.done) {
       note_job_done(*lock->lease);
       limit = request.has_own_limit ? limit : std::max(limit, left_of(*lock->lease).remaining);
@@ -297,6 +305,9 @@ void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
 }
 
 void AgentLocks::carry_out(AgentId id, const CancelRequest& request) {
+  if (reservations_.cancel(id, request.request)) {
+    return;
+  }
   if (observed_.erase(request.request) > 0) {
     if (const auto latest = postponed_.extract(request.request)) {
       output_.put(latest.mapped());  // It may be the reply to the request.
@@ -351,6 +362,43 @@ void AgentLocks::carry_out(AgentId id, const ReadValueRequest& request) {
         --reads_;
         output_.put(value ? value_event(id, *value) : refused_event(id, value.error()));
       });
+}
+
+void AgentLocks::carry_out(AgentId id, ReserveLockRequest request) {
+  if (admit_locks(id, request.options.any.size() + 1)) {
+    reservations_.reserve(id, std::move(request.options));
+  }
+}
+
+void AgentLocks::carry_out(AgentId id, UnreserveRequest request) {
+  if (admit_call(id)) {
+    reservations_.unreserve(id, std::move(request));
+  }
+}
+
+void AgentLocks::carry_out(AgentId id, const ListReservationsRequest& request) {
+  if (!admit_call(id)) {
+    return;
+  }
+  ++reads_;
+  async_list_reservations(request.name, request.limit, here_,
+                          [this, id](const Result<std::vector<LockReservation>>& all) {
+                            --reads_;
+                            output_.put(all ? reservations_event("reservations", id, *all)
+                                            : refused_event(id, all.error()));
+                          });
+}
+
+void AgentLocks::carry_out(AgentId id, const LastJobRequest& request) {
+  if (!admit_call(id)) {
+    return;
+  }
+  ++reads_;
+  async_last_job(request.name, request.limit, here_,
+                 [this, id](const Result<std::optional<LastJob>>& job) {
+                   --reads_;
+                   output_.put(job ? last_job_event(id, *job) : refused_event(id, job.error()));
+                 });
 }
 
 void AgentLocks::carry_out(AgentId id, const ObserveRequest& request) {
@@ -427,6 +475,7 @@ std::optional<nanoseconds> AgentLocks::tell_deadlines() {
 void AgentLocks::end() {
   ending_ = true;
   observed_.clear();
+  reservations_.cancel_all();
   std::vector<AgentId> held_ones;
   for (auto& [id, lock] : locks_) {
     lock.stop.request_stop();

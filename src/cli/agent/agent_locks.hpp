@@ -21,6 +21,7 @@
 
 #include "cli/agent/agent_events.hpp"
 #include "cli/agent/agent_request.hpp"
+#include "cli/agent/agent_reservations.hpp"
 #include "cli/agent/agent_streams.hpp"
 #include "cli/agent/program_children.hpp"
 #include "client/api/async_calls.hpp"
@@ -50,7 +51,9 @@ class AgentLocks {
 
   // Gives all back. It is done when nothing is left.
   void end();
-  [[nodiscard]] std::size_t left() const { return locks_.size() + reads_; }
+  [[nodiscard]] std::size_t left() const {
+    return locks_.size() + reads_ + reservations_.names() + reservations_.unreserving();
+  }
 
  private:
   struct Lock {
@@ -62,7 +65,8 @@ class AgentLocks {
     std::chrono::milliseconds timeout{};
     bool reports_exit = false;
     bool has_stop_timeout = false;
-    std::chrono::milliseconds deadline{};  // as told
+    std::chrono::milliseconds deadline{};   // as told
+    std::chrono::nanoseconds granted_at{};  // This is by boot_time().
     std::string told_wait;
     std::string early_loss;  // told once it is told that it was held
     // The library's thread sets this warning before it reports the release.
@@ -83,6 +87,10 @@ class AgentLocks {
   void carry_out(AgentId id, const AnswerRequest& request);
   void carry_out(AgentId id, const AbandonRequest& request);
   void carry_out(AgentId id, const ExitingRequest& request);
+  void carry_out(AgentId id, ReserveLockRequest request);
+  void carry_out(AgentId id, UnreserveRequest request);
+  void carry_out(AgentId id, const ListReservationsRequest& request);
+  void carry_out(AgentId id, const LastJobRequest& request);
 
   void on_wait(AgentId id, const Waiting& waiting);
   void on_acquired(AgentId id, Outcome outcome);
@@ -112,6 +120,7 @@ class AgentLocks {
   std::string program_;
   ProgramChildren& children_;
   Executor here_;
+  AgentReservations reservations_{output_, here_};
   std::map<AgentId, Lock> locks_;
   std::map<AgentId, std::unique_ptr<Election>> observed_;
   std::set<std::pair<std::chrono::nanoseconds, AgentId>> looks_;  // when to look at which deadline
@@ -120,7 +129,7 @@ class AgentLocks {
   std::uint64_t serials_ = 0;
   std::size_t names_ = 0;    // This counts the names of all entries in `locks_`.
   std::size_t calls_ = 0;    // This counts the requests that are using a lease.
-  std::size_t reads_ = 0;    // This counts the values that are being read.
+  std::size_t reads_ = 0;    // This counts the records that are being read.
   std::size_t guarded_ = 0;  // This counts the locks with `reports_exit`.
   bool exiting_ = false;
   bool ending_ = false;

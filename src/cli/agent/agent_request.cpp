@@ -13,6 +13,7 @@ using std::chrono::milliseconds;
 constexpr std::uint64_t kIdMax = std::uint64_t{1} << 53U;  // every language can count so far
 constexpr std::uint64_t kMillisecondsMax = kIdMax;
 constexpr std::uint64_t kPermitCountMax = (std::uint64_t{1} << 31U) - 1;
+constexpr std::uint64_t kExitStatusMax = 255;
 constexpr milliseconds kUsualReleaseLimit{5'000};
 constexpr milliseconds kUsualValueLimit{10'000};
 
@@ -127,7 +128,18 @@ JobOptions job_in(RequestKeys& keys) {
           .waiting_max = waiting_max ? std::optional<std::size_t>(*waiting_max) : std::nullopt,
           .replace = keys.flag("replace"),
           .replaceable = keys.flag("replaceable"),
-          .order = keys.number("order", std::numeric_limits<std::uint64_t>::max())};
+          .order = keys.number("order", std::numeric_limits<std::uint64_t>::max()),
+          .latest = keys.flag("latest")};
+}
+
+template <class Options>
+void read_wait(RequestKeys& keys, Options& options) {
+  options.wait = keys.time("wait_ms");
+  options.try_once = keys.flag("try");
+  if (options.wait == milliseconds(0)) {  // A single attempt has no time limit.
+    options.wait.reset();
+    options.try_once = true;
+  }
 }
 
 AcquireRequest acquire_in(RequestKeys& keys) {
@@ -139,6 +151,9 @@ AcquireRequest acquire_in(RequestKeys& keys) {
   if (is_job && !(request.also.empty() && request.any.empty())) {
     keys.note("once, waiting_max, replace, replaceable and listen",
               "cannot be combined with also or any");
+  }
+  if (job.latest && !(request.also.empty() && request.any.empty())) {
+    keys.note("latest", "cannot be combined with also or any");
   }
   LeaseOptions& lease = request.lease;
   const auto name = keys.text("name");
@@ -156,13 +171,57 @@ AcquireRequest acquire_in(RequestKeys& keys) {
   lease.fifo = keys.flag("fifo");
   lease.fences = keys.flag("fences");
   lease.command = keys.text("command").value_or("");
-  lease.wait = keys.time("wait_ms");
-  lease.try_once = keys.flag("try");
-  if (lease.wait == milliseconds(0)) {  // one try, which takes the time that it takes
-    lease.wait.reset();
-    lease.try_once = true;
+  read_wait(keys, lease);
+  const auto key = keys.text("reservation_key");
+  if (key && key->empty()) {
+    keys.note("reservation_key", "must not be empty");
+  }
+  lease.reservation_key = key.value_or("");
+  return request;
+}
+
+ReleaseRequest release_in(RequestKeys& keys) {
+  const AgentId lock = keys.id("lock");
+  const auto limit = keys.time("limit_ms");
+  const auto status = keys.number("exit_status", kExitStatusMax);
+  return {.lock = lock,
+          .limit = limit.value_or(kUsualReleaseLimit),
+          .done = keys.flag("done"),
+          .has_own_limit = limit.has_value(),
+          .unless_children = keys.flag("unless_children"),
+          .exit_status = status ? std::optional(static_cast<int>(*status)) : std::nullopt};
+}
+
+ReserveLockRequest reserve_in(RequestKeys& keys) {
+  ReserveOptions options{.key = keys.needed("key", keys.text("key")),
+                         .duration = keys.time("duration_ms"),
+                         .note = keys.text("note").value_or(""),
+                         .sharing = sharing_in(keys),
+                         .any = keys.texts("any")};
+  if (const auto name = keys.text("name"); name || options.any.empty()) {
+    options.name = keys.needed("name", name);
+  } else {
+    options.name = options.any.front();
+    options.any.erase(options.any.begin());
+  }
+  read_wait(keys, options);
+  return {std::move(options)};
+}
+
+UnreserveRequest unreserve_in(RequestKeys& keys) {
+  UnreserveRequest request{.name = keys.needed("name", keys.text("name")), .key = keys.text("key")};
+  const bool by_force = keys.flag("force");
+  if (by_force && request.key) {
+    keys.note("force", "cannot be combined with key");
+  } else if (!by_force && !request.key) {
+    keys.note("key", "is missing; to end all reservations of the lock, set force");
   }
   return request;
+}
+
+template <class Request>
+Request reading_in(RequestKeys& keys) {
+  return {keys.needed("name", keys.text("name")), keys.time("limit_ms").value_or(kUsualValueLimit)};
 }
 
 using What = decltype(AgentRequest::what);
@@ -172,13 +231,14 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
       {"acquire", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
       // An agent of version 0.2.0 would ignore `order`, but it refuses a request with this name.
       {"acquire_ordered", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
-      {"release",
-       [](RequestKeys& keys) -> What {
-         const AgentId lock = keys.id("lock");
-         const auto limit = keys.time("limit_ms");
-         return ReleaseRequest{lock, limit.value_or(kUsualReleaseLimit), keys.flag("done"),
-                               limit.has_value(), keys.flag("unless_children")};
-       }},
+      // The same goes for `reservation_key`, `latest`, and the `exit_status` of the release.
+      {"acquire_extended", [](RequestKeys& keys) -> What { return acquire_in(keys); }},
+      {"release", [](RequestKeys& keys) -> What { return release_in(keys); }},
+      {"reserve", [](RequestKeys& keys) -> What { return reserve_in(keys); }},
+      {"unreserve", [](RequestKeys& keys) -> What { return unreserve_in(keys); }},
+      {"list_reservations",
+       [](RequestKeys& keys) -> What { return reading_in<ListReservationsRequest>(keys); }},
+      {"last_job", [](RequestKeys& keys) -> What { return reading_in<LastJobRequest>(keys); }},
       {"answer",
        [](RequestKeys& keys) -> What {
          return AnswerRequest{keys.id("lock"), keys.needed("text", keys.text("text")),
@@ -193,11 +253,7 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
          return StoreValueRequest{keys.id("lock"), keys.needed("value", keys.text("value")),
                                   keys.time("limit_ms").value_or(kUsualValueLimit)};
        }},
-      {"read_value",
-       [](RequestKeys& keys) -> What {
-         return ReadValueRequest{keys.needed("name", keys.text("name")),
-                                 keys.time("limit_ms").value_or(kUsualValueLimit)};
-       }},
+      {"read_value", [](RequestKeys& keys) -> What { return reading_in<ReadValueRequest>(keys); }},
       {"fenced",
        [](RequestKeys& keys) -> What {
          return FencedRequest{keys.id("lock"), keys.time("limit_ms").value_or(kUsualValueLimit)};

@@ -14,6 +14,7 @@
 
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
+#include "dexlock/reservation.hpp"
 
 namespace dexlock {
 
@@ -34,9 +35,10 @@ struct ExitingRequest {};
 struct ReleaseRequest {
   AgentId lock;
   std::chrono::milliseconds limit;
-  bool done = false;             // its job
-  bool has_own_limit = false;    // Without one, a finished job may use the rest of its lease.
-  bool unless_children = false;  // The lock is abandoned if a child of the program is running.
+  bool done = false;                 // its job
+  bool has_own_limit = false;        // Without one, a finished job may use the rest of its lease.
+  bool unless_children = false;      // The lock is abandoned if a child of the program is running.
+  std::optional<int> exit_status{};  // With it, the release stores the outcome of the job.
 };
 struct AnswerRequest {
   AgentId lock;
@@ -65,12 +67,28 @@ struct FencedRequest {
 struct ObserveRequest {
   std::string name;
 };
+struct ReserveLockRequest {
+  ReserveOptions options;
+};
+struct UnreserveRequest {
+  std::string name;
+  std::optional<std::string> key;  // Without a key, all reservations end.
+};
+struct ListReservationsRequest {
+  std::string name;
+  std::chrono::milliseconds limit;
+};
+struct LastJobRequest {
+  std::string name;
+  std::chrono::milliseconds limit;
+};
 
 struct AgentRequest {
   AgentId id;
   std::variant<AcquireRequest, ReleaseRequest, CancelRequest, RemainingRequest, StoreValueRequest,
                ReadValueRequest, FencedRequest, ObserveRequest, AnswerRequest, AbandonRequest,
-               ExitingRequest>
+               ExitingRequest, ReserveLockRequest, UnreserveRequest, ListReservationsRequest,
+               LastJobRequest>
       what;
 };
 

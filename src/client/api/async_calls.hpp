@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "dexlock/lease.hpp"
+#include "dexlock/outcome.hpp"
 #include "dexlock/reservation.hpp"
 #include "dexlock/value.hpp"
 
@@ -34,13 +35,20 @@ void async_answer_wanted(Lease& lease, std::string text, std::chrono::millisecon
 
 void async_reserve(ReserveOptions options, Executor executor,
                    std::function<void(Result<LockReservation>)> done, std::stop_token stop);
+// A stopped wait also ends with outcome_unknown. This returns true only after an unconfirmed write.
+[[nodiscard]] bool may_have_reserved(const Error& error);
 // Without a key, this ends all reservations. It reports those that it has ended.
 void async_unreserve(const std::string& name, const std::optional<std::string>& key,
                      Executor executor,
                      std::function<void(Result<std::vector<LockReservation>>)> done);
 
-// Unlike read_value(), this connects the process as Client::connect() does.
+// Unlike their blocking forms, these connect the process as Client::connect() does.
 void async_read_value(const std::string& name, std::chrono::milliseconds limit, Executor executor,
                       std::function<void(Result<std::optional<StoredValue>>)> done);
+void async_list_reservations(const std::string& name, std::chrono::milliseconds limit,
+                             Executor executor,
+                             std::function<void(Result<std::vector<LockReservation>>)> done);
+void async_last_job(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+                    std::function<void(Result<std::optional<LastJob>>)> done);
 
 }  // namespace dexlock

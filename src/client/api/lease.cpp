@@ -13,7 +13,6 @@
 #include "client/api/shared_source.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/who_text.hpp"
-#include "client/ops/read_record.hpp"
 #include "client/ops/several_locks.hpp"
 #include "client/ops/stored_value.hpp"
 #include "dexlock/job.hpp"
@@ -192,29 +191,6 @@ void async_answer_wanted(Lease& lease, std::string text, milliseconds limit, Exe
                          ResultHandler done) {
   dynamic_cast<AsyncLease&>(lease).start_answer(
       std::move(text), limit, through<void>(std::move(executor), std::move(done)));
-}
-
-void async_read_value(const std::string& name, milliseconds limit, Executor executor,
-                      std::function<void(Result<std::optional<StoredValue>>)> done) {
-  auto report = through<std::optional<StoredValue>>(std::move(executor), std::move(done));
-  const auto parsed = LockName::parse(name);
-  const auto source = parsed ? shared_source(&name) : std::unexpected(parsed.error());
-  if (!source) {
-    report(std::unexpected(source.error()));
-    return;
-  }
-  start_detached<Record>(
-      source->engine,
-      [name, limit](Engine& engine, Completion<Record> finished) {
-        return start_read(engine, name, limit, std::move(finished));
-      },
-      [report = std::move(report)](const Result<Record>& record) {
-        if (record) {
-          report(stored_value(*record));
-        } else {
-          report(std::unexpected(record.error()));
-        }
-      });
 }
 
 void abandon_lease(std::unique_ptr<Lease> lease) {

@@ -77,6 +77,8 @@ void async_reserve(ReserveOptions options, Executor executor,
   }
 }
 
+bool may_have_reserved(const Error& error) { return error.text.starts_with(kMayHaveReserved); }
+
 Result<bool> unreserve_lock(const std::string& name, const std::string& key) {
   TRY(check_reservation_key(key));
   TRY_ASSIGN(const auto ended, end_reservations(name, key));

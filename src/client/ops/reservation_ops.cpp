@@ -169,10 +169,7 @@ class Reserve final : public AsyncOperation {
 
   void finish(Result<LockReservation> result) {
     if (!result && may_exist_) {
-      result = fail(Errc::outcome_unknown,
-                    "the reservation may or may not have been made; reserve or unreserve it again "
-                    "with the same key | " +
-                        result.error().text);
+      result = fail(Errc::outcome_unknown, kMayHaveReserved + result.error().text);
     }
     release_then([this, result = std::move(result)] { complete(done_, result); });
   }

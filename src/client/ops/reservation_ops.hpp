@@ -15,6 +15,11 @@
 
 namespace dexlock {
 
+// The error of a `reserve` starts with this text if a write was not confirmed.
+inline constexpr const char* kMayHaveReserved =
+    "the reservation may or may not have been made; reserve or unreserve it again with the same "
+    "key | ";
+
 struct ReserveRequest {
   ReserveOptions options;          // They have been validated.
   std::vector<std::string> names;  // The locks are tried in this order.

@@ -1,0 +1,62 @@
+// The asynchronous calls that read a lock's record and report one part of it.
+#include <utility>
+
+#include "client/api/async_calls.hpp"
+#include "client/api/blocking_lease.hpp"
+#include "client/api/shared_source.hpp"
+#include "client/ops/read_record.hpp"
+#include "client/ops/record_description.hpp"
+#include "client/ops/stored_value.hpp"
+#include "lock/lock_name.hpp"
+
+namespace dexlock {
+namespace {
+
+template <class Part>
+void read_part(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+               std::function<void(Result<Part>)> done, std::function<Part(const Record&)> part) {
+  auto report = through<Part>(std::move(executor), std::move(done));
+  const auto parsed = LockName::parse(name);
+  const auto source = parsed ? shared_source(&name) : std::unexpected(parsed.error());
+  if (!source) {
+    report(std::unexpected(source.error()));
+    return;
+  }
+  start_detached<Record>(
+      source->engine,
+      [name, limit](Engine& engine, Completion<Record> finished) {
+        return start_read(engine, name, limit, std::move(finished));
+      },
+      [report = std::move(report), part = std::move(part)](const Result<Record>& record) {
+        if (record) {
+          report(part(*record));
+        } else {
+          report(std::unexpected(record.error()));
+        }
+      });
+}
+
+}  // namespace
+
+void async_read_value(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+                      std::function<void(Result<std::optional<StoredValue>>)> done) {
+  read_part<std::optional<StoredValue>>(name, limit, std::move(executor), std::move(done),
+                                        stored_value);
+}
+
+void async_list_reservations(const std::string& name, std::chrono::milliseconds limit,
+                             Executor executor,
+                             std::function<void(Result<std::vector<LockReservation>>)> done) {
+  read_part<std::vector<LockReservation>>(
+      name, limit, std::move(executor), std::move(done), [name](const Record& record) {
+        const auto now = std::chrono::system_clock::now().time_since_epoch();
+        return reservations_of(name, record, std::chrono::floor<WallTime>(now));
+      });
+}
+
+void async_last_job(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+                    std::function<void(Result<std::optional<LastJob>>)> done) {
+  read_part<std::optional<LastJob>>(name, limit, std::move(executor), std::move(done), last_job_of);
+}
+
+}  // namespace dexlock
