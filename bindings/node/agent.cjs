@@ -307,4 +307,4 @@ function runningAgent() {
   return current?.ended ? undefined : current;
 }
 
-module.exports = {TIMER_MAX, agent, runningAgent};
+module.exports = {TIMER_MAX, USUAL_ANSWER_TIME, agent, runningAgent};

@@ -7,6 +7,7 @@ const {
 } = require("./errors.cjs");
 const {runJob} = require("./jobs.cjs");
 const {Lock} = require("./lock.cjs");
+const {listReservations, reserve, unreserve, unreserveAll} = require("./reservations.cjs");
 
 /** @typedef {import("./dexlock.d.cts").LockOptions} LockOptions */
 
@@ -44,7 +45,8 @@ async function withLock(name, options, work) {
   }
   let result;
   try {
-    result = await (options?.once == null ? work(held) : runJob(() => work(held), () => held.done()));
+    const isJob = options?.once != null || options?.recordOutcome;
+    result = await (isJob ? runJob(() => work(held), () => held.done()) : work(held));
     held.done();
   } catch (error) {
     await held.release().catch(() => {}); // the first error says more
@@ -58,6 +60,20 @@ async function withLock(name, options, work) {
 async function readValue(name) {
   const {value, token, by_holder: byHolder} = await agent().call({do: "read_value", name});
   return value === null ? null : {value, token, byHolder};
+}
+
+/** @param {string} name */
+async function lastJob(name) {
+  const {job} = await agent().call({do: "last_job", name});
+  return job === null ? null : {
+    token: job.token,
+    exitStatus: job.exit_status,
+    succeeded: job.succeeded,
+    host: job.host,
+    started: new Date(job.started_ms),
+    duration: job.duration_ms,
+    lastSuccess: job.last_success_ms === null ? null : new Date(job.last_success_ms),
+  };
 }
 
 /**
@@ -98,5 +114,5 @@ async function* observe(name, {signal} = {}) {
 
 module.exports = {
   AlreadyDone, Busy, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded,
-  lock, observe, readValue, withLock,
+  lastJob, listReservations, lock, observe, readValue, reserve, unreserve, unreserveAll, withLock,
 };

@@ -32,12 +32,18 @@ export interface LockOptions {
   waitingMax?: number;
   /** Asks the current holder to stop for this newer work. Implies `replaceable`. */
   replace?: boolean;
-  /** With `replace`, a number such as a build number. A lower number than the latest one is `Superseded`. */
+  /** With `replace` or `latest`, a number such as a build number. A lower number than the latest one is `Superseded`. */
   order?: number;
   /** Rejects with `Superseded` if newer work arrives during the wait. A holder should check `wanted`. */
   replaceable?: boolean;
   /** Is called whenever another client asks for the lock while it is held. */
   onWanted?: (wanted: Wanted) => void | PromiseLike<void>;
+  /** Lets the holder finish. Only the newest waiter gets the lock, and the others reject with `Superseded`. */
+  latest?: boolean;
+  /** The key of the reservation to work under. The default is the environment variable DEXLOCK_AS. See reserve(). */
+  reservationKey?: string;
+  /** Makes the release store whether the work succeeded, for `dex-lock check` and lastJob(). See done(). */
+  recordOutcome?: boolean;
 }
 
 /** A request for the current holder to release the lock. */
@@ -85,7 +91,10 @@ export interface Lock extends AsyncDisposable {
   fenced(): Promise<void>;
   /** Stores a string with the lock until a holder replaces it. Use readValue() to read it. */
   storeValue(value: string): Promise<void>;
-  /** Makes the release record the `once` job as done. Call this at the end of an `await using` block. */
+  /**
+   * Makes the release record the `once` job as done, and with `recordOutcome` a success.
+   * Call this at the end of an `await using` block.
+   */
   done(): void;
   /** Sets the reply that is shown to clients that ask for the lock. */
   answer(text: string): Promise<void>;
@@ -116,6 +125,68 @@ export interface StoredValue {
 
 /** Returns the lock's latest value from a majority of the lock servers, or `null` if none was ever stored. */
 export function readValue(name: string): Promise<StoredValue | null>;
+
+/** Times are in milliseconds. The inherited options mean the same as for a lock. */
+export interface ReserveOptions extends Pick<LockOptions, "wait" | "shared" | "permits" | "of" | "onWaiting"> {
+  /** Only clients with this key can acquire the lock. The default is the environment variable DEXLOCK_AS. */
+  key?: string;
+  /** Ends the reservation after this long. By default, it lasts until unreserve() is called. */
+  duration?: number;
+  /** The reason, which waiting clients see. */
+  note?: string;
+  /** Alternatives to `name`. The first free lock is reserved, and the result's `name` shows which one. */
+  any?: readonly string[];
+  /** Cancels the wait. If the reservation has been made by then, reserve() returns it anyway. */
+  signal?: AbortSignal;
+}
+
+export interface Reservation {
+  /** The name of the lock. */
+  readonly name: string;
+  readonly key: string;
+  readonly who: string;
+  /** May be empty. */
+  readonly note: string;
+  readonly since: Date;
+  /** Is `null` if the reservation has no end. */
+  readonly until: Date | null;
+  readonly shared: boolean;
+  /** `permits` and `of` are `null` unless the lock is a semaphore. */
+  readonly permits: number | null;
+  readonly of: number | null;
+}
+
+/**
+ * Waits for the lock and reserves it, or extends the reservation that the key already has. The reservation outlives
+ * this process. Rejects with `Busy` if the wait ends first. After `OutcomeUnknown`, the reservation may exist, and it is
+ * safe to call reserve() again or unreserve().
+ */
+export function reserve(name: string, options?: ReserveOptions): Promise<Reservation>;
+
+/** Ends the reservation of `key`, which defaults to DEXLOCK_AS. Returns false if there was none. */
+export function unreserve(name: string, key?: string): Promise<boolean>;
+
+/** Ends all reservations of the lock, whatever their keys are, and returns them. */
+export function unreserveAll(name: string): Promise<Reservation[]>;
+
+/** Returns the lock's reservations that have not expired. */
+export function listReservations(name: string): Promise<Reservation[]>;
+
+/** The times come from the clocks of the hosts that ran the jobs. */
+export interface LastJob {
+  readonly token: number;
+  readonly exitStatus: number;
+  readonly succeeded: boolean;
+  readonly host: string;
+  readonly started: Date;
+  /** In milliseconds. */
+  readonly duration: number;
+  /** When the latest successful job ended. */
+  readonly lastSuccess: Date | null;
+}
+
+/** Returns the outcome of the last `dex-lock run` or lock with `recordOutcome`, or `null` if there is none. */
+export function lastJob(name: string): Promise<LastJob | null>;
 
 export interface Leader {
   /** The value that the leader stored with storeValue(). */

@@ -4,5 +4,5 @@ import dexlock from "./dexlock.cjs";
 
 export const {
   AlreadyDone, Busy, DexLockError, LineFull, Lost, NoMajority, OutcomeUnknown, Superseded,
-  lock, observe, readValue, withLock,
+  lastJob, listReservations, lock, observe, readValue, reserve, unreserve, unreserveAll, withLock,
 } = dexlock;

@@ -54,13 +54,25 @@ const KINDS = {
   outcome_unknown: OutcomeUnknown,
 };
 
+// An agent of version 0.2.0 refuses these requests, which stand for the given features.
+const NEWER_REQUESTS = new Map([
+  ["acquire_ordered", "order needs"],
+  ["acquire_extended", "reservationKey (or DEXLOCK_AS), latest and recordOutcome need"],
+  ["last_job", "lastJob() needs"],
+  ["reserve", "reservations need"],
+  ["unreserve", "reservations need"],
+  ["list_reservations", "reservations need"],
+]);
+
 /**
  * Returns an answer of the agent, or throws if it is a refusal.
  * @param {import("./agent.cjs").AgentEvent} event
  */
 function checked(event) {
   if (event.event === "refused") {
-    throw new (KINDS[event.error] ?? DexLockError)(event.text, event.error);
+    const feature = NEWER_REQUESTS.get(/^line \d+: unknown request "(\w+)"$/.exec(event.text)?.[1] ?? "");
+    const text = feature ? `${feature} a dex-lock program newer than 0.2.0; upgrade it` : event.text;
+    throw new (KINDS[event.error] ?? DexLockError)(text, event.error);
   }
   if (event.event === "ended") {
     throw new DexLockError(event.why);

@@ -1,4 +1,4 @@
-// Finds the jobs of `once` that have finished by calling process.exit(0).
+// Finds the jobs of `once` or `recordOutcome` that have finished by calling process.exit(0).
 "use strict";
 
 const {AsyncLocalStorage} = require("node:async_hooks");

@@ -41,6 +41,7 @@ class Lock {
   #released; // a promise, once release() was called
   #told = false; // the user knows of the loss
   #seenExpired = false; // The latest time that the work checked, the lease had expired.
+  #job;
   #isJob;
   #jobDone = false;
   #onWanted;
@@ -52,12 +53,13 @@ class Lock {
 
   /**
    * @param {string} name
-   * @param {boolean} isJob
+   * @param {{isOnce: boolean, recordsOutcome: boolean}} job
    * @param {LockOptions["onWanted"]} onWanted
    */
-  constructor(name, isJob, onWanted) {
+  constructor(name, job, onWanted) {
     this.name = name;
-    this.#isJob = isJob;
+    this.#job = job;
+    this.#isJob = job.isOnce || job.recordsOutcome;
     this.#onWanted = onWanted;
   }
 
@@ -66,10 +68,10 @@ class Lock {
    * @param {LockOptions} [options]
    */
   static async acquire(name, options) {
-    const {request, signal, isJob, onWaiting, onWanted} = readOptions(name, options);
+    const {request, signal, job, onWaiting, onWanted} = readOptions(name, options);
     signal?.throwIfAborted();
     whenExiting(Lock.#onExit);
-    const lock = new Lock(name, isJob, onWanted);
+    const lock = new Lock(name, job, onWanted);
     let giveUp = () => {};
     /** @type {Promise<AgentEvent>} */
     const answer = new Promise((resolve, reject) => {
@@ -81,9 +83,6 @@ class Lock {
     try {
       const event = await lock.#agent.watch(answer, Number(request.wait_ms ?? Infinity));
       isRefused = event.event === "refused";
-      if (isRefused && event.text.includes('"acquire_ordered"')) {
-        throw new DexLockError("order needs a dex-lock program newer than 0.2.0; upgrade it", "bad_argument");
-      }
       checked(event);
       await lock.#agent.compareClocks(lock.#id);
       signal?.throwIfAborted();
@@ -108,8 +107,8 @@ class Lock {
     if (code === 0) {
       finishExitingJobs();
     }
-    for (const lock of unreleased.filter((one) => one.#jobDone)) {
-      running?.notify({do: "release", lock: lock.#id, done: true});
+    for (const lock of unreleased.filter((one) => one.#jobDone || (isLast && one.#job.recordsOutcome))) {
+      running?.notify(lock.#releaseRequest(code & 255 || 1));
     }
     running?.notify({do: "exiting"});
     if (isLast && unreleased.length > 0) {
@@ -267,11 +266,17 @@ class Lock {
     this.#loss.abort(new Lost(`the lock ${this.name} is lost: ${why}`));
   }
 
+  /** @param {number} failureStatus */
+  #releaseRequest(failureStatus) {
+    const request = {do: "release", lock: this.#id, done: this.#jobDone && this.#job.isOnce};
+    return this.#job.recordsOutcome ? {...request, exit_status: this.#jobDone ? 0 : failureStatus} : request;
+  }
+
   async #release() {
     clearTimeout(this.#timer);
     let unconfirmed; // If the release is not confirmed, the lease expires by itself.
     try {
-      const {warning} = await this.#agent.call({do: "release", lock: this.#id, done: this.#jobDone});
+      const {warning} = await this.#agent.call(this.#releaseRequest(1));
       if (warning) {
         warn(warning);
       }
@@ -288,7 +293,10 @@ class Lock {
       throw new Lost(this.signal.reason.message);
     }
     if (unconfirmed && this.#jobDone) {
-      throw unconfirmed; // the job may be done once more
+      if (this.#job.isOnce) {
+        throw unconfirmed; // the job may be done once more
+      }
+      warn(`the job's success may not have been recorded: ${unconfirmed}`);
     }
   }
 }

@@ -8,7 +8,7 @@ const {DexLockError} = require("./errors.cjs");
 /** @type {Record<string, string>} */
 const TIMES = {wait: "wait_ms", timeout: "timeout_ms", stopTimeout: "stop_timeout_ms"};
 const OTHERS = new Set(["shared", "permits", "of", "also", "any", "fifo", "fences", "once", "replace", "replaceable",
-  "order"]);
+  "order", "latest"]);
 
 /** @param {string} message */
 function warn(message) {
@@ -48,6 +48,18 @@ function callback(option, value) {
 }
 
 /**
+ * Returns the key of a reservation. DEXLOCK_AS supplies the default, as it does for the dex-lock command.
+ * @param {string} option
+ * @param {unknown} key
+ */
+function keyOrDefault(option, key) {
+  if (key != null && typeof key !== "string") {
+    throw new TypeError(`${option} must be a string`);
+  }
+  return key ?? (process.env.DEXLOCK_AS || undefined);
+}
+
+/**
  * The agent checks the limits of values, and which options exclude each other. It would ignore a misspelled option.
  * @param {string} name
  * @param {import("./dexlock.d.cts").LockOptions} [all]
@@ -59,15 +71,18 @@ function readOptions(name, all = {}) {
   if (typeof all !== "object") {
     warn("the options of a lock are ignored because they are not an object");
   }
-  const {signal, onWaiting, onWanted, waitingMax, ...options} = all;
+  const {signal, onWaiting, onWanted, waitingMax, reservationKey, recordOutcome, ...options} = all;
   if (options.once != null && typeof options.once !== "string") {
     throw new TypeError("once must be a string"); // JSON would turn a date into one.
   }
+  const reservation = keyOrDefault("reservationKey", reservationKey);
+  // An agent that is too old for an option refuses the newer requests instead of ignoring the option.
+  const olderRequest = options.order == null ? "acquire" : "acquire_ordered";
   /** @type {Record<string, unknown>} */
   const request = {
-    // An agent that is too old for `order` refuses this request instead of ignoring the number.
-    do: options.order == null ? "acquire" : "acquire_ordered",
+    do: reservation !== undefined || options.latest || recordOutcome ? "acquire_extended" : olderRequest,
     name,
+    reservation_key: reservation,
     command: `${basename(process.argv[1] ?? "node")} (pid ${process.pid})`,
     listen: Boolean(onWanted),
     reports_exit: true,
@@ -89,10 +104,10 @@ function readOptions(name, all = {}) {
   return {
     request,
     signal,
-    isJob: typeof options.once === "string",
+    job: {isOnce: typeof options.once === "string", recordsOutcome: Boolean(recordOutcome)},
     onWaiting: callback("onWaiting", onWaiting),
     onWanted: callback("onWanted", onWanted),
   };
 }
 
-module.exports = {readOptions, warn};
+module.exports = {callback, keyOrDefault, readOptions, warn, wholeTime};

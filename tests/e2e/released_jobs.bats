@@ -79,6 +79,15 @@ share_a_full_record() {
   [[ $output == *"order needs a dex-lock program newer than 0.2.0"* ]]
 }
 
+@test "the Python package refuses a reservation key that an agent of 0.2.0 would ignore" {
+  one_store
+  for call in 'Lock("site").acquire()' 'reserve("site")'; do
+    DEXLOCK_AS=p1 PATH=$DEXLOCK_RELEASED_BIN:$PATH PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python \
+      run -1 python3 -B -c "import dexlock; dexlock.$call"
+    [[ $output == *"need a dex-lock program newer than 0.2.0"* ]]
+  done
+}
+
 @test "run warns that servers of 0.2.0 cannot enforce --waiting-max above 64" {
   PATH=$DEXLOCK_RELEASED_BIN:$PATH three_sockets
   get-lock --owner first job 600

@@ -57,12 +57,14 @@ test("it works under Jest without configuration, even with fake timers", () => {
 
 test("TypeScript compiles and runs a program with each module system", () => {
   const program = `
-    import {Lock, NoMajority, lock, observe, readValue, withLock} from "dexlock";
+    import {Lock, NoMajority, lock, observe, readValue, reserve, unreserve, withLock} from "dexlock";
     async function main(): Promise<void> {
       const token: number = await withLock("x", (held: Lock) => held.token);
       // @ts-expect-error A job that is already done has no result.
       const result: string = await withLock("x", {once: String(token)}, () => "done");
-      await using held = await lock("x", {wait: 60_000, also: ["y"]});
+      const {key} = await reserve("y", {key: "pipeline", wait: 60_000});
+      await using held = await lock("x", {wait: 60_000, also: ["y"], reservationKey: key});
+      await unreserve("y", key);
       await held.storeValue("here");
       for await (const leader of observe("x")) {
         console.log(result, leader?.value, (await readValue("x"))?.byHolder, new NoMajority("") instanceof Error);

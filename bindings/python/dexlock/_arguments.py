@@ -22,8 +22,9 @@ Names = Union[str, Iterable[str]]
 LONGEST_WAIT = min(threading.TIMEOUT_MAX, 2.0**31)  # seconds; a longer wait is unlimited
 
 _TYPES: Dict[str, Tuple[type, str]] = {
-    **dict.fromkeys(["name", "once"], (str, "a string")),
-    **dict.fromkeys(["shared", "fifo", "fences", "replace", "replaceable"], (bool, "True or False")),
+    **dict.fromkeys(["name", "once", "reservation_key", "key", "note"], (str, "a string")),
+    **dict.fromkeys(["shared", "fifo", "fences", "replace", "replaceable", "latest", "record_outcome"],
+                    (bool, "True or False")),
     **dict.fromkeys(["permits", "of", "waiting_max", "order"], (int, "an integer")),
 }
 
@@ -94,6 +95,20 @@ def names(argument: str, value: Names) -> List[str]:
     return list(value)
 
 
+def permits(count: int, of: Optional[int]) -> Dict[str, int]:
+    """Returns the keys of a request for a semaphore."""
+    if of is not None:
+        return {"permits": count, "of": of}
+    if count != 1:
+        warn("permits=%r is ignored without `of`, the total number of permits" % count)
+    return {}
+
+
+def key_or_default(key: Optional[str]) -> Optional[str]:
+    """DEXLOCK_AS supplies the default, as it does for the dex-lock command."""
+    return key if key is not None else os.environ.get("DEXLOCK_AS") or None
+
+
 def callback(argument: str, value: Optional[Callback], may_be_async: bool = False) -> Optional[Callback]:
     if value is not None and not callable(value):
         warn("%s is ignored because %r is not callable" % (argument, value))
@@ -105,12 +120,12 @@ def callback(argument: str, value: Optional[Callback], may_be_async: bool = Fals
 
 
 def check_types(keys: Dict[str, Any]) -> None:
-    """Checks the keys of an acquire request."""
+    """Checks the keys of a request."""
     for argument, (kind, expected) in _TYPES.items():
         value = keys.get(argument)
         if value is not None and (not isinstance(value, kind) or (kind is int and isinstance(value, bool))):
             raise _WrongType("%s must be %s, not %r" % (argument, expected, value), "bad_argument")
     for argument, key in [("also", "also"), ("any_of", "any")]:
-        for name in keys[key]:
+        for name in keys.get(key, ()):
             if not isinstance(name, str):
                 raise _WrongType("%s must contain strings, not %r" % (argument, name), "bad_argument")

@@ -66,7 +66,19 @@ _KINDS: Dict[str, Type[Error]] = {
 }
 
 
+# An agent of version 0.2.0 refuses these requests, which stand for the given features.
+_NEWER_REQUESTS = {
+    "acquire_ordered": "order needs",
+    "acquire_extended": "reservation_key (or DEXLOCK_AS), latest and record_outcome need",
+    "last_job": "last_job() needs",
+    **dict.fromkeys(["reserve", "unreserve", "list_reservations"], "reservations need"),
+}
+
+
 def error_of(event: Dict[str, Any]) -> Error:
     """Returns the exception for a `refused` event."""
-    code = str(event.get("error"))
-    return _KINDS.get(code, Error)(str(event.get("text")), code)
+    code, text = str(event.get("error")), str(event.get("text"))
+    for request, feature in _NEWER_REQUESTS.items():
+        if code == "bad_argument" and text.endswith('unknown request "%s"' % request):
+            text = feature + " a dex-lock program newer than 0.2.0; upgrade it"
+    return _KINDS.get(code, Error)(text, code)

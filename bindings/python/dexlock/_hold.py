@@ -14,7 +14,7 @@ from ._arguments import warn
 from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly
 from ._clock import now_ms
 from ._errors import Error, Lost, error_of
-from ._outcome import has_succeeded, is_clean_exit, is_interruption
+from ._outcome import failure_status, has_succeeded, is_clean_exit, is_interruption
 
 ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
 
@@ -52,16 +52,26 @@ class Hold:
         self.interrupted = False  # A signal has ended the work, and may have left its children running.
         self.seen_expired = False  # The latest time that the work checked, the lease had expired.
         self._owner = _owners.current_owner()
-        self._is_job = False
+        self._is_once = False
+        self._records_outcome = False
+        self._failure_status = 1
         self._number = agent.new_id()
         self._settled = settled
         self._lost = lost
         self._waiting = waiting
 
+    @property
+    def _is_job(self) -> bool:
+        return self._is_once or self._records_outcome
+
     def begin(self, keys: Dict[str, Any]) -> None:
-        self._is_job = keys["once"] is not None
-        # An agent that is too old for `order` refuses this request instead of ignoring the number.
-        request = "acquire" if keys.get("order") is None else "acquire_ordered"
+        self._is_once = keys["once"] is not None
+        self._records_outcome = bool(keys.pop("record_outcome", False))
+        # An agent that is too old for an option refuses these requests instead of ignoring the option.
+        if self._records_outcome or keys.get("latest") or keys["reservation_key"] is not None:
+            request = "acquire_extended"
+        else:
+            request = "acquire" if keys.get("order") is None else "acquire_ordered"
         self.agent.ask(self._number, request, self._on_event, **keys)
 
     def listen(self, on_wanted: Callable[[Wanted], None]) -> None:
@@ -131,9 +141,10 @@ class Hold:
             with contextlib.suppress(RuntimeWarning):  # The release must follow even if warnings are errors.
                 warn("the job is not recorded as done, because a signal or an event loop may have caused the exit")
         self.interrupted = is_interruption(error)
+        self._failure_status = failure_status(error)
 
     def note_done(self) -> None:
-        """Marks the job of `once` as done, unless the work may have stopped early because it saw a loss.
+        """Marks the job as done, unless the work may have stopped early because it saw a loss.
 
         The agent decides whether the lock is still held. The deadline that is known here can be out of date.
         """
@@ -145,7 +156,7 @@ class Hold:
         """The lock is free when this returns; or soon, if too few lock servers answer."""
         self.begin_release()
         try:
-            self.on_released(self.call("release", done=self.job_done, unless_children=self.interrupted))
+            self.on_released(self.call("release", **self._release_keys()))
         except Error as error:
             self.on_unconfirmed(error)
         except BaseException:  # Ctrl-C, perhaps before anything was sent
@@ -157,7 +168,7 @@ class Hold:
     async def release_async(self) -> None:
         self.begin_release()
         try:
-            self.on_released(await self.call_async("release", done=self.job_done, unless_children=self.interrupted))
+            self.on_released(await self.call_async("release", **self._release_keys()))
         except Error as error:
             self.on_unconfirmed(error)
         finally:
@@ -189,11 +200,19 @@ class Hold:
         if isinstance(error, Lost) and not self.loss:
             self._lose(str(error))
         elif self.job_done and not self.loss:
-            raise error
+            if self._is_once:
+                raise error
+            warn("the job's success may not have been recorded: %s" % error)
 
     def forget(self) -> None:
         _owners.unregister(self)
         self.agent.forget(self._number)
+
+    def _release_keys(self) -> Dict[str, Any]:
+        keys: Dict[str, Any] = {"done": self.job_done and self._is_once, "unless_children": self.interrupted}
+        if self._records_outcome:
+            keys["exit_status"] = 0 if self.job_done else self._failure_status
+        return keys
 
     def _on_event(self, event: Event) -> None:
         kind = event["event"]
@@ -208,8 +227,6 @@ class Hold:
                 self.previous = Predecessor(previous["token"], previous["who"], previous["broken"])
             self._settled()
         elif kind == "refused":
-            if '"acquire_ordered"' in event["text"]:
-                event = {**event, "text": "order needs a dex-lock program newer than 0.2.0; upgrade it"}
             self.refusal = error_of(event)
             self._settled()
         elif kind == "wanted":

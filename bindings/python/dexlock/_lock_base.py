@@ -38,7 +38,8 @@ class LockBase:
                  on_wait: Optional[Callable[[str], object]] = None,
                  once: Optional[str] = None, waiting_max: Optional[int] = None, replace: bool = False,
                  replaceable: bool = False, on_wanted: Optional[Callable[[Wanted], object]] = None,
-                 order: Optional[int] = None) -> None:
+                 order: Optional[int] = None, latest: bool = False, reservation_key: Optional[str] = None,
+                 record_outcome: bool = False) -> None:
         """Times are in seconds.
 
         wait           How long to wait for the lock. 0 does not wait for a live holder. None waits indefinitely.
@@ -58,7 +59,10 @@ class LockBase:
         replace        Asks the holder to stop for this newer work. It implies `replaceable`.
         replaceable    Raises Superseded if newer work arrives during the wait. A holder should check `wanted`.
         on_wanted      Is called with a Wanted whenever another client asks for the lock while it is held.
-        order          With `replace`, a number such as a build number. A lower one than the latest is Superseded.
+        order          With `replace` or `latest`, a number such as a build number. A lower one is Superseded.
+        latest         Lets the holder finish. Only the newest waiter gets the lock, and the others are Superseded.
+        reservation_key  The key of the reservation to work under. The default is $DEXLOCK_AS. See reserve().
+        record_outcome   Makes the release store whether the work succeeded, for `dex-lock check` and last_job().
         """
         self.name = name
         self.wait = wait
@@ -78,11 +82,11 @@ class LockBase:
             "order": order,
             "listen": on_wanted is not None,
             "reports_exit": True,
+            "latest": latest,
+            "reservation_key": reservation_key,
+            "record_outcome": record_outcome,
+            **_arguments.permits(permits, of),
         }
-        if of is not None:
-            self._keys.update(permits=permits, of=of)
-        elif permits != 1:
-            _arguments.warn("permits=%r is ignored without `of`, the total number of permits" % permits)
         self._on_lost = _arguments.callback("on_lost", on_lost, self._AWAITS_CALLBACKS)
         self._on_wait = _arguments.callback("on_wait", on_wait)
         self._on_wanted = _arguments.callback("on_wanted", on_wanted, self._AWAITS_CALLBACKS)
@@ -122,7 +126,10 @@ class LockBase:
         return self._held().wanted
 
     def mark_done(self) -> None:
-        """Makes release() record the `once` job as done. A `with` block or a decorator does this for you."""
+        """Makes release() record the `once` job as done, and with `record_outcome` a success.
+
+        A `with` block or a decorator does this for you.
+        """
         self._held().note_done()
 
     def __repr__(self) -> str:
@@ -240,6 +247,7 @@ class LockBase:
         script = os.path.basename(sys.argv[0] if sys.argv else "")
         return {
             **self._keys,
+            "reservation_key": _arguments.key_or_default(self._keys.get("reservation_key")),
             "wait_ms": None if wait is None else round(wait * 1000),
             "command": "%s (pid %d)" % ("python" if script in ("", "-c", "-m") else script, os.getpid()),
         }

@@ -21,6 +21,12 @@ def has_succeeded(error: Optional[BaseException]) -> bool:
     return error is None or (is_clean_exit(error) and not is_interruption(error))
 
 
+def failure_status(error: Optional[BaseException]) -> int:
+    """Returns the exit status that is stored for a job that did not succeed."""
+    code = error.code if isinstance(error, SystemExit) else None
+    return int(code) if isinstance(code, int) and 0 < code < 256 else 1
+
+
 def is_interruption(error: Optional[BaseException]) -> bool:
     """Returns True if the error, or one that was being handled when it was raised, may come from a signal."""
     seen = set()
