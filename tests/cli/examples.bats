@@ -49,7 +49,7 @@ made_here() {
   cd "$PLACE"
   run -0 env SYSTEMD_UNIT_PATH="$PLACE:" systemd-analyze verify --man=no ./*.service ./*.timer
   # It also speaks of units that the system has.
-  run -1 grep -E "$PLACE|worker|nightly-report|dex-lock" <<<"$output"
+  run -1 grep -E "$PLACE|worker|nightly-report|rolling-reboot|dex-lock" <<<"$output"
   sed -i 's/^Type=exec/Tipe=exec/' worker.service
   run env SYSTEMD_UNIT_PATH="$PLACE:" systemd-analyze verify --man=no ./worker.service
   [[ $output == *Tipe* ]]

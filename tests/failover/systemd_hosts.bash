@@ -6,6 +6,8 @@
 #   on HOST COMMAND...    runs COMMAND there
 #   unit HOST NAME        a service, from stdin
 #   unit_is STATE HOST NAME
+#   power_off HOST        kills all of its processes and discards its units
+#   power_on HOST
 #   signal NAME HOST      to the supervisor of the package web there
 #
 # To be loaded after cluster.bash.
@@ -37,12 +39,23 @@ systemd_teardown() {
   # With the first process of its namespace all end.
   for host in "${!HEAD[@]}"; do kill -KILL "${HEAD[$host]}" 2>/dev/null || true; done
   cluster_teardown
-  [ ! -d "${GROUP:-}" ] || eventually _no_group
+  [ ! -d "${GROUP:-}" ] || eventually _no_group "$GROUP"
 }
 
 _no_group() {
-  find "$GROUP" -depth -type d -exec rmdir {} + 2>/dev/null
-  [ ! -d "$GROUP" ]
+  find "$1" -depth -type d -exec rmdir {} + 2>/dev/null
+  [ ! -d "$1" ]
+}
+
+power_off() {
+  kill -KILL "${HEAD[$1]}"
+  unset "HEAD[$1]"
+  status_of "systemd-$1" >/dev/null
+  eventually _no_group "$GROUP/$1"
+}
+
+power_on() {
+  _systemd "$1"
 }
 
 # What is mounted there is seen by nobody else. The machine's own units are none of this systemd.

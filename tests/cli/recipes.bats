@@ -1,0 +1,122 @@
+# The recipes of docs/recipes.md, with the commands taken from the page. The rolling reboot runs in
+# ../failover/rolling_reboot.bats, and Terraform in recipes_terraform.bats.
+# shellcheck disable=SC2016
+
+bats_require_minimum_version 1.5.0
+load place.bash
+load recipes.bash
+
+setup() {
+  place_setup
+  one_store
+}
+
+teardown() {
+  place_teardown
+}
+
+# Creates the program `job NAME RUN_ID`, which runs the steps of one job of the workflow on a new runner.
+install_workflow() {
+  local script
+  recipe_block pipeline 1 >workflow.yml
+  write_script job <<'END'
+export DEXLOCK_STATE=$PLACE/runner-$1-$2 GITHUB_SHA=abc$2
+DEXLOCK_AS=$(sed -n "s/\${{ github.run_id }}/$2/; s/^  DEXLOCK_AS: //p" workflow.yml)
+export DEXLOCK_AS
+steps=$(sed -n "/^  $1:/,/^  [a-z]/ s/^ *- run: //p" workflow.yml)
+exec bash -ec "${steps:?}"
+END
+  for script in deploy.sh smoke-test.sh; do
+    write_script "$script" <<<'echo "$DEXLOCK_AS $0" >>journal; [ ! -e broken ]'
+    ln -s "bin/$script" .
+  done
+}
+
+@test "pipeline: a second pipeline waits from the first job until the cleanup" {
+  install_workflow
+  job deploy 1
+  beside second job deploy 2
+  eventually grep -q 'reserved as pipeline-1 .*commit abc1' second.err
+  job test 1
+  job cleanup 1
+  [ "$(status_of second)" = 0 ]
+  job test 2
+  job cleanup 2
+  diff journal <(printf 'pipeline-%s\n' {1,2}' ./'{deploy,smoke-test}.sh)
+  dex-lock run --try staging -- true
+}
+
+@test "pipeline: the cleanup follows a failure, and that of a canceled pipeline leaves the reservation alone" {
+  install_workflow
+  sed -n '/^  cleanup:/,$p' workflow.yml | grep -qx '    if: always()'
+  touch broken
+  run -1 job deploy 1
+  beside second job deploy 2
+  eventually grep -q 'reserved as pipeline-1' second.err
+  kill -TERM -- "-${PID[second]}"
+  [ "$(status_of second)" = 143 ]
+  job cleanup 2
+  run -124 dex-lock run --try staging -- true
+  [[ $output == *'reserved as pipeline-1'* ]]
+  job cleanup 1
+  dex-lock run --wait "$PATIENCE" staging -- true
+}
+
+@test "rolling reboot: the page shows the units that are shipped, and the reservation has no end" {
+  diff <(recipe_block Reboot 1) "$TOP/examples/systemd/rolling-reboot.service"
+  diff <(recipe_block Reboot 2) "$TOP/examples/systemd/rolling-reboot-done.service"
+  run -1 grep -E '^Exec.*--for' "$TOP/examples/systemd/rolling-reboot.service"
+}
+
+@test "staging by hand: the commands print what the page shows" {
+  recipe 'by hand' >page
+  run "$BATS_TEST_DIRNAME/follow-page" page "$PATIENCE"
+  echo "$output"
+  [ "$output" = "5 commands" ]
+  dex-lock run --try staging -- true
+}
+
+# Prints the command of the cron job in the Nth block, without the schedule and the user.
+cron_command() { # N
+  recipe_block backup "$1" | sed -nE '/^[0-9*]/ s/^([^ ]+ +){6}//p'
+}
+
+sends_mail() { # PATTERN COMMAND
+  # shellcheck disable=SC2053
+  [[ $(on_host monitor sh -c "$2" 2>&1) == $1 ]]
+}
+
+@test "missed backup: the check sends mail until a backup succeeds, and again when it is overdue" {
+  local backup check
+  backup=$(cron_command 1) check=$(cron_command 2)
+  run -1 grep % <<<"$backup $check" # Cron would end the command there.
+  recipe backup >page
+  run -0 "$BATS_TEST_DIRNAME/follow-page" page "$PATIENCE"
+  [ "$output" = "1 commands" ]
+
+  write_script make-backup <<<'exit 3'
+  run -3 sh -c "$backup"
+  sends_mail 'CRITICAL - backup: *exit status 3*' "$check"
+
+  write_script make-backup <<<'touch started; until [ -e finish ]; do sleep 0.05; done'
+  beside slow sh -c "$backup"
+  eventually test -e started
+  run -0 within "$PATIENCE" sh -c "$backup"
+  [ -z "$output" ]
+  sends_mail 'CRITICAL - backup: *' "$check"
+
+  touch finish
+  [ "$(status_of slow)" = 0 ]
+  sends_mail '' "$check"
+  eventually sends_mail 'CRITICAL - backup: last succeeded *' "${check/26h/1s}"
+}
+
+@test "missed backup: both jobs send mail during an outage" {
+  configured "unix:$PLACE/missing.sock"
+  write_script make-backup <<<'touch started'
+  beside backup sh -c "$(cron_command 1)"
+  sends_mail 'UNKNOWN - *' "$(cron_command 2)"
+  [ "$(status_of backup)" = 124 ]
+  [ -s backup.err ]
+  [ ! -e started ]
+}
