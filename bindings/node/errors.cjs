@@ -70,7 +70,8 @@ const NEWER_REQUESTS = new Map([
  */
 function checked(event) {
   if (event.event === "refused") {
-    const feature = NEWER_REQUESTS.get(/^line \d+: unknown request "(\w+)"$/.exec(event.text)?.[1] ?? "");
+    const unknown = /^line \d+: (?:no request is called|unknown request) "(\w+)"$/.exec(event.text);
+    const feature = NEWER_REQUESTS.get(unknown?.[1] ?? "");
     const text = feature ? `${feature} a dex-lock program newer than 0.2.0; upgrade it` : event.text;
     throw new (KINDS[event.error] ?? DexLockError)(text, event.error);
   }

@@ -106,7 +106,7 @@ test("an old agent is never asked to ignore an option", async () => {
   writeFileSync(old, `#!${process.execPath}
     require("node:readline").createInterface({input: process.stdin}).on("line", (line) => {
       const request = JSON.parse(line);
-      const text = 'line 1: unknown request "' + request.do + '"';
+      const text = 'line 1: no request is called "' + request.do + '"';
       console.log(JSON.stringify({event: "refused", id: request.id, error: "bad_argument", text}));
     });`, {mode: 0o755});
   const program = startNode(`

@@ -79,6 +79,6 @@ def error_of(event: Dict[str, Any]) -> Error:
     """Returns the exception for a `refused` event."""
     code, text = str(event.get("error")), str(event.get("text"))
     for request, feature in _NEWER_REQUESTS.items():
-        if code == "bad_argument" and text.endswith('unknown request "%s"' % request):
+        if code == "bad_argument" and text.endswith(('is called "%s"' % request, 'request "%s"' % request)):
             text = feature + " a dex-lock program newer than 0.2.0; upgrade it"
     return _KINDS.get(code, Error)(text, code)

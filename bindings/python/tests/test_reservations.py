@@ -18,7 +18,7 @@ OLD_AGENT = """#!%s
 import json, sys
 print(json.dumps({"event": "hello", "protocol": 1, "version": "0.2.0"}), flush=True)
 for request in map(json.loads, sys.stdin):
-    text = 'line 1: unknown request "%%s"' %% request["do"]
+    text = 'line 1: no request is called "%%s"' %% request["do"]
     print(json.dumps({"event": "refused", "id": request["id"], "error": "bad_argument", "text": text}), flush=True)
 """ % sys.executable
 
@@ -143,7 +143,7 @@ print(dexlock.list_reservations("x"))
         options = [{"reservation_key": "p1"}, {"latest": True}, {"record_outcome": True}]
         for lock in [dexlock.Lock("x", **one) for one in options]:
             self.assertRaisesRegex(dexlock.Error, "newer than 0.2.0", lock.acquire)
-        self.assertRaisesRegex(dexlock.Error, 'request "acquire"', dexlock.Lock("x").acquire)
+        self.assertRaisesRegex(dexlock.Error, 'called "acquire"', dexlock.Lock("x").acquire)
         os.environ["DEXLOCK_AS"] = "p1"
         for call in (dexlock.reserve, dexlock.unreserve, dexlock.list_reservations, dexlock.last_job,
                      lambda name: dexlock.Lock(name).acquire()):
@@ -172,6 +172,7 @@ print(dexlock.list_reservations("x"))
             token = lock.token
         good = dexlock.last_job("x")
         self.assertEqual((token, 0, True), good[:3])
+        command("check", "x", "--succeeded-within", "1h")
         self.assertAlmostEqual(good.started + good.duration, good.last_success, places=2)
         for error, status in [(ValueError(), 1), (SystemExit(7), 7), (SystemExit("failed"), 1)]:
             with self.assertRaises(type(error)), lock:
