@@ -41,6 +41,15 @@ teardown() {
   finds_plugins "$INSTALLED" ./job built/cron_job
 }
 
+@test "a shared one has the headers and symbols for reservations and outcomes" {
+  [ -f "$INSTALLED/include/dexlock/reservation.hpp" ]
+  [ -f "$INSTALLED/include/dexlock/outcome.hpp" ]
+  nm --dynamic --defined-only --demangle "$(find "$INSTALLED" -name libdexlock.so)" >symbols
+  for name in reserve_lock unreserve_lock unreserve_all list_reservations reservation_text note_outcome last_job; do
+    grep -qE " T dexlock::$name\b" symbols
+  done
+}
+
 # The project has a mind of its own: an earlier standard, a unity build, its fmt, warnings that are errors.
 configure_project_with_git_copy() {
   mkdir repository

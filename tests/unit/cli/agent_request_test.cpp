@@ -52,6 +52,24 @@ TEST(AgentRequest, SharesAsItSays) {
             "permits requires \"of\", the total number of permits");
 }
 
+TEST(AgentRequest, ReservesTheFirstAlternativeIfThereIsNoName) {
+  const auto asked =
+      read<ReserveLockRequest>(R"({"id":1,"do":"reserve","any":["a","b"],"key":"k","wait_ms":0})");
+  EXPECT_EQ(asked.options.name, "a");
+  EXPECT_EQ(asked.options.any, std::vector<std::string>{"b"});
+  EXPECT_TRUE(asked.options.try_once);
+  EXPECT_EQ(why_not(R"({"id":1,"do":"reserve","key":"k"})"), "name is missing");
+}
+
+TEST(AgentRequest, RefusesOptionsThatWouldOtherwiseBeIgnored) {
+  EXPECT_EQ(why_not(R"({"id":1,"do":"unreserve","name":"x","key":"k","force":true})"),
+            "force cannot be combined with key");
+  EXPECT_EQ(why_not(R"({"id":1,"do":"acquire_extended","any":["x"],"latest":true})"),
+            "latest cannot be combined with also or any");
+  EXPECT_EQ(why_not(R"({"id":1,"do":"release","lock":1,"exit_status":256})"),
+            "exit_status must be a whole number from 0 to 255");
+}
+
 TEST(AgentRequest, KeepsTheIdOfOneThatIsWrong) {
   const auto request = parse_agent_request(R"({"id":7,"do":"release","lock":"1"})");
   ASSERT_FALSE(request.has_value());
