@@ -8,6 +8,7 @@
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
 #include "sim/world/membership_world.hpp"
+#include "sim/world/reservation_runs.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {
@@ -18,6 +19,9 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 }  // namespace
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (is_reservation_seed(seed, limits)) {
+    return run_reservations(seed, limits, tracing);
+  }
   if (const auto feature = feature_of_seed(seed, limits)) {
     return run_feature(*feature, seed, limits, tracing);
   }
@@ -42,6 +46,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (is_reservation_seed(seed, limits)) {
+    return reservations_text(seed, limits);
+  }
   if (const auto feature = feature_of_seed(seed, limits)) {
     return feature_text(*feature, seed, limits);
   }

@@ -82,6 +82,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_jobs ? " --jobs" : "";
   command += limits.only_membership ? " --membership" : "";
   command += limits.only_pruning ? " --pruning" : "";
+  command += limits.only_reservations ? " --reservations" : "";
   command += limits.calm ? " --calm" : "";
   command += limits.only_judge.empty() ? "" : " --judge " + limits.only_judge;
   command += options.plant.empty() ? "" : " --plant " + options.plant;
@@ -301,6 +302,11 @@ int main_or_throw(int argc, char** argv) {
   run_app->add_flag("--jobs", options.limits.only_jobs,
                     "Only worlds in which clients come for jobs that are done once");
   run_app->add_flag("--pruning", options.limits.only_pruning, "Prune the locks in every run");
+  run_app
+      ->add_flag("--reservations", options.limits.only_reservations,
+                 "Use reservations, outcomes and --latest in every run")
+      ->excludes("--unbounded-clocks", "--forming", "--absences", "--brief", "--membership",
+                 "--jobs", "--pruning");
   run_app->add_flag("--calm", options.limits.calm, "Without faults");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");

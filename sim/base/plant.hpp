@@ -84,6 +84,13 @@ enum class Plant : std::uint32_t {
   failed_job_done,
   replaced_at_work,
   plea_takes_lock,
+  // These are bugs of reservations, outcomes and `latest`.
+  reservation_forgotten,
+  reservation_key_unchecked,
+  outcome_forgotten,
+  failed_run_succeeds,
+  outcome_on_saved_promise,
+  latest_stops_holder,
   // what a server does wrong when locks are pruned
   floor_count_ignored,
   floor_round_ignored,
@@ -129,6 +136,11 @@ enum class Plant : std::uint32_t {
   proposal_replaced,
   group_memory_ignored,
 };
+
+// These need pipelines that reserve the lock.
+[[nodiscard]] constexpr bool is_reservation_plant(Plant plant) {
+  return plant >= Plant::reservation_forgotten && plant <= Plant::latest_stops_holder;
+}
 
 // These need an operator who prunes locks.
 [[nodiscard]] constexpr bool is_prune_plant(Plant plant) {

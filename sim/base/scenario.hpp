@@ -67,6 +67,13 @@ struct Scenario {
   std::uint32_t container_share = 0;   // These hosts keep no state.
   std::uint32_t alias_share = 0;       // A host has its own name for these servers.
   bool expects_refusals = false;       // Users may get configuration errors and broken locks.
+
+  std::size_t pipelines = 0;               // Each one reserves a lock, and runs jobs under its key.
+  bool deploys = false;                    // The other clients start deployments.
+  std::uint32_t latest_share = 0;          // These deployments use --latest instead of --replace.
+  std::uint32_t outcome_share = 0;         // These jobs store their outcome.
+  std::chrono::milliseconds wall_error{};  // A host's wall clock is wrong by up to this much.
+
   Nanoseconds hold_max{};
   Nanoseconds think_max{};
   Nanoseconds patience_max{};
@@ -154,12 +161,13 @@ struct MixLimits {
   bool unbounded_clocks = false;
   bool calm = false;  // no faults at all
 
-  bool only_forming = false;     // every seed forms groups
-  bool only_brief = false;       // in every world many want the lock for a moment
-  bool only_absences = false;    // and one server is away again and again
-  bool only_jobs = false;        // in every world clients come for jobs that are done once
-  bool only_pruning = false;     // Every seed prunes its locks.
-  bool only_membership = false;  // Every seed changes the members of its group.
+  bool only_forming = false;       // every seed forms groups
+  bool only_brief = false;         // in every world many want the lock for a moment
+  bool only_absences = false;      // and one server is away again and again
+  bool only_jobs = false;          // in every world clients come for jobs that are done once
+  bool only_pruning = false;       // Every seed prunes its locks.
+  bool only_membership = false;    // Every seed changes the members of its group.
+  bool only_reservations = false;  // Every seed has pipelines that reserve locks.
   std::string only_judge;
   Plant plant = Plant::none;
 

@@ -1,6 +1,9 @@
 #include "sim/judge/checkers.hpp"
 
 #include <algorithm>
+#include <tuple>
+
+#include "lock/migration.hpp"
 
 namespace dexlock::sim {
 
@@ -43,12 +46,13 @@ bool RegisterCheckers::on_vote(std::size_t member, const Ballot& ballot, const R
   const Nanoseconds now = all_.now();
   queue.on_vote(value, now);
   evictions.on_vote(value);
+  lock_.on_vote(value);
   if (!registers.on_vote(member, ballot, value, now)) {
     return false;
   }
   evictions.on_chosen(ballot, value, now);
   queue.on_chosen(value, now);
-  lock_.jobs.on_chosen(value, now);
+  lock_.on_chosen(value);
   return true;
 }
 
@@ -100,6 +104,8 @@ LockCheckers::LockCheckers(Checkers& all)
     : holds(all.scenario.capacity, all.scenario.clocks != ClockFaults::unbounded, all.findings),
       idle(longest_idle(all.scenario), all.findings),
       jobs(all.findings),
+      reservations(all.findings),
+      outcomes(all.scenario.prunes || all.scenario.idle.count() != 0, all.findings),
       all_(all) {}
 
 void LockCheckers::check_hold(std::size_t user) {
@@ -164,6 +170,43 @@ const Record& LockCheckers::newest() const {
     }
   }
   return *found;
+}
+
+// The first vote that lists a holder is the one for its grant.
+void LockCheckers::on_vote(const Record& value) {
+  if (all_.scenario.deploys && !value.is_free()) {
+    const Holder& holder = value.holders.front();
+    superseded_.try_emplace({holder.who, holder.token},
+                            value.newer && value.newer->who != holder.who);
+  }
+}
+
+bool LockCheckers::was_superseded(const std::string& who, FencingToken token) const {
+  const auto found = superseded_.find({who, token});
+  return found != superseded_.end() && found->second;
+}
+
+void LockCheckers::on_chosen(const Record& value) {
+  jobs.on_chosen(value, all_.now());
+  if (all_.scenario.pipelines != 0) {
+    reservations.on_chosen(value, all_.now());
+    outcomes.on_chosen(value);
+    check_present_record();
+  }
+}
+
+// During a migration, the old group is responsible until its record says that the lock has moved.
+void LockCheckers::check_present_record() {
+  const auto rank = [](const RegisterCheckers* group) {
+    const Record& record = group->registers.newest();
+    return std::tuple(!record.op.text.empty(), record.gate.state != GateState::moved,
+                      !is_arriving(record.gate), record.count);
+  };
+  if (!groups.empty()) {
+    const Record& present = std::ranges::max(groups, {}, rank)->registers.newest();
+    reservations.check_calls(present, all_.now());
+    outcomes.check_change(present, all_.now());
+  }
 }
 
 LockCheckers& Checkers::lock(const std::string& name) {

@@ -22,8 +22,10 @@
 #include "sim/judge/hold_judge.hpp"
 #include "sim/judge/idle_judge.hpp"
 #include "sim/judge/job_judge.hpp"
+#include "sim/judge/outcome_judge.hpp"
 #include "sim/judge/proposal_watch.hpp"
 #include "sim/judge/queue_judge.hpp"
+#include "sim/judge/reservation_judge.hpp"
 #include "wire/where.hpp"
 
 namespace dexlock::sim {
@@ -73,15 +75,25 @@ class LockCheckers {
   // Returns the chosen record with the most grants.
   [[nodiscard]] const Record& newest() const;
 
+  void on_vote(const Record& value);
+  void on_chosen(const Record& value);
+  // Checks the reservations and the outcome in the group that is responsible for the lock.
+  void check_present_record();
+  // Returns true if another run had superseded the holder `who` before it was granted `token`.
+  [[nodiscard]] bool was_superseded(const std::string& who, FencingToken token) const;
+
   HoldJudge holds;
   IdleJudge idle;
   JobJudge jobs;
+  ReservationJudge reservations;
+  OutcomeJudge outcomes;
   // Each of these returns what one user holds at the moment.
   std::map<std::size_t, std::function<std::optional<Hold>()>> users;
   std::vector<RegisterCheckers*> groups;
 
  private:
   Checkers& all_;
+  std::map<std::pair<std::string, FencingToken>, bool> superseded_;
 };
 
 class Checkers {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lock/change.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
@@ -44,7 +45,11 @@ class PlantedLink final : public ForwardingLink {
       repeat_number(*beat);
     } else if (auto* accept = std::get_if<Accept>(&request)) {
       spoil(*accept);
+      spoil_extensions(*accept);
       use_heirs_ballot(where, name, *accept);
+      use_saved_promise(where, name, *accept);
+    } else if (const auto* prepare = std::get_if<Prepare>(&request)) {
+      prepared_ = prepare->ballot;
     }
     const std::uint64_t id = ++last_id_;
     pending_[id] = {request, sim_.now(), process_.now(), std::move(handler)};
@@ -122,6 +127,23 @@ class PlantedLink final : public ForwardingLink {
     }
   }
 
+  void spoil_extensions(Accept& accept) const {
+    if (!is_reservation_plant(sim_.plant)) {
+      return;
+    }
+    Record& value = accept.value.edit();
+    if (sim_.planted(Plant::reservation_forgotten) && value.is_free()) {
+      value.reservations.clear();
+    } else if (sim_.planted(Plant::outcome_forgotten)) {
+      value.last_run = {};
+    } else if (sim_.planted(Plant::failed_run_succeeds) && value.last_run) {
+      const RunOutcome& outcome = value.last_run->outcome;
+      value.last_run->last_success = outcome.started + outcome.duration;
+    } else if (sim_.planted(Plant::latest_stops_holder) && value.newer) {
+      value.newer->token = latest_token(value, Epoch{1});
+    }
+  }
+
   void use_heirs_ballot(const Where& where, const std::string& name, const Accept& accept) {
     if (!sim_.planted(Plant::heirs_ballot_used) || !accept.next ||
         accept.next->proposer == accept.ballot.proposer) {
@@ -134,6 +156,20 @@ class PlantedLink final : public ForwardingLink {
       ForwardingLink::request(where, name, Accept{ballot, taken_back, std::nullopt, false},
                               [](Reply&&) {});
     }));
+  }
+
+  // The session has saved the promise that came with its grant. A copy of that state proposes the
+  // plain release at the same ballot, which is harmless unless the session's release differs.
+  void use_saved_promise(const Where& where, const std::string& name, const Accept& accept) {
+    const auto& run = accept.value->last_run;
+    if (!sim_.planted(Plant::outcome_on_saved_promise) || !run || !latest_ ||
+        accept.ballot == prepared_ || latest_->promised != accept.ballot) {
+      return;
+    }
+    if (const Change plain = plain_release(*latest_->value, run->token); plain.next) {
+      ForwardingLink::request(where, name, Accept{accept.ballot, *plain.next, std::nullopt, false},
+                              [](Reply&&) {});
+    }
   }
 
   // The number comes from a file that is only written every few seconds.
@@ -249,6 +285,7 @@ class PlantedLink final : public ForwardingLink {
   std::optional<State> latest_;
   FencingToken beating_;
   Ballot beating_at_;
+  Ballot prepared_;
   bool has_grown_ = false;
   Alive alive_;
 };

@@ -21,6 +21,7 @@ std::optional<Nanoseconds> Deployer::own_timer() const {
 
 void Deployer::on_own_timer() {
   if (process_) {
+    note_outcome(work_.on);
     finish();
   } else if (work_.on) {
     next_step_ = true_moment(work_.limit) + kAtOnce;  // The work of a killed run is still running.
@@ -32,18 +33,19 @@ void Deployer::on_own_timer() {
 void Deployer::start_run() {
   adopt(host_.spawn());
   LeaseRequest asked{.names = names_};
-  asked.job.replace = true;
+  const bool is_latest = chance(sim_.scenario.latest_share);
+  asked.job.latest = is_latest;
+  asked.job.replace = !is_latest;
   // Builds finish out of order, so a later run can have a lower number.
   rank_ = (all_->are_numbered ? within(sim_.scenario.think_max) : sim_.now()).count();
   if (all_->are_numbered) {
     asked.job.order = static_cast<std::uint64_t>(rank_);
   }
   all_->started.insert(rank_);
-  asked.job.on_wanted = [this, &process = *process_](const Wanted&) {
-    process.post([this, &process] {  // This comes after the report of the grant.
+  asked.job.on_wanted = [this, &process = *process_](const Wanted& wanted) {
+    process.post([this, &process, wanted] {  // This comes after the report of the grant.
       if (process.alive() && lease_) {
-        check_that_newer_run_exists();
-        finish();
+        on_wanted(wanted);
         rearm();
       }
     });
@@ -52,6 +54,17 @@ void Deployer::start_run() {
   next_step_.reset();
   note("starts deployment " + std::to_string(rank_));
   request(std::move(asked));
+  if (is_latest) {
+    all_->with_latest.insert(who_);
+  }
+}
+
+void Deployer::on_wanted(const Wanted& wanted) {
+  if (all_->with_latest.contains(wanted.who)) {
+    sim_.findings.add(sim_.now(), "replace", wanted.who + " uses --latest, but stops " + name_);
+  }
+  check_that_newer_run_exists();
+  finish();
 }
 
 // A client derives its start time from the age of its run, which a drifting clock measures.
@@ -75,8 +88,12 @@ void Deployer::on_granted() {
   if (rank_ + clock_error() < all_->newest_begun) {
     sim_.findings.add(sim_.now(), "replace", name_ + " deploys an older run over a newer one");
   }
+  if (sim_.checkers.lock(kLockName).was_superseded(who_, FencingToken{lease_->token()})) {
+    sim_.findings.add(sim_.now(), "replace", name_ + " deploys although a newer run was waiting");
+  }
   all_->newest_begun = std::max(all_->newest_begun, rank_);
-  if (chance(300'000)) {
+  sim_.counts.add(Seen::latest_runs, all_->with_latest.count(who_));
+  if (sim_.scenario.pipelines != 0 || chance(300'000)) {
     next_step_ = within(sim_.scenario.hold_max);
   }
   begin_work(lease_->tokens());

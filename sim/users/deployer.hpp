@@ -1,5 +1,5 @@
-// A host that starts one deployment after another with --replace. Most deployments keep running
-// until a newer one stops them.
+// A host that starts one deployment after another with --replace or --latest. Unless somebody has
+// to wait for them, most deployments keep running until a newer one stops them.
 //
 // Threads: none.
 #pragma once
@@ -20,6 +20,7 @@ struct Deployments {
   bool are_numbered = false;
   std::int64_t newest_begun = 0;  // This is the highest rank that has begun its work.
   std::multiset<std::int64_t> started;
+  std::set<std::string> with_latest;  // These runs must not stop a holder.
 };
 
 class Deployer final : public LeaseHolder {
@@ -43,6 +44,7 @@ class Deployer final : public LeaseHolder {
 
   void start_run();
   void finish();
+  void on_wanted(const Wanted& wanted);
   void check_that_newer_run_exists();
   [[nodiscard]] std::int64_t clock_error() const;
 

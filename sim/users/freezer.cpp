@@ -19,6 +19,8 @@ void Freezer::on_own_timer() {
   if (const auto before = std::exchange(grants_when_frozen_, std::nullopt);
       before && record.count != *before) {
     sim_.findings.add(sim_.now(), "freeze", "the lock was granted while it was frozen");
+  } else if (before && record.gate.state == GateState::open) {
+    sim_.findings.add(sim_.now(), "freeze", "the freeze has ended without an unfreeze");
   }
   // A freeze with an unknown outcome can take effect late, so the operator keeps unfreezing.
   freezes_ = !freezes_ && !sim_.healed;

@@ -23,6 +23,11 @@ void LeaseHolder::request(LeaseRequest asked) {
   options.sharing = sharing_;
   options.fifo = !sim_.scenario.sticky_promises && sim_.scenario.queues &&
                  !sim_.planted(Plant::release_asks_nobody);
+  if (sim_.planted(Plant::reservation_key_unchecked)) {
+    for (const Reservation& reserved : sim_.checkers.lock(options.name).newest().reservations) {
+      options.reservation_key = reserved.key;
+    }
+  }
   options.command = std::to_string(sim_.next_number());
   options.on_lost = while_current([this](const std::string& why) {
     note("has lost the lock: " + why);
@@ -116,6 +121,12 @@ void LeaseHolder::on_release_outcome(const Result<void>& outcome, bool job_done)
     for (const auto& [name, client] : clients_) {
       sim_.checkers.lock(name).on_released(client);
     }
+    // The outcome of a shared holder may be overwritten before any record with it is chosen.
+    if (sharing_.mode == Sharing::Mode::exclusive && lease_->elapsed() < terms_.lease) {
+      for (const auto& [name, token] : lease_->tokens()) {
+        sim_.checkers.lock(name).outcomes.on_released(FencingToken{token}, sim_.now());
+      }
+    }
   } else if (outcome.error().code == Errc::lease_lost &&
              host_.duplicated_at > sim_.now() - terms_.lease) {
     // A real link never delivers the refusal of a duplicate in place of the original's reply.
@@ -146,6 +157,24 @@ void LeaseHolder::store_value() {
                                                 name_ + " was told that " + text + " is stored");
                             }
                           }));
+}
+
+void LeaseHolder::note_outcome(bool succeeded) {
+  if (!lease_ || is_releasing_ || !chance(sim_.scenario.outcome_share)) {
+    return;
+  }
+  const std::chrono::milliseconds duration(sim_.random.below(1000));
+  const auto ended = std::chrono::floor<WallTime>(host_.wall_now().time_since_epoch());
+  const RunOutcome outcome{.status = static_cast<std::uint8_t>(succeeded ? 0 : 1),
+                           .succeeded = succeeded,
+                           .started = ended - duration,
+                           .duration = duration,
+                           .host = host_.name()};
+  sim_.counts.add(Seen::outcomes);
+  for (const auto& [name, token] : lease_->tokens()) {
+    sim_.checkers.lock(name).outcomes.on_noted(FencingToken{token}, outcome);
+  }
+  lease_->note_outcome(outcome);
 }
 
 // This runs on the event loop, where the destructor of a lease does not block.

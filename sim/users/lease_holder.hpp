@@ -41,6 +41,8 @@ class LeaseHolder : public User {
   // Releases the lease or withdraws the request.
   void release(bool job_done = false);
   void store_value();
+  // Passes the outcome of the job to the lease, in the share of jobs that the scenario asks for.
+  void note_outcome(bool succeeded);
 
   // Returns `function`, which does nothing once the process or the present request has ended.
   template <class Function>
@@ -64,6 +66,7 @@ class LeaseHolder : public User {
   void track_lease() override;
 
   std::shared_ptr<AsyncLease> lease_;
+  std::string who_;  // This is how the record describes the latest request.
 
  private:
   Tokens believed() const override;
@@ -73,7 +76,6 @@ class LeaseHolder : public User {
   void drop_lease();
 
   std::uint64_t requests_ = 0;
-  std::string who_;
   std::stop_source withdrawal_;
   bool is_requesting_ = false;
   bool is_releasing_ = false;

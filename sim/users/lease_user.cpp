@@ -225,6 +225,9 @@ void LeaseUser::finish_work() {
     }
     is_done = is_done || sim_.planted(Plant::failed_job_done);
   }
+  if (sim_.scenario.outcome_share != 0) {
+    note_outcome(aim_ == Aim::holding && work_.on && chance(600'000));
+  }
   if (!sim_.planted(Plant::belief_until_released)) {
     end_work();
   }

@@ -8,9 +8,11 @@
 
 namespace dexlock::sim {
 
-OwnerScript::OwnerScript(Host& host, const std::string& name) : User(host) {
+OwnerScript::OwnerScript(Host& host, const std::string& name, const std::string& reservation_key)
+    : User(host) {
   use_locks({name});
   options_.name = name;
+  options_.reservation_key = reservation_key;
   options_.timeout = terms_.lease;
   options_.stop_timeout = terms_.stop;
   options_.sharing = sharing_;

@@ -15,7 +15,7 @@ namespace dexlock::sim {
 
 class OwnerScript final : public User {
  public:
-  OwnerScript(Host& host, const std::string& name);
+  OwnerScript(Host& host, const std::string& name, const std::string& reservation_key = "");
 
  private:
   enum class Command { get, release, handover, init };

@@ -8,7 +8,6 @@
 
 #include "sim/runtime/server.hpp"
 #include "sim/users/batch_user.hpp"
-#include "sim/users/deployer.hpp"
 #include "sim/users/freezer.hpp"
 #include "sim/users/takeover_user.hpp"
 #include "sim/world/migration_world.hpp"
@@ -22,11 +21,7 @@ class DeployWorld final : public World {
 
  private:
   void add_users() override {
-    const auto all = std::make_shared<Deployments>();
-    all->are_numbered = happens(sim_.random, 300'000);
-    while (users_.size() < sim_.scenario.clients) {
-      users_.push_back(std::make_unique<Deployer>(sim_.add_host(list_for_host()), all));
-    }
+    add_deployers();
     if (sim_.scenario.freezes) {
       users_.push_back(std::make_unique<Freezer>(sim_.add_host(list_for_host()), kLockName));
     }

@@ -1,6 +1,7 @@
 #include "sim/world/migration_world.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -50,6 +51,10 @@ void MigrationWorld::add_users() {
     host.keeps_state = !happens(sim_.random, sim_.scenario.container_share);
     hosts_of_lock_[name].push_back(&host);
     users_.push_back(std::make_unique<LeaseUser>(host, std::vector{name}));
+  }
+  for (std::size_t left = sim_.scenario.pipelines; left > 0; --left) {
+    const std::string& name = plan.names[sim_.random.below(plan.names.size())];
+    std::ranges::copy(add_pipeline({name}), std::back_inserter(hosts_of_lock_[name]));
   }
   users_.push_back(std::make_unique<Migrator>(sim_.add_host(list_for_host()), std::move(plan)));
 }

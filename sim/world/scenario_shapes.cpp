@@ -425,6 +425,12 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::released_by_name:
     case Plant::token_not_raised:
     case Plant::holder_forgotten:
+    case Plant::reservation_forgotten:  // draw_reservation_mix() shapes these six.
+    case Plant::reservation_key_unchecked:
+    case Plant::outcome_forgotten:
+    case Plant::failed_run_succeeds:
+    case Plant::outcome_on_saved_promise:
+    case Plant::latest_stops_holder:
     case Plant::etcd_beat_unguarded:  // these by prepare_etcd_for()
     case Plant::etcd_beat_goes_back:
     case Plant::etcd_evict_unguarded:

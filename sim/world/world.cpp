@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "sim/runtime/server.hpp"
+#include "sim/users/deployer.hpp"
 #include "sim/users/freezer.hpp"
 #include "sim/users/lease_user.hpp"
 #include "sim/users/owner_script.hpp"
 #include "sim/users/package_host.hpp"
+#include "sim/users/pipeline_runner.hpp"
 #include "sim/users/pruner.hpp"
 
 namespace dexlock::sim {
@@ -59,8 +61,14 @@ void World::add_users() {
   while (names.size() < scenario.locks) {
     names.push_back(kLockName + std::to_string(names.size()));
   }
+  if (scenario.deploys) {
+    add_deployers();
+  }
   while (users_.size() < scenario.clients) {
     add_users_to(sim_.add_host(list_for_host()), names);
+  }
+  for (std::size_t left = scenario.pipelines; left > 0; --left) {
+    add_pipeline(happens(sim_.random, 700'000) ? names : std::vector{names.front()});
   }
   if (scenario.freezes) {
     users_.push_back(std::make_unique<Freezer>(sim_.add_host(list_for_host()), kLockName));
@@ -90,9 +98,53 @@ void World::add_users_to(Host& host, const std::vector<std::string>& names) {
   }
 }
 
+void World::add_deployers() {
+  const auto all = std::make_shared<Deployments>();
+  all->are_numbered = happens(sim_.random, 300'000);
+  while (users_.size() < sim_.scenario.clients) {
+    users_.push_back(std::make_unique<Deployer>(sim_.add_host(list_for_host()), all));
+  }
+}
+
+std::vector<Host*> World::add_pipeline(const std::vector<std::string>& names) {
+  const std::string key = "pipeline " + std::to_string(sim_.next_number());
+  const auto pipeline = std::make_shared<Pipeline>(Pipeline{.key = key, .names = names});
+  std::vector<Host*> hosts;
+  const auto add_host = [&]() -> Host& {
+    Host& host = *hosts.emplace_back(&sim_.add_host(list_for_host()));
+    for (const std::string& name : names) {
+      sim_.checkers.lock(name).reservations.set_key(host.name(), key);
+    }
+    return host;
+  };
+  for (int left = 2; left > 0; --left) {
+    Host& host = add_host();
+    host.keeps_state = happens(sim_.random, 300'000);
+    users_.push_back(std::make_unique<PipelineRunner>(host, pipeline));
+  }
+  if (happens(sim_.random, sim_.scenario.once_share / 2)) {
+    users_.push_back(std::make_unique<OwnerScript>(add_host(), names.front(), key));
+  }
+  reserved_names_.insert(reserved_names_.end(), names.begin(), names.end());
+  return hosts;
+}
+
+void World::set_wall_clocks() {
+  const WallTime error = sim_.scenario.wall_error;
+  WallTime fastest{};
+  for (const auto& host : sim_.hosts) {
+    host->wall_offset = std::chrono::floor<WallTime>(between(sim_.random, -error, error));
+    fastest = std::max(fastest, host->wall_offset);
+  }
+  for (const std::string& name : reserved_names_) {
+    sim_.checkers.lock(name).reservations.set_fastest_clock(true_wall_time({}) + fastest);
+  }
+}
+
 RunReport World::run() {
   add_servers();
   add_users();
+  set_wall_clocks();
   for (const auto& user : users_) {
     user->start();
   }
@@ -165,8 +217,12 @@ Nanoseconds World::progress_bound() const {
   const Nanoseconds whole = Nanoseconds(scenario.lease + scenario.stop) * scenario.lease_times_max;
   const Nanoseconds turn =
       Nanoseconds(scenario.lease) * scenario.lease_times_max + std::chrono::seconds(3);
+  // A pipeline's `reserve` may have died with its lease, and its reservation may have to expire.
+  const Nanoseconds pipeline =
+      std::chrono::seconds(15) + 3 * turn + 4 * scenario.lease + 2 * scenario.wall_error;
   const Nanoseconds bound = kReconnecting + 2 * scenario.slow_max + whole * 5 +
-                            turn * static_cast<std::int64_t>(scenario.clients);
+                            turn * static_cast<std::int64_t>(scenario.clients) +
+                            pipeline * static_cast<std::int64_t>(scenario.pipelines);
   return bound * (scenario.clocks == ClockFaults::unbounded ? 4 : 1);
 }
 

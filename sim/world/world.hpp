@@ -44,6 +44,10 @@ class World {
 
   // Calls `strike` at random intervals around `mean` until the faults stop. Zero means never.
   void repeat(Nanoseconds mean, Action strike);
+  // Adds a pipeline that reserves one of `names`, and returns its hosts.
+  std::vector<Host*> add_pipeline(const std::vector<std::string>& names);
+  // Adds hosts that start deployments, until there are as many users as the scenario has clients.
+  void add_deployers();
   [[nodiscard]] ServerType draw_server_kind();
   [[nodiscard]] Server& any_server();
   [[nodiscard]] Host& any_host() { return *sim_.hosts[sim_.random.below(sim_.hosts.size())]; }
@@ -56,11 +60,14 @@ class World {
 
  private:
   void add_users_to(Host& host, const std::vector<std::string>& names);
+  void set_wall_clocks();
   void plan_client_faults();
   void cut_somewhere();
   void interrupt_server(bool machine);
   void run_faulty_phase();
   void run_healed_phase();
+
+  std::vector<std::string> reserved_names_;  // A lock is listed once for each of its pipelines.
 };
 
 }  // namespace dexlock::sim

@@ -97,6 +97,22 @@ TEST(Simulator, FindsNothingWhereJobsAreDoneOnce) {
   }
 }
 
+TEST(Simulator, FindsNothingWithReservationsOnAnyStore) {
+  for (MixLimits limits :
+       {MixLimits{}, MixLimits{.etcd = true}, MixLimits{.cas = CasFlavor::postgresql},
+        MixLimits{.cas = CasFlavor::kubernetes}}) {
+    limits.only_reservations = true;
+    Campaign campaign(limits);
+    for (std::uint64_t seed = 1; seed <= 25; ++seed) {
+      ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
+    }
+    for (const Seen what : {Seen::reservations, Seen::reserved_jobs, Seen::reservations_ended,
+                            Seen::outcomes, Seen::latest_runs}) {
+      EXPECT_GT(campaign.counts().of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
+    }
+  }
+}
+
 TEST(Simulator, LetsTokensRiseEvenWithClocksBeyondTheBound) {
   Campaign campaign({.unbounded_clocks = true});
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
@@ -136,7 +152,11 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"failed-job-done", "jobs"}, Expected{"replaced-at-work", "holds"},
         Expected{"plea-takes-lock", "holds"}, Expected{"floor-count-ignored", "chain"},
         Expected{"floor-round-ignored", "ballots"}, Expected{"floor-outvotes", "linearizable"},
-        Expected{"removed-unchecked", "chain"}));
+        Expected{"removed-unchecked", "chain"}, Expected{"reservation-forgotten", "reservations"},
+        Expected{"reservation-key-unchecked", "reservations"},
+        Expected{"outcome-forgotten", "outcomes"}, Expected{"failed-run-succeeds", "outcomes"},
+        Expected{"outcome-on-saved-promise", "ballots"},
+        Expected{"latest-stops-holder", "replace"}));
 
 class PlantedInTheRegister : public testing::TestWithParam<const char*> {};
 

@@ -1,0 +1,74 @@
+// A host that runs the steps of a pipeline: it reserves a lock, extends the reservation, runs jobs
+// under the key, and unreserves the lock. Each step is a new process, and any runner of the
+// pipeline may get the next one.
+//
+// Threads: none.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "sim/users/lease_holder.hpp"
+
+namespace dexlock::sim {
+
+struct Pipeline {
+  // After the faults have stopped, a pipeline goes through these stages once. It keeps the other
+  // clients waiting until its job has run.
+  enum class Stage { reserve, work, end, done };
+
+  std::string key;
+  std::vector<std::string> names;  // With several, the pipeline reserves any one of them.
+  std::optional<Sharing> sharing{};
+  std::string reserved{};       // This is the lock that `reserve` has last reported.
+  bool is_changing = false;     // A runner is reserving or unreserving.
+  bool may_be_endless = false;  // The key may have a reservation without an end.
+  Stage stage = Stage::reserve;
+};
+
+class PipelineRunner final : public LeaseHolder {
+ public:
+  PipelineRunner(Host& host, std::shared_ptr<Pipeline> pipeline);
+
+  bool is_satisfied() const override;
+
+ private:
+  enum class Step { none, reserve, unreserve, force, job };
+
+  std::optional<Nanoseconds> own_timer() const override { return next_step_; }
+  void on_own_timer() override;
+  void on_granted() override;
+  void on_refused(const Error&) override { end_step(); }
+  void on_lost(const std::string&) override { finish_job(false); }
+  void on_released() override { end_step(); }
+  void on_process_lost() override { end_step(); }
+  void on_work_stopped() override { finish_job(false); }
+  void on_healed() override;
+  Nanoseconds work_limit() const override { return ladder().kill_at; }
+  std::string state_text() const override;
+
+  [[nodiscard]] Step draw_step() const;
+  [[nodiscard]] Step closing_step();
+  void start_step(Step step);
+  void end_step();
+  template <class Options>
+  void limit_wait(Options& options);
+
+  void start_reserve();
+  void on_reserved(const Result<LockReservation>& result, WallTime least_end);
+  void unreserve(Process& process);
+  void start_job();
+  void on_wanted(Nanoseconds asked_at);
+  void finish_job(bool succeeded);
+
+  std::shared_ptr<Pipeline> pipeline_;
+  Step step_ = Step::none;
+  std::optional<Nanoseconds> next_step_;
+  std::stop_source cancellation_;
+  std::string job_lock_;
+};
+
+}  // namespace dexlock::sim

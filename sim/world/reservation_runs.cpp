@@ -1,0 +1,130 @@
+#include "sim/world/reservation_runs.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "sim/world/cas_world.hpp"
+#include "sim/world/etcd_world.hpp"
+#include "sim/world/membership_world.hpp"
+#include "sim/world/migration_world.hpp"
+#include "sim/world/pruning_scenario.hpp"
+#include "sim/world/scenario_shapes.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+// External stores support only the first three.
+enum class Setting { plain, deploys, jobs, pruning, membership, migration };
+
+struct ReservationMix {
+  Setting setting = Setting::plain;
+  Scenario scenario;
+};
+
+Setting draw_setting(Random& random, const MixLimits& limits) {
+  if (limits.plant != Plant::none) {
+    return limits.plant == Plant::latest_stops_holder ? Setting::deploys : Setting::plain;
+  }
+  constexpr std::array kSettings{Setting::plain,    Setting::plain,   Setting::deploys,
+                                 Setting::jobs,     Setting::pruning, Setting::membership,
+                                 Setting::migration};
+  return kSettings[random.below(limits.has_external_store() ? 4 : kSettings.size())];
+}
+
+void draw_pipelines(Scenario& scenario, Random& random) {
+  if (happens(random, 200'000)) {
+    scenario.modes = ModeKind::semaphore;
+    scenario.capacity = between(random, 2U, 4U);
+  }
+  scenario.clients = std::min<std::size_t>(scenario.clients, 3);
+  scenario.pipelines = between(random, 1U, scenario.modes == ModeKind::exclusive ? 2U : 3U);
+  scenario.locks = happens(random, 250'000) ? 2 : 1;
+  scenario.freezes = happens(random, 300'000);
+  scenario.outcome_share = 700'000;
+  scenario.package_share = 0;
+  scenario.wall_error = happens(random, 500'000) ? scenario.lease : std::chrono::milliseconds(0);
+  scenario.think_max = std::min<Nanoseconds>(scenario.think_max, scenario.lease);
+  // A lost record takes its reservations with it.
+  scenario.remove_every = scenario.restore_every = scenario.failover_every = Nanoseconds(0);
+}
+
+void need_deployers(Scenario& scenario, Random& random) {
+  scenario.deploys = true;
+  scenario.latest_share = happens(random, 500'000) ? 1'000'000 : 500'000;
+  scenario.modes = ModeKind::exclusive;
+  scenario.pipelines = scenario.locks = scenario.capacity = scenario.lease_times_max = 1;
+  scenario.once_share = 0;
+  scenario.prunes = false;
+  // The order of runs depends on clocks that roughly agree.
+  scenario.wall_error = {};
+  scenario.clocks = scenario.clocks == ClockFaults::slew ? ClockFaults::drift : scenario.clocks;
+}
+
+ReservationMix draw_reservation_mix(std::uint64_t seed, const MixLimits& limits) {
+  Random random(seed * 0x9E3779B97F4A7C15U + 39);
+  const Setting setting = draw_setting(random, limits);
+  const std::uint64_t plain_seed = 32 * seed + 1;  // These seeds have no special workload.
+  Scenario scenario = setting == Setting::membership ? draw_membership_mix(plain_seed, limits)
+                                                     : draw_mix(plain_seed, limits);
+  // A third of the runs have no faults, so that their pipelines get far.
+  if (limits.plant != Plant::none || (setting != Setting::membership && happens(random, 330'000))) {
+    without_faults(scenario);
+  }
+  draw_pipelines(scenario, random);
+  if (setting == Setting::deploys) {
+    need_deployers(scenario, random);
+  } else if (setting == Setting::jobs) {
+    need_jobs(scenario);
+  } else if (setting == Setting::pruning) {
+    prepare_pruning(scenario, seed);
+  } else if (setting == Setting::migration) {
+    prepare_migration(scenario, random);
+    scenario.once_share = 0;
+  }
+  if (limits.plant == Plant::outcome_on_saved_promise) {
+    scenario.queues = false;  // Only then would a session save its promise.
+  }
+  scenario.clients = limits.clients != 0 ? limits.clients : scenario.clients;
+  scenario.calm = false;  // The owner of a reservation goes ahead of the queue.
+  return {setting, scenario};
+}
+
+}  // namespace
+
+bool is_reservation_seed(std::uint64_t seed, const MixLimits& limits) {
+  if (limits.plant != Plant::none) {
+    return is_reservation_plant(limits.plant);
+  }
+  const bool is_restricted = limits.has_external_store() || limits.unbounded_clocks ||
+                             limits.only_forming || limits.only_brief || limits.only_absences ||
+                             limits.only_jobs || limits.only_membership || limits.only_pruning;
+  return limits.only_reservations || (!is_restricted && seed % 16 == 12);
+}
+
+RunReport run_reservations(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  const auto [setting, scenario] = draw_reservation_mix(seed, limits);
+  if (limits.etcd) {
+    return EtcdWorld(scenario, seed, limits.plant, tracing).run();
+  }
+  if (limits.cas != CasFlavor::none) {
+    return CasWorld(scenario, seed, limits.plant, tracing).run();
+  }
+  if (setting == Setting::membership) {
+    return MembershipWorld(scenario, seed, limits.plant, tracing).run();
+  }
+  if (setting == Setting::migration) {
+    return MigrationWorld(scenario, seed, limits.plant, tracing).run();
+  }
+  return World(scenario, seed, limits.plant, tracing).run();
+}
+
+std::string reservations_text(std::uint64_t seed, const MixLimits& limits) {
+  constexpr std::array kNames{"plain", "deploys", "jobs", "pruning", "membership", "migration"};
+  const auto [setting, scenario] = draw_reservation_mix(seed, limits);
+  return std::string("reservations=") + kNames[static_cast<std::size_t>(setting)] +
+         " pipelines=" + std::to_string(scenario.pipelines) +
+         " latest=" + std::to_string(scenario.latest_share) +
+         " wall_error=" + std::to_string(scenario.wall_error.count()) + "ms " + mix_text(scenario);
+}
+
+}  // namespace dexlock::sim

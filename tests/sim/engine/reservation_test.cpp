@@ -1,0 +1,321 @@
+// The rules of reservations, outcomes and `latest` that depend on time and on the order of events.
+#include "client/ops/read_record.hpp"
+#include "client/ops/reservation_ops.hpp"
+#include "engine_fixture.hpp"
+
+namespace dexlock::sim::reservation_test {
+namespace {
+
+struct ReserveCall {
+  Process& process;
+  std::optional<Result<LockReservation>> result{};
+  std::stop_source stop{};
+
+  [[nodiscard]] bool has_succeeded() const { return result && result->has_value(); }
+  [[nodiscard]] std::optional<Errc> error() const {
+    return result && !*result ? std::optional(result->error().code) : std::nullopt;
+  }
+};
+
+class Reserved : public EngineTest {
+ protected:
+  // Starts to reserve the lock "a" from a new host.
+  ReserveCall& start_reserve(ReserveOptions options) {
+    options.name = "a";
+    ReserveCall& call = calls_.emplace_back(ReserveCall{new_client()});
+    call.process.at_end.emplace_back([&call] { call.stop.request_stop(); });
+    call.process.lease_source().start_reserve(
+        std::move(options), call.stop.get_token(),
+        [&call](Result<LockReservation> result) { call.result = std::move(result); });
+    return call;
+  }
+  ReserveCall& finish(ReserveCall& call, Nanoseconds limit = 1min) {
+    EXPECT_TRUE(advance_until([&] { return call.result.has_value(); }, limit));
+    return call;
+  }
+  void reserve(ReserveOptions options) {
+    EXPECT_TRUE(finish(start_reserve(std::move(options))).has_succeeded());
+  }
+  void unreserve(const std::string& key) {
+    EXPECT_TRUE(command<std::vector<LockReservation>>(
+        add_host(servers),
+        [&](Engine& on, auto done) { return start_unreserve(on, "a", key, std::move(done)); }));
+  }
+
+  Record record() {
+    const auto read = command<Record>(add_host(servers), [](Engine& on, auto done) {
+      return start_read(on, "a", 10s, std::move(done));
+    });
+    EXPECT_TRUE(read);
+    return read.value_or(Record{});
+  }
+  [[nodiscard]] bool is_stored_on_a_server() const {
+    return std::ranges::any_of(servers, [](const Server* server) {
+      const auto found = server->store().records.find("a");
+      return found != server->store().records.end() &&
+             !found->second.durable.value->reservations.empty();
+    });
+  }
+
+  // Each waiter arrives after the previous one has its place.
+  std::vector<LeaseRequest*> add_waiters(std::size_t count) {
+    std::vector<LeaseRequest*> added;
+    while (added.size() < count) {
+      added.push_back(&request(new_client(), {.name = "a"}));
+      advance(20ms);
+    }
+    return added;
+  }
+
+  const LeaseOptions with_key{.name = "a", .timeout = 5s, .reservation_key = "key"};
+
+ private:
+  std::deque<ReserveCall> calls_;
+};
+
+TEST_F(Reserved, WaitersAreServedInOrderWhenTheReservationExpires) {
+  reserve({.key = "key", .duration = 30s});
+  const auto waiters = add_waiters(12);
+  ASSERT_TRUE(await(*waiters[0]).lease);
+  EXPECT_THAT(waiters[0]->took.value_or(0s), IsBetween(29900ms, 33s));
+  for (std::size_t next = 1; next < waiters.size(); ++next) {
+    ASSERT_TRUE(waiters[next - 1]->lease->release(1s));
+    ASSERT_TRUE(advance_until([&] { return waiters[next]->lease != nullptr; }, 1s)) << next;
+  }
+  EXPECT_TRUE(record().reservations.empty());
+}
+
+TEST_F(Reserved, AnExtensionKeepsAWaiterOutBeyondTheFirstEnd) {
+  reserve({.key = "key", .duration = 10s});
+  LeaseRequest& waiter = *add_waiters(1).front();
+  advance(8s);
+  reserve({.key = "key", .duration = 20s});
+  reserve({.key = "key", .duration = 1s});
+  ASSERT_TRUE(await(waiter).lease);
+  EXPECT_THAT(waiter.took.value_or(0s), IsBetween(28s, 31s));
+}
+
+TEST_F(Reserved, AFastClockEndsTheReservationButNotTheJobUnderIt) {
+  reserve({.key = "key", .duration = 1h});
+  LeaseRequest& job = hold(with_key);
+  Host& fast = add_host(servers);
+  fast.wall_offset = 2h;
+  LeaseRequest& outsider = request(start_process(fast), {.name = "a"});
+  advance(30s);
+  EXPECT_FALSE(outsider.took);
+  ASSERT_TRUE(job.lease->release(1s));
+  EXPECT_TRUE(advance_until([&] { return outsider.lease != nullptr; }, 5s));
+}
+
+TEST_F(Reserved, TheKeyGoesAheadOfAHundredWaiters) {
+  reserve({.key = "key"});
+  const auto waiters = add_waiters(100);
+  LeaseRequest& first = hold(with_key);
+  EXPECT_THAT(first.took.value_or(1h), IsBetween(0ms, 50ms));
+
+  // This job has to wait, and its ticket is the last one in the queue.
+  LeaseRequest& second = request(new_client(), with_key);
+  advance(3s);
+  ASSERT_TRUE(first.lease->release(1s));
+  ASSERT_TRUE(advance_until([&] { return second.lease != nullptr; }, 3s));
+  ASSERT_TRUE(second.lease->release(1s));
+
+  EXPECT_TRUE(std::ranges::none_of(waiters, [](const auto* one) { return one->took.has_value(); }));
+  unreserve("key");
+  EXPECT_TRUE(advance_until([&] { return waiters.front()->lease != nullptr; }, 100ms));
+}
+
+TEST_F(Reserved, ReserveWaitsInTheOrderOfArrival) {
+  LeaseRequest& holder = hold({.name = "a"});
+  ReserveCall& first = start_reserve({.key = "first"});
+  advance(1s);
+  LeaseRequest& second = *add_waiters(1).front();
+  ReserveCall& third = start_reserve({.key = "third"});
+  advance(1s);
+  ReserveCall& fourth = start_reserve({.key = "fourth"});
+  advance(1s);
+
+  ASSERT_TRUE(holder.lease->release(1s));
+  ASSERT_TRUE(finish(first, 1s).has_succeeded());
+  advance(1min);
+  EXPECT_FALSE(second.took);
+  unreserve("first");
+  ASSERT_TRUE(advance_until([&] { return second.lease != nullptr; }, 1s));
+  EXPECT_FALSE(third.result);
+  ASSERT_TRUE(second.lease->release(1s));
+  ASSERT_TRUE(finish(third, 1s).has_succeeded());
+  advance(5s);
+  EXPECT_FALSE(fourth.result);
+}
+
+TEST_F(Reserved, ReserveWaitsThroughAnOutageUnlessItHasALimit) {
+  hang(2);
+  ReserveCall& patient = start_reserve({.key = "key", .duration = 1min});
+  ReserveCall& limited = start_reserve({.key = "limited", .wait = 5s});
+  ReserveCall& single = start_reserve({.key = "single", .try_once = true});
+  EXPECT_EQ(finish(limited, 8s).error(), Errc::no_quorum);
+  EXPECT_EQ(finish(single, 8s).error(), Errc::no_quorum);
+  advance(2min);
+  EXPECT_FALSE(patient.result);
+  hang(0);
+  ASSERT_TRUE(finish(patient, 30s).has_succeeded());
+  advance(50s);  // The duration counts from the write, not from the start of the call.
+  EXPECT_FALSE(is_free("a"));
+}
+
+class LostReply : public Reserved {
+ protected:
+  // The servers receive the reservation, but the client receives nothing more for a while.
+  ReserveCall& reserve_unheard(ReserveOptions options) {
+    ReserveCall& call = start_reserve(std::move(options));
+    EXPECT_TRUE(advance_until([&] { return is_stored_on_a_server(); }));
+    for (const Server* server : servers) {
+      sim.network.cut(call.process.host().index(), server->index(), Direction::to_client);
+    }
+    advance(1min);
+    for (const Server* server : servers) {
+      sim.network.mend(call.process.host().index(), server->index(), Direction::to_client);
+    }
+    return finish(call);
+  }
+};
+
+TEST_F(LostReply, AWaitingReserveFindsItsOwnReservation) {
+  EXPECT_TRUE(reserve_unheard({.key = "key"}).has_succeeded());
+  EXPECT_EQ(record().reservations.size(), 1U);
+  hold(with_key);
+}
+
+TEST_F(LostReply, ASingleTryReportsThatTheOutcomeIsUnknown) {
+  EXPECT_EQ(reserve_unheard({.key = "key", .try_once = true}).error(), Errc::outcome_unknown);
+  EXPECT_EQ(record().reservations.size(), 1U);
+  unreserve("key");
+  hold({.name = "a", .wait = 15s});
+}
+
+TEST_F(Reserved, TheNextJobTakesOverFromACrashedJobAndSeesItAsItsPredecessor) {
+  reserve({.key = "key"});
+  LeaseRequest& crashed = hold(with_key);
+  const std::uint64_t token = crashed.lease->token();
+  LeaseRequest& outsider = *add_waiters(1).front();
+  crashed.process.kill();
+  advance(1min);
+  reserve({.key = "key"});
+
+  LeaseOptions fencing = with_key;
+  fencing.fences = true;
+  const auto previous = hold(fencing).lease->previous();
+  EXPECT_EQ(previous ? previous->token : 0, token);
+  EXPECT_FALSE(outsider.took);
+}
+
+TEST_F(Reserved, ReserveKeepsACrashedHolderOnRecordForTheFirstJob) {
+  LeaseRequest& crashed = hold({.name = "a", .timeout = 5s});
+  const std::uint64_t token = crashed.lease->token();
+  crashed.process.kill();
+  reserve({.key = "key"});
+
+  LeaseOptions fencing = with_key;
+  fencing.fences = true;
+  const auto previous = hold(fencing).lease->previous();
+  EXPECT_EQ(previous ? previous->token : 0, token);
+}
+
+TEST_F(Reserved, ATryWaitsOutADeadHolderOnlyIfItHasTheKey) {
+  reserve({.key = "key"});
+  hold(with_key).process.kill();
+  advance(1min);
+
+  LeaseRequest& outsider = attempt({.name = "a", .try_once = true});
+  EXPECT_EQ(outsider.error, Errc::held_by_other);
+  EXPECT_THAT(outsider.why, HasSubstr("reserved"));
+  EXPECT_THAT(outsider.took.value_or(1h), IsBetween(0ms, 100ms));
+  EXPECT_EQ(finish(start_reserve({.key = "other", .try_once = true}), 100ms).error(),
+            Errc::held_by_other);
+
+  LeaseOptions single = with_key;
+  single.try_once = true;
+  EXPECT_THAT(hold(single).took.value_or(1h), IsBetween(5s, 7s));
+}
+
+TEST_F(Reserved, AnOutsidersReplaceStopsTheJobOnlyAfterTheReservationHasEnded) {
+  reserve({.key = "key"});
+  bool is_asked = false;
+  hold(with_key, {.replaceable = true, .on_wanted = [&](const Wanted&) { is_asked = true; }});
+  LeaseRequest& outsider = request(new_client(), {.name = "a"}, {.replace = true});
+  advance(1min);
+  EXPECT_FALSE(is_asked);
+  EXPECT_FALSE(outsider.took);
+  unreserve("key");
+  EXPECT_TRUE(advance_until([&] { return is_asked; }, 5s));
+}
+
+TEST_F(Reserved, AFreezeStopsTheKeyAndOutlastsTheReservation) {
+  reserve({.key = "key"});
+  ASSERT_TRUE(amend("a", PutOnHold{"maintenance"}));
+  LeaseRequest& job = request(new_client(), with_key);
+  advance(30s);
+  unreserve("key");
+  advance(30s);
+  EXPECT_FALSE(job.took);
+  ASSERT_TRUE(amend("a", LiftHold{}));
+  EXPECT_TRUE(advance_until([&] { return job.lease != nullptr; }, 5s));
+}
+
+using Latest = Reserved;
+
+TEST_F(Latest, TheHolderFinishesAndOnlyTheNewestWaiterRuns) {
+  bool is_asked = false;
+  LeaseRequest& holder =
+      hold({.name = "a"}, {.on_wanted = [&](const Wanted&) { is_asked = true; }, .latest = true});
+  std::vector<LeaseRequest*> runs;
+  while (runs.size() < 12) {
+    runs.push_back(&request(new_client(), {.name = "a"}, {.latest = true}));
+    advance(1s);
+  }
+  advance(10s);
+  EXPECT_FALSE(is_asked);
+  ASSERT_TRUE(holder.lease->release(1s));
+  EXPECT_TRUE(advance_until([&] { return runs.back()->lease != nullptr; }, 100ms));
+  runs.pop_back();
+  for (const LeaseRequest* older : runs) {
+    EXPECT_EQ(older->error, Errc::superseded);
+  }
+}
+
+using Outcomes = Reserved;
+
+TEST_F(Outcomes, AnOutcomeAddsNoRequestToARelease) {
+  for (const ServerType kind : {ServerType::native, ServerType::ssh}) {
+    servers = start_group(3, kind);
+    const auto requests_of_release = [&](const std::string& name, bool has_outcome) {
+      LeaseRequest& job = hold({.name = name});
+      advance(100ms);
+      const std::uint64_t before = sim.counts.of(Seen::requests);
+      if (has_outcome) {
+        job.lease->note_outcome({.succeeded = true, .host = "web1"});
+      }
+      EXPECT_TRUE(job.lease->release(1s));
+      const std::uint64_t sent = sim.counts.of(Seen::requests) - before;
+      job.process.exit();
+      return sent;
+    };
+    const std::uint64_t plain = requests_of_release("b", false);
+    EXPECT_EQ(requests_of_release("a", true), plain);
+    EXPECT_TRUE(record().last_run);
+  }
+}
+
+TEST_F(Outcomes, AnEvictedHolderStoresNoOutcome) {
+  LeaseRequest& paused = hold({.name = "a", .timeout = 5s});
+  paused.lease->note_outcome({.succeeded = true, .host = "web1"});
+  advance(10ms);
+  paused.process.pause();
+  ASSERT_TRUE(hold({.name = "a"}).lease->release(1s));
+  paused.process.resume();
+  static_cast<void>(paused.lease->release(5s));
+  EXPECT_FALSE(record().last_run);
+}
+
+}  // namespace
+}  // namespace dexlock::sim::reservation_test
