@@ -23,6 +23,17 @@ constexpr milliseconds kReserveReadLimit{10'000};
 constexpr milliseconds kShortestReserveRead{2'000};
 constexpr milliseconds kReserveRetry{500};
 
+// A PostgreSQL database refuses leases that exceed its max_timeout.
+milliseconds reserve_lease(const Config& config) {
+  milliseconds lease = kReserveLease;
+  for (const ServerEntry& entry : config.servers) {
+    if (entry.max_timeout.count() > 0) {
+      lease = std::min<milliseconds>(lease, entry.max_timeout);
+    }
+  }
+  return lease;
+}
+
 Error reservation_refusal(const std::string& name, const NotAmended& declined) {
   if (declined.declined == Declined::no_room) {
     return {Errc::bad_argument,
@@ -81,7 +92,7 @@ class Reserve final : public AsyncOperation {
     const bool tries_once = options_.try_once || left == milliseconds(0);
     // `fences` keeps a crashed holder on record, for the job that has to fence it.
     const LeaseOptions lease{.name = names.front(),
-                             .timeout = kReserveLease,
+                             .timeout = reserve_lease(engine_.cluster().config()),
                              .sharing = options_.sharing,
                              .fences = options_.sharing.mode == Sharing::Mode::exclusive,
                              .command = "reserve",
