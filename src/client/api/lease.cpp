@@ -212,7 +212,7 @@ void note_outcome(Lease& lease, const JobOutcome& outcome) {
                         .succeeded = outcome.succeeded,
                         .started = std::chrono::floor<WallTime>(outcome.started.time_since_epoch()),
                         .duration = outcome.duration,
-                        .host = outcome.host.empty() ? short_host_name() : outcome.host});
+                        .host = outcome.host.empty() ? system_host_name() : outcome.host});
   }
 }
 

@@ -77,7 +77,7 @@ std::string with_command(std::string who, std::string_view command) {
   return who;
 }
 
-std::string short_host_name() {
+std::string system_host_name() {
   const std::string name = host_name();
   return name.substr(0, name.find('.'));
 }

@@ -23,7 +23,7 @@ std::string who_text(const WhoParts& parts);
 [[nodiscard]] std::string with_command(std::string who, std::string_view command);
 
 // Returns the name of this host up to its first dot.
-[[nodiscard]] std::string short_host_name();
+[[nodiscard]] std::string system_host_name();
 
 // This user and this host.
 WhoParts who_here(pid_t pid, std::string command);
