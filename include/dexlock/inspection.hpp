@@ -141,6 +141,7 @@ struct HoldStatus {
   std::optional<std::chrono::milliseconds> from;
   std::optional<std::chrono::milliseconds> to;
   std::string how;  // holding | released | expired | broken | ended (nobody knows how)
+  std::optional<JobOutcome> outcome{};  // Its times come from the holder's clock.
 };
 
 struct HistoryStatus {

@@ -91,6 +91,7 @@ void StoredHistory::end(const Holder& holder, const Record& after, std::chrono::
   const auto finish = [&](PastHold& hold) {
     hold.to = at;
     hold.state = how_ended(holder, after);
+    hold.outcome = stored_outcome(holder, after);
   };
   if (newest_ && newest_->token == holder.token) {
     finish(*newest_);

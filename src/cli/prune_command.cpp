@@ -93,7 +93,8 @@ int prune_locks(PruneOptions options, bool yes, bool dry_run) {
 int prune_command(std::span<const std::string> words) {
   CLI::App app(
       "Removes unused locks from the lock servers. A lock is kept if it has a holder, waiters, a "
-      "value, done keys, a freeze or a holder that still has to be fenced. You can use a removed "
+      "value, done keys, a reservation, a freeze or a holder that still has to be fenced. You can "
+      "use a removed "
       "name again, and its fencing tokens keep increasing. All servers must be reachable, and "
       "locks keep working while the command runs. If it is interrupted, run it again.",
       "dex-lock prune");

@@ -59,6 +59,10 @@ std::string EtcdKeys::past(FencingToken token) const {
   return prefix + "past/" + name + '#' + std::to_string(token.value % kPastHoldsMax);
 }
 
+std::string EtcdKeys::past_outcome(FencingToken token) const {
+  return prefix + "past/" + name + "#run-" + std::to_string(token.value % kPastHoldsMax);
+}
+
 std::string EtcdKeys::origin(std::uint64_t slot) const {
   return prefix + "past/" + name + "#beats-" + std::to_string(slot);
 }
@@ -207,8 +211,9 @@ std::vector<EtcdRange> past_ranges(const EtcdKeys& keys) {
 std::vector<PastHold> past_holds_of(const EtcdOutcome& outcome) {
   std::map<FencingToken, PastHold, std::greater<>> by_token;
   for (const EtcdKeyValue& kv : outcome.ranges[0]) {
-    if (const auto hold = parse_past_hold(kv.value)) {
-      by_token.try_emplace(hold->token, *hold);
+    if (const auto hold = parse_past_hold(kv.value);
+        hold && (hold->outcome || !by_token.contains(hold->token))) {
+      by_token[hold->token] = *hold;
     }
   }
   EtcdSight seen;

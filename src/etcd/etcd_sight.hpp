@@ -8,6 +8,7 @@
 //   PREFIXmark/NAME          the token counter, where it is above etcd's revision
 //   PREFIXpast/NAME#N        who had the lock, from when until when (wire/past_hold.hpp). N: the
 //                            token modulo kPastHoldsMax
+//   PREFIXpast/NAME#run-N    the same hold with its outcome, which older versions cannot read
 //   PREFIXpast/NAME#beats-SLOT   when the heartbeat number of that slot's holder was 0
 //                            (wire/beat_origins.hpp): written with its first heartbeat
 //
@@ -47,6 +48,7 @@ struct EtcdKeys {
   [[nodiscard]] std::string ticket(const std::string& client) const;
   [[nodiscard]] EtcdRange tickets() const;
   [[nodiscard]] std::string past(FencingToken token) const;
+  [[nodiscard]] std::string past_outcome(FencingToken token) const;
   [[nodiscard]] std::string origin(std::uint64_t slot) const;
   [[nodiscard]] EtcdRange pasts() const;  // and origins
 };

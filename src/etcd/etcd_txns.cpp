@@ -154,18 +154,26 @@ class RecordWriting {
       const std::string key = place_.keys.past(holder.token);
       const bool stays = after_.find(GrantId{holder.token, holder.op}) != nullptr;
       const HoldState ended = how_ended(holder, after_);
-      const bool again = ended == HoldState::released && writing_.noted < place_.wall_time &&
+      auto outcome = stored_outcome(holder, after_);
+      const bool again = ended == HoldState::released && !outcome &&
+                         writing_.noted < place_.wall_time &&
                          place_.wall_time < writing_.noted + kNotedAgain;
       if (stays || again || noted.size() == kNotedMax || !noted.insert(key).second) {
         continue;
       }
-      const PastHold hold{.token = holder.token,
-                          .from = write_.seen.granted_at(holder.token),
-                          .to = place_.wall_time,
-                          .state = ended,
-                          .who = holder.who};
+      PastHold hold{.token = holder.token,
+                    .from = write_.seen.granted_at(holder.token),
+                    .to = place_.wall_time,
+                    .state = ended,
+                    .who = holder.who};
       writing_.txn.puts.push_back(
           {.key = key, .value = past_hold_text(hold), .term = EtcdTerm::idle});
+      if (outcome) {
+        hold.outcome = std::move(outcome);
+        writing_.txn.puts.push_back({.key = place_.keys.past_outcome(holder.token),
+                                     .value = past_hold_text(hold),
+                                     .term = EtcdTerm::idle});
+      }
       writing_.noted = place_.wall_time;
     }
   }

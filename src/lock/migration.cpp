@@ -8,6 +8,7 @@
 #include "lock/escape.hpp"
 #include "lock/older_keys.hpp"
 #include "lock/replacement.hpp"
+#include "lock/reservation.hpp"
 
 namespace dexlock {
 namespace {
@@ -77,7 +78,7 @@ std::optional<std::string> arrival_id(const Record& record, const Migration& mig
   return record.gate.note.substr(note.size());
 }
 
-Change arrive(const Record& base, const Migration& migration, const OpId& op) {
+Change arrive(const Record& base, const Migration& migration, const OpId& op, WallTime now) {
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
@@ -88,10 +89,11 @@ Change arrive(const Record& base, const Migration& migration, const OpId& op) {
   if (base.gate.state != GateState::open && !comes_back) {
     return Change::decline(Declined::gate_closed);
   }
-  if (!base.reservations.empty()) {
+  Record next = base;
+  drop_expired_reservations(next, now);
+  if (!next.reservations.empty()) {
     return Change::decline(Declined::held);  // They would be replaced by those of the old lock.
   }
-  Record next = base;
   next.gate = Gate{.state = GateState::hold,
                    .note = arriving_note(migration.from) + std::string(kMove) + op.text};
   next.op = op;
@@ -140,7 +142,9 @@ Change inherit(const Record& base, const Record& old, bool same_epoch, const Mig
   if (old.last_run && (!base.last_run || old.last_run->token > base.last_run->token)) {
     next.last_run = old.last_run;
   }
-  next.reservations = old.reservations;
+  if (!has_moved(old, migration)) {
+    next.reservations = old.reservations;  // A lock that has moved no longer has its own copy.
+  }
   note_done(next, old.done, older_keys(old));
   inherit_order_number(next, old);
   if (next == base) {

@@ -54,8 +54,10 @@ struct Migration {
 
 // 1. The new side is on hold, by `op` if it was not already: see arrival_id(). A lock that had
 // moved away to the old side may come back. Declines (as all of these do: gate_closed) where
-// somebody else has closed the gate.
-[[nodiscard]] Change arrive(const Record& base, const Migration& migration, const OpId& op);
+// somebody else has closed the gate. Declines with held if the new side has reservations that have
+// not expired by `now`.
+[[nodiscard]] Change arrive(const Record& base, const Migration& migration, const OpId& op,
+                            WallTime now = {});
 
 // 2. The old side is on hold. One that has moved already stays so.
 [[nodiscard]] Change leave(const Record& base, const Migration& migration, const OpId& op);

@@ -79,6 +79,9 @@ bool is_kept_out(const Record& record, const Claim& claim, std::string_view key,
 void drop_expired_reservations(Record& record, WallTime now) {
   std::erase_if(record.reservations,
                 [now](const Reservation& reservation) { return reservation.has_expired(now); });
+  if (record.gate.state == GateState::open) {
+    drop_cancelled_reservations(record);
+  }
 }
 
 void mark_with_key(Holder& holder, std::string_view key) {

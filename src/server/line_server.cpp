@@ -354,6 +354,11 @@ std::string LineServer::list_holds(std::uint32_t id, const ListHolds& asked) {
   if (!holds) {
     return reply_line({id, Fault{FaultKind::not_member, holds.error().text}}) + '\n';
   }
+  if (!asked.with_outcomes) {
+    for (PastHold& hold : *holds) {
+      hold.outcome.reset();  // Older clients cannot read it.
+    }
+  }
   return reply_line({id, PastHolds{std::move(*holds)}}) + '\n';
 }
 

@@ -5,6 +5,9 @@
 //                              HOW       holding released expired broken ended
 //                              WHO       escaped
 //
+// If the holder stored an outcome, `:STATUS:ok|failed:STARTED:DURATION:HOST` follows. Versions 0.1
+// and 0.2 cannot read that form, so it is only used where they do not need it.
+//
 // "ended" is for a holder of which the server has missed how it ended.
 //
 // Threads: plain values and pure functions. Hostile input yields nothing, never a guess.
@@ -31,6 +34,7 @@ struct PastHold {
   std::optional<std::chrono::milliseconds> to;
   HoldState state = HoldState::holding;
   std::string who;
+  std::optional<RunOutcome> outcome{};
   friend bool operator==(const PastHold&, const PastHold&) = default;
 };
 
@@ -45,6 +49,8 @@ inline constexpr std::size_t kPastHoldsMax = 20;  // of one lock
 
 // What became of `holder`, which `after` does not list any more.
 [[nodiscard]] HoldState how_ended(const Holder& holder, const Record& after);
+// Returns the outcome that `holder` stored with its release, if `after` has it.
+[[nodiscard]] std::optional<RunOutcome> stored_outcome(const Holder& holder, const Record& after);
 [[nodiscard]] std::string_view hold_word(HoldState state);
 
 }  // namespace dexlock

@@ -115,7 +115,8 @@ void append_asked(std::string& out, const Watch& asked) {
 void append_asked(std::string& out, const Unwatch& asked) { append(out, "unwatch ", asked.watch); }
 
 void append_asked(std::string& out, const ListHolds& asked) {
-  append(out, "history ", where_text(asked.where), ' ', asked.key);
+  append(out, asked.with_outcomes ? "outcomes " : "history ", where_text(asked.where), ' ',
+         asked.key);
 }
 
 void append_asked(std::string& out, const AskFacts&) { append(out, "facts"); }
@@ -391,8 +392,8 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
   if (verb == "unwatch") {
     return Unwatch{fields.next("watch number", parse_line_number)};
   }
-  if (verb == "history") {
-    ListHolds asked{.where = fields.next("place", parse_where)};
+  if (verb == "history" || verb == "outcomes") {
+    ListHolds asked{.where = fields.next("place", parse_where), .with_outcomes = verb != "history"};
     asked.key = fields.next("lock name", parse_name);
     return asked;
   }

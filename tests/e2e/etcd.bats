@@ -5,6 +5,7 @@ setup() {
   load etcd.bash
   load ../cli/json.bash
   load night.bash
+  load kept_state.bash
   etcd_setup
 }
 
@@ -59,7 +60,8 @@ within() {
   for _ in $(seq 25); do
     dex-lock run x -- true
   done
-  [ "$(ctl get --prefix --keys-only /dex-lock/v1/past/x# | grep -c '#')" -eq 20 ]
+  [ "$(ctl get --prefix --keys-only /dex-lock/v1/past/x# | grep -c '#[0-9]')" -eq 20 ]
+  [ "$(ctl get --prefix --keys-only /dex-lock/v1/past/x# | grep -c '#')" -eq 40 ] # Each has an outcome.
   [ "$(dex-lock history --json x | json 'len(d["holds"])')" -eq 20 ]
 }
 
@@ -76,6 +78,11 @@ within() {
   dex-lock run old -- true # This host remembers the removed record.
   [ "$(dex-lock value valued)" = 7 ]
   run -1 on_host other get-lock held
+}
+
+@test "history shows outcomes, and prune and migrate keep reservations" {
+  check_kept_state
+  [[ $(ctl get -w fields /dex-lock/v1/lock/reserved) == *'"Lease" : 0'* ]] # It does not expire.
 }
 
 @test "migrate --all from pruned servers is refused, and a pruned name can move by name" {

@@ -3,6 +3,7 @@ bats_require_minimum_version 1.5.0
 load ../failover/cluster.bash
 load ../cli/json.bash
 load cas_commands.bash
+load kept_state.bash
 load postgresql.bash
 
 setup_file() { postgresql_setup_file; }
@@ -28,6 +29,7 @@ teardown() {
 @test "break" { check_break; }
 @test "prune keeps tokens increasing" { check_prune; }
 @test "migrate moves locks in both directions" { check_migrate; }
+@test "history shows outcomes, and prune and migrate keep reservations" { check_kept_state; }
 @test "the agent renews its locks" { check_agent; }
 @test "failover moves a package" { check_failover; }
 @test "back-to-work moves a package" { check_back_to_work; }

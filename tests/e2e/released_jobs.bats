@@ -1,9 +1,13 @@
 # Clients and servers of version 0.2.0 keep what this version adds to a lock's record.
 #
-# DEXLOCK_RELEASED_BIN names a directory with the programs of 0.2.0. Without it they are built from the git history.
+# DEXLOCK_RELEASED_BIN names a directory with the programs of 0.2.0. Without it they are built from the git history,
+# which needs the development files of libmd and liburing.
 # bats file_tags=long
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
+load ../cli/json.bash
+load sshd.bash
+load kept_state.bash
 
 setup_file() {
   local tree=$BATS_FILE_TMPDIR/released top=$BATS_TEST_DIRNAME/../..
@@ -24,6 +28,7 @@ setup() {
 }
 
 teardown() {
+  sshd_teardown
   place_teardown
 }
 
@@ -99,4 +104,99 @@ share_a_full_record() {
   [ "$(status_of high)" -eq 0 ]
   [ "$(status_of low)" -eq 0 ]
   run ! grep -q 'no effect' low.err
+}
+
+old_client_stays_out() {
+  reserve_after_failed_run staging
+  run -124 old run --try staging -- true
+  [[ $output == *"this lock is reserved"* ]]
+  run -1 old unfreeze staging
+  run -1 old freeze staging
+  is_reserved_for_pipeline staging
+  on_host old beside waiter "$OLD" run --verbose staging -- touch ran
+  eventually grep -q 'this lock is reserved' waiter.err
+  dex-lock run --as pipeline staging -- test ! -e ran
+  run -4 dex-lock run --as pipeline staging -- sh -c 'exit 4'
+  dex-lock unreserve staging --as pipeline
+  [ "$(status_of waiter)" -eq 0 ]
+  # The old run has stored no outcome, and has kept the previous one.
+  old run staging -- true
+  [ "$(dex-lock show --json staging | json 'd["lock"]["last_run"]["exit_status"]')" -eq 4 ]
+}
+
+@test "a client of 0.2.0 stays out of a reserved lock on current servers" {
+  three_sockets
+  old_client_stays_out
+}
+
+@test "servers of 0.2.0 keep reservations and the last outcome" {
+  PATH=$DEXLOCK_RELEASED_BIN:$PATH three_sockets
+  old_client_stays_out
+  run -0 --separate-stderr dex-lock history --json staging
+  [ "$(json '[hold["outcome"]["exit_status"] for hold in d["holds"] if hold["outcome"]]' <<<"$output")" = '[4]' ]
+  [ "$(json 'd["troubles"], d["holds"][-1]["token"], d["holds"][-1]["from_ms"] > 0' <<<"$output")" = '([], 1, True)' ]
+}
+
+@test "a plain SSH store of 0.2.0 keeps reservations and the last outcome" {
+  export DEXLOCK_KEEPER_IDLE=0
+  sshd_setup 1
+  write_conf "$PLACE/conf" s1
+  export DEXLOCK_CONF=$PLACE/conf
+  old run other -- true
+  old_client_stays_out
+}
+
+@test "unfreeze --force of 0.2.0 ends a reservation" {
+  one_store
+  reserve_after_failed_run staging
+  old unfreeze --force staging
+  old run --try staging -- true
+  dex-lock unreserve staging --as pipeline
+  dex-lock reserve --try staging --as other
+  run -124 dex-lock run --try --as pipeline staging -- true
+  old unfreeze --force staging
+  dex-lock run --try staging -- true
+  run -0 dex-lock prune --idle 0 --yes
+  [[ $output == *"removed 1 lock" ]]
+}
+
+@test "a holder of 0.2.0 renews and releases its permit while another permit is reserved" {
+  three_sockets
+  old get-lock --owner me --of 2 pool 600
+  dex-lock reserve --try pool --as pipeline --of 2
+  old get-lock --owner me --of 2 pool 600
+  run -124 dex-lock run --try --of 2 pool -- true
+  old release-lock --owner me pool
+  run -124 old run --try --of 2 pool -- true
+  dex-lock run --try --of 2 pool -- true
+  run -124 dex-lock run --try --of 2 --permits 2 pool -- true
+}
+
+@test "migrate of 0.2.0 leaves a reserved lock where it is" {
+  one_store
+  mkdir new
+  echo "dir:$PLACE/new/store" >new/lock_servers
+  reserve_after_failed_run staging
+  run -1 old migrate --to new staging
+  is_reserved_for_pipeline staging
+}
+
+old_client_reads_history() {
+  old run nightly -- true
+  run -3 dex-lock run nightly -- sh -c 'exit 3'
+  old run nightly -- true
+  dex-lock run nightly -- true
+  old run nightly -- true
+  [ "$(old history --json nightly | json 'd["troubles"], [hold["from_ms"] > 0 for hold in d["holds"]].count(True)')" = '([], 5)' ]
+  [ "$(exit_statuses nightly)" = '[null, 0, null, 3, null]' ]
+}
+
+@test "a client of 0.2.0 reads the history of current servers" {
+  three_sockets
+  old_client_reads_history
+}
+
+@test "both versions share the history of a directory" {
+  one_store
+  old_client_reads_history
 }

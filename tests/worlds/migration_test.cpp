@@ -260,6 +260,27 @@ TEST(Migration, WhatWasStoredAndWhoWasNotFencedGoAlong) {
   EXPECT_EQ(inherit(heir, old, true, kThere, {"other"}).next, heir);
 }
 
+Record reserved_until(std::optional<WallTime> until) {
+  Record record = used(1);
+  record.reservations = {{.key = "pipeline", .until = until}};
+  return record;
+}
+
+TEST(Migration, ResumingAfterTheOldSideHasMovedKeepsTheReservations) {
+  const Record old = leave(reserved_until({}), kThere, kOp).next.value();
+  const Record target = arrive(Record{}, kThere, kOp).next.value();
+  const Record copy = inherit(target, old, true, kThere, kOp).next.value();
+  const Record gone = moved(old, old, kThere, kOp).next.value();
+  EXPECT_TRUE(gone.reservations.empty());
+  EXPECT_EQ(inherit(copy, gone, true, kThere, kOp).next.value().reservations, old.reservations);
+}
+
+TEST(Migration, OnlyCurrentReservationsOfTheNewSideBlockIt) {
+  const Record target = reserved_until(WallTime(100));
+  EXPECT_EQ(arrive(target, kThere, kOp, WallTime(99)).declined, Declined::held);
+  EXPECT_TRUE(arrive(target, kThere, kOp, WallTime(100)).next.value().reservations.empty());
+}
+
 TEST(Migration, OfALaterEpochNothingIsCountedOn) {
   const Record target = arrive(Record{}, kThere, kOp).next.value();
   const Record old = leave(used(3), kThere, kOp).next.value();

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
 
 #include "cli/look/look_options.hpp"
 #include "cli/text/complain.hpp"
@@ -21,16 +23,31 @@ std::string how_text(const std::string& how) {
   return how == "expired" ? "expired, taken over" : how == "ended" ? "ended, not known how" : how;
 }
 
+std::string hold_outcome_text(const JobOutcome& outcome) {
+  const auto started =
+      std::chrono::floor<std::chrono::milliseconds>(outcome.started.time_since_epoch());
+  return fmt::format("exit {}{} on {}, started {}, took {}", outcome.exit_status,
+                     outcome.exit_status == 0 && !outcome.succeeded ? " (not a success)" : "",
+                     shown_text(outcome.host), shown_moment(started), shown_time(outcome.duration));
+}
+
 std::string table(const std::vector<HoldStatus>& holds) {
+  std::size_t who_width = std::string_view("WHO").size();
+  for (const HoldStatus& hold : holds) {
+    who_width = std::max(who_width, shown_text(hold.who).size());
+  }
   std::string text;
   const auto row = [&](std::string_view token, std::string_view from, std::string_view to,
-                       std::string_view how, std::string_view who) {
-    text += fmt::format("{:>6}  {:<19}  {:<19}  {:<20}  {}\n", token, from, to, how, who);
+                       std::string_view how, std::string_view who, std::string_view outcome) {
+    text += fmt::format("{:>6}  {:<19}  {:<19}  {:<20}  ", token, from, to, how);
+    text += outcome.empty() ? fmt::format("{}\n", who)
+                            : fmt::format("{:<{}}  {}\n", who, who_width, outcome);
   };
-  row("TOKEN", "FROM", "TO", "HOW", "WHO");
+  row("TOKEN", "FROM", "TO", "HOW", "WHO", "OUTCOME");
   for (const HoldStatus& hold : holds) {
     row(std::to_string(hold.token), shown_moment(hold.from), shown_moment(hold.to),
-        how_text(hold.how), shown_text(hold.who));
+        how_text(hold.how), hold.who.empty() ? "-" : shown_text(hold.who),
+        hold.outcome ? hold_outcome_text(*hold.outcome) : "");
   }
   return text;
 }
@@ -39,8 +56,9 @@ std::string table(const std::vector<HoldStatus>& holds) {
 
 int history_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows up to 20 recent holders of a lock, newest first. Plain SSH servers keep no history, "
-      "so they report only the current and the previous holder.",
+      "Shows up to 20 recent holders of a lock, newest first, with the outcome of each run. Plain "
+      "SSH servers keep no history, "
+      "so they report only the current holder, the previous holder and the last run.",
       "dex-lock history");
   app.group("Inspect locks");
   app.footer(R"(examples:

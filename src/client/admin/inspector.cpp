@@ -93,7 +93,8 @@ class ClusterInspector final : public Inspector {
     HistoryStatus sight;
     std::vector<std::vector<PastHold>> kept;
     for (const std::size_t server : queries_.voters()) {
-      queries_.ask(server, ListHolds{queries_.place(server), name}, [&, server](const Told& told) {
+      const ListHolds query{.where = queries_.place(server), .key = name, .with_outcomes = true};
+      queries_.ask(server, query, [&, server](const Told& told) {
         if (const auto* past = std::get_if<PastHolds>(&told)) {
           kept.push_back(past->holds);
         } else if (const auto* fault = std::get_if<Fault>(&told)) {

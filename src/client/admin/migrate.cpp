@@ -135,6 +135,9 @@ constexpr const char* kMissingServerAdvice =
     "available; start the missing server, then run the command again | if that server needs "
     "dex-lock reconfigure, first cancel the move with dex-lock migrate --give-up";
 
+// A move stops after this many attempts if the lock's reservations keep changing.
+constexpr int kCopiesMax = 10;
+
 // Looked at where only the lock servers matter.
 constexpr const char* kAnyName = "migrate";
 
@@ -290,8 +293,13 @@ class MigrateCall {
     if (const auto known = look(); known && (!*known || (*known)->done)) {
       return *known ? Result<void>() : std::unexpected(known->error());
     }
-    const auto arrived = to_.alter(arriving());
-    return arrived ? Result<void>() : std::unexpected(arrived.error());
+    TRY_ASSIGN(const auto arrived, to_.alter(arriving()));
+    // Once that reservation ends, clients could hold the lock on both sides.
+    if (const auto* declined = std::get_if<NotAmended>(&arrived);
+        declined != nullptr && declined->declined == Declined::held) {
+      return fail(Errc::held_by_other, "on the new lock servers it is " + refusal_text(*declined));
+    }
+    return {};
   }
 
  private:
@@ -314,7 +322,7 @@ class MigrateCall {
 
   [[nodiscard]] Side::Step arriving() const {
     return [this](const Record& base, const ReleaseSpec& spec) {
-      return arrive(base, migration_, spec.op);
+      return arrive(base, migration_, spec.op, spec.now);
     };
   }
 
@@ -353,6 +361,16 @@ class MigrateCall {
       return not_done("on the new lock servers it is " + gate_text(arrived.gate), arrived);
     }
     migration_.id = *id;
+    for (int copies = 1;; ++copies) {
+      is_copy_stale_ = false;
+      auto outcome = copy_and_open();
+      if (!is_copy_stale_ || copies == kCopiesMax) {
+        return outcome;
+      }
+    }
+  }
+
+  Result<ChangeOutcome> copy_and_open() {
     const auto leaving = [this](const Record& base, const ReleaseSpec& spec) {
       return leave(base, migration_, spec.op);
     };
@@ -376,13 +394,27 @@ class MigrateCall {
       const bool last = &step == &steps.back().second;
       TRY_ASSIGN(const auto outcome, side->alter(step, last));
       if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
+        // Reservations can be extended or ended while the lock is leaving.
+        is_copy_stale_ = side == &from_ && declined->declined == Declined::held &&
+                         declined->record.reservations != left.reservations;
         return not_done("another client changed the lock in the meantime; it is now " +
-                            state_of(declined->record),
+                            state_of(declined->record) +
+                            (is_copy_stale_ ? "; run the command again" : ""),
                         declined->record);
       }
       done.holders = shown_holders(record_of(outcome));
     }
     return done;
+  }
+
+  // Of the steps that put a side on hold, only arrive() declines with `held`.
+  static std::string refusal_text(const NotAmended& declined) {
+    return why_not(declined) +
+           (declined.declined == Declined::held
+                ? "; moving the lock would replace that reservation, so wait until it ends, or run "
+                  "dex-lock unreserve --force with the new configuration; then run the command "
+                  "again"
+                : "");
   }
 
   static std::string state_of(const Record& record) {
@@ -395,7 +427,7 @@ class MigrateCall {
       TRY_ASSIGN(const auto outcome, side.alter(hold));
       const Record& record = record_of(outcome);
       if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
-        stopped_ = not_done(where + " it is " + why_not(*declined), declined->record);
+        stopped_ = not_done(where + " it is " + refusal_text(*declined), declined->record);
         return record;
       }
       if (record.is_free()) {
@@ -424,6 +456,7 @@ class MigrateCall {
   Side& to_;
   Migration migration_;
   std::optional<ChangeOutcome> stopped_;
+  bool is_copy_stale_ = false;
 };
 
 }  // namespace

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "client/ops/record_description.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -37,6 +39,9 @@ void add(SaidOfToken& said, const PastHold& hold) {
   }
   keep_earlier(sight.from, hold.from);
   keep_earlier(sight.to, hold.to);
+  if (hold.outcome) {
+    sight.outcome = job_outcome_of(*hold.outcome);
+  }
   // Who has missed the end says that it still goes on, or not how it ended.
   const bool says_more =
       sight.how == hold_word(HoldState::holding) ||
@@ -74,10 +79,20 @@ std::vector<HoldStatus> merged_holds(const std::vector<std::vector<PastHold>>& k
     HoldStatus& hold = settle(by_token, holder.token, holder.who);
     hold.how = hold_word(HoldState::holding);
     hold.to.reset();
+    hold.outcome.reset();
+  }
+  // The record has the latest outcome even if no server has kept its hold.
+  if (const auto& run = lock.last_run) {
+    const auto said = by_token.find(run->token);
+    const std::string who = said == by_token.end() ? "" : likeliest(said->second).who;
+    settle(by_token, run->token, who).outcome = run->outcome;
   }
   std::vector<HoldStatus> merged;
   for (const auto& [token, said] : by_token) {
     merged.push_back(likeliest(said));
+    if (merged.back().outcome) {
+      merged.back().how = hold_word(HoldState::released);  // Only a release stores an outcome.
+    }
     const bool held = std::ranges::any_of(
         lock.holders, [&](const HolderStatus& holder) { return holder.token == token; });
     if (!held && merged.back().how == hold_word(HoldState::holding)) {

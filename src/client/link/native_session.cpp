@@ -57,6 +57,10 @@ class NativeSession final : public Conversation {
       load_records(*load, std::move(handler));
       return;
     }
+    if (const auto* holds = std::get_if<ListHolds>(&question);
+        holds != nullptr && holds->with_outcomes) {
+      handler = retrying_without_outcomes(*holds, std::move(handler));
+    }
     const std::optional<ClientLine> line = line_of(question);
     send(line.value_or(Ping{}), [this, told = !line, all = std::make_shared<Keys>(),
                                  sealed = std::make_shared<SealedRecords>(),
@@ -202,6 +206,19 @@ class NativeSession final : public Conversation {
     const auto* fault = std::get_if<Fault>(&reply);
     return fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
                             : Fault{FaultKind::refused, server_ + ": " + otherwise};
+  }
+
+  // Servers of versions 0.1 and 0.2 keep no outcomes, and refuse the request for them.
+  Link::ToldHandler retrying_without_outcomes(const ListHolds& asked, Link::ToldHandler handler) {
+    return [this, plain = ListHolds{asked.where, asked.key},
+            handler = std::move(handler)](const Told& told) {
+      const auto* fault = std::get_if<Fault>(&told);
+      if (fault != nullptr && fault->kind == FaultKind::refused) {
+        ask(plain, handler);
+      } else {
+        handler(told);
+      }
+    };
   }
 
   // That this was all is said once everything is stored.

@@ -67,6 +67,9 @@ bool is_of(std::string_view line, std::string_view lock) {
   return line.size() > lock.size() && line[lock.size()] == ' ' && line.starts_with(lock);
 }
 
+// A lock name never contains this character.
+std::string outcome_name(std::string_view lock) { return std::string(lock) + '#'; }
+
 bool lists(const Record& record, const Holder& holder) {
   return record.find(GrantId{holder.token, holder.op}) != nullptr;
 }
@@ -92,6 +95,7 @@ void HoldFile::note(const std::string& lock, const Record& before, const Record&
       ended.order = ++order_;
       ended.hold.to = now;
       ended.hold.state = how_ended(holder, after);
+      ended.hold.outcome = stored_outcome(holder, after);
     }
   }
   for (const Holder& holder : after.holders) {
@@ -149,8 +153,16 @@ void HoldFile::write(std::size_t slot, std::span<const Named> noted) const {
   for (const std::string_view line : lines_of(old)) {
     lines.push_back({line, line.substr(0, line.find(' ')), {}});
   }
+  std::deque<std::string> outcome_names;
   for (const auto& [lock, one] : noted) {
     Line line{.text = {}, .lock = lock, .hold = one->hold};
+    if (line.hold.outcome) {
+      lines.push_front({.text = {},
+                        .lock = outcome_names.emplace_back(outcome_name(lock)),
+                        .hold = {.token = line.hold.token,
+                                 .state = HoldState::released,
+                                 .outcome = std::exchange(line.hold.outcome, std::nullopt)}});
+    }
     if (!line.hold.from) {
       const auto at = std::ranges::find_if(lines, [&](const Line& known) {
         return known.lock == line.lock && has_token(known.text, line.lock, line.hold.token);
@@ -189,10 +201,18 @@ std::vector<PastHold> HoldFile::holds_of(std::string_view lock) {
     return holds;
   }
   const std::string slot = read_slot(slot_of(lock));
+  const std::string of_outcomes = outcome_name(lock);
   for (const std::string_view line : lines_of(slot)) {
     auto hold = is_of(line, lock) ? hold_in(line, lock) : std::nullopt;
     if (hold && holds.size() < kPastHoldsMax) {
       holds.push_back(std::move(*hold));
+    }
+    // An outcome comes after the line of its hold.
+    if (auto run = is_of(line, of_outcomes) ? hold_in(line, of_outcomes) : std::nullopt) {
+      if (const auto at = std::ranges::find(holds, run->token, &PastHold::token);
+          at != holds.end()) {
+        at->outcome = std::move(run->outcome);
+      }
     }
   }
   return holds;

@@ -5,6 +5,8 @@
 //
 //   slot = line*, then a zero byte       line = NAME HOLD CHECKSUM newline
 //
+// An outcome has a line of its own under the name `NAME#`, which versions 0.1 and 0.2 preserve.
+//
 // Invariants:  the file never grows beyond kHoldFileBytes, whatever the number of locks;
 //              what cannot be kept is lost without a word: nothing is ever decided by it.
 //              Several processes may write at once; then one of two entries may be lost, and a

@@ -158,7 +158,11 @@ TEST(CasHistory, KeepsTheLatestHoldsExactly) {
     PastHold& ended = expected[random.below(6) == 0 ? random.below(expected.size()) : 0];
     const Holder holder{.token = ended.token};
     const auto how = random.below(8) == 0 ? EndKind::expired : EndKind::released;
-    const Record after{.last = Departed{.token = ended.token, .how = how}};
+    Record after{.last = Departed{.token = ended.token, .how = how}};
+    if (random.below(4) == 0) {
+      after.last_run = LastRun{ended.token, {.status = 3, .started = now, .host = "a,b:c"}, {}};
+    }
+    ended.outcome = stored_outcome(holder, after);
     ended.to = tick();
     ended.state = how_ended(holder, after);
     history.end(holder, after, *ended.to);
@@ -194,6 +198,8 @@ TEST(CasLockText, FitsIntoAnObjectWithAFullQueue) {
   for (std::size_t at = 0; at < kPastHoldsMax; ++at) {
     PastHold hold = lock.history.holds().back();
     hold.who = std::string(kWhoBytesMax, at % 2 == 0 ? 'a' : 'b');
+    hold.outcome =
+        RunOutcome{255, false, kWallTimeMax, kWallTimeMax, std::string(kHostBytesMax, 'h')};
     lock.history.add(hold);
   }
   for (std::uint64_t at = 0; at < kHoldersMax; ++at) {

@@ -53,6 +53,21 @@ TEST(PastHolds, NeverChosenAreOutvotedAndWhatIsOverIsNotHeld) {
   EXPECT_EQ(merged[0].how, "ended");
 }
 
+TEST(PastHolds, TakeOutcomesFromAnyServerAndFromTheRecord) {
+  PastHold failed = hold(1, "ann", HoldState::ended, 100, 200);
+  failed.outcome = RunOutcome{.status = 3};
+  const auto merged =
+      merged_holds({{failed}, {hold(1, "ann", HoldState::holding, 100)}},
+                   {.last = LastHolderStatus{3, "cid", "expired"},
+                    .last_run = LastJob{.token = 2, .outcome = {.exit_status = 4}}});
+  ASSERT_EQ(merged.size(), 3U);
+  EXPECT_FALSE(merged[0].outcome);
+  EXPECT_EQ(merged[1].outcome.value().exit_status, 4);
+  EXPECT_EQ(merged[1].how, "released");
+  EXPECT_EQ(merged[2].outcome.value().exit_status, 3);
+  EXPECT_EQ(merged[2].how, "released");
+}
+
 TEST(PastHolds, AreAtMostTwenty) {
   std::vector<PastHold> first;
   std::vector<PastHold> second;

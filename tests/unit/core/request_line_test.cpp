@@ -234,6 +234,7 @@ TEST(RequestLine, LooksAsDocumented) {
             "8 watch g1.s1.e1 db/main c1");
   EXPECT_EQ(request_line({9, Unwatch{8}}), "9 unwatch 8");
   EXPECT_EQ(request_line({10, ListHolds{where, "db/main"}}), "10 history g1.s1.e1 db/main");
+  EXPECT_EQ(request_line({10, ListHolds{where, "db/main", true}}), "10 outcomes g1.s1.e1 db/main");
   EXPECT_EQ(request_line({11, CloseToNewNames{where, "to b 1"}}), "11 close g1.s1.e1 to%20b%201");
   EXPECT_EQ(request_line({12, CloseToNewNames{where, ""}}), "12 close g1.s1.e1 -");
   EXPECT_EQ(request_line({11, AskFacts{}}), "11 facts");

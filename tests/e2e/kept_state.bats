@@ -1,0 +1,175 @@
+# Reservations and outcomes survive prune, migrate and reconfigure, and history shows the outcomes.
+
+bats_require_minimum_version 1.5.0
+load ../failover/cluster.bash
+load ../cli/json.bash
+load sshd.bash
+load members.bash
+load kept_state.bash
+
+setup() {
+  cluster_setup
+  export DEXLOCK_KEEPER_IDLE=0
+}
+
+teardown() {
+  sshd_teardown
+  cluster_teardown
+}
+
+with_new() {
+  DEXLOCK_CONF=$PLACE/new "$@"
+}
+
+plain_ssh_servers() { # COUNT
+  sshd_setup "$1"
+  touch ssh
+  listed conf s1
+}
+
+# check_reconfigure NAME...: changes the group to these servers
+check_reconfigure() {
+  local outcome
+  reserve_after_failed_run staging
+  outcome=$(latest_outcome staging)
+  dex-lock freeze staging --note 'new disks'
+  listed new "$@"
+  operator dex-lock reconfigure --yes
+  export DEXLOCK_CONF=$PLACE/new
+  [ "$(latest_outcome staging)" = "$outcome" ]
+  run -124 on_new_host dex-lock run --try --as pipeline staging -- true
+  [[ $output == *"new disks"* ]]
+  dex-lock unfreeze staging
+  is_reserved_for_pipeline staging
+}
+
+@test "history shows the outcomes in a directory, as its last column" {
+  check_outcomes_in_history
+  run -0 --separate-stderr dex-lock history nightly
+  [[ ${lines[0]} == *" WHO "*" OUTCOME" && ${lines[1]} != *exit* ]]
+  [[ ${lines[3]} == *" released "*"  exit 3 on $(uname -n | cut -d. -f1)"*", started 2"*", took "*s ]]
+  run -0 dex-lock history --json nightly
+  [ "$(json '[hold["outcome"]["succeeded"] for hold in d["holds"][1:]]' <<<"$output")" = '[false, false, true]' ]
+  [ "$(json 'all(hold["from_ms"] <= run["started_ms"] and 0 <= run["duration_ms"] < 600000
+                 for hold in d["holds"] if (run := hold["outcome"]))' <<<"$output")" = true ]
+}
+
+@test "history shows the outcomes on native servers" {
+  three_sockets
+  check_outcomes_in_history
+}
+
+@test "history shows the outcomes on an SSH host with dex-lock" {
+  plain_ssh_servers 1
+  echo "PATH=$DEXLOCK_BIN:\$PATH" | server_profile 1
+  check_outcomes_in_history
+}
+
+@test "a plain SSH server shows the last run" {
+  plain_ssh_servers 1
+  dex-lock run nightly -- true
+  run -3 dex-lock run nightly -- sh -c 'exit 3'
+  [ "$(exit_statuses nightly)" = '[3]' ]
+  get-lock --owner me nightly 600
+  release-lock --owner me nightly
+  [ "$(exit_statuses nightly)" = '[null, 3]' ]
+}
+
+# bats test_tags=long
+@test "prune keeps reservations on a plain SSH server" {
+  plain_ssh_servers 1
+  check_prune_keeps_reservations
+}
+
+@test "prune keeps reservations on native servers" {
+  three_sockets
+  check_prune_keeps_reservations
+}
+
+@test "migrate moves a reservation and an outcome in both directions" {
+  three_sockets
+  check_migrate_keeps_reservations
+}
+
+@test "reconfigure keeps a reservation, a freeze and an outcome" {
+  up a b
+  listed conf d1
+  check_reconfigure a b d1
+}
+
+# bats test_tags=long
+@test "reconfigure and migrate keep reservations on plain SSH servers" {
+  plain_ssh_servers 3
+  check_reconfigure s1 s2 s3
+  dex-lock unreserve staging --force
+  check_migrate_keeps_reservations
+}
+
+# bats test_tags=long
+@test "64 reservations move to a plain SSH server and survive reconfigure there" {
+  local host
+  for host in {1..64}; do dex-lock reserve reboot --as "host-$host" --of 64; done
+  sshd_setup 3
+  touch ssh
+  listed first s1
+  dex-lock migrate --to first reboot
+  listed new s1 s2 s3
+  operator dex-lock reconfigure --yes --from s1
+  export DEXLOCK_CONF=$PLACE/new
+  run -124 dex-lock reserve --try reboot --as late --of 64
+  [[ $output == *"61 more reserved"* ]]
+  dex-lock unreserve reboot --as host-64
+  dex-lock reserve --try reboot --as late --of 64
+}
+
+@test "migrate --all moves reservations, and a frozen lock keeps its reservation until it can move" {
+  listed new d1
+  reserve_after_failed_run staging
+  reserve_after_failed_run frozen
+  dex-lock freeze frozen --note 'new disks'
+  run -1 dex-lock migrate --all --to new
+  [[ $output == *"new disks"* ]]
+  with_new is_reserved_for_pipeline staging
+  [ "$(with_new latest_outcome staging | json 'd["exit_status"]')" -eq 3 ]
+  run -124 with_new dex-lock run --try --as pipeline frozen -- true
+  dex-lock unfreeze frozen
+  dex-lock migrate --all --to new
+  with_new is_reserved_for_pipeline frozen
+}
+
+@test "migrate does not replace a reservation on the new servers, unless it has expired" {
+  listed new d1
+  dex-lock run staging -- true
+  dex-lock run expired -- true
+  with_new dex-lock reserve expired --as other --for 1s
+  with_new dex-lock reserve staging --as other --note 'load test'
+  run -1 dex-lock migrate --to new staging
+  [[ $output == *"on the new lock servers it is reserved"*"load test"*"unreserve --force"* ]]
+  dex-lock run --try staging -- true
+  eventually dex-lock migrate --to new expired
+  run -1 dex-lock migrate --all --to new
+  [[ $output == *"staging: on the new lock servers it is reserved"*"unreserve --force"* ]]
+  [[ $output != *"switch your clients"* ]]
+  with_new dex-lock unreserve staging --force
+  dex-lock migrate --all --to new
+  with_new dex-lock run --try staging -- true
+}
+
+# The mover has read the old lock, and its copy is on the way to the new server.
+@test "migrate copies a lock again if its reservation ends during the move" {
+  up a
+  delaying proxy a brief # Every request about a lock starts with this word.
+  listed new proxy
+  touch proxy.sock.resume
+  dex-lock reserve staging --as pipeline
+  get-lock --owner me --as pipeline staging 600
+  beside mover dex-lock migrate --to new --wait 600 staging
+  eventually eval 'dex-lock show staging | grep -q "moving away"'
+  rm proxy.sock.resume
+  release-lock --owner me staging
+  eventually test -e proxy.sock.delayed
+  dex-lock unreserve staging --as pipeline
+  touch proxy.sock.resume
+  [ "$(status_of mover)" -eq 0 ]
+  with_new dex-lock run --try staging -- true
+}
