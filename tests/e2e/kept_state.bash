@@ -25,7 +25,7 @@ reserve_after_failed_run() { # LOCK
 is_reserved_for_pipeline() { # LOCK
   run -124 on_new_host dex-lock run --try "$1" -- true
   [[ $output == *reserved*"release 4.2"* ]]
-  on_new_host get-lock --owner me --as pipeline "$1" 600
+  on_new_host get-lock --owner me --as pipeline "$1" 300
   dex-lock break "$1" --token "$(dex-lock show --json "$1" | json 'd["lock"]["holders"][0]["token"]')"
 }
 
@@ -33,7 +33,7 @@ check_outcomes_in_history() {
   dex-lock run nightly -- true
   run -3 dex-lock run nightly -- sh -c 'exit 3'
   run -143 dex-lock run nightly -- sh -c 'kill $$'
-  get-lock --owner me nightly 600
+  get-lock --owner me nightly 300
   release-lock --owner me nightly
   [ "$(exit_statuses nightly)" = '[null, 143, 3, 0]' ]
 }
@@ -53,6 +53,7 @@ check_migrate_keeps_reservations() {
   local outcome other=$BATS_TEST_TMPDIR/other
   mkdir "$other"
   echo "dir:$other/store" >"$other/lock_servers"
+  on_new_host dex-lock run staging -- true
   reserve_after_failed_run staging
   outcome=$(latest_outcome staging)
   on_new_host dex-lock migrate --to "$other" staging
@@ -65,6 +66,7 @@ check_migrate_keeps_reservations() {
   outcome=$(DEXLOCK_CONF=$other latest_outcome staging)
   on_new_host dex-lock migrate --from "$other" --to "$DEXLOCK_CONF" staging
   [ "$(latest_outcome staging)" = "$outcome" ]
+  on_new_host dex-lock check staging --succeeded-within 1h
   is_reserved_for_pipeline staging
   on_new_host dex-lock unreserve staging --as pipeline
   on_new_host dex-lock run --try staging -- true

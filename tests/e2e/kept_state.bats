@@ -30,6 +30,7 @@ plain_ssh_servers() { # COUNT
 # check_reconfigure NAME...: changes the group to these servers
 check_reconfigure() {
   local outcome
+  dex-lock run staging -- true
   reserve_after_failed_run staging
   outcome=$(latest_outcome staging)
   dex-lock freeze staging --note 'new disks'
@@ -39,6 +40,7 @@ check_reconfigure() {
   [ "$(latest_outcome staging)" = "$outcome" ]
   run -124 on_new_host dex-lock run --try --as pipeline staging -- true
   [[ $output == *"new disks"* ]]
+  dex-lock check staging --succeeded-within 1h
   dex-lock unfreeze staging
   is_reserved_for_pipeline staging
 }

@@ -4,13 +4,13 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <chrono>
 
 #include "cli/look/look_options.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -24,11 +24,10 @@ std::string how_text(const std::string& how) {
 }
 
 std::string hold_outcome_text(const JobOutcome& outcome) {
-  const auto started =
-      std::chrono::floor<std::chrono::milliseconds>(outcome.started.time_since_epoch());
   return fmt::format("exit {}{} on {}, started {}, took {}", outcome.exit_status,
                      outcome.exit_status == 0 && !outcome.succeeded ? " (not a success)" : "",
-                     shown_text(outcome.host), shown_moment(started), shown_time(outcome.duration));
+                     shown_text(outcome.host), shown_moment(unix_time_of(outcome.started)),
+                     shown_time(outcome.duration));
 }
 
 std::string table(const std::vector<HoldStatus>& holds) {

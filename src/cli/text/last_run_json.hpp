@@ -12,5 +12,6 @@ namespace dexlock {
 
 // Returns "null" if no run has stored an outcome.
 [[nodiscard]] std::string last_run_json(const std::optional<LastJob>& run);
+[[nodiscard]] std::string job_outcome_json(const std::optional<JobOutcome>& outcome);
 
 }  // namespace dexlock

@@ -117,18 +117,6 @@ std::string json_of(const ServerStatus& server) {
       .text();
 }
 
-std::string hold_outcome_json(const JobOutcome& outcome) {
-  const auto started =
-      std::chrono::floor<std::chrono::milliseconds>(outcome.started.time_since_epoch());
-  return JsonObject()
-      .add("exit_status", outcome.exit_status)
-      .add("succeeded", outcome.succeeded)
-      .add("host", outcome.host)
-      .add("started_ms", started.count())
-      .add("duration_ms", outcome.duration.count())
-      .text();
-}
-
 std::string json_of(const HoldStatus& hold) {
   return JsonObject()
       .add("token", hold.token)
@@ -136,7 +124,7 @@ std::string json_of(const HoldStatus& hold) {
       .add("from_ms", in_ms(hold.from))
       .add("to_ms", in_ms(hold.to))
       .add("how", hold.how)
-      .add_json("outcome", hold.outcome ? hold_outcome_json(*hold.outcome) : "null")
+      .add_json("outcome", job_outcome_json(hold.outcome))
       .text();
 }
 

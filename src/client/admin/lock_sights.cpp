@@ -145,7 +145,6 @@ LockStatus lock_sight(const std::string& name, const std::vector<ShownState>& sh
                                   .who = who_or_id(record.last->who, record.last->client),
                                   .how = std::string(end_word(record.last->how))};
   }
-  sight.last_run = last_job_of(record);
   if (record.data_token.value != 0) {
     sight.value = record.data;
     sight.value_token = record.data_token.value;
