@@ -70,7 +70,9 @@ void Migrator::migrate(Process& process) {
   note(moves_all_ ? "migrates all locks" : "migrates locks by name");
   const Scenario& scenario = sim_.scenario;
   const ClientContext target = host_.context_for(plan_.new_servers);
-  const Nanoseconds longest = 4 * (scenario.lease + scenario.stop) * scenario.lease_times_max;
+  // A `reserve` that was killed may hold the lock with its own lease of ten seconds.
+  const Nanoseconds longest = 4 * (scenario.lease + scenario.stop) * scenario.lease_times_max +
+                              std::chrono::seconds(scenario.pipelines != 0 ? 15 : 0);
   MigrationOptions options;
   options.wait = std::chrono::floor<std::chrono::milliseconds>(sim_.healed ? longest
                                                                : sim_.fault(300'000)

@@ -261,7 +261,9 @@ void Session::report_busy(SessionOutput& output, const Record& record, Instant n
   }
   acquiring.sleeps = is_far_back();
   Nanoseconds wait = time_to_next_look(record);
-  if (takeover && !acquiring.sleeps) {
+  // A client that only waits for the end of a freeze does not evict anybody.
+  const bool only_frozen = record.gate.state == GateState::hold && !is_blocked_by(record);
+  if (takeover && !acquiring.sleeps && !only_frozen) {
     wait = std::min(wait, *takeover);
   }
   if (counts_again) {

@@ -262,6 +262,17 @@ TEST_F(Reserved, AFreezeStopsTheKeyAndOutlastsTheReservation) {
   EXPECT_TRUE(advance_until([&] { return job.lease != nullptr; }, 5s));
 }
 
+TEST_F(Reserved, AWaiterForAFrozenPermitPollsSlowlyAlthoughAnotherHolderIsDead) {
+  const Sharing permit{Sharing::Mode::permits, 1, 3};
+  hold({.name = "a", .timeout = 5s, .sharing = permit}).process.kill();
+  ASSERT_TRUE(amend("a", PutOnHold{"maintenance"}));
+  start_reserve({.key = "key", .sharing = permit});
+  advance(10s);
+  const std::uint64_t before = sim.counts.of(Seen::requests);
+  advance(5s);
+  EXPECT_LT(sim.counts.of(Seen::requests) - before, 300U);
+}
+
 using Latest = Reserved;
 
 TEST_F(Latest, TheHolderFinishesAndOnlyTheNewestWaiterRuns) {
