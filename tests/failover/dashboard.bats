@@ -66,6 +66,18 @@ change() {
   eventually shows 'class="bad">no supervisor</td>'
 }
 
+@test "the page and the metrics show reservations and the last run" {
+  run -3 dex-lock run backup -- sh -c 'exit 3'
+  dex-lock reserve staging --as p1 --note 'release <4.2>'
+  dashboard
+  eventually shows '<td data-head="Lock" class="">staging</td><td data-head="State" class="busy">reserved</td>'
+  shows '<td data-head="Note" class="">release &lt;4.2&gt;</td>'
+  shows '<td data-head="Outcome" class="bad">failed with exit status 3</td>'
+  get /metrics >page
+  grep -qx 'dexlock_job_last_run_exit_status{lock="backup"} 3' page
+  grep -qx 'dexlock_lock_reservations{lock="staging"} 1' page
+}
+
 @test "status.json says what the commands say" {
   package web
   supervise a web
