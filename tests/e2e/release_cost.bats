@@ -42,6 +42,7 @@ has_stored_the_outcome() {
   eventually listens_or_ended a
   serve b --listen "unix:$PLACE/b.sock"
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock"
+  echo 'fast_ballots no' >conf/options # A slow machine would mix a fast ballot with its fallback.
   dex-lock run job -- true
   failing_run 'dex-lock show --patience 180 before; grep -c "fdatasync.*/log>" trace >syncs'
   dex-lock show --patience 180 after
