@@ -1,7 +1,8 @@
 # A table of `dex-lock run` options and of events that can happen to a lock.
 #
 # A row is one option or a pair of options, such as "once+try". Each row has its own lock, and each run has an empty
-# state directory, as in a new container. An event is applied to several rows at the same time.
+# state directory, as in a new container. An event is applied to several rows at the same time. The locks of a row with
+# the option "as" are reserved for its key before the event. Every row must leave its outcome in the lock.
 #
 #   table_setup KIND    starts lock servers of the kind local, native, ssh, etcd, postgresql or kubernetes
 #   table_teardown
@@ -18,7 +19,7 @@ declare -gA OPTION=(
   [max0]="--waiting-max 0" [max1]="--waiting-max 1" [try]="--try" [wait]="--wait 2" [fifo]="--fifo"
   [shared]="--shared" [of]="--of 2" [also]="--also LOCK-extra" [any]="--any LOCK-spare"
   [fence]="--fence-previous true" [minhold]="--min-hold 0.1" [maxrun]="--max-run 600" [wanted]="--on-wanted true"
-  [signals]="--signals-to command"
+  [signals]="--signals-to command" [as]="--as owner" [latest]="--latest" [quiet]="--quiet"
 )
 DEAD_TIMEOUT=3
 BATCH=6
@@ -143,13 +144,14 @@ locks_of() { # ROW
   if has "$1" any; then echo "$EVENT-$1-spare"; fi
 }
 
-# Starts ROW on a new host. Its command adds a line to the file ROW.ran.
+# Starts ROW on a new host. Its command adds the name of its lock to the file ROW.ran.
 start_row() { # ROW
   local id=$EVENT-$1
   arguments "$1" "$id"
+  has "$1" quiet || ARGS=(--verbose "${ARGS[@]}")
   rm -rf "$PLACE/host-$id"
   # shellcheck disable=SC2016
-  on_host "$id" beside "$id" dex-lock run --verbose "${ARGS[@]}" -- sh -c 'echo ran >>"$0"' "$id.ran"
+  on_host "$id" beside "$id" dex-lock run "${ARGS[@]}" -- sh -c 'echo "$DEXLOCK_NAME" >>"$0"' "$id.ran"
 }
 
 failed() { # ROW TEXT
@@ -162,6 +164,19 @@ is_waiting_or_ended() {
   grep -q 'waiting: ' "$1.err" || ! runs "$1"
 }
 
+# --quiet hides neither an outage nor the warning that an option is ignored.
+keeps_quiet() { # ROW
+  if has "$1" quiet && [ "$EVENT" != outage ] && grep -qv -e '--waiting-max has no effect' "$EVENT-$1.err"; then
+    failed "$1" "it was not quiet"
+  fi
+}
+
+is_refused() { # LOCK
+  local status=0
+  on_host "outsider-$1" dex-lock run --try "$1" -- true 2>"outsider-$1.err" || status=$?
+  [ "$status" -eq 124 ]
+}
+
 # Starts the rows. Each one must wait or give up, and must not run its command.
 are_blocked() {
   local row expected
@@ -170,10 +185,17 @@ are_blocked() {
     expected=$(impatient_status "$row")
     if [ -n "$expected" ]; then
       [[ $(status_of "$EVENT-$row") =~ ^($expected)$ ]] || failed "$row" "it did not exit with $expected"
+      [ "$EVENT" != outage ] || [ -s "$EVENT-$row.err" ] || failed "$row" "it did not report the outage"
     else
-      eventually is_waiting_or_ended "$EVENT-$row" || failed "$row" "it does not report that it waits"
+      if has "$row" quiet; then
+        # The row prints nothing. It has had time to make its request once a later client has been refused.
+        is_refused "$EVENT-$row" || failed "$row" "a later client was not refused"
+      else
+        eventually is_waiting_or_ended "$EVENT-$row" || failed "$row" "it does not report that it waits"
+      fi
       runs "$EVENT-$row" || failed "$row" "it did not wait"
     fi
+    keeps_quiet "$row"
     [ ! -e "$EVENT-$row.ran" ] || failed "$row" "it ran too early"
   done
 }
@@ -188,21 +210,51 @@ has_succeeded() { # ROW
   fi
 }
 
+# With --min-hold, the release that stores the outcome comes after the exit of `run`.
+has_outcome() { # LOCK
+  on_host monitor dex-lock check "$1" --succeeded-within 1h >/dev/null
+}
+
+keeps_reservation() { # ROW
+  local lock
+  for lock in $(locks_of "$1"); do
+    is_refused "$lock" || failed "$1" "an outsider was not refused"
+    grep -q 'reserved as owner' "outsider-$lock.err" || failed "$1" "its reservation has ended"
+  done
+}
+
 # Each row must run its command exactly once.
 get_through() {
+  local row id
+  for row; do
+    id=$EVENT-$row
+    eventually has_succeeded "$row" || failed "$row" "it never got the lock"
+    [ "$(<"$id.status")" -eq 0 ] || failed "$row" "it exited with $(<"$id.status")"
+    [ "$(wc -l <"$id.ran")" -eq 1 ] || failed "$row" "it did not run exactly once"
+    keeps_quiet "$row"
+    eventually has_outcome "$(<"$id.ran")" || failed "$row" "its outcome was not stored"
+    if has "$row" also; then eventually has_outcome "$id-extra" || failed "$row" "its second lock has no outcome"; fi
+    if has "$row" as && [ "$EVENT" != reservation ]; then keeps_reservation "$row"; fi
+  done
+}
+
+# Reserves the locks of the rows that have the option "as".
+reserve_own_locks() {
   local row
   for row; do
-    eventually has_succeeded "$row" || failed "$row" "it never got the lock"
-    [ "$(<"$EVENT-$row.status")" -eq 0 ] || failed "$row" "it exited with $(<"$EVENT-$row.status")"
-    [ "$(<"$EVENT-$row.ran")" = ran ] || failed "$row" "it did not run exactly once"
+    if has "$row" as; then on_host planner for_locks 'reserve --quiet --as owner' "$row"; fi
   done
 }
 
 # Takes LOCK on another host. A holder with a short timeout can lose it on a busy machine, and is then started again.
+# If the lock is reserved for its row, the holder is another job with the same key.
 is_held() { # LOCK TIMEOUT
+  local key=()
   [ ! -s "holder-$1.out" ] || return 0
+  if has "${1//-/+}" as; then key=(--as owner); fi
   if [ -z "${PID[holder-$1]-}" ] || ! runs "holder-$1"; then
-    on_host "holder-$1" beside "holder-$1" dex-lock run --no-cgroup --timeout "$2" "$1" -- sh -c 'echo held; exec sleep 1d'
+    on_host "holder-$1" beside "holder-$1" dex-lock run --no-cgroup --timeout "$2" "${key[@]}" "$1" -- \
+      sh -c 'echo held; exec sleep 1d'
   fi
   return 1
 }
@@ -225,11 +277,20 @@ signal_holders() {
 }
 
 for_locks() { # COMMAND ROW...
-  local command=$1 row lock
+  local command row lock
+  read -ra command <<<"$1"
   shift
   for row; do
-    for lock in $(locks_of "$row"); do dex-lock "$command" "$lock"; done
+    for lock in $(locks_of "$row"); do dex-lock "${command[@]}" "$lock"; done
   done
+}
+
+# The locks are reserved for a key that none of the rows has.
+event_reservation() {
+  on_host planner for_locks 'reserve --quiet --as other' "$@"
+  are_blocked "$@"
+  on_host cleaner for_locks 'unreserve --quiet --as other' "$@"
+  get_through "$@"
 }
 
 event_freeze() {
@@ -314,6 +375,7 @@ in_batches() { # FUNCTION ROW...
 check() {
   EVENT=$1
   shift
+  [ "$EVENT" = reservation ] || reserve_own_locks "$@"
   if [ "$EVENT" = membership ]; then
     in_batches leave_dead_holders "$@"
     change_members

@@ -11,11 +11,12 @@ teardown() {
 
 @test "native servers: a slice of the table" {
   table_setup native
-  check freeze order+fifo once+max0
-  check outage replace once+try
+  check freeze order+fifo once+max0 as+latest
+  check reservation as+replace latest+quiet any+try
+  check outage replace once+try quiet+try
   check live once+max0 replace+wanted
-  check nesting replace
-  check membership once+max0 shared+wait any+try
+  check nesting replace as+latest
+  check membership once+max0 shared+wait any+try as+try
 }
 
 @test "a local store: a slice of the table" {
@@ -25,7 +26,7 @@ teardown() {
 
 @test "SSH servers: a slice of the table" {
   table_setup ssh
-  check dead once+try also+try order+wait
+  check dead once+try also+try order+wait as+quiet
 }
 
 @test "etcd: a slice of the table" {

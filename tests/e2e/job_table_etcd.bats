@@ -18,6 +18,10 @@ teardown() {
   check freeze "${ROWS[@]}"
 }
 
+@test "every pair of options and a reservation for another key" {
+  check reservation "${ROWS[@]}"
+}
+
 @test "every pair of options and an outage" {
   check outage "${ROWS[@]}"
 }
