@@ -31,12 +31,14 @@ bool has_claim(const Reservation& reservation, Mode mode, std::uint32_t weight,
          reservation.capacity == capacity;
 }
 
-// A migration copies the reservations of the old lock over those of the new one.
+// A migration copies the reservations as soon as the old lock has no holder. They must not change
+// from then on, or a slow second mover could overwrite a newer copy.
 std::optional<Declined> why_unchangeable(const Record& record) {
   if (record.version > kRecordVersion) {
     return Declined::too_new;
   }
-  if (record.gate.state == GateState::moved || is_arriving(record.gate)) {
+  if (record.gate.state == GateState::moved || is_arriving(record.gate) ||
+      (record.is_free() && is_note_of_migration(record.gate.note))) {
     return Declined::gate_closed;
   }
   return std::nullopt;

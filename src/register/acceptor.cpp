@@ -112,8 +112,10 @@ Step on(Durable& durable, SoftState& soft, const BootId&, const Fast& fast) {
   if (!compatible(base, claim)) {
     return Step{.verdict = Verdict::held};
   }
+  // The request carries no key, so only the client can decide about a reserved lock.
   const bool open = durable.open && !durable.copied && durable.accepted.fast == 0 &&
-                    durable.promised == durable.accepted && base.is_free();
+                    durable.promised == durable.accepted && base.is_free() &&
+                    base.reservations.empty();
   if (!open || durable.accepted.round >= kRoundMax || fast.others_wait ||
       waited_for(soft, fast.asker) || comes_late(base, Epoch{durable.promised.epoch}, fast.asker)) {
     return Step{.verdict = Verdict::low};

@@ -27,15 +27,12 @@ SessionOutput Session::acquire(Patience patience, Instant now, bool all_up) {
   pause_until_.reset();
   done_.reset();
   outcome_.reset();
-  // A fast ballot carries no key, so it would take a free permit instead of a reserved one.
-  const bool uses_reserved_permits =
-      !setup_.reservation_key.empty() && setup_.claim.mode == Mode::semaphore;
   // Servers refuse a request for the client that had the lock last if it cannot name that grant.
-  task_ = Acquiring{.patience = patience,
-                    .since = now,
-                    .op = draw_op(),
-                    .tries_fast = setup_.fast_ballots && all_up && last_grant_ &&
-                                  setup_.job.empty() && !uses_reserved_permits};
+  task_ =
+      Acquiring{.patience = patience,
+                .since = now,
+                .op = draw_op(),
+                .tries_fast = setup_.fast_ballots && all_up && last_grant_ && setup_.job.empty()};
   SessionOutput output;
   place_.forget_ticket();
   if (patience == Patience::once && place_.saved()) {

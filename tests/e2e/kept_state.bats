@@ -158,7 +158,7 @@ check_reconfigure() {
 }
 
 # The mover has read the old lock, and its copy is on the way to the new server.
-@test "migrate copies a lock again if its reservation ends during the move" {
+@test "a reservation cannot be ended while it is being copied, and arrives on the new servers" {
   up a
   delaying proxy a brief # Every request about a lock starts with this word.
   listed new proxy
@@ -170,8 +170,11 @@ check_reconfigure() {
   rm proxy.sock.resume
   release-lock --owner me staging
   eventually test -e proxy.sock.delayed
-  dex-lock unreserve staging --as pipeline
+  run -78 dex-lock unreserve staging --as pipeline
+  [[ $output == *"repeat the command on the new lock servers"* ]]
   touch proxy.sock.resume
   [ "$(status_of mover)" -eq 0 ]
+  run -124 with_new dex-lock run --try staging -- true
+  with_new dex-lock unreserve staging --as pipeline
   with_new dex-lock run --try staging -- true
 }

@@ -167,8 +167,7 @@ old_client_stays_out() {
   old get-lock --owner me --of 2 pool 600
   run -124 dex-lock run --try --of 2 pool -- true
   old release-lock --owner me pool
-  # A current server may grant the free permit to an old client, but never the reserved one.
-  run -124 old run --try --of 2 --permits 2 pool -- true
+  run -124 old run --try --of 2 pool -- true
   dex-lock run --try --of 2 pool -- true
   run -124 dex-lock run --try --of 2 --permits 2 pool -- true
 }

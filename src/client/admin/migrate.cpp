@@ -135,9 +135,6 @@ constexpr const char* kMissingServerAdvice =
     "available; start the missing server, then run the command again | if that server needs "
     "dex-lock reconfigure, first cancel the move with dex-lock migrate --give-up";
 
-// A move stops after this many attempts if the lock's reservations keep changing.
-constexpr int kCopiesMax = 10;
-
 // Looked at where only the lock servers matter.
 constexpr const char* kAnyName = "migrate";
 
@@ -361,16 +358,6 @@ class MigrateCall {
       return not_done("on the new lock servers it is " + gate_text(arrived.gate), arrived);
     }
     migration_.id = *id;
-    for (int copies = 1;; ++copies) {
-      is_copy_stale_ = false;
-      auto outcome = copy_and_open();
-      if (!is_copy_stale_ || copies == kCopiesMax) {
-        return outcome;
-      }
-    }
-  }
-
-  Result<ChangeOutcome> copy_and_open() {
     const auto leaving = [this](const Record& base, const ReleaseSpec& spec) {
       return leave(base, migration_, spec.op);
     };
@@ -394,12 +381,8 @@ class MigrateCall {
       const bool last = &step == &steps.back().second;
       TRY_ASSIGN(const auto outcome, side->alter(step, last));
       if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
-        // Reservations can be extended or ended while the lock is leaving.
-        is_copy_stale_ = side == &from_ && declined->declined == Declined::held &&
-                         declined->record.reservations != left.reservations;
         return not_done("another client changed the lock in the meantime; it is now " +
-                            state_of(declined->record) +
-                            (is_copy_stale_ ? "; run the command again" : ""),
+                            state_of(declined->record),
                         declined->record);
       }
       done.holders = shown_holders(record_of(outcome));
@@ -456,7 +439,6 @@ class MigrateCall {
   Side& to_;
   Migration migration_;
   std::optional<ChangeOutcome> stopped_;
-  bool is_copy_stale_ = false;
 };
 
 }  // namespace

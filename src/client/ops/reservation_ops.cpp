@@ -43,8 +43,12 @@ Error reservation_refusal(const std::string& name, const NotAmended& declined) {
   }
   const bool is_moving =
       declined.declined == Declined::gate_closed && declined.record.gate.state == GateState::hold;
-  return {Errc::bad_config, "lock " + name + ": " + why_not(declined) +
-                                (is_moving ? "; finish the move with dex-lock migrate" : "")};
+  return {
+      Errc::bad_config,
+      "lock " + name + ": " + why_not(declined) +
+          (is_moving
+               ? "; repeat the command on the new lock servers when dex-lock migrate has finished"
+               : "")};
 }
 
 class Reserve final : public AsyncOperation {

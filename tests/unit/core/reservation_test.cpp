@@ -10,6 +10,7 @@
 #include "lock/agreement.hpp"
 #include "lock/migration.hpp"
 #include "lock/record_text.hpp"
+#include "register/acceptor.hpp"
 #include "register/token_floor.hpp"
 
 namespace dexlock::reservation_test {
@@ -141,6 +142,28 @@ TEST(Reservation, IsRefusedBeforeItWouldLeaveNoRoomForAHolder) {
     job.who = std::string(kWhoBytesMax, 'w');
     EXPECT_TRUE(acquire(record, job).next);
   }
+}
+
+TEST(Reservation, CannotChangeOnceAMigrationMayHaveCopiedIt) {
+  const Migration move{.from = "old", .to = "new"};
+  const Record running = acquire(staging(), asking({{"job"}}, "ci 7")).next.value();
+  const Record draining = leave(running, move, {"move"}).next.value();
+  EXPECT_TRUE(unreserve(draining, "ci 7", leaving("ops")).next);
+  const Record drained = release(draining, leaving("job")).next.value();
+  EXPECT_EQ(unreserve(drained, "ci 7", leaving("ops")).declined, Declined::gate_closed);
+  EXPECT_EQ(reserve(drained, {.key = "ci 7"}, std::nullopt, leaving("x")).declined,
+            Declined::gate_closed);
+}
+
+// An older client sends the same request, and must stay out.
+TEST(Reservation, KeepsServersFromGrantingEvenAFreePermitByAFastBallot) {
+  Durable durable = absent_record(Epoch{1});
+  durable.value = with_reservation({}, slot("a", 1, 2));
+  SoftState soft;
+  const Fast request{.asker = ticket_for(permits("x", 1, 2)), .op = {"fast"}};
+  EXPECT_EQ(apply(durable, soft, BootId{"boot"}, request).verdict, Verdict::low);
+  durable.value.edit().reservations.clear();
+  EXPECT_EQ(apply(durable, soft, BootId{"boot"}, request).verdict, Verdict::accepted);
 }
 
 TEST(Reservation, KeepsALockFromBeingPruned) {
