@@ -84,9 +84,13 @@ void PipelineRunner::start_step(Step step) {
   pipeline_->is_changing = true;
   for (const std::string& name : names_) {
     ReservationJudge& judge = sim_.checkers.lock(name).reservations;
-    step == Step::reserve ? judge.on_reserving(pipeline_->key)
-    : step == Step::force ? judge.on_force_begins()
-                          : judge.on_unreserving(pipeline_->key);
+    if (step == Step::reserve) {
+      judge.on_reserving(pipeline_->key);
+    } else if (step == Step::force) {
+      judge.on_force_begins();
+    } else {
+      judge.on_unreserving(pipeline_->key);
+    }
   }
   if (step == Step::reserve) {
     start_reserve();

@@ -14,7 +14,7 @@ namespace dexlock::sim {
 namespace {
 
 // External stores support only the first three.
-enum class Setting { plain, deploys, jobs, pruning, membership, migration };
+enum class Setting { plain, deploys, jobs, pruning, membership, migration, freezes, pauses };
 
 struct ReservationMix {
   Setting setting = Setting::plain;
@@ -25,9 +25,9 @@ Setting draw_setting(Random& random, const MixLimits& limits) {
   if (limits.plant != Plant::none) {
     return limits.plant == Plant::latest_stops_holder ? Setting::deploys : Setting::plain;
   }
-  constexpr std::array kSettings{Setting::plain,    Setting::plain,   Setting::deploys,
-                                 Setting::jobs,     Setting::pruning, Setting::membership,
-                                 Setting::migration};
+  constexpr std::array kSettings{Setting::plain,     Setting::plain,   Setting::deploys,
+                                 Setting::jobs,      Setting::pruning, Setting::membership,
+                                 Setting::migration, Setting::freezes, Setting::pauses};
   return kSettings[random.below(limits.has_external_store() ? 4 : kSettings.size())];
 }
 
@@ -60,6 +60,27 @@ void need_deployers(Scenario& scenario, Random& random) {
   scenario.clocks = scenario.clocks == ClockFaults::slew ? ClockFaults::drift : scenario.clocks;
 }
 
+// The pipeline takes many steps during each freeze.
+void need_long_freezes(Scenario& scenario) {
+  without_faults(scenario);
+  scenario.freezes = true;
+  scenario.clients = scenario.pipelines = scenario.locks = 1;
+  scenario.try_share = 1'000'000;
+  scenario.hold_max = scenario.think_max = scenario.lease / 3;
+}
+
+// Holders are evicted during a pause, and release the lock when they continue.
+void need_paused_jobs(Scenario& scenario) {
+  without_faults(scenario);
+  scenario.freezes = false;
+  scenario.pipelines = scenario.locks = scenario.lease_times_max = 1;
+  scenario.once_share = 0;
+  scenario.stop = {};
+  scenario.hold_max = scenario.lease * 2;
+  scenario.pause_every = scenario.lease / 2;
+  scenario.pause_max = scenario.lease * 3;
+}
+
 ReservationMix draw_reservation_mix(std::uint64_t seed, const MixLimits& limits) {
   Random random(seed * 0x9E3779B97F4A7C15U + 39);
   const Setting setting = draw_setting(random, limits);
@@ -80,6 +101,10 @@ ReservationMix draw_reservation_mix(std::uint64_t seed, const MixLimits& limits)
   } else if (setting == Setting::migration) {
     prepare_migration(scenario, random);
     scenario.once_share = 0;
+  } else if (setting == Setting::freezes) {
+    need_long_freezes(scenario);
+  } else if (setting == Setting::pauses) {
+    need_paused_jobs(scenario);
   }
   if (limits.plant == Plant::outcome_on_saved_promise) {
     scenario.queues = false;  // Only then would a session save its promise.
@@ -119,7 +144,8 @@ RunReport run_reservations(std::uint64_t seed, const MixLimits& limits, bool tra
 }
 
 std::string reservations_text(std::uint64_t seed, const MixLimits& limits) {
-  constexpr std::array kNames{"plain", "deploys", "jobs", "pruning", "membership", "migration"};
+  constexpr std::array kNames{"plain",      "deploys",   "jobs",    "pruning",
+                              "membership", "migration", "freezes", "pauses"};
   const auto [setting, scenario] = draw_reservation_mix(seed, limits);
   return std::string("reservations=") + kNames[static_cast<std::size_t>(setting)] +
          " pipelines=" + std::to_string(scenario.pipelines) +
