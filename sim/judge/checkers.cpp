@@ -172,12 +172,12 @@ const Record& LockCheckers::newest() const {
   return *found;
 }
 
-// The first vote that lists a holder is the one for its grant.
+// An overruled proposal can have an outdated request, so all votes for the grant have to agree.
 void LockCheckers::on_vote(const Record& value) {
   if (all_.scenario.deploys && !value.is_free()) {
     const Holder& holder = value.holders.front();
-    superseded_.try_emplace({holder.who, holder.token},
-                            value.newer && value.newer->who != holder.who);
+    bool& superseded = superseded_.try_emplace({holder.who, holder.token}, true).first->second;
+    superseded = superseded && value.newer && value.newer->who != holder.who;
   }
 }
 
