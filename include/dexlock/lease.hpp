@@ -53,6 +53,8 @@ struct Waiting {
   bool queues = false;                   // the lock servers keep a line
   bool short_queue = false;  // A server has an older version, whose queue ends at 64 waiters.
   bool reserved = false;     // The lock has a reservation, which `why` describes.
+  bool reserved_for_caller = false;  // The lock has a reservation with this client's key.
+  bool kept_out = false;             // The client has to wait until a reservation ends.
 };
 
 struct LeaseOptions {

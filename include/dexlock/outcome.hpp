@@ -1,4 +1,4 @@
-// A lock remembers how its last job ended, and when a job last succeeded.
+// A lock stores how its last job ended, and when a job last succeeded.
 //
 // Threads: any.
 #pragma once

@@ -43,7 +43,7 @@ struct LockReservation {
 DEXLOCK_API [[nodiscard]] std::string reservation_text(const LockReservation& reservation);
 
 // Waits in the queue, and reserves the lock. If the key already has a reservation, the call extends
-// it at once. It never shortens one. Errors: as Lease::acquire(). After outcome_unknown, the
+// it immediately. It never shortens one. Errors: as Lease::acquire(). After outcome_unknown, the
 // reservation may exist, and it is safe to call reserve_lock() again or unreserve_lock().
 DEXLOCK_API [[nodiscard]] Result<LockReservation> reserve_lock(ReserveOptions options,
                                                                std::stop_token stop = {});

@@ -60,7 +60,7 @@ int reservation_failure(const Error& error) {
   return is_outage ? static_cast<int>(ExitStatus::unavailable) : status_of(error);
 }
 
-// Returns false after a complaint.
+// Returns false after printing an error.
 bool read_reserve_times(const CLI::Option& length, const CLI::Option& wait,
                         ReserveOptions& options) {
   if (length.count() > 0) {
@@ -75,7 +75,7 @@ bool read_reserve_times(const CLI::Option& length, const CLI::Option& wait,
          read_duration(wait.as<std::string>(), kStopLimits, "--wait", options.wait.emplace());
 }
 
-// Returns an exit status, or nothing if the command can go on.
+// Returns an exit status, or nothing if the command can continue.
 std::optional<int> read_reserve_arguments(std::span<const std::string> words,
                                           ReserveArguments& arguments) {
   CLI::App app(
@@ -210,6 +210,9 @@ int reserve_command(std::span<const std::string> words) {
                           : print(arguments.any ? reservation->name + '\n' : "");
   }
   if (signal) {
+    if (may_have_reserved(reservation.error())) {
+      complain(reservation.error().text);
+    }
     return end_like(W_EXITCODE(0, *signal));
   }
   if (reservation.error().code != Errc::held_by_other) {

@@ -141,7 +141,8 @@ Change passed_on(Record next, const ReleaseSpec& spec) {
   next.op = spec.op;
   drop_expired_reservations(next, spec.now);
   if (next.gate.state == GateState::open) {
-    change.heir = grant_to(next, heirs(next, spec.waiting), spec.epoch, spec.holders_max);
+    change.heir = grant_to(next, heirs(next, admissible(next, spec.waiting, spec.now)), spec.epoch,
+                           spec.holders_max);
   }
   change.next = std::move(next);
   return change;
@@ -271,7 +272,7 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
     return ticket.claim.client == spec.claim.client;
   };
   const auto mine = std::ranges::find_if(waiting, same_client);
-  const std::vector<Ticket> seniors(waiting.begin(), mine);
+  const std::vector<Ticket> seniors = admissible(base, {waiting.begin(), mine}, spec.now);
   const Holder* own = base.find(spec.claim.client);
   const bool inherited = own != nullptr && own->ticket;
   if (seniors.empty() || base.version > kRecordVersion || base.gate.state != GateState::open ||
@@ -306,8 +307,9 @@ Change acquire_unless_waited_for(const Record& base, const AcquireSpec& spec,
                                  const std::vector<Ticket>& waiting) {
   const bool joins =
       !base.is_free() && base.find(spec.claim.client) == nullptr && !has_reservation(base, spec);
-  const bool waited_for = std::ranges::any_of(
-      waiting, [&](const Ticket& ticket) { return !compatible(base, ticket.claim); });
+  const bool waited_for =
+      std::ranges::any_of(admissible(base, waiting, spec.now),
+                          [&](const Ticket& ticket) { return !compatible(base, ticket.claim); });
   return joins && waited_for ? Change::decline(Declined::held) : acquire(base, spec);
 }
 

@@ -78,6 +78,12 @@ bool is_kept_out(const Record& record, const Claim& claim, std::string_view key,
          is_reserved_against(Record{.reservations = record.reservations}, claim, key, now);
 }
 
+std::vector<Ticket> admissible(const Record& record, std::vector<Ticket> waiting, WallTime now) {
+  std::erase_if(waiting,
+                [&](const Ticket& one) { return is_kept_out(record, one.claim, "", now); });
+  return waiting;
+}
+
 void drop_expired_reservations(Record& record, WallTime now) {
   std::erase_if(record.reservations,
                 [now](const Reservation& reservation) { return reservation.has_expired(now); });
@@ -100,7 +106,10 @@ Change reserve(const Record& base, Reservation wanted, std::optional<FencingToke
   const auto old = std::ranges::find(next.reservations, wanted.key, &Reservation::key);
   const bool exists = old != next.reservations.end();
   const Holder* holder = token ? base.find(*token) : nullptr;
-  if (!(exists && has_claim(*old, wanted.mode, wanted.weight, wanted.capacity)) &&
+  if (exists && !has_claim(*old, wanted.mode, wanted.weight, wanted.capacity)) {
+    return Change::decline(Declined::held);
+  }
+  if (!exists &&
       (holder == nullptr || !has_claim(wanted, holder->mode, holder->weight, base.capacity))) {
     return Change::decline(Declined::not_held);
   }
@@ -119,13 +128,15 @@ Change reserve(const Record& base, Reservation wanted, std::optional<FencingToke
              : Change::decline(Declined::no_room);
 }
 
-Change unreserve(const Record& base, const std::optional<std::string>& key,
+Change unreserve(const Record& base, const std::vector<std::string>& keys,
                  const ReleaseSpec& spec) {
   if (const auto why = why_unchangeable(base)) {
     return Change::decline(*why);
   }
   Record next = base;
-  const auto ends = [&key](const Reservation& one) { return !key || one.key == *key; };
+  const auto ends = [&keys](const Reservation& one) {
+    return std::ranges::count(keys, one.key) > 0;
+  };
   if (std::erase_if(next.reservations, ends) > 0) {
     return passed_on(std::move(next), spec);
   }

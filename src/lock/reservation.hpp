@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lock/change.hpp"
 
@@ -25,20 +26,24 @@ namespace dexlock {
 [[nodiscard]] bool is_kept_out(const Record& record, const Claim& claim, std::string_view key,
                                WallTime now);
 
+// Returns the waiters that no reservation keeps out. The others must not hold up the queue.
+[[nodiscard]] std::vector<Ticket> admissible(const Record& record, std::vector<Ticket> waiting,
+                                             WallTime now);
+
 void drop_expired_reservations(Record& record, WallTime now);
 
 // Marks `holder` as using the permits that are reserved under `key`.
 void mark_with_key(Holder& holder, std::string_view key);
 
-// Adds `wanted`, or extends the reservation that has its key. A new reservation, or one with
-// another claim, requires that `token` holds the lock with that claim. A reservation is never
-// shortened, and keeps its note unless `wanted` has one.
-// Declines with not_held, no_room, too_new, or gate_closed if the lock is being migrated.
+// Adds `wanted`, which requires that `token` holds the lock with the same claim, or extends the
+// reservation that has its key and claim. A reservation is never shortened, and keeps its note
+// unless `wanted` has one. Declines with not_held, no_room, too_new, held if the key has another
+// claim, or gate_closed if the lock is being migrated.
 [[nodiscard]] Change reserve(const Record& base, Reservation wanted,
                              std::optional<FencingToken> token, const ReleaseSpec& spec);
 
-// Ends the reservation of `key`, or all of them, and hands over as release() does. A freeze stays.
-[[nodiscard]] Change unreserve(const Record& base, const std::optional<std::string>& key,
+// Ends the reservations of `keys`, and hands over as release() does. A freeze stays.
+[[nodiscard]] Change unreserve(const Record& base, const std::vector<std::string>& keys,
                                const ReleaseSpec& spec);
 
 }  // namespace dexlock

@@ -239,7 +239,7 @@ class Session {
   }
   void recall(std::size_t server, const EarliestSight& sight) { view_.recall(server, sight); }
   [[nodiscard]] std::vector<Ticket> others_waiting() const { return place_.others(); }
-  // How many wait before this one. The owner of a reservation goes ahead of everybody.
+  // How many wait before this one. The owner of a reservation goes ahead of all of them.
   [[nodiscard]] std::size_t rank() const {
     return has_reservation() ? 0 : place_.rank(view_.record());
   }
@@ -397,7 +397,7 @@ class Session {
   std::optional<Sticky> plain_sticky_;  // saved by an earlier process: for the plain release only
   std::optional<Storing> storing_;      // not known to be chosen yet
   std::optional<DoneJob> done_;         // to be stored with the release
-  std::optional<RunOutcome> outcome_;   // likewise
+  std::optional<RunOutcome> outcome_;   // The release stores this.
   WallTime wall_time_{};
   std::set<OpId> heard_;       // pleas
   std::optional<OpId> newer_;  // the latest newer one that it knows; nothing: not asked yet

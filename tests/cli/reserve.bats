@@ -112,6 +112,51 @@ until_ms() {
   [ "$(dex-lock reserve -q --any env1 env2 env3 --as d)" = "$(<y.out)" ]
 }
 
+@test "simultaneous calls with one key all succeed, and a call with other permits is refused" {
+  local job
+  for job in 1 2 3 4; do
+    on_host "$job" beside "job$job" dex-lock reserve --try staging --as matrix
+  done
+  for job in 1 2 3 4; do
+    [ "$(status_of "job$job")" -eq 0 ]
+  done
+  run -64 dex-lock reserve --shared staging --as matrix
+  [[ $output == *"pass the same --shared"* ]]
+  run -124 dex-lock run --try --shared staging -- true
+}
+
+@test "a key keeps to the one lock of a pool that it has reserved" {
+  dex-lock reserve env1 --as one
+  dex-lock reserve env2 --as two
+  beside first dex-lock reserve --verbose --any env1 env2 --as ci
+  beside second dex-lock reserve --verbose --any env1 env2 --as ci
+  eventually grep -q 'as two' first.err
+  eventually grep -q 'as two' second.err
+  dex-lock unreserve env2 --as two
+  [ "$(status_of first) $(status_of second)" = "0 0" ]
+  [ "$(cat first.out second.out | xargs)" = "env2 env2" ]
+  for _ in 1 2 3; do
+    [ "$(dex-lock run --as ci --any env{2..9} -- printenv DEXLOCK_NAME)" = env2 ]
+  done
+}
+
+@test "run --also does not hold a lock that the key's owner needs while it waits for a reservation" {
+  dex-lock reserve web --as ci
+  beside outsider dex-lock run --verbose db --also web -- printenv DEXLOCK_TOKENS
+  eventually grep -q 'reserved as ci' outsider.err
+  dex-lock run --wait 60 --as ci db --also web -- true
+  dex-lock unreserve web --as ci
+  [ "$(status_of outsider)" -eq 0 ]
+  [[ $(<outsider.out) == db=*" web="* ]]
+}
+
+@test "handover says that the lock is reserved" {
+  dex-lock reserve staging --as ci
+  get-lock --owner me --as ci staging 600
+  run -1 dex-lock handover --owner me staging
+  [[ $output == *"is reserved; release it instead"* ]]
+}
+
 @test "a freeze stops the key's owner, and neither unreserve nor unfreeze ends the other" {
   dex-lock reserve staging --as ci
   dex-lock freeze staging --note disks

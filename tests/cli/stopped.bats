@@ -109,7 +109,7 @@ stop_after_start() {
 }
 
 @test "a command that was killed in time while its run was paused is not reported as late" {
-  stop_after_start --timeout=3 --stop-timeout=7 x -- sh -c 'echo ready; exec sleep 600'
+  stop_after_start --timeout=8 --stop-timeout=2 x -- sh -c 'echo ready; exec sleep 600'
   tries_until_held 0 get-lock --owner b x 30
   resume_stopped
   [ "$(status_of stopped)" -eq 121 ]
@@ -117,7 +117,7 @@ stop_after_start() {
 }
 
 @test "a command that finished while its run was paused for longer than the lease keeps its exit status" {
-  stop_after_start --timeout=3 x -- sh -c 'echo ready; exit 7'
+  stop_after_start --timeout=8 x -- sh -c 'echo ready; exit 7'
   tries_until_held 0 get-lock --owner b x 30
   resume_stopped
   [ "$(status_of stopped)" -eq 7 ]

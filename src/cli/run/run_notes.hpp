@@ -33,7 +33,7 @@ examples:
   dex-lock run --of 4 download -- ./download.sh
   # run once a night; if the job fails on one host, the next host runs it
   dex-lock run --once $(date +%F) nightly -- make-report
-  # in cron: say nothing if the last run is still going, but report an outage
+  # in cron: print nothing if the last run is still going, but report an outage
   dex-lock run --try --quiet -E 0 poll -- ./poll.sh
   # let the current deployment finish, then run only the newest one
   dex-lock run --latest site -- ./deploy.sh

@@ -4,6 +4,7 @@
 
 #include "client/api/blocking_lease.hpp"
 #include "client/api/lease_source.hpp"
+#include "client/ops/pool_read.hpp"
 #include "lock/random.hpp"
 
 namespace dexlock {
@@ -127,7 +128,7 @@ void LeaseSource::start_acquire_any(LeaseOptions options, std::vector<std::strin
   names = shuffled(std::move(names));
   const SeveralLocks locks{std::move(options), names, acquirer(names), std::move(stop)};
   const auto start = [locks](Engine& on, Completion<LeasePointer> finished) {
-    return start_lease_pool(on.runtime(), locks, std::move(finished));
+    return start_keyed_pool(on, locks, std::move(finished));
   };
   start_detached<LeasePointer>(engine, start, std::move(done));
 }

@@ -154,6 +154,10 @@ class Handover final : public LockOperation {
     if (declined.declined != Declined::held || declined.record.gate.state != GateState::open) {
       return closed_text(Closed{.declined = declined.declined, .record = declined.record});
     }
+    if (!declined.record.reservations.empty()) {
+      return "the lock is reserved; release it instead, so that a client with the key can acquire "
+             "it";
+    }
     return declined.record.holders.size() > 1
                ? "no waiter can share the lock with its other holders"
            : to_ ? "that waiter has left the queue"

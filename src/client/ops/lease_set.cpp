@@ -54,6 +54,19 @@ class LeaseSetRequest final : public AsyncOperation {
     one.on_lost = [news = set_.news, name = one.name](const std::string& why) {
       news->lost(name + ": " + why);
     };
+    // The owner of a reservation may need the earlier locks before it can end the reservation.
+    if (!set_.members.empty()) {
+      one.on_wait = alive_.only([this, index = set_.members.size(),
+                                 report = std::move(one.on_wait)](const Waiting& waiting) {
+        if (waiting.kept_out) {
+          reserved_ = index;
+          over_.request_stop();
+        }
+        if (report) {
+          report(waiting);
+        }
+      });
+    }
     locks_.acquire(
         std::move(one), over_.get_token(),
         alive_.only([this](Result<LeasePointer> lease) { on_outcome(std::move(lease)); }));
@@ -85,7 +98,10 @@ class LeaseSetRequest final : public AsyncOperation {
 
   void retry_or_fail(const std::optional<Error>& failure, bool lost) {
     const bool in_time = !locks_.options.wait || waited() < countable(*locks_.options.wait);
-    if (failure && (!lost || locks_.stop.stop_requested())) {
+    if (const auto index = std::exchange(reserved_, std::nullopt);
+        index && !locks_.stop.stop_requested()) {
+      wait_for_reserved(*index);
+    } else if (failure && (!lost || locks_.stop.stop_requested())) {
       complete(done_, std::unexpected(*failure));
     } else if (locks_.stop.stop_requested() || locks_.options.try_once || !in_time) {
       complete(done_,
@@ -95,11 +111,28 @@ class LeaseSetRequest final : public AsyncOperation {
     }
   }
 
+  // Waits for one lock without holding another. It is released again, to keep the order of names.
+  void wait_for_reserved(std::size_t index) {
+    LeaseOptions one = locks_.options_for(index, waited());
+    one.on_lost = nullptr;
+    locks_.acquire(std::move(one), locks_.stop,
+                   alive_.only([this, index](Result<LeasePointer> lease) {
+                     if (!lease) {
+                       complete(done_, std::unexpected(locks_.error_for(index, lease.error())));
+                       return;
+                     }
+                     set_.members.push_back({locks_.names[index], std::move(*lease)});
+                     release_members(runtime_, set_, kGiveBackLimit,
+                                     alive_.only([this](const Result<void>&) { start(); }));
+                   }));
+  }
+
   Runtime& runtime_;
   SeveralLocks locks_;
   Completion<LeaseSet> done_;
   const SteadyTime began_ = runtime_.steady_now();
   LeaseSet set_;
+  std::optional<std::size_t> reserved_;  // This lock is reserved for another client.
   std::stop_source over_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
   std::optional<std::stop_callback<std::function<void()>>> on_loss_;

@@ -73,7 +73,12 @@ void LeaseLoop::on_busy(const Busy& busy) {
   remember();
   const std::string why = held_text(busy.record, options_.sharing);
   if (!options_.try_once || outlasts_) {
-    Waiting waiting{.why = why, .reserved = !busy.record.reservations.empty()};
+    const auto& reserved = busy.record.reservations;
+    Waiting waiting{.why = why,
+                    .reserved = !reserved.empty(),
+                    .reserved_for_caller = std::ranges::count(reserved, options_.reservation_key,
+                                                              &Reservation::key) > 0,
+                    .kept_out = driver_->session().is_kept_out(busy.record)};
     if (busy.takeover) {
       waiting.takeover = std::chrono::ceil<std::chrono::milliseconds>(*busy.takeover);
     }

@@ -1,12 +1,15 @@
 #include "client/ops/reservation_ops.hpp"
 
 #include <algorithm>
+#include <cstdint>
+#include <iterator>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_editor.hpp"
-#include "client/ops/read_record.hpp"
+#include "client/ops/pool_read.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/several_locks.hpp"
 #include "lock/reservation.hpp"
@@ -19,9 +22,8 @@ using std::chrono::milliseconds;
 
 // A client that dies between the grant and the release blocks the lock for this long.
 constexpr milliseconds kReserveLease{10'000};
-constexpr milliseconds kReserveReadLimit{10'000};
-constexpr milliseconds kShortestReserveRead{2'000};
-constexpr milliseconds kReserveRetry{500};
+constexpr milliseconds kReserveRetry{100};
+constexpr std::string_view kReserveCommand = "reserve";
 
 // A PostgreSQL database refuses leases that exceed its max_timeout.
 milliseconds reserve_lease(const Config& config) {
@@ -51,6 +53,26 @@ Error reservation_refusal(const std::string& name, const NotAmended& declined) {
                : "")};
 }
 
+Error other_claim_error(const std::string& name, const Record& record) {
+  return {
+      Errc::bad_argument,
+      "this key has reserved lock " + name +
+          " in another mode, or with other permits; to "
+          "extend the reservation, pass the same --shared, --of and --permits as before, or else "
+          "unreserve it first | it is " +
+          held_text(record)};
+}
+
+// Returns true if a refusal may have been caused by another `reserve`, which could have our key.
+bool is_undecided_by_reserve(const Record& record) {
+  const auto is_reserving = [](const Holder& holder) {
+    return holder.who.ends_with(kReserveCommand);
+  };
+  return record.gate.state == GateState::open &&
+         (record.is_free() ? record.reservations.empty()
+                           : std::ranges::any_of(record.holders, is_reserving));
+}
+
 class Reserve final : public AsyncOperation {
  public:
   Reserve(Engine& engine, ReserveRequest request, Completion<LockReservation> done)
@@ -59,68 +81,90 @@ class Reserve final : public AsyncOperation {
         request_(std::move(request)),
         options_(request_.options),
         done_(std::move(done)),
-        retry_(runtime_, [this] { search(); }),
-        on_stop_(request_.stop, [&runtime = runtime_, stop = alive_.only([this] { on_stop(); })] {
-          runtime.post(stop);
-        }) {}
+        retry_(runtime_, [this] { search(); }) {}
 
   void start() { search(); }
 
  private:
-  // A key that already has one of the locks keeps that one, and does not wait for its own job.
-  void search() {
-    const milliseconds limit = std::clamp(wait_left().value_or(kReserveReadLimit),
-                                          kShortestReserveRead, kReserveReadLimit);
-    unanswered_ = request_.names.size();
-    for (const std::string& name : request_.names) {
-      reads_.push_back(start_read(engine_, name, limit, [this, name](const Result<Record>& record) {
-        on_read(name, record);
-      }));
-    }
-  }
-
-  void on_read(const std::string& name, const Result<Record>& record) {
-    if (!record) {
-      fail_or_retry(record.error());
-    } else if (find_reservation(*record, options_.key, wall_time_of(runtime_)) != nullptr) {
-      reads_.clear();
-      write(name, std::nullopt);
-    } else if (--unanswered_ == 0) {
-      reads_.clear();
-      acquire(request_.names);
-    }
-  }
-
-  void acquire(const std::vector<std::string>& names) {
+  [[nodiscard]] SeveralLocks locks(std::stop_token stop) const {
     const auto left = wait_left();
     const bool tries_once = options_.try_once || left == milliseconds(0);
     // `fences` keeps a crashed holder on record, for the job that has to fence it.
-    const LeaseOptions lease{.name = names.front(),
+    const LeaseOptions lease{.name = request_.names.front(),
                              .timeout = reserve_lease(engine_.cluster().config()),
                              .sharing = options_.sharing,
                              .fences = options_.sharing.mode == Sharing::Mode::exclusive,
-                             .command = "reserve",
+                             .command = std::string(kReserveCommand),
                              .wait = tries_once ? std::nullopt : left,
                              .try_once = tries_once,
                              .on_wait = options_.on_wait,
                              .reservation_key = options_.key,
                              .strict_busy = true};
-    const auto on_outcome = alive_.only([this](Result<LeasePointer> granted) {
-      if (!granted) {
-        finish(std::unexpected(granted.error()));
-        return;
-      }
-      lease_ = std::move(*granted);
-      request_.stop.stop_requested()
-          ? finish(std::unexpected(stopped()))
-          : write(lease_->tokens().begin()->first, FencingToken{lease_->token()});
+    return {lease, request_.names, request_.acquire, std::move(stop)};
+  }
+
+  // A key that already has one of the locks keeps that one, and does not wait for its own job.
+  // Another call with the key may be running, so this is repeated before each decision.
+  void search() {
+    step_ = start_pool_read(engine_, locks(request_.stop), [this](const auto& records) {
+      records ? on_records(*records) : finish(std::unexpected(records.error()));
     });
-    if (names.size() == 1) {
-      request_.acquire(lease, request_.stop, on_outcome);
+  }
+
+  void on_records(const std::vector<Record>& records) {
+    const auto own = std::ranges::find_if(records, [this](const Record& record) {
+      return find_reservation(record, options_.key, wall_time_of(runtime_)) != nullptr;
+    });
+    const auto refusal = std::exchange(refusal_, std::nullopt);
+    if (own != records.end()) {
+      write(request_.names[static_cast<std::size_t>(own - records.begin())], std::nullopt);
+    } else if (lease_) {
+      write_under_lease();
+    } else if (!refusal) {
+      acquire();
+    } else if (runtime_.steady_now() < retries_end_ &&
+               std::ranges::any_of(records, is_undecided_by_reserve)) {
+      retry_.set_after(kReserveRetry);
     } else {
-      step_ =
-          start_lease_pool(runtime_, {lease, names, request_.acquire, request_.stop}, on_outcome);
+      finish(std::unexpected(*refusal));
     }
+  }
+
+  void acquire() {
+    asking_ = {};
+    on_stop_.emplace(request_.stop, [asking = asking_]() mutable { asking.request_stop(); });
+    SeveralLocks pool = locks(asking_.get_token());
+    pool.options.on_wait = alive_.only([this](const Waiting& waiting) {
+      if (waiting.reserved_for_caller) {
+        asking_.request_stop();
+      } else if (options_.on_wait) {
+        options_.on_wait(waiting);
+      }
+    });
+    const auto then =
+        alive_.only([this](Result<LeasePointer> lease) { on_lease(std::move(lease)); });
+    if (pool.names.size() == 1) {
+      pool.acquire(pool.options, pool.stop, then);
+    } else {
+      step_ = start_lease_pool(runtime_, std::move(pool), then);
+    }
+  }
+
+  void on_lease(Result<LeasePointer> lease) {
+    if (lease) {
+      lease_ = std::move(*lease);
+      request_.names.size() == 1 && !asking_.stop_requested() ? write_under_lease() : search();
+    } else if (lease.error().code == Errc::held_by_other) {
+      refusal_ = lease.error();
+      retries_end_ = std::min(retries_end_, runtime_.steady_now() + kReserveLease);
+      search();
+    } else {
+      asking_.stop_requested() ? search() : finish(std::unexpected(lease.error()));
+    }
+  }
+
+  void write_under_lease() {
+    write(lease_->tokens().begin()->first, FencingToken{lease_->token()});
   }
 
   void write(const std::string& name, std::optional<FencingToken> token) {
@@ -152,33 +196,21 @@ class Reserve final : public AsyncOperation {
       const auto& all = amended->record.reservations;
       finish(reservation_of(name, *std::ranges::find(all, options_.key, &Reservation::key)));
     } else if (const auto& declined = std::get<NotAmended>(*outcome);
-               declined.declined != Declined::not_held) {
-      finish(std::unexpected(reservation_refusal(name, declined)));
-    } else {  // The lease was lost, or the reservation has ended or has another claim.
-      release_then([this, name] { acquire({name}); });
+               declined.declined == Declined::not_held) {
+      release_then([this] { search(); });  // The lease was lost, or the reservation has ended.
+    } else {
+      finish(std::unexpected(declined.declined == Declined::held
+                                 ? other_claim_error(name, declined.record)
+                                 : reservation_refusal(name, declined)));
     }
   }
 
   void fail_or_retry(const Error& why) {
-    reads_.clear();
     const bool may_pass = why.code == Errc::no_quorum || why.code == Errc::outcome_unknown;
-    if (!may_pass || options_.try_once || wait_left() == milliseconds(0) ||
-        request_.stop.stop_requested()) {
+    if (may_pass && !options_.try_once && wait_left() != milliseconds(0)) {
+      retry_.set_after(kReserveRetry);
+    } else {
       finish(std::unexpected(why));
-      return;
-    }
-    retry_.set_after(kReserveRetry);
-    if (options_.on_wait) {
-      options_.on_wait({.why = why.text, .name = options_.name});
-    }
-  }
-
-  // A request for the lease ends by itself, and a write is left to finish.
-  void on_stop() {
-    if (!reads_.empty() || retry_.expiry() != SteadyTime::max()) {
-      reads_.clear();
-      retry_.cancel();
-      finish(std::unexpected(stopped()));
     }
   }
 
@@ -207,24 +239,57 @@ class Reserve final : public AsyncOperation {
                          : std::nullopt;
   }
 
-  static Error stopped() {
-    return {Errc::outcome_unknown, "the client was stopped while waiting for the lock"};
-  }
-
   Engine& engine_;
   Runtime& runtime_;
   const ReserveRequest request_;
   const ReserveOptions& options_;
   Completion<LockReservation> done_;
   const SteadyTime began_ = runtime_.steady_now();
-  std::vector<OperationHandle> reads_;
-  std::size_t unanswered_ = 0;
+  std::optional<Error> refusal_;  // The latest request for the lease has failed with this.
+  SteadyTime retries_end_ = SteadyTime::max();
   OperationHandle step_;
   LeasePointer lease_;
   bool may_exist_ = false;  // A write has had an unknown outcome.
   Timer retry_;
+  std::stop_source asking_;  // This ends the current request for the lease.
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_;
   Alive alive_;
-  std::stop_callback<std::function<void()>> on_stop_;
+};
+
+// The change of one `unreserve`, which may be attempted several times.
+class Unreserve {
+ public:
+  Unreserve(std::string name, const std::optional<std::string>& key)
+      : name_(std::move(name)), ends_all_(!key) {
+    if (key) {
+      keys_.push_back(*key);
+    }
+  }
+
+  Change apply(const Record& base, const ReleaseSpec& spec) {
+    // An attempt whose reply was lost may have handed the lock to a client that has reserved it
+    // since. Only reservations from before any such grant are therefore ended.
+    first_count_ = std::min(first_count_, base.count);
+    if (ends_all_ && base.count == first_count_) {
+      std::ranges::transform(base.reservations, std::back_inserter(keys_), &Reservation::key);
+    }
+    auto found = reservations_of(name_, base, spec.now);
+    std::erase_if(found,
+                  [this](const auto& one) { return std::ranges::count(keys_, one.key) == 0; });
+    if (!found.empty()) {
+      ended_ = std::move(found);
+    }
+    return unreserve(base, keys_, spec);
+  }
+
+  [[nodiscard]] const std::vector<LockReservation>& ended() const { return ended_; }
+
+ private:
+  std::string name_;
+  bool ends_all_;
+  std::vector<std::string> keys_;
+  std::uint64_t first_count_ = UINT64_MAX;
+  std::vector<LockReservation> ended_;
 };
 
 }  // namespace
@@ -237,18 +302,12 @@ OperationHandle start_reserve(Engine& engine, ReserveRequest request,
 OperationHandle start_unreserve(Engine& engine, const std::string& name,
                                 const std::optional<std::string>& key,
                                 Completion<std::vector<LockReservation>> done) {
-  // A repeated attempt finds nothing to end, so the result comes from the last one that did.
-  const auto ended = std::make_shared<std::vector<LockReservation>>();
-  const auto change = [name, key, ended](const Record& base, const ReleaseSpec& spec) {
-    auto found = reservations_of(name, base, spec.now);
-    std::erase_if(found, [&key](const LockReservation& one) { return key && one.key != *key; });
-    if (!found.empty()) {
-      *ended = std::move(found);
-    }
-    return unreserve(base, key, spec);
+  const auto ending = std::make_shared<Unreserve>(name, key);
+  const auto change = [ending](const Record& base, const ReleaseSpec& spec) {
+    return ending->apply(base, spec);
   };
   return start_amend(engine, name, Alter{.change = change, .opens = true},
-                     [name, ended, done = std::move(done)](const Result<AmendOutcome>& outcome) {
+                     [name, ending, done = std::move(done)](const Result<AmendOutcome>& outcome) {
                        const auto* declined =
                            outcome ? std::get_if<NotAmended>(&*outcome) : nullptr;
                        if (!outcome) {
@@ -256,7 +315,7 @@ OperationHandle start_unreserve(Engine& engine, const std::string& name,
                        } else if (declined != nullptr && declined->declined != Declined::not_held) {
                          done(std::unexpected(reservation_refusal(name, *declined)));
                        } else {
-                         done(*ended);
+                         done(ending->ended());
                        }
                      });
 }

@@ -193,6 +193,34 @@ TEST_F(LostReply, ASingleTryReportsThatTheOutcomeIsUnknown) {
   hold({.name = "a", .wait = 15s});
 }
 
+TEST_F(LostReply, ARepeatedForcedUnreserveSparesTheNextReservation) {
+  reserve({.key = "old"});
+  ReserveCall& next = start_reserve({.key = "next"});
+  advance(1s);
+  Process& operator_process = new_client();
+  std::optional<Result<std::vector<LockReservation>>> ended;
+  start_detached<std::vector<LockReservation>>(
+      operator_process.lease_source().engine,
+      [](Engine& on, auto done) { return start_unreserve(on, "a", std::nullopt, std::move(done)); },
+      [&ended](auto result) { ended = std::move(result); });
+  ASSERT_TRUE(advance_until([&] {
+    return std::ranges::any_of(servers, [](const Server* server) {
+      return server->store().records.at("a").durable.value->reservations.empty();
+    });
+  }));
+  for (const Server* server : servers) {
+    sim.network.cut(operator_process.host().index(), server->index(), Direction::to_client);
+  }
+  EXPECT_TRUE(finish(next).has_succeeded());
+  for (const Server* server : servers) {
+    sim.network.mend(operator_process.host().index(), server->index(), Direction::to_client);
+  }
+  ASSERT_TRUE(advance_until([&] { return ended.has_value(); }, 1min));
+  ASSERT_TRUE(*ended);
+  EXPECT_EQ((*ended)->at(0).key, "old");
+  EXPECT_EQ(record().reservations.at(0).key, "next");
+}
+
 TEST_F(Reserved, TheNextJobTakesOverFromACrashedJobAndSeesItAsItsPredecessor) {
   reserve({.key = "key"});
   LeaseRequest& crashed = hold(with_key);

@@ -81,8 +81,8 @@ TEST(Reservation, ItsOwnerGoesAheadOfTheQueueAndNobodyElseGetsAHandover) {
   EXPECT_EQ(running.holders.at(0).client, ClientId{"job"});
   const Record released = release(running, leaving("job", queue)).next.value();
   EXPECT_TRUE(released.is_free());
-  EXPECT_EQ(unreserve(released, "ci 8", leaving("ops", queue)).next, released);
-  EXPECT_EQ(unreserve(released, "ci 7", leaving("ops", queue)).next.value().holders.at(0).client,
+  EXPECT_EQ(unreserve(released, {"ci 8"}, leaving("ops", queue)).next, released);
+  EXPECT_EQ(unreserve(released, {"ci 7"}, leaving("ops", queue)).next.value().holders.at(0).client,
             ClientId{"bob"});
 }
 
@@ -106,7 +106,7 @@ TEST(Reservation, NeedsALeaseUnlessItIsExtended) {
 TEST(Reservation, IsIndependentOfAFreeze) {
   const Record frozen = hold(staging(), "disks", {"freeze"}).next.value();
   EXPECT_EQ(acquire(frozen, asking({{"job"}}, "ci 7")).declined, Declined::gate_closed);
-  EXPECT_EQ(unreserve(frozen, std::nullopt, leaving("ops")).next.value().gate, frozen.gate);
+  EXPECT_EQ(unreserve(frozen, {"ci 7"}, leaving("ops")).next.value().gate, frozen.gate);
   EXPECT_EQ(lift(frozen, leaving("ops")).next.value().reservations, staging().reservations);
   EXPECT_EQ(parse_record(record_text(frozen)), frozen);
 }
@@ -125,6 +125,13 @@ TEST(Reservation, KeepsItsPermitsAndCountsThemOnce) {
   EXPECT_FALSE(is_kept_out(record, permits("y", 1, 4), "", kNoon));
   EXPECT_TRUE(is_kept_out(record, permits("y", 2, 4), "", kNoon));
   EXPECT_EQ(parse_record(record_text(record)), record);
+}
+
+TEST(Reservation, AWaiterThatIsKeptOutDoesNotBlockTheFreePermits) {
+  const Record record = with_reservation({}, slot("a", 1, 2));
+  const std::vector queue{ticket_for({{"writer"}}), ticket_for(permits("y", 1, 2))};
+  const Record held = acquire_in_turn(record, asking(permits("x", 1, 2)), {queue[0]}).next.value();
+  EXPECT_EQ(release(held, leaving("x", queue)).next.value().holders.at(0).client, ClientId{"y"});
 }
 
 TEST(Reservation, IsRefusedBeforeItWouldLeaveNoRoomForAHolder) {
@@ -148,9 +155,9 @@ TEST(Reservation, CannotChangeOnceAMigrationMayHaveCopiedIt) {
   const Migration move{.from = "old", .to = "new"};
   const Record running = acquire(staging(), asking({{"job"}}, "ci 7")).next.value();
   const Record draining = leave(running, move, {"move"}).next.value();
-  EXPECT_TRUE(unreserve(draining, "ci 7", leaving("ops")).next);
+  EXPECT_TRUE(unreserve(draining, {"ci 7"}, leaving("ops")).next);
   const Record drained = release(draining, leaving("job")).next.value();
-  EXPECT_EQ(unreserve(drained, "ci 7", leaving("ops")).declined, Declined::gate_closed);
+  EXPECT_EQ(unreserve(drained, {"ci 7"}, leaving("ops")).declined, Declined::gate_closed);
   EXPECT_EQ(reserve(drained, {.key = "ci 7"}, std::nullopt, leaving("x")).declined,
             Declined::gate_closed);
 }
@@ -168,7 +175,7 @@ TEST(Reservation, KeepsServersFromGrantingEvenAFreePermitByAFastBallot) {
 
 TEST(Reservation, KeepsALockFromBeingPruned) {
   EXPECT_FALSE(is_disposable(staging()));
-  EXPECT_TRUE(is_disposable(unreserve(staging(), "ci 7", leaving("ops")).next.value()));
+  EXPECT_TRUE(is_disposable(unreserve(staging(), {"ci 7"}, leaving("ops")).next.value()));
 }
 
 const std::string kOlderGate =
