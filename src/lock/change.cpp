@@ -121,8 +121,9 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
   if (!remove_holders(next, how, spec.keep_unfenced, gone)) {
     return Change::write(as_written(base, spec.op));
   }
-  if (spec.outcome) {
-    note_outcome(next, std::ranges::find_if(base.holders, gone)->token, *spec.outcome);
+  // A client whose lock was taken away may have been handed it again, by a stale ticket.
+  if (spec.outcome && base.find(spec.outcome_token) != nullptr) {
+    note_outcome(next, spec.outcome_token, *spec.outcome);
   }
   if (spec.done) {
     note_done(next, {*spec.done});

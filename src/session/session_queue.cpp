@@ -146,6 +146,7 @@ ReleaseSpec Session::release_spec(OpId op, std::vector<Ticket> waiting) const {
                      .keep_unfenced = setup_.fences,
                      .done = done_,
                      .outcome = outcome_,
+                     .outcome_token = token_,
                      .now = wall_time_};
 }
 

@@ -164,9 +164,9 @@ is_waiting_or_ended() {
   grep -q 'waiting: ' "$1.err" || ! runs "$1"
 }
 
-# --quiet hides neither an outage nor the warning that an option is ignored.
+# --quiet does not hide an outage.
 keeps_quiet() { # ROW
-  if has "$1" quiet && [ "$EVENT" != outage ] && grep -qv -e '--waiting-max has no effect' "$EVENT-$1.err"; then
+  if has "$1" quiet && [ "$EVENT" != outage ] && [ -s "$EVENT-$1.err" ]; then
     failed "$1" "it was not quiet"
   fi
 }

@@ -58,7 +58,7 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   WaitDisplay display(options.any.empty() ? options.lease.name : "any of the listed locks",
                       style_of(options));
   options.lease.on_wait = display.listener();
-  if (options.job.waiting_max) {
+  if (options.job.waiting_max && !options.quiet) {
     options.lease.on_wait = [told = std::move(options.lease.on_wait),
                              limit = *options.job.waiting_max,
                              warned = false](const Waiting& waiting) mutable {

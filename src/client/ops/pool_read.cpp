@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kLongestPoolRead{16'000};
+constexpr milliseconds kLongestPoolRead{10'000};
 constexpr milliseconds kShortestPoolRead{2'000};
 constexpr milliseconds kPoolReadRetry{500};
 
@@ -32,8 +32,9 @@ class PoolRead final : public AsyncOperation {
                  })] { runtime.post(stop); }) {}
 
   void start() {
-    const milliseconds limit = std::clamp(options_now().wait.value_or(kLongestPoolRead),
-                                          kShortestPoolRead, kLongestPoolRead);
+    const milliseconds left =
+        locks_.options.wait ? options_now().wait.value_or(milliseconds(0)) : kLongestPoolRead;
+    const milliseconds limit = std::clamp(left, kShortestPoolRead, kLongestPoolRead);
     unanswered_ = records_.size();
     for (std::size_t at = 0; at < records_.size(); ++at) {
       reads_.push_back(start_read(engine_, locks_.names[at], limit,

@@ -215,6 +215,7 @@ TEST(ReservationText, AForcedUnfreezeOfAnOlderVersionEndsIt) {
 Record after_run(const Record& base, const RunOutcome& outcome) {
   ReleaseSpec spec = leaving("job");
   spec.outcome = outcome;
+  spec.outcome_token = FencingToken{base.count + 1};
   return release(acquire(base, asking({{"job"}})).next.value(), spec).next.value();
 }
 
@@ -234,7 +235,11 @@ TEST(Outcome, IsNotStoredByAHolderThatWasRemoved) {
   const Record broken = break_holder(held, FencingToken{1}, leaving("ops")).next.value();
   ReleaseSpec spec = leaving("job");
   spec.outcome = RunOutcome{0, true, kNoon, 1s, "a"};
+  spec.outcome_token = FencingToken{1};
   EXPECT_EQ(release(broken, spec).next, broken);
+  const Record handed_back =
+      passed_on(broken, leaving("ops", {ticket_for({{"job"}})})).next.value();
+  EXPECT_FALSE(release(handed_back, spec).next.value().last_run);
 }
 
 TEST(Outcome, NeverMakesARecordUnreadable) {

@@ -543,6 +543,24 @@ TEST_F(SessionTest, ContinuesInAnotherProcessFromWhatItSaved) {
   EXPECT_EQ(cluster.count<Released>(a), 1U);
 }
 
+// If both happened, a copy of the saved state could send a second value at the same ballot.
+TEST_F(SessionTest, EitherSavesItsPromiseOrUsesItToStoreAnOutcome) {
+  for (const bool saves : {true, false}) {
+    const auto a = cluster.add(saves ? "script" : "lease");
+    cluster.client(a).setup.saves_promise = saves;
+    cluster.start(a);
+    cluster.acquire(a);
+    cluster.run_for(seconds(1));
+    ASSERT_TRUE(cluster.holds(a));
+    EXPECT_EQ(cluster.session(a).saved().sticky.has_value(), saves);
+    cluster.session(a).set_outcome({.succeeded = true});
+    cluster.release(a);
+    EXPECT_EQ(asked<Prepare>(), saves ? 3U : 0U);
+    cluster.run_for(Nanoseconds(0));
+    EXPECT_EQ(cluster.count<Released>(a), 1U);
+  }
+}
+
 TEST_F(SessionTest, HoldsNothingInAProcessThatComesTooLate) {
   const auto a = holder("a");
   cluster.kill(a);
