@@ -89,7 +89,7 @@ std::optional<int> read_reserve_arguments(std::span<const std::string> words,
   const auto* key = add_key_option(app, "the key, such as the ID of a pipeline");
   const auto* length =
       app.add_option("--for", "end the reservation after this long, such as 2h (default: no end)")
-          ->type_name("SECONDS");
+          ->type_name("DURATION");
   app.add_option("--note", options.note, "the reason, which waiting clients see")
       ->type_name("TEXT");
   app.add_flag("--any", arguments.any,
@@ -251,8 +251,14 @@ int unreserve_command(std::span<const std::string> words) {
   }
   int worst = static_cast<int>(ExitStatus::ok);
   for (const std::string& name : names) {
+    if (worst == static_cast<int>(ExitStatus::unavailable)) {
+      break;  // Every other lock would take just as long to fail.
+    }
     worst = std::max(worst,
                      by_force ? unreserve_by_force(name, quiet) : unreserve_one(name, key, quiet));
+  }
+  if (worst == static_cast<int>(ExitStatus::unavailable)) {
+    complain("a reservation may remain; repeat this command when the lock servers are reachable");
   }
   return worst;
 }

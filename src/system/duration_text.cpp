@@ -135,13 +135,17 @@ Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits
 Result<std::chrono::seconds> parse_idle_time(std::string_view text, std::chrono::seconds min,
                                              std::string_view what) {
   constexpr std::uint64_t kDaysMax = 3650;
-  if (text.ends_with('d')) {
-    const auto days = parse_number(text.substr(0, text.size() - 1), kDaysMax);
-    if (days && *days > 0) {
-      return std::chrono::hours(24 * *days);
+  if (text.ends_with('d') || text.ends_with('h')) {
+    const std::uint64_t unit = text.ends_with('d') ? 24 : 1;
+    const auto count = parse_number(text.substr(0, text.size() - 1), 24 * kDaysMax / unit);
+    if (count && *count > 0) {
+      return std::chrono::hours(unit * *count);
     }
   }
-  const auto idle = parse_duration(text, {.min = min}, what);
+  auto idle = parse_duration(text, {.min = min}, what);
+  if (!idle && idle.error().text.ends_with(duration_text(kDurationMax))) {
+    idle.error().text += ", or 3650d if you give only whole days or hours";
+  }
   return idle ? Result<std::chrono::seconds>(std::chrono::ceil<std::chrono::seconds>(*idle))
               : std::unexpected(idle.error());
 }

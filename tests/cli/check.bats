@@ -27,6 +27,16 @@ is_overdue() {
   [ "$status" -eq 2 ]
 }
 
+@test "a monitor that still uses the old servers learns that the lock has moved" {
+  dex-lock run job -- true
+  mkdir new
+  echo "dir:$PLACE/new-store" >new/lock_servers
+  dex-lock migrate job --to new
+  reports 3 job 1h
+  [[ $output == *"has moved"*new-store* ]]
+  DEXLOCK_CONF=$PLACE/new reports 0 job 800h
+}
+
 last_success() {
   dex-lock check "$1" --succeeded-within 1h --json | json 'd["last_run"]["last_success_ms"]'
 }

@@ -140,6 +140,14 @@ until_ms() {
   done
 }
 
+@test "a note keeps its letters in messages, and control characters stay out" {
+  dex-lock reserve staging --as ci --note $'f\xc3\xbcr \xc2\x9b2J'
+  run -124 env LC_ALL=C.UTF-8 dex-lock run --try staging -- true
+  [[ $output == *$': f\xc3\xbcr ?2J' ]]
+  run -64 dex-lock unreserve staging --as $'\xef\xbb\xbfci'
+  [[ $output == *"byte order mark"* ]]
+}
+
 @test "run --also does not hold a lock that the key's owner needs while it waits for a reservation" {
   dex-lock reserve web --as ci
   beside outsider dex-lock run --verbose db --also web -- printenv DEXLOCK_TOKENS

@@ -259,6 +259,9 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   if (!shares) {
     return static_cast<int>(ExitStatus::usage);
   }
+  if (options.job.latest && shares->mode != Sharing::Mode::exclusive) {
+    return usage_error("run: --latest needs an exclusive lock; remove --shared or --of");
+  }
   options.lease.sharing = *shares;
   milliseconds wait_limit{};
   const auto number = signal_number(signal);

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/text/shown_text.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
 
@@ -28,10 +29,7 @@ int print(const std::string& text, std::FILE* to) {
 }
 
 std::string complaint(const std::string& text) {
-  std::string line = program_name + ": ";
-  for (const char c : text) {
-    line += c >= ' ' && c <= '~' ? c : '?';
-  }
+  std::string line = program_name + ": " + shown_text(text);
   constexpr std::string_view kSeparator = " | ";
   for (auto at = line.find(kSeparator); at != std::string::npos; at = line.find(kSeparator, at)) {
     line.replace(at, kSeparator.size(), "\n  ");

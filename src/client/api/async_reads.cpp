@@ -1,11 +1,12 @@
 // The asynchronous calls that read a lock's record and report one part of it.
+#include <functional>
 #include <utility>
 
 #include "client/api/async_calls.hpp"
 #include "client/api/blocking_lease.hpp"
+#include "client/api/current_record.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/ops/read_record.hpp"
-#include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
 #include "lock/lock_name.hpp"
 
@@ -14,7 +15,8 @@ namespace {
 
 template <class Part>
 void read_part(const std::string& name, std::chrono::milliseconds limit, Executor executor,
-               std::function<void(Result<Part>)> done, std::function<Part(const Record&)> part) {
+               std::function<void(Result<Part>)> done,
+               std::function<Result<Part>(const Record&)> part) {
   auto report = through<Part>(std::move(executor), std::move(done));
   const auto parsed = LockName::parse(name);
   const auto source = parsed ? shared_source(&name) : std::unexpected(parsed.error());
@@ -47,16 +49,14 @@ void async_read_value(const std::string& name, std::chrono::milliseconds limit, 
 void async_list_reservations(const std::string& name, std::chrono::milliseconds limit,
                              Executor executor,
                              std::function<void(Result<std::vector<LockReservation>>)> done) {
-  read_part<std::vector<LockReservation>>(
-      name, limit, std::move(executor), std::move(done), [name](const Record& record) {
-        const auto now = std::chrono::system_clock::now().time_since_epoch();
-        return reservations_of(name, record, std::chrono::floor<WallTime>(now));
-      });
+  read_part<std::vector<LockReservation>>(name, limit, std::move(executor), std::move(done),
+                                          std::bind_front(current_reservations, name));
 }
 
 void async_last_job(const std::string& name, std::chrono::milliseconds limit, Executor executor,
                     std::function<void(Result<std::optional<LastJob>>)> done) {
-  read_part<std::optional<LastJob>>(name, limit, std::move(executor), std::move(done), last_job_of);
+  read_part<std::optional<LastJob>>(name, limit, std::move(executor), std::move(done),
+                                    std::bind_front(current_last_job, name));
 }
 
 }  // namespace dexlock

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/api/call_engine.hpp"
+#include "client/api/current_record.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/read_record.hpp"
@@ -115,14 +116,13 @@ Result<std::optional<StoredValue>> read_value(const std::string& name, milliseco
 
 Result<std::optional<LastJob>> last_job(const std::string& name, milliseconds limit) {
   TRY_ASSIGN(const auto record, read_record(name, limit));
-  return last_job_of(record);
+  return current_last_job(name, record);
 }
 
 Result<std::vector<LockReservation>> list_reservations(const std::string& name,
                                                        milliseconds limit) {
   TRY_ASSIGN(const auto record, read_record(name, limit));
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return reservations_of(name, record, std::chrono::floor<WallTime>(now));
+  return current_reservations(name, record);
 }
 
 Result<JobList> list_jobs(const std::string& name, const std::string& key, milliseconds limit) {

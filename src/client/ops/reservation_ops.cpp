@@ -12,6 +12,7 @@
 #include "client/ops/pool_read.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/several_locks.hpp"
+#include "lock/older_keys.hpp"
 #include "lock/reservation.hpp"
 #include "system/alive.hpp"
 
@@ -24,6 +25,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kReserveLease{10'000};
 constexpr milliseconds kReserveRetry{100};
 constexpr std::string_view kReserveCommand = "reserve";
+constexpr std::string_view kPoolCommand = "reserve --any ";
 
 // A PostgreSQL database refuses leases that exceed its max_timeout.
 milliseconds reserve_lease(const Config& config) {
@@ -38,10 +40,11 @@ milliseconds reserve_lease(const Config& config) {
 
 Error reservation_refusal(const std::string& name, const NotAmended& declined) {
   if (declined.declined == Declined::no_room) {
-    return {Errc::bad_argument,
-            "lock " + name + " has no room for another reservation; the limit is " +
-                std::to_string(kReservationsMax) +
-                " reservations, or fewer with long keys and notes; end one, or shorten the note"};
+    return {
+        Errc::bad_argument,
+        "lock " + name + " has no room for another reservation; the limit is " +
+            std::to_string(kReservationsMax) +
+            " reservations, or fewer with long keys and notes; end one with dex-lock unreserve"};
   }
   const bool is_moving =
       declined.declined == Declined::gate_closed && declined.record.gate.state == GateState::hold;
@@ -66,7 +69,8 @@ Error other_claim_error(const std::string& name, const Record& record) {
 // Returns true if a refusal may have been caused by another `reserve`, which could have our key.
 bool is_undecided_by_reserve(const Record& record) {
   const auto is_reserving = [](const Holder& holder) {
-    return holder.who.ends_with(kReserveCommand);
+    return holder.who.ends_with(' ' + std::string(kReserveCommand)) ||
+           holder.who.contains(kPoolCommand);
   };
   return record.gate.state == GateState::open &&
          (record.is_free() ? record.reservations.empty()
@@ -86,6 +90,32 @@ class Reserve final : public AsyncOperation {
   void start() { search(); }
 
  private:
+  // Other calls with the same key recognize the lease of a pool by this text.
+  [[nodiscard]] std::string command() const {
+    return request_.names.size() == 1 ? std::string(kReserveCommand)
+                                      : std::string(kPoolCommand) + job_key_hash(options_.key);
+  }
+
+  // Returns the lowest name of another lock that a call with the same key is about to reserve.
+  [[nodiscard]] std::optional<std::string> rival_lock(const std::vector<Record>& records) const {
+    const auto is_rival = [mark = command()](const Holder& one) { return one.who.ends_with(mark); };
+    std::optional<std::string> lowest;
+    for (std::size_t at = 0; records.size() > 1 && at < records.size(); ++at) {
+      const std::string& name = request_.names[at];
+      if (std::ranges::any_of(records[at].holders, is_rival) &&
+          !(lease_ && lease_->tokens().contains(name))) {
+        lowest = std::min(name, lowest.value_or(name));
+      }
+    }
+    return lowest;
+  }
+
+  // Returns true for one lease after its first call. A rival that takes longer has died.
+  bool may_retry() {
+    retries_end_ = std::min(retries_end_, runtime_.steady_now() + kReserveLease);
+    return runtime_.steady_now() < retries_end_ && !request_.stop.stop_requested();
+  }
+
   [[nodiscard]] SeveralLocks locks(std::stop_token stop) const {
     const auto left = wait_left();
     const bool tries_once = options_.try_once || left == milliseconds(0);
@@ -94,7 +124,7 @@ class Reserve final : public AsyncOperation {
                              .timeout = reserve_lease(engine_.cluster().config()),
                              .sharing = options_.sharing,
                              .fences = options_.sharing.mode == Sharing::Mode::exclusive,
-                             .command = std::string(kReserveCommand),
+                             .command = command(),
                              .wait = tries_once ? std::nullopt : left,
                              .try_once = tries_once,
                              .on_wait = options_.on_wait,
@@ -118,12 +148,15 @@ class Reserve final : public AsyncOperation {
     const auto refusal = std::exchange(refusal_, std::nullopt);
     if (own != records.end()) {
       write(request_.names[static_cast<std::size_t>(own - records.begin())], std::nullopt);
+    } else if (const auto rival = rival_lock(records); rival && may_retry()) {
+      // Of two calls that both have a lease, the one with the higher name gives it back.
+      const auto retry = [this] { retry_.set_after(kReserveRetry); };
+      lease_&&* rival < lease_->tokens().begin()->first ? release_then(retry) : retry();
     } else if (lease_) {
       write_under_lease();
     } else if (!refusal) {
       acquire();
-    } else if (runtime_.steady_now() < retries_end_ &&
-               std::ranges::any_of(records, is_undecided_by_reserve)) {
+    } else if (std::ranges::any_of(records, is_undecided_by_reserve) && may_retry()) {
       retry_.set_after(kReserveRetry);
     } else {
       finish(std::unexpected(*refusal));
@@ -131,6 +164,9 @@ class Reserve final : public AsyncOperation {
   }
 
   void acquire() {
+    if (!options_.try_once && wait_left() != milliseconds(0)) {
+      retries_end_ = SteadyTime::max();  // The wait may be long, and later rivals are new ones.
+    }
     asking_ = {};
     on_stop_.emplace(request_.stop, [asking = asking_]() mutable { asking.request_stop(); });
     SeveralLocks pool = locks(asking_.get_token());
@@ -156,7 +192,6 @@ class Reserve final : public AsyncOperation {
       request_.names.size() == 1 && !asking_.stop_requested() ? write_under_lease() : search();
     } else if (lease.error().code == Errc::held_by_other) {
       refusal_ = lease.error();
-      retries_end_ = std::min(retries_end_, runtime_.steady_now() + kReserveLease);
       search();
     } else {
       asking_.stop_requested() ? search() : finish(std::unexpected(lease.error()));

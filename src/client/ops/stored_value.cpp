@@ -44,10 +44,11 @@ Result<void> check_reservation_key(const std::string& key) {
 
 Result<void> check_optional_key(const std::string& key) {
   if (std::ranges::any_of(key, [](unsigned char c) { return c < ' ' || c == 127; }) ||
-      key.starts_with(' ') || key.ends_with(' ')) {
-    return fail(Errc::bad_argument,
-                "the reservation key must not contain control characters, such as a carriage "
-                "return, and must not start or end with a space");
+      key.starts_with(' ') || key.ends_with(' ') || key.starts_with("\xEF\xBB\xBF")) {
+    return fail(
+        Errc::bad_argument,
+        "the reservation key has a control character such as a carriage return, a byte order "
+        "mark, or a space at either end; remove that from the key or from DEXLOCK_AS");
   }
   if (escaped_size(key) > kReservationKeyBytesMax) {
     return fail(Errc::bad_argument,

@@ -36,10 +36,10 @@ class Reserved : public EngineTest {
   void reserve(ReserveOptions options) {
     EXPECT_TRUE(finish(start_reserve(std::move(options))).has_succeeded());
   }
-  void unreserve(const std::string& key) {
+  void unreserve(const std::string& key, const std::string& name = "a") {
     EXPECT_TRUE(command<std::vector<LockReservation>>(
         add_host(servers),
-        [&](Engine& on, auto done) { return start_unreserve(on, "a", key, std::move(done)); }));
+        [&](Engine& on, auto done) { return start_unreserve(on, name, key, std::move(done)); }));
   }
 
   Record record() {
@@ -146,6 +146,24 @@ TEST_F(Reserved, ReserveWaitsInTheOrderOfArrival) {
   ASSERT_TRUE(finish(third, 1s).has_succeeded());
   advance(5s);
   EXPECT_FALSE(fourth.result);
+}
+
+TEST_F(Reserved, SimultaneousCallsWithOneKeyGetTheSameLockOfAPool) {
+  for (int round = 0; round < 12; ++round) {
+    std::vector<ReserveCall*> calls;
+    for (int job = 0; job < 4; ++job) {
+      calls.push_back(
+          &start_reserve({.key = "key", .any = {"b", "c", "d", "e"}, .try_once = round % 2 == 0}));
+      advance(round * 300us);
+    }
+    std::set<std::string> names;
+    for (ReserveCall* call : calls) {
+      ASSERT_TRUE(finish(*call, 5s).has_succeeded());
+      names.insert((*call->result)->name);
+    }
+    ASSERT_EQ(names.size(), 1U) << "in round " << round;
+    unreserve("key", *names.begin());
+  }
 }
 
 TEST_F(Reserved, ReserveWaitsThroughAnOutageUnlessItHasALimit) {
