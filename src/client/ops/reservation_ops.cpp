@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -96,24 +97,23 @@ class Reserve final : public AsyncOperation {
                                       : std::string(kPoolCommand) + job_key_hash(options_.key);
   }
 
-  // Returns the lowest name of another lock that a call with the same key is about to reserve.
-  [[nodiscard]] std::optional<std::string> rival_lock(const std::vector<Record>& records) const {
-    const auto is_rival = [mark = command()](const Holder& one) { return one.who.ends_with(mark); };
+  // Returns the lowest name of another lock that a call with the same key is about to reserve. A
+  // rival that has not finished within one lease counts as dead.
+  [[nodiscard]] std::optional<std::string> rival_lock(const std::vector<Record>& records) {
+    const SteadyTime now = runtime_.steady_now();
     std::optional<std::string> lowest;
     for (std::size_t at = 0; records.size() > 1 && at < records.size(); ++at) {
       const std::string& name = request_.names[at];
-      if (std::ranges::any_of(records[at].holders, is_rival) &&
-          !(lease_ && lease_->tokens().contains(name))) {
+      const auto is_rival = [&, mark = command()](const Holder& one) {
+        return one.who.ends_with(mark) &&
+               now < rivals_.try_emplace({name, one.token}, now).first->second + kReserveLease;
+      };
+      if (!(lease_ && lease_->tokens().contains(name)) &&
+          std::ranges::any_of(records[at].holders, is_rival)) {
         lowest = std::min(name, lowest.value_or(name));
       }
     }
     return lowest;
-  }
-
-  // Returns true for one lease after its first call. A rival that takes longer has died.
-  bool may_retry() {
-    retries_end_ = std::min(retries_end_, runtime_.steady_now() + kReserveLease);
-    return runtime_.steady_now() < retries_end_ && !request_.stop.stop_requested();
   }
 
   [[nodiscard]] SeveralLocks locks(std::stop_token stop) const {
@@ -148,7 +148,7 @@ class Reserve final : public AsyncOperation {
     const auto refusal = std::exchange(refusal_, std::nullopt);
     if (own != records.end()) {
       write(request_.names[static_cast<std::size_t>(own - records.begin())], std::nullopt);
-    } else if (const auto rival = rival_lock(records); rival && may_retry()) {
+    } else if (const auto rival = rival_lock(records)) {
       // Of two calls that both have a lease, the one with the higher name gives it back.
       const auto retry = [this] { retry_.set_after(kReserveRetry); };
       lease_&&* rival < lease_->tokens().begin()->first ? release_then(retry) : retry();
@@ -156,7 +156,8 @@ class Reserve final : public AsyncOperation {
       write_under_lease();
     } else if (!refusal) {
       acquire();
-    } else if (std::ranges::any_of(records, is_undecided_by_reserve) && may_retry()) {
+    } else if (std::ranges::any_of(records, is_undecided_by_reserve) &&
+               runtime_.steady_now() < retries_end_) {
       retry_.set_after(kReserveRetry);
     } else {
       finish(std::unexpected(*refusal));
@@ -164,9 +165,6 @@ class Reserve final : public AsyncOperation {
   }
 
   void acquire() {
-    if (!options_.try_once && wait_left() != milliseconds(0)) {
-      retries_end_ = SteadyTime::max();  // The wait may be long, and later rivals are new ones.
-    }
     asking_ = {};
     on_stop_.emplace(request_.stop, [asking = asking_]() mutable { asking.request_stop(); });
     SeveralLocks pool = locks(asking_.get_token());
@@ -192,6 +190,7 @@ class Reserve final : public AsyncOperation {
       request_.names.size() == 1 && !asking_.stop_requested() ? write_under_lease() : search();
     } else if (lease.error().code == Errc::held_by_other) {
       refusal_ = lease.error();
+      retries_end_ = std::min(retries_end_, runtime_.steady_now() + kReserveLease);
       search();
     } else {
       asking_.stop_requested() ? search() : finish(std::unexpected(lease.error()));
@@ -282,6 +281,8 @@ class Reserve final : public AsyncOperation {
   const SteadyTime began_ = runtime_.steady_now();
   std::optional<Error> refusal_;  // The latest request for the lease has failed with this.
   SteadyTime retries_end_ = SteadyTime::max();
+  // This has the time at which each lease of a call with the same key was first seen.
+  std::map<std::pair<std::string, FencingToken>, SteadyTime> rivals_;
   OperationHandle step_;
   LeasePointer lease_;
   bool may_exist_ = false;  // A write has had an unknown outcome.

@@ -2,6 +2,7 @@
 #include "client/ops/read_record.hpp"
 #include "client/ops/reservation_ops.hpp"
 #include "engine_fixture.hpp"
+#include "lock/older_keys.hpp"
 
 namespace dexlock::sim::reservation_test {
 namespace {
@@ -164,6 +165,12 @@ TEST_F(Reserved, SimultaneousCallsWithOneKeyGetTheSameLockOfAPool) {
     ASSERT_EQ(names.size(), 1U) << "in round " << round;
     unreserve("key", *names.begin());
   }
+}
+
+TEST_F(Reserved, ADeadCallWithTheSameKeyDelaysAPoolForOneLeaseOnly) {
+  hold({.name = "a", .timeout = 1h, .command = "reserve --any " + job_key_hash("key")})
+      .process.kill();
+  EXPECT_TRUE(finish(start_reserve({.key = "key", .any = {"b"}}), 15s).has_succeeded());
 }
 
 TEST_F(Reserved, ReserveWaitsThroughAnOutageUnlessItHasALimit) {
