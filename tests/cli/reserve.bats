@@ -158,8 +158,10 @@ until_ms() {
   [[ $(<outsider.out) == db=*" web="* ]]
 }
 
-@test "handover says that the lock is reserved" {
+@test "ask and handover say that the lock is reserved" {
   dex-lock reserve staging --as ci
+  run dex-lock ask staging
+  [[ $output == *"reserved as ci"* ]]
   get-lock --owner me --as ci staging 600
   run -1 dex-lock handover --owner me staging
   [[ $output == *"is reserved; release it instead"* ]]
@@ -183,7 +185,9 @@ until_ms() {
   kill "${PID[a]}" "${PID[b]}"
   status_of a && status_of b
   run -75 dex-lock reserve --try -E 0 other --as ci
-  run -75 dex-lock unreserve staging --as ci
+  run -75 dex-lock unreserve staging other --as ci
+  [[ $output == *"a reservation may remain; repeat this command"* ]]
+  [ "$(grep -c '^dex-lock: ' <<<"$output")" -eq 2 ]
   beside reserver dex-lock reserve --verbose other --as ci
   eventually grep -q waiting reserver.err
   serve a --listen "unix:$PLACE/a.sock"
@@ -212,6 +216,8 @@ until_ms() {
   run -64 dex-lock reserve a b --as ci
   run -64 dex-lock reserve staging --as ci --for 0
   run -64 dex-lock reserve staging --as ci --for ''
+  run -64 dex-lock reserve staging --as ci --for 3651d
+  [[ $output == *"3650d if you give only whole days or hours" ]]
   run -64 dex-lock reserve staging --as "$(printf 'k%.0s' {1..101})"
   run -64 env DEXLOCK_AS=$'ci\r' dex-lock reserve staging
   [[ $output == *"carriage return"* ]]

@@ -34,8 +34,7 @@ using std::chrono::nanoseconds;
 
 constexpr milliseconds kSignalPoll{100};
 
-// What is done with the lock, from the grant to the release. Never waits for a reader of its
-// output.
+// Runs everything between the grant and the release. It never waits for a reader of its output.
 class Holding {
  public:
   Holding(const RunContext& context, std::unique_ptr<Lease> lease, DeadlineFile deadline_file)
@@ -50,7 +49,7 @@ class Holding {
         watched_{options_, lease_, signals_, deadline_file_, context.wanted, settings()},
         granted_at_(boot_time() - lease_.elapsed()) {}
 
-  // The status to end with, as waitpid tells it.
+  // Returns the exit status, in the form that waitpid reports.
   int go() {
     if (const auto previous = lease_.previous()) {
       if (const auto status = fence(*previous)) {
@@ -66,7 +65,7 @@ class Holding {
     if (command.failure) {
       return give_up(exit_with(*command.failure));
     }
-    sentinel_.let_go();  // and ends while the lock is released
+    sentinel_.let_go();  // It exits while the lock is being released.
     if (command.too_long && !command.lost) {
       complain_at_once("the command ran for longer than --max-run and was stopped");
     }
@@ -77,7 +76,7 @@ class Holding {
     }
     if (!command.lost) {
       record_outcome(status, was_interrupted(command.told_to_end));
-      leave_streams({STDIN_FILENO, STDOUT_FILENO});  // errors are still to be told
+      leave_streams({STDIN_FILENO, STDOUT_FILENO});  // Errors may still be printed.
       stay(status);
       release();
     }
@@ -87,10 +86,10 @@ class Holding {
 
  private:
   struct Done {
-    std::optional<int> failure;  // it was not run: the status to end with
+    std::optional<int> failure;  // This is the exit status if the program was not started.
     std::optional<ExitStatus> failed_by_time;
     int wait_status = 0;
-    std::optional<int> told_to_end;  // by this signal
+    std::optional<int> told_to_end;  // `run` has received this signal.
     bool lost = false;
     bool too_long = false;
     bool replaced = false;
@@ -141,14 +140,14 @@ class Holding {
   // Runs one of the programs to its end, under the lock.
   Done work(Sentinel::Program program, std::optional<milliseconds> limit) {
     Done done;
-    // Whoever was paused after the grant may wake up when others have the lock.
+    // If this process was paused after the grant, another client may hold the lock by now.
     const StopLadder ladder = ladder_of(options_);
     const nanoseconds began = boot_time() - lease_.elapsed();
     if (!lease_.holds() || lease_.elapsed() >= ladder.signal_at) {
       done.failure = too_late();
       return done;
     }
-    // Armed while there is work, and no longer.
+    // The watchdog is armed only while a program is running.
     std::optional<Watchdog> watchdog;
     if (!options_.watchdog.empty()) {
       auto opened = Watchdog::open(options_.watchdog, ladder);
@@ -177,11 +176,11 @@ class Holding {
     }
     const RunHooks& later = options_.hooks;
     if (program.words > 0 && (later.on_degraded + later.on_wanted + later.on_lost).empty()) {
-      leave_streams({STDOUT_FILENO});  // the command's alone
+      leave_streams({STDOUT_FILENO});  // Only the command needs it.
     }
     Guardian guardian(watched_, *process, limit, armed);
     guardian.watch();
-    disarm(armed);  // nothing is left that must end
+    disarm(armed);  // No process is left that would have to be stopped.
     if (process->unguarded() && !guardian.lost()) {
       complain_at_once(
           "a dex-lock helper process died, so the command could no longer be supervised and was "
@@ -212,7 +211,7 @@ class Holding {
     }
   }
 
-  // It stays the previous one for whoever comes next, unless this succeeds.
+  // Unless the hook succeeds, the next holder also has to fence this predecessor.
   std::optional<int> fence(const Predecessor& previous) {
     const std::size_t at = previous.who.find('@');
     const std::string host = at == std::string::npos
@@ -235,7 +234,7 @@ class Holding {
     return std::nullopt;
   }
 
-  // A status as waitpid tells it: the command is not to be started.
+  // Runs a hook. Returns a wait status if the command must not be started.
   std::optional<int> prepare(const std::string& option, const std::string& line,
                              std::vector<std::string> settings) {
     const Done done = work({.line = line, .settings = std::move(settings)}, options_.hooks.limit);
@@ -263,7 +262,7 @@ class Holding {
     return std::nullopt;
   }
 
-  // A signal to `run`, whatever the hook made of it; or a key at the terminal, which the hook has.
+  // Returns the signal that `run` has received, or that the terminal has sent to the hook.
   static std::optional<int> interrupted_by(const Done& done) {
     const int status = done.wait_status;
     const bool by_key =
@@ -285,14 +284,13 @@ class Holding {
     }
     complain_at_once(
         cannot_run(program.line.empty() ? options_.command.front() : "/bin/sh", error));
-    const bool short_of =
-        error == EMFILE || error == ENFILE || error == EAGAIN || error == ENOMEM;  // not its fault
+    const bool short_of = error == EMFILE || error == ENFILE || error == EAGAIN || error == ENOMEM;
     return static_cast<int>(short_of          ? ExitStatus::failed
                             : error == ENOENT ? ExitStatus::not_found
                                               : ExitStatus::not_executable);
   }
 
-  // What a hook may have left ends before others can have the lock.
+  // Processes that a hook has left behind are killed before the lock is released.
   int give_up(int status) {
     sentinel_.end();
     record_outcome(status, true);
@@ -306,7 +304,7 @@ class Holding {
                                : "status " + std::to_string(WEXITSTATUS(status));
   }
 
-  // The window of --min-hold, which the caller does not wait for.
+  // Holds the lock for the rest of --min-hold, without making the caller wait.
   void stay(int wait_status) {
     if (front_ == nullptr) {
       return;
@@ -316,8 +314,8 @@ class Holding {
     wait_until(granted_at_ + *options_.min_hold, lease_, signals_);
   }
 
-  // The last that is done with the lease. While the servers are told, what guarded the work goes,
-  // but for the cgroup: should we be killed, it is the proof that the work has ended.
+  // This is the last use of the lease. The sentinel exits during the release, but the cgroup stays.
+  // If this process is killed, the empty cgroup proves that the work has ended.
   void release() {
     const auto told = std::make_shared<std::promise<Result<void>>>();
     auto outcome = told->get_future();
@@ -365,14 +363,14 @@ class Holding {
 
   const RunOptions& options_;
   std::unique_ptr<Lease> held_;
-  Lease& lease_;  // until release()
+  Lease& lease_;  // This is valid until release().
   Sentinel& sentinel_;
   const Cgroup* group_;
   Front* front_;
   const CaughtSignals& signals_;
   const DeadlineFile deadline_file_;
   const Guardian::Watched watched_;
-  nanoseconds granted_at_;  // on the clock that runs through suspend
+  nanoseconds granted_at_;  // This is a time on the boot clock.
   const nanoseconds began_at_ = boot_time();
   bool lost_ = false;
   bool job_done_ = false;

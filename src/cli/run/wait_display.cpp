@@ -13,8 +13,8 @@ namespace dexlock {
 namespace {
 
 constexpr int kShowAgainMs = 500;
-constexpr std::chrono::seconds kSilentWait{1};     // the next in line mostly has it by then
-constexpr std::chrono::seconds kSilentOutage{10};  // a restart of a lock server is no news
+constexpr std::chrono::seconds kSilentWait{1};     // Most waits are shorter.
+constexpr std::chrono::seconds kSilentOutage{10};  // A server restart takes less time.
 
 std::string text_of(const Waiting& waiting) {
   // The counts belong on the first line, before the lines about single servers.
@@ -30,7 +30,7 @@ std::string text_of(const Waiting& waiting) {
   return text + waiting.why.substr(details);
 }
 
-// Says once, in a log, that it waits, when that has lasted.
+// Prints one line about a wait, once it has lasted for the given time.
 class Notice {
  public:
   explicit Notice(std::chrono::seconds silence) : silence_(silence) {}

@@ -4,12 +4,13 @@
 #include <cstdint>
 
 #include "cli/text/status_json.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 
 std::string json_of(const LockReservation& reservation) {
   const auto unix_ms = [](std::chrono::system_clock::time_point time) -> std::int64_t {
-    return std::chrono::floor<std::chrono::milliseconds>(time.time_since_epoch()).count();
+    return unix_time_of(time).count();
   };
   JsonObject object;
   object.add("key", reservation.key).add("who", reservation.who).add_if("note", reservation.note);

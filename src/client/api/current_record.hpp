@@ -4,13 +4,13 @@
 // Threads: any.
 #pragma once
 
-#include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "client/ops/record_description.hpp"
 #include "lock/try.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 
@@ -31,8 +31,7 @@ namespace dexlock {
 [[nodiscard]] inline Result<std::vector<LockReservation>> current_reservations(
     const std::string& name, const Record& record) {
   TRY(check_not_moved(name, record));
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return reservations_of(name, record, std::chrono::floor<WallTime>(now));
+  return reservations_of(name, record, wall_time());
 }
 
 }  // namespace dexlock

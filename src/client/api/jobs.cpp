@@ -19,6 +19,7 @@
 #include "lock/migration.hpp"
 #include "lock/older_keys.hpp"
 #include "lock/try.hpp"
+#include "system/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -88,8 +89,7 @@ Result<void> change_record(const std::string& name, RecordChange change) {
 std::string why_closed(const std::string& name, const Record& record) {
   const Gate& gate = record.gate;
   if (gate.state == GateState::open) {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const auto reserved = reservations_of(name, record, std::chrono::floor<WallTime>(now));
+    const auto reserved = reservations_of(name, record, wall_time());
     return reserved.empty() ? "" : reservation_text(reserved.front());
   }
   if (gate.state == GateState::moved || is_note_of_migration(gate.note)) {

@@ -151,7 +151,8 @@ class Reserve final : public AsyncOperation {
     } else if (const auto rival = rival_lock(records)) {
       // Of two calls that both have a lease, the one with the higher name gives it back.
       const auto retry = [this] { retry_.set_after(kReserveRetry); };
-      lease_&&* rival < lease_->tokens().begin()->first ? release_then(retry) : retry();
+      const bool yields = lease_ != nullptr && lease_->tokens().begin()->first > *rival;
+      yields ? release_then(retry) : retry();
     } else if (lease_) {
       write_under_lease();
     } else if (!refusal) {
