@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/back_to_work/compat_commands.hpp"
 #include "cli/text/standard_streams.hpp"
-#include "compat/compat_commands.hpp"
 #include "dexlock/exit_status.hpp"
 
 int main(int argc, char** argv) {

@@ -19,7 +19,7 @@
 #include "client/config/client_context.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/runtime/system_runtime.hpp"
-#include "transport/line_process.hpp"
+#include "net/line_process.hpp"
 
 namespace dexlock::bench {
 namespace {

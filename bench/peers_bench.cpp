@@ -49,7 +49,7 @@
 #include "bench/peer/lock_client.hpp"
 #include "bench/peer/messages.hpp"
 #include "bench/peer/waiters.hpp"
-#include "transport/socket_ring.hpp"
+#include "net/socket_ring.hpp"
 
 namespace dexlock::bench {
 namespace {

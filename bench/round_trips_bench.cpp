@@ -14,9 +14,9 @@
 #include <cstdlib>
 
 #include "bench/delayed_servers.hpp"
-#include "platform/clock.hpp"
-#include "platform/machine.hpp"
-#include "session/session.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/machine.hpp"
+#include "protocol/session/session.hpp"
 
 // In place of the C library's: how the embedded store makes a commit durable, counted.
 extern "C" int fdatasync(int fd) {

@@ -14,7 +14,7 @@
 #include <string>
 
 #include "bench/timed_commands.hpp"
-#include "store/lmdb/lmdb_env.hpp"
+#include "store/lmdb_env.hpp"
 
 namespace dexlock::bench {
 namespace {

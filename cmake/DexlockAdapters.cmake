@@ -1,15 +1,15 @@
-# dexlock_store_adapter(NAME LIBRARY...) builds the adapter in src/NAME as the target dexlock_NAME_plugin. It is a
+# dexlock_store_adapter(NAME LIBRARY...) builds the adapter in the calling folder as the target dexlock_NAME_plugin. It is a
 # plugin, so that other commands start without its libraries, but a static program contains it.
 function(dexlock_store_adapter name)
   set(target dexlock_${name}_plugin)
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/${name}/*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/*.cpp)
   if(DEXLOCK_STATIC)
     add_library(${target} STATIC ${sources})
     string(TOUPPER ${name} upper)
     target_compile_definitions(dexlock_client PRIVATE DEXLOCK_${upper}_INSIDE)
     target_link_libraries(dexlock_client PUBLIC ${target})
   else()
-    add_library(${target} MODULE ${sources} ${PROJECT_SOURCE_DIR}/src/system/plugin/plugin_version.cpp)
+    add_library(${target} MODULE ${sources} ${PROJECT_SOURCE_DIR}/src/os/plugin/plugin_version.cpp)
     set_target_properties(${target} PROPERTIES
       OUTPUT_NAME dexlock_${name} CXX_VISIBILITY_PRESET hidden
       LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${DEXLOCK_PLUGINS})

@@ -52,42 +52,42 @@ else()
   target_compile_options(dexlock_settings INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # so does this
 endif()
 
-# dexlock_folder(NAME [PURE] [IN directory] [USES folder... library...]) defines the library dexlock_NAME from the
-# sources in src/NAME, or in the given directory.
+# dexlock_folder(NAME [PURE] [IN directory] [EXCEPT subdirectory] [USES library...]) defines the library dexlock_NAME
+# from the sources in the directory NAME, or in the given one. A subdirectory named "plugin" has a target of its own.
 function(dexlock_folder name)
-  cmake_parse_arguments(ARG "PURE" "IN" "USES" ${ARGN})
+  cmake_parse_arguments(ARG "PURE" "IN;EXCEPT" "USES" ${ARGN})
   if(NOT ARG_IN)
-    set(ARG_IN ${CMAKE_CURRENT_SOURCE_DIR}/${name})
+    set(ARG_IN ${name})
   endif()
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${ARG_IN}/*.cpp)
-  list(FILTER sources EXCLUDE REGEX "/plugin/|/sim/main[.]cpp$")  # has a target of its own
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${ARG_IN}/*.cpp)
+  list(FILTER sources EXCLUDE REGEX "/plugin/|^main[.]cpp$|^${name}/${ARG_EXCEPT}/")
   if(name STREQUAL platform)
     dexlock_keep_platform_sources(sources)
   endif()
   add_library(dexlock_${name} STATIC ${sources})
   target_link_libraries(dexlock_${name} PUBLIC dexlock_settings ${ARG_USES})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT ARG_PURE)  # has threads: src/system/mutex.hpp
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT ARG_PURE)  # has threads: src/os/mutex.hpp
     target_compile_options(dexlock_${name} PRIVATE -Wthread-safety -Werror=thread-safety)
     if(DEXLOCK_SANITIZE)  # the same checks in a third of the time to build; these wait more than they compute
       target_compile_options(dexlock_${name} PRIVATE -O0)
     endif()
   endif()
-  if(name MATCHES "^(cli|compat|etcd|failover|keeper|server|tls)$")
+  if(name MATCHES "^(cli|compat|failover|server|tls)$")
     target_compile_options(dexlock_${name} PRIVATE ${DEXLOCK_UNFUZZED})
   endif()
-  if(name STREQUAL lock)
-    target_precompile_headers(dexlock_lock PRIVATE ${DEXLOCK_STD_HEADERS})
+  if(name STREQUAL base)
+    target_precompile_headers(dexlock_base PRIVATE ${DEXLOCK_STD_HEADERS})
   elseif(name STREQUAL platform AND NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     # Its options match neither of the shared headers.
   elseif(ARG_PURE OR CMAKE_CXX_COMPILER_ID STREQUAL GNU)  # g++ takes as long to load more as to read it
-    target_precompile_headers(dexlock_${name} REUSE_FROM dexlock_lock)
-  elseif(name STREQUAL system)
-    target_precompile_headers(dexlock_system PRIVATE ${DEXLOCK_STD_HEADERS} ${DEXLOCK_WORLD_HEADERS})
+    target_precompile_headers(dexlock_${name} REUSE_FROM dexlock_base)
+  elseif(name STREQUAL os)
+    target_precompile_headers(dexlock_os PRIVATE ${DEXLOCK_STD_HEADERS} ${DEXLOCK_WORLD_HEADERS})
   elseif(name STREQUAL cli)
     target_precompile_headers(dexlock_cli PRIVATE ${DEXLOCK_STD_HEADERS} ${DEXLOCK_WORLD_HEADERS} <CLI/CLI.hpp>)
   elseif(name STREQUAL compat)
     target_precompile_headers(dexlock_compat REUSE_FROM dexlock_cli)
   else()
-    target_precompile_headers(dexlock_${name} REUSE_FROM dexlock_system)
+    target_precompile_headers(dexlock_${name} REUSE_FROM dexlock_os)
   endif()
 endfunction()

@@ -1,4 +1,4 @@
-# Chooses the implementation of src/platform. "posix" uses only portable calls, and exists to test them on Linux.
+# Chooses the implementation of src/os/platform. "posix" uses only portable calls, and exists to test them on Linux.
 string(TOLOWER ${CMAKE_SYSTEM_NAME} native_platform)
 if(PROJECT_IS_TOP_LEVEL)
   set(DEXLOCK_PLATFORM ${native_platform} CACHE STRING "Platform layer: linux, posix, darwin or freebsd")
@@ -14,7 +14,7 @@ if(NOT DEXLOCK_PLATFORM STREQUAL native_platform AND NOT "${native_platform}/${D
                       "Set it to ${native_platform}.")
 endif()
 
-# Removes the other systems' files from the list of src/platform's sources. A system's own file replaces the file of
+# Removes the other systems' files from the list of src/os/platform's sources. A system's own file replaces the file of
 # the same name in posix/.
 function(dexlock_keep_platform_sources list)
   set(wanted_linux "linux/")

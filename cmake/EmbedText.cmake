@@ -1,5 +1,5 @@
 # Turns a text into a C++ function that returns it. Run as a script, at build time:
-#   cmake -DINPUT=store.sh -DOUTPUT=store_program.cpp -DFUNCTION=store_program -DHEADER=shell/store_text.hpp
+#   cmake -DINPUT=store.sh -DOUTPUT=store_program.cpp -DFUNCTION=store_program -DHEADER=client/backends/ssh/shell/store_text.hpp
 #         [-DWHOLE=1] -P EmbedText.cmake
 # HEADER declares the function. A shell program is left without its comment lines and indentation, so that little
 # has to be sent: no line of it may be inside a text of several lines and begin with a blank or with #. WHOLE: as it is.

@@ -10,7 +10,7 @@ function(gtest_program name directory seconds)
   set(program ${name}_tests)
   string(REGEX REPLACE "/.*" "" label ${directory})
   list(TRANSFORM ARGN PREPEND dexlock_ OUTPUT_VARIABLE libraries)
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/*_test.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS ${directory}/*_test.cpp ${directory}/backends/*/*_test.cpp)
   add_executable(${program} ${sources})
   target_link_libraries(${program} PRIVATE dexlock_test_settings ${libraries} GTest::gtest_main)
   # The linker prefers a test's copy of an inline function, so programs that mostly compute stay optimized.
@@ -57,17 +57,16 @@ target_precompile_headers(dexlock_test_headers PRIVATE ${headers})
 
 if(DEXLOCK_UNIT_TESTS)
   add_custom_target(unit_tests)
-  unit_tests_of(core session wire)
-  unit_tests_of(system keeper process)
+  unit_tests_of(base protocol)
+  unit_tests_of(protocol protocol)
+  unit_tests_of(os os protocol)
+  unit_tests_of(net net tls)
   unit_tests_of(store store)
-  unit_tests_of(transport transport tls)
   unit_tests_of(server server)
-  unit_tests_of(etcd client)
-  unit_tests_of(cas cas)
   unit_tests_of(client client server)
   unit_tests_of(failover failover server)
   unit_tests_of(cli cli)
-  gtest_program(worlds worlds 300 session wire)
+  gtest_program(worlds worlds 300 protocol)
 
   # owner_test starts this program.
   add_executable(owner_probe unit/client/owner_probe.cpp)
@@ -93,7 +92,7 @@ set_tests_properties(conformance.kubernetes PROPERTIES
   SKIP_REGULAR_EXPRESSION "is not (installed|built)")
 
 # Only these files get the path, so that ccache can reuse all others in another checkout.
-set_source_files_properties(unit/core/timing_test.cpp unit/failover/released_test.cpp
+set_source_files_properties(unit/protocol/timing_test.cpp unit/failover/released_test.cpp
   unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp conformance/cas_ports.cpp PROPERTIES
   COMPILE_DEFINITIONS DEXLOCK_SOURCES="${PROJECT_SOURCE_DIR}")
 

@@ -1,4 +1,4 @@
-# Lets a bats test depend on the implementation of src/platform that it runs against.
+# Lets a bats test depend on the implementation of src/os/platform that it runs against.
 
 # needs_linux FEATURE: skips the test when it runs against the POSIX build.
 needs_linux() {

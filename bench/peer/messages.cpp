@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "bench/peer/lock_client.hpp"
-#include "transport/socket_ring.hpp"
+#include "net/socket_ring.hpp"
 
 namespace dexlock::bench {
 namespace {

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "transport/line_socket.hpp"
+#include "net/line_socket.hpp"
 
 namespace dexlock::bench {
 

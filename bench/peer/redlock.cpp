@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "bench/peer/lock_client.hpp"
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::bench {
 namespace {

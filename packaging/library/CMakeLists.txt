@@ -1,6 +1,6 @@
 # libdexlock, the library that programs use: the folders of src/ as one, with what CMake and pkg-config
 # must know to find it. Static, or shared with BUILD_SHARED_LIBS.
-set(folders lock lease register wire session platform system shell store transport keeper process etcd cas client)
+set(folders base protocol platform os net store client)
 # An installed library names its dependencies without this machine's paths, unless the linker would not find them.
 set(links Threads::Threads ${CMAKE_DL_LIBS})
 foreach(library ${LMDB_LIBRARY} ${URING_LIBRARY})

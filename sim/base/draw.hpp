@@ -5,8 +5,8 @@
 
 #include <cstdint>
 
-#include "lock/instant.hpp"
-#include "lock/random.hpp"
+#include "base/instant.hpp"
+#include "base/random.hpp"
 
 namespace dexlock::sim {
 

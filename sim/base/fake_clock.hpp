@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "lock/instant.hpp"
+#include "base/instant.hpp"
 
 namespace dexlock::sim {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "lock/instant.hpp"
+#include "base/instant.hpp"
 
 namespace dexlock::sim {
 

@@ -8,7 +8,7 @@
 #include <deque>
 #include <string>
 
-#include "lock/instant.hpp"
+#include "base/instant.hpp"
 
 namespace dexlock::sim {
 

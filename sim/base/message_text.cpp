@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "lock/fields.hpp"
+#include "base/fields.hpp"
 
 namespace dexlock::sim {
 namespace {

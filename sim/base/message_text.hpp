@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "etcd/service.hpp"
-#include "register/message.hpp"
+#include "client/backends/etcd/rules/service.hpp"
+#include "protocol/paxos/message.hpp"
 
 namespace dexlock::sim {
 

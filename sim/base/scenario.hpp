@@ -11,8 +11,8 @@
 #include <optional>
 #include <string>
 
-#include "lock/instant.hpp"
-#include "lock/record.hpp"
+#include "base/instant.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/plant.hpp"
 
 namespace dexlock::sim {

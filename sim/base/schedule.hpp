@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "lock/instant.hpp"
-#include "lock/invariant.hpp"
+#include "base/instant.hpp"
+#include "base/invariant.hpp"
 
 namespace dexlock::sim {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <optional>
 
-#include "cas/cas_root.hpp"
-#include "cas/store.hpp"
-#include "lock/invariant.hpp"
+#include "base/invariant.hpp"
+#include "client/backends/cas/rules/cas_root.hpp"
+#include "client/backends/cas/rules/store.hpp"
 
 namespace dexlock::sim {
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <string>
 
-#include "cas/stored_lock.hpp"
+#include "client/backends/cas/rules/stored_lock.hpp"
 #include "sim/runtime/simulation.hpp"
 
 namespace dexlock::sim {

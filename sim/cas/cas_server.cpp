@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cas/cas_root.hpp"
+#include "client/backends/cas/rules/cas_root.hpp"
 
 namespace dexlock::sim {
 

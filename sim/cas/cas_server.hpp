@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "cas/store.hpp"
+#include "client/backends/cas/rules/store.hpp"
 #include "sim/cas/cas_effects.hpp"
 #include "sim/runtime/simulation.hpp"
 

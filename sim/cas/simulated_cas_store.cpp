@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "cas/registry.hpp"
-#include "client/link/cas/cas_link.hpp"
+#include "client/backends/cas/cas_link.hpp"
+#include "client/backends/cas/rules/registry.hpp"
+#include "os/alive.hpp"
 #include "sim/runtime/process.hpp"
-#include "system/alive.hpp"
 
 namespace dexlock::sim {
 namespace {

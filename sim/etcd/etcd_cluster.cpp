@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/base/message_text.hpp"
 
 namespace dexlock::sim {

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "etcd/etcd_group.hpp"
-#include "etcd/etcd_sight.hpp"
-#include "lock/fields.hpp"
-#include "lock/invariant.hpp"
-#include "lock/ticket.hpp"
-#include "wire/durable_text.hpp"
+#include "base/fields.hpp"
+#include "base/invariant.hpp"
+#include "client/backends/etcd/rules/etcd_group.hpp"
+#include "client/backends/etcd/rules/etcd_sight.hpp"
+#include "protocol/record/ticket.hpp"
+#include "protocol/wire/durable_text.hpp"
 
 namespace dexlock::sim {
 

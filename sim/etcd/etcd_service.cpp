@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "system/alive.hpp"
+#include "os/alive.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "etcd/service.hpp"
+#include "client/backends/etcd/rules/service.hpp"
 #include "sim/etcd/etcd_cluster.hpp"
 #include "sim/runtime/process.hpp"
 

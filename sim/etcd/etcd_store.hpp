@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "etcd/service.hpp"
+#include "client/backends/etcd/rules/service.hpp"
 #include "sim/etcd/etcd_effects.hpp"
 
 namespace dexlock::sim {

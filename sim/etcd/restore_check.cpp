@@ -6,7 +6,7 @@
 #include <utility>
 #include <variant>
 
-#include "client/link/etcd/etcd_link.hpp"
+#include "client/backends/etcd/etcd_link.hpp"
 #include "sim/etcd/etcd_service.hpp"
 #include "sim/runtime/forwarding_link.hpp"
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "lock/quorum.hpp"
-#include "register/abandonment.hpp"
+#include "protocol/paxos/abandonment.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
 namespace {

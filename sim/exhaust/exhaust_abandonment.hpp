@@ -1,6 +1,6 @@
 // A small world in which a decided membership change is abandoned while clients that know it are
-// paused, and may resume at any moment. The shipped rules of register/abandonment.hpp decide what a
-// server enters and what a client counts. The search fails if the abandoned change and its
+// paused, and may resume at any moment. The shipped rules of protocol/paxos/abandonment.hpp decide
+// what a server enters and what a client counts. The search fails if the abandoned change and its
 // replacement both begin.
 //
 // Threads: none.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lock/invariant.hpp"
+#include "base/invariant.hpp"
 #include "sim/exhaust/exhaust_abandonment.hpp"
 #include "sim/exhaust/exhaust_forming.hpp"
 #include "sim/exhaust/exhaust_register.hpp"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/invariant.hpp"
-#include "lock/quorum.hpp"
-#include "lock/record_text.hpp"
+#include "base/invariant.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::sim {
 namespace {

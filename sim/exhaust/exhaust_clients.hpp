@@ -15,7 +15,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "register/proposer.hpp"
+#include "protocol/paxos/proposer.hpp"
 #include "sim/exhaust/exhaust_intern.hpp"
 #include "sim/exhaust/exhaust_plant.hpp"
 #include "sim/exhaust/exhaust_servers.hpp"

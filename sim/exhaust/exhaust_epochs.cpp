@@ -1,7 +1,7 @@
 // How the members of one epoch are sealed, those of the next are loaded, and clients follow.
 #include <algorithm>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/exhaust/exhaust_register.hpp"
 
 namespace dexlock::sim {

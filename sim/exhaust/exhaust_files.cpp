@@ -3,9 +3,9 @@
 #include <utility>
 #include <vector>
 
-#include "lock/fields.hpp"
-#include "lock/invariant.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "base/fields.hpp"
+#include "base/invariant.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "register/acceptor.hpp"
+#include "protocol/paxos/acceptor.hpp"
 #include "sim/exhaust/exhaust_plant.hpp"
 
 namespace dexlock::sim {

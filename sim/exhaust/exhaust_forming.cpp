@@ -4,8 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "lock/invariant.hpp"
-#include "lock/quorum.hpp"
+#include "base/invariant.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -14,7 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "register/assembly.hpp"
+#include "protocol/paxos/assembly.hpp"
 #include "sim/exhaust/exhaust_intern.hpp"
 #include "sim/exhaust/exhaust_plant.hpp"
 #include "sim/exhaust/exhaust_search.hpp"

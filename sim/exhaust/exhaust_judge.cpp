@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lock/record_text.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::sim {
 

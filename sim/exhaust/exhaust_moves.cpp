@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
-#include "lock/invariant.hpp"
-#include "lock/quorum.hpp"
-#include "lock/record_text.hpp"
+#include "base/invariant.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record_text.hpp"
 #include "sim/base/message_text.hpp"
 #include "sim/exhaust/exhaust_register.hpp"
 

@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "lock/invariant.hpp"
-#include "lock/quorum.hpp"
+#include "base/invariant.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/base/message_text.hpp"
 
 namespace dexlock::sim {

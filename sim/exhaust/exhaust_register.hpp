@@ -24,7 +24,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "lease/observer.hpp"
+#include "protocol/lease/observer.hpp"
 #include "sim/exhaust/exhaust_clients.hpp"
 #include "sim/exhaust/exhaust_judge.hpp"
 #include "sim/exhaust/exhaust_search.hpp"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/invariant.hpp"
+#include "base/invariant.hpp"
 
 namespace dexlock::sim {
 namespace {

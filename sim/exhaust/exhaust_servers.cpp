@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "lock/fields.hpp"
-#include "lock/record_text.hpp"
-#include "wire/durable_text.hpp"
+#include "base/fields.hpp"
+#include "protocol/record/record_text.hpp"
+#include "protocol/wire/durable_text.hpp"
 
 namespace dexlock::sim {
 namespace {

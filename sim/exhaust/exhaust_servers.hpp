@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "register/promise_ceiling.hpp"
-#include "register/sealed_record.hpp"
+#include "protocol/paxos/promise_ceiling.hpp"
+#include "protocol/paxos/sealed_record.hpp"
 #include "sim/exhaust/exhaust_files.hpp"
 #include "sim/exhaust/exhaust_intern.hpp"
 #include "sim/exhaust/exhaust_plant.hpp"

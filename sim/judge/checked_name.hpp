@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "lock/ids.hpp"
-#include "lock/lock_name.hpp"
+#include "protocol/record/ids.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock::sim {
 

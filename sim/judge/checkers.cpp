@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "lock/migration.hpp"
+#include "protocol/record/migration.hpp"
 
 namespace dexlock::sim {
 

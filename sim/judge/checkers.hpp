@@ -12,7 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
+#include "protocol/wire/where.hpp"
 #include "sim/base/counts.hpp"
 #include "sim/base/run_report.hpp"
 #include "sim/base/scenario.hpp"
@@ -26,7 +27,6 @@
 #include "sim/judge/proposal_watch.hpp"
 #include "sim/judge/queue_judge.hpp"
 #include "sim/judge/reservation_judge.hpp"
-#include "wire/where.hpp"
 
 namespace dexlock::sim {
 

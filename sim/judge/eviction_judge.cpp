@@ -4,8 +4,8 @@
 #include <bit>
 #include <string>
 
-#include "lock/quorum.hpp"
-#include "lock/record.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::sim {
 

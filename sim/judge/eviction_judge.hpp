@@ -9,9 +9,9 @@
 #include <map>
 #include <vector>
 
-#include "lease/observer.hpp"
-#include "lock/record.hpp"
-#include "register/message.hpp"
+#include "protocol/lease/observer.hpp"
+#include "protocol/paxos/message.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

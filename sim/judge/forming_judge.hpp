@@ -16,7 +16,7 @@
 #include <set>
 #include <string>
 
-#include "register/assembly.hpp"
+#include "protocol/paxos/assembly.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

@@ -5,7 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "lock/fields.hpp"
+#include "base/fields.hpp"
 
 namespace dexlock::sim {
 namespace {

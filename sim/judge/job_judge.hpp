@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "lock/random.hpp"
-#include "lock/record.hpp"
+#include "base/random.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

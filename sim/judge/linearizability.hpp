@@ -24,7 +24,7 @@
 #include <set>
 #include <vector>
 
-#include "lock/instant.hpp"
+#include "base/instant.hpp"
 
 namespace dexlock::sim {
 

@@ -1,7 +1,7 @@
 #include "sim/judge/linearizable_judge.hpp"
 
-#include "lock/record_text.hpp"
-#include "register/token_floor.hpp"
+#include "protocol/paxos/token_floor.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::sim {
 

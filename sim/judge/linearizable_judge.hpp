@@ -15,8 +15,8 @@
 #include <string>
 #include <utility>
 
-#include "lock/record.hpp"
-#include "register/ballot.hpp"
+#include "protocol/paxos/ballot.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 #include "sim/judge/linearizability.hpp"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/record.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

@@ -4,8 +4,8 @@
 #include <bit>
 #include <string>
 
-#include "lock/quorum.hpp"
-#include "register/choose.hpp"
+#include "protocol/paxos/choose.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "register/message.hpp"
+#include "protocol/paxos/message.hpp"
 #include "sim/judge/linearizable_judge.hpp"
 #include "sim/judge/register_judge.hpp"
 

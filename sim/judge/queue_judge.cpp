@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
 

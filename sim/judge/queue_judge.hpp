@@ -19,9 +19,9 @@
 #include <map>
 #include <set>
 
-#include "lock/record.hpp"
-#include "lock/ticket.hpp"
-#include "register/ballot.hpp"
+#include "protocol/paxos/ballot.hpp"
+#include "protocol/record/record.hpp"
+#include "protocol/record/ticket.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

@@ -4,8 +4,8 @@
 #include <bit>
 #include <iterator>
 
-#include "lock/quorum.hpp"
-#include "lock/record_text.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -18,7 +18,7 @@
 #include <string>
 #include <vector>
 
-#include "register/acceptor.hpp"
+#include "protocol/paxos/acceptor.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

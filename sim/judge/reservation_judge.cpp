@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "lock/record_text.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::sim {
 

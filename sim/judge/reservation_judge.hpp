@@ -1,4 +1,5 @@
-// Checks the reservations of one lock ("reservations") without the code in lock/reservation.cpp.
+// Checks the reservations of one lock ("reservations") without the code in
+// protocol/record/reservation.cpp.
 // It knows the key of a holder from the holder's host, not from the record.
 //
 // Threads: none.
@@ -10,7 +11,7 @@
 #include <set>
 #include <string>
 
-#include "lock/record.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/wire/brief_beats.hpp"
+#include "protocol/wire/line_fields.hpp"
 #include "sim/base/message_text.hpp"
 #include "sim/judge/checked_name.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "wire/brief_beats.hpp"
-#include "wire/line_fields.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -4,11 +4,11 @@
 #include <chrono>
 #include <utility>
 
+#include "net/line_process.hpp"
+#include "net/line_socket.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "transport/line_process.hpp"
-#include "transport/line_socket.hpp"
 
 namespace dexlock::sim {
 namespace {

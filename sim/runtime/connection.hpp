@@ -15,9 +15,9 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/wire/reply_line.hpp"
+#include "protocol/wire/request_line.hpp"
 #include "sim/runtime/network.hpp"
-#include "wire/reply_line.hpp"
-#include "wire/request_line.hpp"
 
 namespace dexlock::sim {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lock/invariant.hpp"
+#include "base/invariant.hpp"
 
 namespace dexlock::sim {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/config/remembered_servers.hpp"
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/simulation.hpp"
 

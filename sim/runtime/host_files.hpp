@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/instant.hpp"
 #include "client/host/host_state.hpp"
-#include "lock/instant.hpp"
 
 namespace dexlock::sim {
 

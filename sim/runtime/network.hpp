@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/instant.hpp"
+#include "base/instant.hpp"
 #include "sim/base/schedule.hpp"
 
 namespace dexlock::sim {

@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "lock/change.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "os/alive.hpp"
+#include "protocol/record/change.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "store/files/shell_acceptor.hpp"
-#include "system/alive.hpp"
 
 namespace dexlock::sim {
 namespace {

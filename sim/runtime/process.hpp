@@ -19,9 +19,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/random.hpp"
 #include "client/api/lease_source.hpp"
 #include "client/engine/runtime.hpp"
-#include "lock/random.hpp"
 #include "sim/runtime/fiber.hpp"
 #include "sim/runtime/host.hpp"
 

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <utility>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/wire/greeting_line.hpp"
 #include "sim/runtime/host.hpp"
-#include "wire/greeting_line.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "register/sealed_record.hpp"
+#include "protocol/paxos/sealed_record.hpp"
 #include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {

@@ -1,10 +1,10 @@
 // How a simulated server takes the steps of `dex-lock prune`, and the bugs that can be injected
-// there. This follows store/lmdb/embedded_pruning.cpp.
+// there. This follows store/embedded_pruning.cpp.
 #include <variant>
 
-#include "register/promise_ceiling.hpp"
+#include "protocol/paxos/promise_ceiling.hpp"
+#include "protocol/wire/closed_store.hpp"
 #include "sim/runtime/server.hpp"
-#include "store/closed_store.hpp"
 
 namespace dexlock::sim {
 

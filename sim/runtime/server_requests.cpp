@@ -3,13 +3,13 @@
 #include <chrono>
 #include <utility>
 
+#include "protocol/wire/brief_beats.hpp"
+#include "protocol/wire/closed_fact.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "protocol/wire/line_fields.hpp"
 #include "sim/base/message_text.hpp"
 #include "sim/runtime/server.hpp"
-#include "store/closed_fact.hpp"
-#include "store/lmdb/embedded_acceptor.hpp"
-#include "wire/brief_beats.hpp"
-#include "wire/durable_text.hpp"
-#include "wire/line_fields.hpp"
+#include "store/embedded_acceptor.hpp"
 
 namespace dexlock::sim {
 namespace {

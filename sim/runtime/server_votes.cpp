@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/ticket_lists.hpp"
-#include "register/promise_ceiling.hpp"
+#include "protocol/paxos/promise_ceiling.hpp"
+#include "protocol/record/ticket_lists.hpp"
+#include "protocol/wire/closed_store.hpp"
 #include "sim/judge/checked_name.hpp"
 #include "sim/runtime/server.hpp"
-#include "store/closed_store.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -5,13 +5,13 @@
 #include <utility>
 #include <vector>
 
-#include "client/link/native_session.hpp"
-#include "client/link/told_greeting.hpp"
+#include "client/backends/native/native_session.hpp"
+#include "client/backends/native/told_greeting.hpp"
+#include "os/alive.hpp"
+#include "protocol/wire/greeting_line.hpp"
 #include "sim/runtime/connection.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/simulation.hpp"
-#include "system/alive.hpp"
-#include "wire/greeting_line.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "base/random.hpp"
 #include "client/engine/runtime.hpp"
-#include "lock/random.hpp"
 #include "sim/base/counts.hpp"
 #include "sim/base/draw.hpp"
 #include "sim/base/finding.hpp"

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/lock_name.hpp"
-#include "register/abandonment.hpp"
-#include "store/lmdb/embedded_acceptor.hpp"
-#include "wire/sealed_text.hpp"
+#include "protocol/paxos/abandonment.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/wire/sealed_text.hpp"
+#include "store/embedded_acceptor.hpp"
 
 namespace dexlock::sim {
 

@@ -1,6 +1,6 @@
 // What one simulated server has stored: its identity, its records, and the records that it sealed
 // at the end of the previous epoch. The rules for groups and epochs follow those of
-// store/lmdb/embedded_epochs.cpp.
+// store/embedded_epochs.cpp.
 //
 // Threads: none.
 #pragma once
@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "register/acceptor.hpp"
-#include "register/assembly.hpp"
-#include "wire/beat_origins.hpp"
-#include "wire/request_line.hpp"
+#include "protocol/paxos/acceptor.hpp"
+#include "protocol/paxos/assembly.hpp"
+#include "protocol/wire/beat_origins.hpp"
+#include "protocol/wire/request_line.hpp"
 
 namespace dexlock::sim {
 

@@ -3,7 +3,7 @@
 #include <atomic>
 #include <memory>
 
-#include "lock/agreement.hpp"
+#include "protocol/record/agreement.hpp"
 
 namespace dexlock::sim {
 

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <utility>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {

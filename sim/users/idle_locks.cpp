@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {

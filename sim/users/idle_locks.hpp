@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/random.hpp"
+#include "base/random.hpp"
 
 namespace dexlock::sim {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 #include "sim/users/user.hpp"
 
 namespace dexlock::sim {

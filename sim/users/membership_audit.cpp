@@ -3,10 +3,10 @@
 #include <chrono>
 #include <utility>
 
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/users/reconfigurer.hpp"
-#include "store/files/shell_acceptor.hpp"
 
 namespace dexlock::sim {
 namespace {

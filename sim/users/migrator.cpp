@@ -6,10 +6,10 @@
 
 #include "client/admin/admin.hpp"
 #include "client/ops/lock_editor.hpp"
-#include "lock/agreement.hpp"
-#include "lock/migration.hpp"
-#include "lock/older_keys.hpp"
-#include "lock/record_text.hpp"
+#include "protocol/record/agreement.hpp"
+#include "protocol/record/migration.hpp"
+#include "protocol/record/older_keys.hpp"
+#include "protocol/record/record_text.hpp"
 #include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "cas/recovery.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "client/backends/cas/rules/recovery.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 
 namespace dexlock::sim {
 

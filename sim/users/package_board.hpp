@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
-#include "lock/record.hpp"
-#include "package/package_view.hpp"
+#include "failover/rules/package_view.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

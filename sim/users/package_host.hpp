@@ -6,8 +6,8 @@
 // Threads: none.
 #pragma once
 
-#include "package/outlook.hpp"
-#include "package/package_machine.hpp"
+#include "failover/rules/outlook.hpp"
+#include "failover/rules/package_machine.hpp"
 #include "sim/users/lease_holder.hpp"
 #include "sim/users/package_board.hpp"
 #include "sim/users/package_parts.hpp"

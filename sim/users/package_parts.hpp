@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "package/stops_due.hpp"
+#include "failover/rules/stops_due.hpp"
 
 namespace dexlock::sim {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/admin/admin.hpp"
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/admin/admin.hpp"
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 #include "sim/runtime/server.hpp"
 
 namespace dexlock::sim {

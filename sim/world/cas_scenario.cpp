@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "lock/random.hpp"
+#include "base/random.hpp"
 #include "sim/base/draw.hpp"
 #include "sim/world/pruning_scenario.hpp"
 

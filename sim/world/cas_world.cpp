@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "cas/cas_root.hpp"
+#include "client/backends/cas/rules/cas_root.hpp"
 #include "client/engine/cluster.hpp"
 #include "sim/cas/simulated_cas_store.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "lock/random.hpp"
+#include "base/random.hpp"
 #include "sim/base/draw.hpp"
 
 namespace dexlock::sim {

@@ -3,13 +3,13 @@
 #include <memory>
 #include <utility>
 
+#include "client/backends/etcd/rules/etcd_group.hpp"
+#include "client/backends/etcd/rules/etcd_sight.hpp"
 #include "client/engine/cluster.hpp"
-#include "etcd/etcd_group.hpp"
-#include "etcd/etcd_sight.hpp"
+#include "protocol/wire/durable_text.hpp"
 #include "sim/etcd/etcd_service.hpp"
 #include "sim/etcd/restore_check.hpp"
 #include "sim/users/epoch_raiser.hpp"
-#include "wire/durable_text.hpp"
 
 namespace dexlock::sim {
 namespace {

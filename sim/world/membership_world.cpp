@@ -4,12 +4,12 @@
 #include <chrono>
 #include <memory>
 
+#include "net/line_process.hpp"
+#include "net/line_socket.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/users/epoch_raiser.hpp"
 #include "sim/users/membership_audit.hpp"
 #include "sim/users/reconfigurer.hpp"
-#include "transport/line_process.hpp"
-#include "transport/line_socket.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 #include "sim/base/draw.hpp"
 #include "sim/world/cas_scenario.hpp"
 #include "sim/world/etcd_scenario.hpp"

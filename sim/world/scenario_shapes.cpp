@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -7,6 +7,7 @@
 #include <span>
 #include <string_view>
 
+#include "base/hidden_passwords.hpp"
 #include "cli/agent/agent_command.hpp"
 #include "cli/args/closest_word.hpp"
 #include "cli/args/command.hpp"
@@ -20,15 +21,15 @@
 #include "cli/failover/failover_command.hpp"
 #include "cli/guard/guard_command.hpp"
 #include "cli/health_command.hpp"
+#include "cli/inspect/check_command.hpp"
+#include "cli/inspect/doctor_command.hpp"
+#include "cli/inspect/history_command.hpp"
+#include "cli/inspect/list_command.hpp"
+#include "cli/inspect/show_command.hpp"
+#include "cli/inspect/status_command.hpp"
+#include "cli/inspect/top_command.hpp"
 #include "cli/job_commands.hpp"
 #include "cli/keeper_command.hpp"
-#include "cli/look/check_command.hpp"
-#include "cli/look/doctor_command.hpp"
-#include "cli/look/history_command.hpp"
-#include "cli/look/list_command.hpp"
-#include "cli/look/show_command.hpp"
-#include "cli/look/status_command.hpp"
-#include "cli/look/top_command.hpp"
 #include "cli/one_shot_commands.hpp"
 #include "cli/prune_command.hpp"
 #include "cli/reconfigure_command.hpp"
@@ -40,7 +41,6 @@
 #include "cli/serve_command.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/exit_status.hpp"
-#include "lock/hidden_passwords.hpp"
 
 namespace dexlock {
 namespace {

@@ -12,7 +12,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
-#include "transport/socket_address.hpp"
+#include "net/socket_address.hpp"
 
 namespace dexlock {
 namespace {

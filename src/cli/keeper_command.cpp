@@ -6,9 +6,9 @@
 #include "cli/args/keeper_use.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/backends/ssh/keeper/keeper.hpp"
 #include "dexlock/one_shot.hpp"
-#include "keeper/keeper.hpp"
-#include "platform/abilities.hpp"
+#include "os/platform/abilities.hpp"
 
 namespace dexlock {
 namespace {

@@ -12,7 +12,7 @@
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -3,13 +3,13 @@
 #include <CLI/CLI.hpp>
 #include <cstdint>
 
+#include "base/fields.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/confirmation.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/restored.hpp"
-#include "lock/fields.hpp"
 
 namespace dexlock {
 

@@ -20,9 +20,9 @@
 #include "cli/text/log_writer.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
-#include "platform/descriptors.hpp"
+#include "os/platform/descriptors.hpp"
+#include "os/signal_names.hpp"
 #include "server/lock_server.hpp"
-#include "system/signal_names.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,9 +8,9 @@
 #include <chrono>
 #include <sstream>
 
+#include "base/quoted_text.hpp"
 #include "failover/program_output.hpp"
-#include "lock/quoted_text.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "dexlock/error.hpp"
 #include "failover/job.hpp"
-#include "package/resource.hpp"
+#include "failover/rules/resource.hpp"
 
 namespace dexlock {
 

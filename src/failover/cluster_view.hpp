@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "dexlock/inspection.hpp"
-#include "package/package_view.hpp"
+#include "failover/rules/package_view.hpp"
 
 namespace dexlock {
 

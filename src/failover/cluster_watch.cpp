@@ -7,7 +7,7 @@
 
 #include "dexlock/lease.hpp"
 #include "failover/saying.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

@@ -16,8 +16,8 @@
 #include "dexlock/lease.hpp"
 #include "dexlock/lock_news.hpp"
 #include "failover/cluster_view.hpp"
-#include "platform/events.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
+#include "os/platform/events.hpp"
 
 namespace dexlock {
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "dexlock/error.hpp"
-#include "package/package_records.hpp"
+#include "failover/rules/package_records.hpp"
 
 namespace dexlock {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "failover/saying.hpp"
-#include "platform/clock.hpp"
-#include "system/environment.hpp"
+#include "os/environment.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

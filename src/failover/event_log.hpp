@@ -13,7 +13,7 @@
 #include "failover/children.hpp"
 #include "failover/job.hpp"
 #include "failover/package_tree.hpp"
-#include "package/package_state.hpp"
+#include "failover/rules/package_state.hpp"
 
 namespace dexlock {
 

@@ -21,10 +21,10 @@
 #include "failover/package_tree.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_line.hpp"
-#include "platform/clock.hpp"
-#include "platform/events.hpp"
-#include "platform/stop_support.hpp"
-#include "system/call_inbox.hpp"
+#include "os/call_inbox.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/events.hpp"
+#include "os/platform/stop_support.hpp"
 
 namespace dexlock {
 namespace {

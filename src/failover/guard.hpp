@@ -12,7 +12,7 @@
 
 #include <filesystem>
 
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -13,9 +13,9 @@
 #include <limits>
 #include <vector>
 
-#include "lock/fields.hpp"
-#include "platform/descriptors.hpp"
-#include "system/start_child.hpp"
+#include "base/fields.hpp"
+#include "os/platform/descriptors.hpp"
+#include "os/start_child.hpp"
 
 namespace dexlock {
 namespace {

@@ -15,8 +15,8 @@
 
 #include "dexlock/error.hpp"
 #include "failover/guard_message.hpp"
-#include "platform/unique_fd.hpp"
-#include "process/process_handle.hpp"
+#include "os/platform/unique_fd.hpp"
+#include "os/process/process_handle.hpp"
 
 namespace dexlock {
 

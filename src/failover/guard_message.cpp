@@ -10,7 +10,7 @@
 #include <limits>
 #include <optional>
 
-#include "lock/fields.hpp"
+#include "base/fields.hpp"
 
 namespace dexlock {
 namespace {

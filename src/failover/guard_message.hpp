@@ -27,7 +27,7 @@
 #include <string_view>
 #include <vector>
 
-#include "package/resource.hpp"
+#include "failover/rules/resource.hpp"
 
 namespace dexlock {
 

@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
-#include "package/stops_due.hpp"
-#include "platform/clock.hpp"
+#include "failover/rules/stops_due.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

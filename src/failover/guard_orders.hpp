@@ -16,7 +16,7 @@
 
 #include "failover/guard_message.hpp"
 #include "failover/package_settings.hpp"
-#include "package/look_plan.hpp"
+#include "failover/rules/look_plan.hpp"
 
 namespace dexlock {
 

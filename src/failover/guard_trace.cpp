@@ -8,12 +8,12 @@
 #include <limits>
 #include <system_error>
 
+#include "base/fields.hpp"
 #include "failover/guard_message.hpp"
-#include "lock/fields.hpp"
-#include "platform/system_queries.hpp"
-#include "process/process_handle.hpp"
-#include "process/process_tree.hpp"
-#include "system/small_file.hpp"
+#include "os/platform/system_queries.hpp"
+#include "os/process/process_handle.hpp"
+#include "os/process/process_tree.hpp"
+#include "os/small_file.hpp"
 
 namespace dexlock {
 namespace {

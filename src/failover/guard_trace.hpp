@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "package/resource.hpp"
-#include "platform/process_table.hpp"
+#include "failover/rules/resource.hpp"
+#include "os/platform/process_table.hpp"
 
 namespace dexlock {
 

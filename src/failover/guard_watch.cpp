@@ -10,16 +10,16 @@
 #include <string_view>
 #include <utility>
 
+#include "base/fields.hpp"
 #include "failover/event_log.hpp"
 #include "failover/package_tree.hpp"
+#include "failover/rules/package_records.hpp"
+#include "failover/rules/stops_due.hpp"
 #include "failover/saying.hpp"
-#include "lock/fields.hpp"
-#include "package/package_records.hpp"
-#include "package/stops_due.hpp"
-#include "platform/clock.hpp"
-#include "process/process_tree.hpp"
-#include "system/environment.hpp"
-#include "system/own_helpers.hpp"
+#include "os/environment.hpp"
+#include "os/own_helpers.hpp"
+#include "os/platform/clock.hpp"
+#include "os/process/process_tree.hpp"
 
 namespace dexlock {
 namespace {

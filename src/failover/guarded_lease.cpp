@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/fields.hpp"
-#include "platform/clock.hpp"
+#include "base/fields.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

@@ -15,10 +15,10 @@
 
 #include "dexlock/lease.hpp"
 #include "failover/guard_message.hpp"
-#include "lease/timing.hpp"
-#include "process/pause_meter.hpp"
-#include "process/watchdog.hpp"
-#include "system/call_inbox.hpp"
+#include "os/call_inbox.hpp"
+#include "os/process/pause_meter.hpp"
+#include "os/process/watchdog.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 

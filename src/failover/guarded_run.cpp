@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "failover/saying.hpp"
-#include "platform/clock.hpp"
-#include "process/unit_processes.hpp"
+#include "os/platform/clock.hpp"
+#include "os/process/unit_processes.hpp"
 
 namespace dexlock {
 namespace {

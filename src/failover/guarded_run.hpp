@@ -16,8 +16,8 @@
 #include "failover/guard_message.hpp"
 #include "failover/job.hpp"
 #include "failover/package_tree.hpp"
-#include "package/resource.hpp"
-#include "platform/unique_fd.hpp"
+#include "failover/rules/resource.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

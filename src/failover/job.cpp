@@ -11,10 +11,10 @@
 #include <cstring>
 #include <string_view>
 
-#include "platform/clock.hpp"
-#include "platform/descriptors.hpp"
-#include "process/process_handle.hpp"
-#include "system/start_child.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/descriptors.hpp"
+#include "os/process/process_handle.hpp"
+#include "os/start_child.hpp"
 
 namespace dexlock {
 namespace {

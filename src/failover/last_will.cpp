@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "platform/clock.hpp"
-#include "process/unit_processes.hpp"
+#include "os/platform/clock.hpp"
+#include "os/process/unit_processes.hpp"
 
 namespace dexlock {
 namespace {

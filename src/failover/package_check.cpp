@@ -11,8 +11,8 @@
 #include "failover/agent_metadata.hpp"
 #include "failover/package_places.hpp"
 #include "failover/program_output.hpp"
-#include "package/is_host.hpp"
-#include "package/package_records.hpp"
+#include "failover/rules/is_host.hpp"
+#include "failover/rules/package_records.hpp"
 
 namespace dexlock {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "failover/saying.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

@@ -15,7 +15,7 @@
 #include "failover/guard_orders.hpp"
 #include "failover/guard_watch.hpp"
 #include "failover/package_settings.hpp"
-#include "package/package_machine.hpp"
+#include "failover/rules/package_machine.hpp"
 
 namespace dexlock {
 

@@ -7,7 +7,7 @@
 
 #include "failover/agent_metadata.hpp"
 #include "failover/package_places.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 

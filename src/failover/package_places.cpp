@@ -11,12 +11,12 @@
 #include <string_view>
 #include <system_error>
 
+#include "base/quoted_text.hpp"
 #include "client/config/config_places.hpp"
 #include "client/host/local_paths.hpp"
-#include "lock/quoted_text.hpp"
-#include "process/watchdog.hpp"
-#include "system/config_file.hpp"
-#include "system/small_file.hpp"
+#include "os/config_file.hpp"
+#include "os/process/watchdog.hpp"
+#include "os/small_file.hpp"
 
 namespace dexlock {
 namespace {

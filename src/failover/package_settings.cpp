@@ -13,9 +13,9 @@
 #include <set>
 #include <utility>
 
-#include "lease/timing.hpp"
-#include "lock/quoted_text.hpp"
-#include "system/duration_text.hpp"
+#include "base/quoted_text.hpp"
+#include "os/duration_text.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

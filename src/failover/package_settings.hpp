@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "failover/rules/package_machine.hpp"
+#include "failover/rules/placement.hpp"
+#include "failover/rules/resource.hpp"
 #include "failover/unit_review.hpp"
-#include "package/package_machine.hpp"
-#include "package/placement.hpp"
-#include "package/resource.hpp"
 
 namespace dexlock {
 

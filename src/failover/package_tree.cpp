@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "platform/processes.hpp"
-#include "process/process_tree.hpp"
-#include "system/own_helpers.hpp"
-#include "system/small_file.hpp"
+#include "os/own_helpers.hpp"
+#include "os/platform/processes.hpp"
+#include "os/process/process_tree.hpp"
+#include "os/small_file.hpp"
 
 namespace dexlock {
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "platform/process_table.hpp"
-#include "process/cgroup.hpp"
+#include "os/platform/process_table.hpp"
+#include "os/process/cgroup.hpp"
 
 namespace dexlock {
 

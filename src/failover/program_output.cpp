@@ -9,7 +9,7 @@
 
 #include "failover/children.hpp"
 #include "failover/package_tree.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 

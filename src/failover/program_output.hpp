@@ -4,7 +4,7 @@
 #pragma once
 
 #include "failover/job.hpp"
-#include "package/resource.hpp"
+#include "failover/rules/resource.hpp"
 
 namespace dexlock {
 

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/config/cluster_choice.hpp"
+#include "client/backends/kubernetes/cluster_choice.hpp"
 #include "dexlock/one_shot.hpp"
 #include "failover/children.hpp"
 #include "failover/cluster_watch.hpp"
@@ -21,15 +21,15 @@
 #include "failover/guard_trace.hpp"
 #include "failover/package_driver.hpp"
 #include "failover/package_load.hpp"
+#include "failover/rules/outlook.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_lock.hpp"
 #include "failover/supervisor_signals.hpp"
 #include "failover/unit_survey.hpp"
-#include "package/outlook.hpp"
-#include "platform/clock.hpp"
-#include "platform/events.hpp"
-#include "platform/processes.hpp"
-#include "system/environment.hpp"
+#include "os/environment.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/events.hpp"
+#include "os/platform/processes.hpp"
 
 namespace dexlock {
 namespace {

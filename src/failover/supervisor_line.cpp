@@ -2,8 +2,8 @@
 
 #include <sys/socket.h>
 
-#include "platform/clock.hpp"
-#include "platform/descriptors.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/descriptors.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "failover/guard_message.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

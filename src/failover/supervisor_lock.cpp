@@ -11,9 +11,9 @@
 #include <string_view>
 #include <thread>
 
-#include "lock/fields.hpp"
-#include "platform/process_table.hpp"
-#include "system/small_file.hpp"
+#include "base/fields.hpp"
+#include "os/platform/process_table.hpp"
+#include "os/small_file.hpp"
 
 namespace dexlock {
 namespace {

@@ -7,7 +7,7 @@
 #include <filesystem>
 
 #include "dexlock/error.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "platform/events.hpp"
+#include "os/platform/events.hpp"
 
 namespace dexlock {
 

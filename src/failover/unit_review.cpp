@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "failover/unit_facts.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "package/resource.hpp"
+#include "failover/rules/resource.hpp"
 
 namespace dexlock {
 

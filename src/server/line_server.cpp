@@ -8,12 +8,12 @@
 #include <list>
 #include <utility>
 
-#include "lock/lock_name.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/wire/greeting_line.hpp"
+#include "protocol/wire/line_fields.hpp"
+#include "protocol/wire/reply_line.hpp"
 #include "server/vote_problem.hpp"
-#include "store/lmdb/overflow_access.hpp"
-#include "wire/greeting_line.hpp"
-#include "wire/line_fields.hpp"
-#include "wire/reply_line.hpp"
+#include "store/overflow_access.hpp"
 
 namespace dexlock {
 namespace {

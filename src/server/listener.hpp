@@ -12,8 +12,8 @@
 #include <string>
 
 #include "dexlock/error.hpp"
+#include "net/socket_address.hpp"
 #include "server/socket_file.hpp"
-#include "transport/socket_address.hpp"
 
 namespace boost::asio {
 class io_context;

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "lock/quoted_text.hpp"
-#include "wire/past_hold.hpp"
+#include "base/quoted_text.hpp"
+#include "protocol/wire/past_hold.hpp"
 
 namespace dexlock {
 namespace {

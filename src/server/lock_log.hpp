@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/record.hpp"
-#include "wire/request_line.hpp"
+#include "protocol/record/record.hpp"
+#include "protocol/wire/request_line.hpp"
 
 namespace dexlock {
 

@@ -13,17 +13,17 @@
 #include <unordered_map>
 #include <utility>
 
-#include "platform/machine.hpp"
+#include "net/certificate_expiry.hpp"
+#include "net/line_socket.hpp"
+#include "net/socket_ring.hpp"
+#include "os/platform/machine.hpp"
+#include "protocol/wire/brief_beats.hpp"
+#include "protocol/wire/reply_line.hpp"
 #include "server/job_gathering.hpp"
 #include "server/listener.hpp"
 #include "server/lock_log.hpp"
 #include "server/status_thread.hpp"
 #include "server/store_turns.hpp"
-#include "transport/certificate_expiry.hpp"
-#include "transport/line_socket.hpp"
-#include "transport/socket_ring.hpp"
-#include "wire/brief_beats.hpp"
-#include "wire/reply_line.hpp"
 
 namespace dexlock {
 namespace {

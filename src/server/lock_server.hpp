@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "net/socket_address.hpp"
+#include "net/tls_context.hpp"
 #include "server/name_permissions.hpp"
-#include "transport/socket_address.hpp"
-#include "transport/tls_context.hpp"
 
 namespace boost::asio {
 class io_context;

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "lock/lock_name.hpp"
-#include "lock/quoted_text.hpp"
-#include "system/config_file.hpp"
+#include "base/quoted_text.hpp"
+#include "os/config_file.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,5 +1,5 @@
 // Who may use which locks: a file with one line for each certificate, read as
-// system/config_file.hpp says.
+// os/config_file.hpp says.
 //
 //   web1             web/  deploy         locks whose names begin with web/ or deploy
 //   "Backup Host 1"  *                    all locks

@@ -7,8 +7,8 @@
 #include <chrono>
 #include <optional>
 
+#include "os/mutex.hpp"
 #include "server/server_metrics.hpp"
-#include "system/mutex.hpp"
 
 namespace dexlock {
 

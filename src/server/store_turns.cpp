@@ -6,9 +6,9 @@
 #include <limits>
 #include <utility>
 
-#include "lock/fields.hpp"
+#include "base/fields.hpp"
+#include "protocol/wire/reply_line.hpp"
 #include "server/lock_log.hpp"
-#include "wire/reply_line.hpp"
 
 namespace dexlock {
 namespace {

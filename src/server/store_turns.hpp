@@ -19,11 +19,11 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/wire/request_line.hpp"
 #include "server/line_server.hpp"
 #include "server/server_metrics.hpp"
 #include "server/watches.hpp"
-#include "store/lmdb/embedded_acceptor.hpp"
-#include "wire/request_line.hpp"
+#include "store/embedded_acceptor.hpp"
 
 namespace dexlock {
 

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "register/assembly.hpp"
-#include "wire/where.hpp"
+#include "protocol/paxos/assembly.hpp"
+#include "protocol/wire/where.hpp"
 
 namespace dexlock {
 

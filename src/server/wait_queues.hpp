@@ -17,8 +17,8 @@
 #include <variant>
 #include <vector>
 
-#include "lock/instant.hpp"
-#include "wire/request_line.hpp"
+#include "base/instant.hpp"
+#include "protocol/wire/request_line.hpp"
 
 namespace dexlock {
 

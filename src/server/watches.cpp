@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "lock/ticket.hpp"
+#include "protocol/record/ticket.hpp"
 
 namespace dexlock {
 namespace {

@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/wire/request_line.hpp"
 #include "server/wait_queues.hpp"
-#include "wire/request_line.hpp"
 
 namespace dexlock {
 

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <optional>
 
-#include "store/lmdb/embedded_acceptor.hpp"
+#include "store/embedded_acceptor.hpp"
 
 namespace dexlock {
 

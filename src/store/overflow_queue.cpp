@@ -6,8 +6,8 @@
 #include <unordered_set>
 #include <utility>
 
-#include "lock/fields.hpp"
-#include "lock/ticket_lists.hpp"
+#include "base/fields.hpp"
+#include "protocol/record/ticket_lists.hpp"
 
 namespace dexlock {
 namespace {

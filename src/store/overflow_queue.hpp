@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/ticket.hpp"
-#include "register/message.hpp"
+#include "protocol/paxos/message.hpp"
+#include "protocol/record/ticket.hpp"
 
 namespace dexlock {
 

@@ -19,14 +19,14 @@
 #include <utility>
 #include <vector>
 
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "conformance/shell_session.hpp"
-#include "register/acceptor.hpp"
+#include "protocol/paxos/acceptor.hpp"
+#include "protocol/wire/greeting_line.hpp"
+#include "protocol/wire/reply_line.hpp"
 #include "server/line_server.hpp"
-#include "store/files/shell_acceptor.hpp"
-#include "store/lmdb/embedded_acceptor.hpp"
+#include "store/embedded_acceptor.hpp"
 #include "unit/scratch_directory.hpp"
-#include "wire/greeting_line.hpp"
-#include "wire/reply_line.hpp"
 
 namespace dexlock::testing {
 

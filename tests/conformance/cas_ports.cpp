@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/link/server_link.hpp"
+#include "client/backends/server_link.hpp"
 #include "conformance/link_client.hpp"
-#include "transport/program_output.hpp"
+#include "net/program_output.hpp"
 
 namespace dexlock::testing {
 namespace {

@@ -23,8 +23,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/link/etcd/etcd_library.hpp"
-#include "client/link/etcd/etcd_link.hpp"
+#include "client/backends/etcd/etcd_library.hpp"
+#include "client/backends/etcd/etcd_link.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "conformance/link_client.hpp"
 

@@ -12,14 +12,14 @@
 #include <string>
 #include <variant>
 
+#include "client/backends/ssh/files_store_check.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "conformance/shell_session.hpp"
-#include "store/files/files_store_check.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "protocol/wire/greeting_line.hpp"
+#include "protocol/wire/where.hpp"
 #include "unit/scratch_directory.hpp"
 #include "unit/stored_files.hpp"
-#include "wire/durable_text.hpp"
-#include "wire/greeting_line.hpp"
-#include "wire/where.hpp"
 
 namespace dexlock::testing::files_flips_test {
 namespace {

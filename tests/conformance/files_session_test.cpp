@@ -1,11 +1,11 @@
 // What a client says to stores of plain files to take a group from one epoch to the next.
-#include "client/link/files_session.hpp"
+#include "client/backends/ssh/files_session.hpp"
 
 #include <algorithm>
 
 #include "conformance/acceptor_homes.hpp"
 #include "conformance/shell_store_fixture.hpp"
-#include "lock/lock_name.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock::testing::files_session_test {
 namespace {

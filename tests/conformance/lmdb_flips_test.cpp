@@ -10,10 +10,10 @@
 #include <variant>
 #include <vector>
 
-#include "store/lmdb/embedded_acceptor.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "store/embedded_acceptor.hpp"
 #include "unit/embedded_store_fixture.hpp"
 #include "unit/stored_files.hpp"
-#include "wire/durable_text.hpp"
 
 namespace dexlock::embedded_store_fixture::lmdb_flips_test {
 namespace {

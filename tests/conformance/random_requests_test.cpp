@@ -7,9 +7,9 @@
 
 #include <cstdlib>
 
+#include "base/random.hpp"
 #include "conformance/acceptor_homes.hpp"
-#include "lock/random.hpp"
-#include "register/promise_ceiling.hpp"
+#include "protocol/paxos/promise_ceiling.hpp"
 
 namespace dexlock::testing::random_requests_test {
 namespace {

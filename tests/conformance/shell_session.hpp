@@ -24,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-#include "shell/store_text.hpp"
+#include "client/backends/ssh/shell/store_text.hpp"
 
 namespace dexlock::testing {
 

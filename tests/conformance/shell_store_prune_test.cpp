@@ -1,6 +1,6 @@
 // The steps of prune in the shell program, and processes that are paused across a whole prune.
+#include "client/backends/ssh/shell/store_text.hpp"
 #include "conformance/shell_store_fixture.hpp"
-#include "shell/store_text.hpp"
 
 namespace dexlock::testing {
 namespace {

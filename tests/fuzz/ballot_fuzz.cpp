@@ -1,8 +1,8 @@
 // Ballots, and the places and lists that lines are made of: each text is the only one of its value.
 #include "fuzz/fuzz.hpp"
-#include "lock/quorum.hpp"
-#include "register/ballot.hpp"
-#include "wire/where.hpp"
+#include "protocol/paxos/ballot.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/wire/where.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   if (const auto ballot = parse_ballot(text)) {

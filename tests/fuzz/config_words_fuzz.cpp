@@ -1,6 +1,6 @@
 // The lines of any configuration file: words, and in one way only.
 #include "fuzz/fuzz.hpp"
-#include "system/config_file.hpp"
+#include "os/config_file.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto lines = config_lines("file", text);

@@ -1,7 +1,7 @@
 // What a server keeps durably: the text is canonical, and the acceptor may work on whatever is
 // read.
 #include "fuzz/fuzz.hpp"
-#include "wire/durable_text.hpp"
+#include "protocol/wire/durable_text.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto durable = parse_durable(text);

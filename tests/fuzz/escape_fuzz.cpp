@@ -1,8 +1,8 @@
 // Escaped and quoted text: there and back for any bytes, and only one escaped form.
+#include "base/escape.hpp"
+#include "base/quoted_text.hpp"
 #include "fuzz/fuzz.hpp"
-#include "lock/escape.hpp"
-#include "lock/quoted_text.hpp"
-#include "transport/printable_line.hpp"
+#include "net/printable_line.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const std::string escaped = escape_text(text);

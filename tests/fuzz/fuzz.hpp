@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "lock/invariant.hpp"
+#include "base/invariant.hpp"
 
 namespace dexlock::fuzz {
 

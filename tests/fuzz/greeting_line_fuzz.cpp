@@ -1,7 +1,7 @@
 // Greetings of lock servers: what is read prints as a line that reads the same; also the trouble.
 #include "fuzz/fuzz.hpp"
-#include "wire/greeting_line.hpp"
-#include "wire/line_fields.hpp"
+#include "protocol/wire/greeting_line.hpp"
+#include "protocol/wire/line_fields.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto greeting = parse_greeting_line(text);

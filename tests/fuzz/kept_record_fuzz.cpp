@@ -1,8 +1,8 @@
 // What an embedded store keeps durably: the text is canonical, and the acceptor with a promise
 // ceiling may work on whatever is read. What was promised is not given away by a loss.
 #include "fuzz/fuzz.hpp"
-#include "register/promise_ceiling.hpp"
-#include "store/lmdb/kept_record.hpp"
+#include "protocol/paxos/promise_ceiling.hpp"
+#include "store/kept_record.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto kept = parse_kept(text);

@@ -1,7 +1,7 @@
 // Names of locks, and the names of files that they become on a server of plain files.
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "fuzz/fuzz.hpp"
-#include "lock/lock_name.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace {
 

@@ -1,6 +1,6 @@
 // What a login prints before the greeting: the first decision stands, and noise has an end.
+#include "client/backends/ssh/greeting.hpp"
 #include "fuzz/fuzz.hpp"
-#include "transport/greeting.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   GreetingFinder finder("host");

@@ -1,7 +1,7 @@
 // /proc/PID/stat, whose second field is what a process likes to call itself.
 #include "fuzz/fuzz.hpp"
-#include "platform/linux/kernel_formats.hpp"
-#include "platform/process_table.hpp"
+#include "os/platform/linux/kernel_formats.hpp"
+#include "os/platform/process_table.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto stat = parse_process_stat(text);

@@ -1,7 +1,7 @@
 // Records: the text is canonical, and every change of whatever was read is again such a text.
 #include "fuzz/fuzz.hpp"
-#include "lock/change.hpp"
-#include "lock/record_text.hpp"
+#include "protocol/record/change.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace {
 

@@ -1,6 +1,6 @@
 // Replies: a line that is accepted is the one text of its reply, and its state may be acted upon.
 #include "fuzz/fuzz.hpp"
-#include "wire/reply_line.hpp"
+#include "protocol/wire/reply_line.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto reply = parse_reply_line(text);

@@ -1,7 +1,7 @@
 // Requests: a line that is accepted is the one text of its request; a refusal is one short line.
 #include "fuzz/fuzz.hpp"
-#include "wire/reply_line.hpp"
-#include "wire/request_line.hpp"
+#include "protocol/wire/reply_line.hpp"
+#include "protocol/wire/request_line.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto request = parse_request_line(text);

@@ -1,8 +1,8 @@
 // What an owner keeps between its calls: one text for each value, and every lease in it can be
 // computed with at any moment of any clock.
 #include "fuzz/fuzz.hpp"
-#include "lease/belief.hpp"
-#include "session/saved.hpp"
+#include "protocol/lease/belief.hpp"
+#include "protocol/session/saved.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto saved = parse_saved(text);

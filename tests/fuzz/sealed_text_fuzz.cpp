@@ -1,6 +1,6 @@
 // What a server had of many locks, as a line holds it.
 #include "fuzz/fuzz.hpp"
-#include "wire/sealed_text.hpp"
+#include "protocol/wire/sealed_text.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto records = parse_sealed(text);

@@ -1,9 +1,9 @@
 // What the calls of one host share of what they saw: one text for each value, and every sighting
 // can be computed with.
+#include "base/fields.hpp"
 #include "client/host/host_memory.hpp"
 #include "fuzz/fuzz.hpp"
-#include "lease/timing.hpp"
-#include "lock/fields.hpp"
+#include "protocol/lease/timing.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const auto seen = parse_seen(text);

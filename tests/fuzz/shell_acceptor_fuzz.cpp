@@ -1,11 +1,11 @@
 // The acceptor in front of a store of plain files that answers anything. The input is lines: a
 // request as for a native server while nothing is under way, else what the store answers. Each line
 // to the store keeps its form, and each answer says what its verdict means.
+#include "base/fields.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "fuzz/fuzz.hpp"
-#include "lock/fields.hpp"
-#include "store/files/shell_acceptor.hpp"
-#include "wire/line_fields.hpp"
-#include "wire/reply_line.hpp"
+#include "protocol/wire/line_fields.hpp"
+#include "protocol/wire/reply_line.hpp"
 
 namespace {
 

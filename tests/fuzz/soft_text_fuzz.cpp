@@ -1,7 +1,7 @@
 // Heartbeats and tickets as a store keeps them outside of any process.
 #include "fuzz/fuzz.hpp"
-#include "wire/durable_text.hpp"
-#include "wire/soft_lists.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "protocol/wire/soft_lists.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   if (const auto soft = parse_soft(text)) {

@@ -3,7 +3,7 @@
 #include "client/host/state_file.hpp"
 #include "fuzz/fuzz.hpp"
 #include "fuzz/scratch_place.hpp"
-#include "system/small_file.hpp"
+#include "os/small_file.hpp"
 
 namespace {
 

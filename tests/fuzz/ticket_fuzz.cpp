@@ -1,7 +1,7 @@
 // Tickets: the text is canonical.
+#include "base/escape.hpp"
 #include "fuzz/fuzz.hpp"
-#include "lock/escape.hpp"
-#include "lock/ticket.hpp"
+#include "protocol/record/ticket.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   if (const auto ticket = parse_ticket(text)) {

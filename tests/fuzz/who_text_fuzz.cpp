@@ -1,9 +1,9 @@
 // What people see of a holder: fits into a record whatever user, host and command are called. The
 // input holds the three, one a line, the command to the end.
+#include "base/escape.hpp"
 #include "client/host/who_text.hpp"
 #include "fuzz/fuzz.hpp"
-#include "lock/escape.hpp"
-#include "lock/record.hpp"
+#include "protocol/record/record.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {
   const std::string user(take_line(text));

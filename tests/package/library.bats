@@ -71,7 +71,7 @@ configure_project_with_git_copy() {
   [[ $output == *libdexlock.a* ]]
   run -1 grep -E '/(apps|tests)/|dexlock_(cli|server|sim)\.|plugin' <<<"$output"
   # Only the transport has different code in such a build, because TLS is not a plugin there.
-  cmake --build built --parallel 1 --target dexlock_transport
+  cmake --build built --parallel 1 --target dexlock_net
 }
 
 # This compiles the whole library a second time.

@@ -1,7 +1,7 @@
-# Tests the POSIX implementation of src/platform on Linux, with the system calls of Linux denied. The platform headers
+# Tests the POSIX implementation of src/os/platform on Linux, with the system calls of Linux denied. The platform headers
 # are the same for all systems, so the programs only have to be linked once more: the objects of dexlock_posix take
 # precedence over the library dexlock_platform.
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/platform/*.cpp)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/os/platform/*.cpp)
 set(DEXLOCK_PLATFORM posix)
 set(URING_LIBRARY "")
 dexlock_keep_platform_sources(sources)
@@ -24,8 +24,8 @@ foreach(directory ${CMAKE_INSTALL_LIBDIR} libexec share)
   file(CREATE_LINK ../${directory} ${top}/${directory} SYMBOLIC)
 endforeach()
 
-add_executable(posix_tests ../unit/system/platform_test.cpp ../unit/system/start_child_test.cpp)
-target_link_libraries(posix_tests PRIVATE dexlock_posix dexlock_test_settings dexlock_process GTest::gtest_main)
+add_executable(posix_tests ../unit/os/platform_test.cpp ../unit/os/start_child_test.cpp)
+target_link_libraries(posix_tests PRIVATE dexlock_posix dexlock_test_settings dexlock_os GTest::gtest_main)
 target_compile_options(posix_tests PRIVATE -O0)
 target_precompile_headers(posix_tests REUSE_FROM dexlock_test_headers)
 

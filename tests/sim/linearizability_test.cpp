@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "lock/random.hpp"
+#include "base/random.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/ops/owner_operations.hpp"
-#include "wire/sealed_text.hpp"
+#include "protocol/wire/sealed_text.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -8,11 +8,11 @@
 #include <string>
 #include <utility>
 
-#include "cas/stored_lock.hpp"
+#include "base/digest.hpp"
+#include "client/backends/cas/rules/stored_lock.hpp"
 #include "scripted.hpp"
 #include "sim/campaign.hpp"
 #include "sim/cas/simulated_cas_store.hpp"
-#include "store/digest.hpp"
 
 namespace dexlock::sim {
 namespace {

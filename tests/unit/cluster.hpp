@@ -15,11 +15,11 @@
 #include <string>
 #include <vector>
 
-#include "lock/quorum.hpp"
-#include "lock/record_text.hpp"
-#include "register/acceptor.hpp"
-#include "register/sealed_record.hpp"
-#include "session/session.hpp"
+#include "protocol/paxos/acceptor.hpp"
+#include "protocol/paxos/sealed_record.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record_text.hpp"
+#include "protocol/session/session.hpp"
 
 namespace dexlock {
 

@@ -15,9 +15,9 @@
 #include <fstream>
 #include <functional>
 
-#include "platform/machine.hpp"
+#include "os/platform/machine.hpp"
 #include "scratch_directory.hpp"
-#include "store/lmdb/embedded_store.hpp"
+#include "store/embedded_store.hpp"
 
 // Of LMDB in this process: how often it synced data, and how many of the next syncs are to fail.
 extern std::atomic<int> lmdb_syncs;

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "client/link/etcd/etcd_link.hpp"
+#include "client/backends/etcd/etcd_link.hpp"
 #include "unit/fake_etcd.hpp"
 #include "unit/scratch_directory.hpp"
 #include "unit/virtual_runtime.hpp"

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "etcd/service.hpp"
+#include "client/backends/etcd/rules/service.hpp"
 
 namespace dexlock::testing {
 

@@ -17,7 +17,7 @@
 #include <thread>
 #include <utility>
 
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

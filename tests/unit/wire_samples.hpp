@@ -8,15 +8,15 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/fields.hpp"
-#include "lock/random.hpp"
-#include "lock/record_text.hpp"
-#include "register/acceptor.hpp"
-#include "register/group.hpp"
-#include "register/sealed_record.hpp"
-#include "wire/line_fields.hpp"
-#include "wire/soft_lists.hpp"
-#include "wire/where.hpp"
+#include "base/fields.hpp"
+#include "base/random.hpp"
+#include "protocol/paxos/acceptor.hpp"
+#include "protocol/paxos/group.hpp"
+#include "protocol/paxos/sealed_record.hpp"
+#include "protocol/record/record_text.hpp"
+#include "protocol/wire/line_fields.hpp"
+#include "protocol/wire/soft_lists.hpp"
+#include "protocol/wire/where.hpp"
 
 namespace dexlock {
 

@@ -8,9 +8,9 @@
 #include <deque>
 #include <unordered_set>
 
-#include "lock/migration.hpp"
-#include "register/acceptor.hpp"
-#include "register/choose.hpp"
+#include "protocol/paxos/acceptor.hpp"
+#include "protocol/paxos/choose.hpp"
+#include "protocol/record/migration.hpp"
 
 namespace dexlock::closed_names_test {
 namespace {

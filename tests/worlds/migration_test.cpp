@@ -1,6 +1,6 @@
 // A lock that moves between two groups of lock servers: every order of what two who move it there,
 // one who moves it back, an operator and clients of both sides can do, with a crash anywhere.
-#include "lock/migration.hpp"
+#include "protocol/record/migration.hpp"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <deque>
 #include <unordered_set>
 
-#include "lock/record_text.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::migration_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "lock/random.hpp"
+#include "base/random.hpp"
 #include "unit/cluster.hpp"
 
 namespace dexlock::session_test {

@@ -15,9 +15,9 @@
 #include "cli/text/complain.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/exit_status.hpp"
-#include "platform/clock.hpp"
-#include "platform/events.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/events.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "cli/text/json_text.hpp"
 #include "cli/text/reservation_json.hpp"
-#include "lease/timing.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

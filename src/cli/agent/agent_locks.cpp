@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "cli/text/dropped_keys_text.hpp"
-#include "platform/clock.hpp"
-#include "process/memory_limit.hpp"
+#include "os/platform/clock.hpp"
+#include "os/process/memory_limit.hpp"
 
 namespace dexlock {
 namespace {

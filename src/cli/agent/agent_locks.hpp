@@ -27,7 +27,7 @@
 #include "client/api/async_calls.hpp"
 #include "dexlock/election.hpp"
 #include "dexlock/lease.hpp"
-#include "system/call_inbox.hpp"
+#include "os/call_inbox.hpp"
 
 namespace dexlock {
 

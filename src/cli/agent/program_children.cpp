@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

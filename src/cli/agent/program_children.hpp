@@ -13,7 +13,7 @@
 #include <optional>
 #include <vector>
 
-#include "platform/process_table.hpp"
+#include "os/platform/process_table.hpp"
 
 namespace dexlock {
 

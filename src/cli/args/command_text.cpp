@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "cli/args/parse.hpp"
-#include "lock/invariant.hpp"
 
 namespace dexlock {
 namespace {

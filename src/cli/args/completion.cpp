@@ -10,7 +10,7 @@
 #include "cli/text/complain.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
-#include "system/signal_names.hpp"
+#include "os/signal_names.hpp"
 
 namespace dexlock {
 namespace {

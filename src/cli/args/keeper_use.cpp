@@ -3,9 +3,9 @@
 #include <cstdlib>
 
 #include "cli/text/complain.hpp"
-#include "platform/abilities.hpp"
-#include "platform/machine.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
+#include "os/platform/abilities.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock {
 namespace {

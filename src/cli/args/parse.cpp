@@ -5,13 +5,13 @@
 #include <cstdlib>
 #include <vector>
 
+#include "base/hidden_passwords.hpp"
+#include "base/invariant.hpp"
 #include "cli/args/closest_word.hpp"
 #include "cli/args/command_text.hpp"
 #include "cli/args/help_text.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/exit_status.hpp"
-#include "lock/hidden_passwords.hpp"
-#include "lock/invariant.hpp"
 
 namespace dexlock {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace CLI {
 class App;

@@ -11,7 +11,7 @@
 #include "cli/text/shown_text.hpp"
 #include "failover/package_places.hpp"
 #include "failover/package_settings.hpp"
-#include "platform/machine.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock {
 namespace {

@@ -9,7 +9,7 @@
 #include <csignal>
 
 #include "cli/dashboard/dashboard.hpp"
-#include "cli/look/look_options.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "cli/text/log_writer.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"

@@ -11,7 +11,7 @@
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {

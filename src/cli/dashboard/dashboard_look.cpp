@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "package/package_records.hpp"
+#include "failover/rules/package_records.hpp"
 
 namespace dexlock {
 namespace {

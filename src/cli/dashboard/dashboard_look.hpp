@@ -17,7 +17,7 @@
 
 #include "dexlock/inspection.hpp"
 #include "failover/cluster_view.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
 
 namespace dexlock {
 

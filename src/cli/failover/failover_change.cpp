@@ -12,8 +12,8 @@
 #include "dexlock/lease.hpp"
 #include "failover/control_change.hpp"
 #include "failover/package_places.hpp"
+#include "failover/rules/is_host.hpp"
 #include "failover/supervisor_lock.hpp"
-#include "package/is_host.hpp"
 
 namespace dexlock {
 namespace {

@@ -32,9 +32,9 @@
 #include "failover/package_places.hpp"
 #include "failover/supervisor.hpp"
 #include "failover/supervisor_lock.hpp"
-#include "platform/abilities.hpp"
-#include "platform/machine.hpp"
-#include "platform/stop_support.hpp"
+#include "os/platform/abilities.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/stop_support.hpp"
 
 namespace dexlock {
 namespace {

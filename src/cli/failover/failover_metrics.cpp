@@ -10,7 +10,7 @@
 #include "cli/failover/job_metrics.hpp"
 #include "cli/text/shown_text.hpp"
 #include "failover/cluster_view.hpp"
-#include "package/package_records.hpp"
+#include "failover/rules/package_records.hpp"
 #include "server/metrics_writer.hpp"
 
 namespace dexlock {

@@ -15,8 +15,8 @@
 #include "cli/guard/token_record.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/exit_status.hpp"
-#include "lock/lock_name.hpp"
-#include "system/environment.hpp"
+#include "os/environment.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

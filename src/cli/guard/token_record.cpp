@@ -15,7 +15,7 @@
 #include <optional>
 #include <string_view>
 
-#include "platform/files.hpp"
+#include "os/platform/files.hpp"
 
 namespace dexlock {
 namespace {

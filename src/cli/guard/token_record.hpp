@@ -12,7 +12,7 @@
 #include <string>
 
 #include "dexlock/error.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "dexlock/error.hpp"
-#include "platform/events.hpp"
+#include "os/platform/events.hpp"
 
 namespace dexlock {
 

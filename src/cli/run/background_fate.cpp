@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "client/host/program_role.hpp"
-#include "platform/process_table.hpp"
+#include "os/platform/process_table.hpp"
 
 namespace dexlock {
 namespace {

@@ -10,7 +10,7 @@
 #include <array>
 #include <optional>
 
-#include "platform/events.hpp"
+#include "os/platform/events.hpp"
 
 namespace dexlock {
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "dexlock/error.hpp"
-#include "platform/files.hpp"
+#include "os/platform/files.hpp"
 
 namespace dexlock {
 

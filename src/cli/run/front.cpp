@@ -14,11 +14,11 @@
 #include "cli/run/caught_signals.hpp"
 #include "cli/run/die_of.hpp"
 #include "cli/text/standard_streams.hpp"
-#include "platform/clock.hpp"
-#include "platform/descriptors.hpp"
-#include "platform/events.hpp"
-#include "platform/processes.hpp"
-#include "platform/stop_support.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/descriptors.hpp"
+#include "os/platform/events.hpp"
+#include "os/platform/processes.hpp"
+#include "os/platform/stop_support.hpp"
 
 namespace dexlock {
 namespace {

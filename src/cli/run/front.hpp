@@ -14,7 +14,7 @@
 #include "cli/run/caught_signals.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/lease.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "cli/run/terminal.hpp"
-#include "platform/processes.hpp"
-#include "process/process_tree.hpp"
+#include "os/platform/processes.hpp"
+#include "os/process/process_tree.hpp"
 
 namespace dexlock {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "cli/run/sentinel.hpp"
 #include "dexlock/error.hpp"
-#include "process/process_tree.hpp"
+#include "os/process/process_tree.hpp"
 
 namespace dexlock {
 

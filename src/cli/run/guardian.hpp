@@ -16,9 +16,9 @@
 #include "cli/run/run_options.hpp"
 #include "cli/run/wanted_news.hpp"
 #include "dexlock/lease.hpp"
-#include "platform/events.hpp"
-#include "process/pause_meter.hpp"
-#include "process/watchdog.hpp"
+#include "os/platform/events.hpp"
+#include "os/process/pause_meter.hpp"
+#include "os/process/watchdog.hpp"
 
 namespace dexlock {
 

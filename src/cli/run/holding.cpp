@@ -20,13 +20,13 @@
 #include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/standard_streams.hpp"
-#include "client/config/cluster_choice.hpp"
+#include "client/backends/kubernetes/cluster_choice.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/outcome.hpp"
-#include "process/watchdog.hpp"
-#include "system/duration_text.hpp"
-#include "system/signal_names.hpp"
+#include "os/duration_text.hpp"
+#include "os/process/watchdog.hpp"
+#include "os/signal_names.hpp"
 
 namespace dexlock {
 namespace {

@@ -13,7 +13,7 @@
 #include "cli/run/sentinel.hpp"
 #include "cli/run/wanted_news.hpp"
 #include "dexlock/lease.hpp"
-#include "process/cgroup.hpp"
+#include "os/process/cgroup.hpp"
 
 namespace dexlock {
 

@@ -14,9 +14,9 @@
 #include "cli/run/die_of.hpp"
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
-#include "process/process_handle.hpp"
-#include "system/environment.hpp"
-#include "system/start_child.hpp"
+#include "os/environment.hpp"
+#include "os/process/process_handle.hpp"
+#include "os/start_child.hpp"
 
 namespace dexlock {
 namespace {

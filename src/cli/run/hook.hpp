@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "cli/run/caught_signals.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

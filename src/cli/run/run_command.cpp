@@ -24,10 +24,10 @@
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/one_shot.hpp"
-#include "lock/lock_name.hpp"
-#include "platform/machine.hpp"
-#include "process/cgroup.hpp"
-#include "process/watchdog.hpp"
+#include "os/platform/machine.hpp"
+#include "os/process/cgroup.hpp"
+#include "os/process/watchdog.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -7,16 +7,16 @@
 #include <limits>
 #include <map>
 
+#include "base/fields.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/args/sharing_options.hpp"
 #include "cli/run/flock_options.hpp"
 #include "cli/run/run_notes.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/status_of.hpp"
-#include "lock/fields.hpp"
-#include "platform/abilities.hpp"
-#include "system/duration_text.hpp"
-#include "system/signal_names.hpp"
+#include "os/duration_text.hpp"
+#include "os/platform/abilities.hpp"
+#include "os/signal_names.hpp"
 
 namespace dexlock {
 namespace {

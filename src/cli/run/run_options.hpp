@@ -13,7 +13,7 @@
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 

@@ -17,16 +17,16 @@
 
 #include "cli/run/terminal.hpp"
 #include "cli/text/standard_streams.hpp"
-#include "platform/abilities.hpp"
-#include "platform/descriptors.hpp"
-#include "platform/events.hpp"
-#include "platform/machine.hpp"
-#include "platform/processes.hpp"
-#include "platform/stop_support.hpp"
-#include "process/process_handle.hpp"
-#include "process/process_tree.hpp"
-#include "system/environment.hpp"
-#include "system/start_child.hpp"
+#include "os/environment.hpp"
+#include "os/platform/abilities.hpp"
+#include "os/platform/descriptors.hpp"
+#include "os/platform/events.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/processes.hpp"
+#include "os/platform/stop_support.hpp"
+#include "os/process/process_handle.hpp"
+#include "os/process/process_tree.hpp"
+#include "os/start_child.hpp"
 
 namespace dexlock {
 namespace {

@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "platform/clock.hpp"
-#include "platform/unique_fd.hpp"
-#include "process/cgroup.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/unique_fd.hpp"
+#include "os/process/cgroup.hpp"
 
 namespace dexlock {
 

@@ -10,7 +10,7 @@
 
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {

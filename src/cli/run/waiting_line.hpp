@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
 
 namespace dexlock {
 

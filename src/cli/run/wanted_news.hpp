@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "dexlock/job.hpp"
-#include "system/call_inbox.hpp"
+#include "os/call_inbox.hpp"
 
 namespace dexlock {
 

@@ -1,7 +1,7 @@
 #include "cli/text/last_run_json.hpp"
 
 #include "cli/text/json_text.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {

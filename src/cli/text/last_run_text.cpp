@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "system/moment_text.hpp"
-#include "system/wall_time.hpp"
+#include "os/moment_text.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "cli/text/complain.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
 
 namespace dexlock {
 namespace {

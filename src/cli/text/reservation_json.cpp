@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "cli/text/status_json.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "system/moment_text.hpp"
+#include "os/moment_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

@@ -12,7 +12,7 @@
 
 #include "client/host/host_memory.hpp"
 #include "client/ops/server_queries.hpp"
-#include "system/longest_wait.hpp"
+#include "os/longest_wait.hpp"
 
 namespace dexlock {
 

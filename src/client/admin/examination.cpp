@@ -15,10 +15,10 @@
 #include "client/admin/host_examination.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/server_sights.hpp"
+#include "client/backends/etcd/rules/etcd_version.hpp"
 #include "client/host/clock_rate.hpp"
 #include "client/host/host_memory.hpp"
-#include "etcd/etcd_version.hpp"
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

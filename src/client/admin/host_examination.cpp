@@ -12,16 +12,16 @@
 #include <string_view>
 #include <utility>
 
+#include "base/fields.hpp"
+#include "base/try.hpp"
 #include "client/admin/disk_room.hpp"
-#include "client/config/cluster_choice.hpp"
-#include "lease/timing.hpp"
-#include "lock/fields.hpp"
-#include "lock/try.hpp"
-#include "platform/abilities.hpp"
-#include "platform/clock.hpp"
-#include "platform/machine.hpp"
-#include "platform/quiet_thread.hpp"
-#include "system/small_file.hpp"
+#include "client/backends/kubernetes/cluster_choice.hpp"
+#include "os/platform/abilities.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/quiet_thread.hpp"
+#include "os/small_file.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

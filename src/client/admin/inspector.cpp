@@ -3,18 +3,18 @@
 #include <map>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lock_sights.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/admin/server_sights.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "dexlock/inspection.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/quorum.hpp"
-#include "lock/try.hpp"
-#include "store/files/shell_acceptor.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

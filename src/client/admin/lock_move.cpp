@@ -7,9 +7,9 @@
 
 #include "client/admin/new_names.hpp"
 #include "client/ops/record_description.hpp"
-#include "lock/carried_state.hpp"
-#include "store/closed_store.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/carried_state.hpp"
+#include "protocol/wire/closed_store.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,4 +1,4 @@
-// Moves one lock to other lock servers, one step of lock/migration.hpp at a time.
+// Moves one lock to other lock servers, one step of protocol/record/migration.hpp at a time.
 //
 // Threads: each call blocks in Runtime::run_until(), so the event loop must not make it.
 #pragma once
@@ -9,7 +9,7 @@
 
 #include "client/admin/migration_side.hpp"
 #include "dexlock/maintenance.hpp"
-#include "lock/migration.hpp"
+#include "protocol/record/migration.hpp"
 
 namespace dexlock {
 

@@ -8,11 +8,11 @@
 
 #include "client/host/who_text.hpp"
 #include "client/ops/record_description.hpp"
-#include "lease/beat_number.hpp"
-#include "lease/timing.hpp"
-#include "lock/quorum.hpp"
-#include "lock/ticket_lists.hpp"
-#include "system/of_this_process.hpp"
+#include "os/of_this_process.hpp"
+#include "protocol/lease/beat_number.hpp"
+#include "protocol/lease/timing.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/ticket_lists.hpp"
 
 namespace dexlock {
 namespace {

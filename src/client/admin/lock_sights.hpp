@@ -9,7 +9,7 @@
 
 #include "client/ops/silence.hpp"
 #include "dexlock/inspection.hpp"
-#include "register/message.hpp"
+#include "protocol/paxos/message.hpp"
 
 namespace dexlock {
 

@@ -15,21 +15,21 @@
 #include <variant>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/admin/present_group.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "dexlock/error.hpp"
-#include "lease/timing.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/quorum.hpp"
-#include "lock/record.hpp"
-#include "lock/record_text.hpp"
-#include "lock/try.hpp"
-#include "register/group.hpp"
-#include "register/sealed_record.hpp"
-#include "store/closed_fact.hpp"
-#include "store/closed_store.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "protocol/lease/timing.hpp"
+#include "protocol/paxos/group.hpp"
+#include "protocol/paxos/sealed_record.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
+#include "protocol/record/record_text.hpp"
+#include "protocol/wire/closed_fact.hpp"
+#include "protocol/wire/closed_store.hpp"
 
 namespace dexlock {
 namespace {

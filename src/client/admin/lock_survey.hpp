@@ -10,7 +10,7 @@
 #include "client/admin/blocking_queries.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/reconfigure.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
 
 namespace dexlock {
 

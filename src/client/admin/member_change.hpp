@@ -6,13 +6,13 @@
 #include "client/config/client_context.hpp"
 #include "client/engine/runtime.hpp"
 #include "dexlock/error.hpp"
-#include "lock/ids.hpp"
+#include "protocol/record/ids.hpp"
 
 namespace dexlock {
 
 // Brings a group of native, local or SSH servers to the epoch `least` or beyond, and keeps its
-// members. It takes one membership change for every 1,024 epochs (register/epoch_jump.hpp), and
-// none if the group has reached that epoch. Every member must be reachable.
+// members. It takes one membership change for every 1,024 epochs (protocol/paxos/epoch_jump.hpp),
+// and none if the group has reached that epoch. Every member must be reachable.
 [[nodiscard]] Result<void> change_to_epoch(Runtime& runtime, const ClientContext& context,
                                            Epoch least);
 

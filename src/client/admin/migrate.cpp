@@ -12,8 +12,8 @@
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/host/used_groups.hpp"
-#include "store/closed_fact.hpp"
-#include "store/closed_store.hpp"
+#include "protocol/wire/closed_fact.hpp"
+#include "protocol/wire/closed_store.hpp"
 
 namespace dexlock {
 namespace {

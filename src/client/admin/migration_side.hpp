@@ -16,13 +16,13 @@
 #include <variant>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/engine/engine_handle.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/blocking_engine.hpp"
 #include "client/ops/lock_editor.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 

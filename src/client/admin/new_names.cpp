@@ -10,14 +10,14 @@
 #include <optional>
 #include <set>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/present_group.hpp"
 #include "client/host/used_groups.hpp"
-#include "lock/migration.hpp"
-#include "lock/quorum.hpp"
-#include "lock/try.hpp"
-#include "store/closed_fact.hpp"
+#include "protocol/record/migration.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/wire/closed_fact.hpp"
 
 namespace dexlock {
 namespace {

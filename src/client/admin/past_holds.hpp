@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "dexlock/inspection.hpp"
-#include "wire/past_hold.hpp"
+#include "protocol/wire/past_hold.hpp"
 
 namespace dexlock {
 

@@ -9,10 +9,10 @@
 #include <set>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/config/local_fallback.hpp"
 #include "client/host/used_groups.hpp"
-#include "lock/quorum.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -15,7 +15,7 @@
 #include "client/admin/blocking_queries.hpp"
 #include "client/config/client_context.hpp"
 #include "dexlock/error.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
 
 namespace dexlock {
 

@@ -11,13 +11,13 @@
 #include <utility>
 #include <variant>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/record_alignment.hpp"
 #include "client/admin/sealed_cleanup.hpp"
-#include "lock/record_text.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -14,6 +14,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_survey.hpp"
@@ -27,13 +28,12 @@
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/membership_change.hpp"
 #include "dexlock/error.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/quorum.hpp"
-#include "lock/try.hpp"
-#include "register/abandonment.hpp"
-#include "register/epoch_jump.hpp"
-#include "register/group.hpp"
-#include "register/successor.hpp"
+#include "protocol/paxos/abandonment.hpp"
+#include "protocol/paxos/epoch_jump.hpp"
+#include "protocol/paxos/group.hpp"
+#include "protocol/paxos/successor.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {
@@ -45,7 +45,7 @@ Error changed_meanwhile() {
       "completed first; check the group with dex-lock status, then run the command again"};
 }
 
-// A group decides its next epoch in one record (register/successor.hpp).
+// A group decides its next epoch in one record (protocol/paxos/successor.hpp).
 using SuccessorRule = std::function<Change(const Record&, const Group&, Epoch, const OpId&)>;
 
 // Returns the change that is decided: `next`, or one that another client decided earlier.
@@ -334,7 +334,7 @@ class MemberChange final : public Reconfiguration {
 
   // An earlier change was decided and cannot finish. The group first moves to that change's epoch
   // with the members it has, which rules the change out. Then this change is planned again.
-  // See register/abandonment.hpp.
+  // See protocol/paxos/abandonment.hpp.
   Result<Reconfigured> abandon_and_restart(const Group& decided, const Error& why) {
     if (decided.members == group_.members || addresses_.empty()) {
       return std::unexpected(cannot_complete(why));

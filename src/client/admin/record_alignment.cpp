@@ -6,8 +6,8 @@
 #include <utility>
 #include <variant>
 
-#include "lock/quorum.hpp"
-#include "register/choose.hpp"
+#include "protocol/paxos/choose.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -4,7 +4,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/database.hpp"
 #include "client/admin/etcd_restored.hpp"
-#include "wire/where.hpp"
+#include "protocol/wire/where.hpp"
 
 namespace dexlock {
 

@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
-#include "lock/quorum.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "client/ops/membership_change.hpp"
-#include "register/abandonment.hpp"
+#include "protocol/paxos/abandonment.hpp"
 
 namespace dexlock {
 namespace {

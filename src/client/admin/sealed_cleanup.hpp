@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/admin/blocking_queries.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
 
 namespace dexlock {
 

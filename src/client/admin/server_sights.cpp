@@ -10,9 +10,9 @@
 #include "client/admin/disk_room.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/engine/exclusion_notice.hpp"
-#include "lock/quorum.hpp"
-#include "store/closed_fact.hpp"
-#include "store/closed_store.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/wire/closed_fact.hpp"
+#include "protocol/wire/closed_store.hpp"
 
 namespace dexlock {
 namespace {

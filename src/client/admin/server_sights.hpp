@@ -7,8 +7,8 @@
 
 #include "client/admin/blocking_queries.hpp"
 #include "dexlock/inspection.hpp"
-#include "transport/certificate_expiry.hpp"
-#include "wire/self_report.hpp"
+#include "net/certificate_expiry.hpp"
+#include "protocol/wire/self_report.hpp"
 
 namespace dexlock {
 

@@ -10,16 +10,16 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/database.hpp"
 #include "client/admin/host_examination.hpp"
+#include "client/backends/postgresql/store_url.hpp"
+#include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
-#include "client/config/store_url.hpp"
-#include "client/link/keeper_pool.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/database.hpp"
-#include "lock/try.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -7,7 +7,7 @@
 #include "client/api/current_record.hpp"
 #include "client/api/shared_source.hpp"
 #include "client/ops/read_record.hpp"
-#include "lock/lock_name.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "client/engine/engine_handle.hpp"
 #include "client/ops/async_lease.hpp"
-#include "platform/events.hpp"
-#include "platform/unique_fd.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
+#include "os/platform/events.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

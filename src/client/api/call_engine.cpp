@@ -4,12 +4,12 @@
 #include <iterator>
 #include <utility>
 
+#include "base/try.hpp"
+#include "client/backends/ssh/keeper_pool.hpp"
 #include "client/engine/quorum_status.hpp"
-#include "client/link/keeper_pool.hpp"
 #include "client/ops/blocking_engine.hpp"
 #include "client/runtime/system_runtime.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 

@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
-#include "lock/migration.hpp"
-#include "lock/try.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/migration.hpp"
 
 namespace dexlock {
 

@@ -2,14 +2,14 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/config/client_context.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/engine/record_reader.hpp"
 #include "client/ops/stored_value.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/blocking_lease.hpp"
 #include "client/api/lease_source.hpp"
 #include "client/engine/lock_driver.hpp"
@@ -11,7 +12,6 @@
 #include "client/ops/lease_loop.hpp"
 #include "client/ops/lost_writes.hpp"
 #include "client/ops/stored_value.hpp"
-#include "lock/try.hpp"
 
 namespace dexlock {
 namespace {

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/random.hpp"
 #include "client/api/blocking_lease.hpp"
 #include "client/api/lease_source.hpp"
 #include "client/ops/pool_read.hpp"
-#include "lock/random.hpp"
 
 namespace dexlock {
 namespace {

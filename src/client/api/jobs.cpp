@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
 #include "client/api/shared_engine.hpp"
@@ -15,11 +16,10 @@
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
 #include "dexlock/job.hpp"
-#include "lock/agreement.hpp"
-#include "lock/migration.hpp"
-#include "lock/older_keys.hpp"
-#include "lock/try.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/agreement.hpp"
+#include "protocol/record/migration.hpp"
+#include "protocol/record/older_keys.hpp"
 
 namespace dexlock {
 namespace {

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "base/escape.hpp"
+#include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/blocking_lease.hpp"
 #include "client/api/shared_engine.hpp"
@@ -17,10 +19,8 @@
 #include "client/ops/stored_value.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/outcome.hpp"
-#include "lock/escape.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
-#include "platform/quiet_thread.hpp"
+#include "os/platform/quiet_thread.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

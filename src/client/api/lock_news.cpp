@@ -3,10 +3,10 @@
 #include <map>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/config/client_context.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -3,13 +3,13 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
-#include "lock/migration.hpp"
-#include "lock/reservation.hpp"
-#include "lock/try.hpp"
-#include "system/wall_time.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/migration.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock {
 namespace {

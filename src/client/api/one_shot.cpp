@@ -3,7 +3,9 @@
 
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
 #include "client/config/data_loss_advice.hpp"
@@ -11,11 +13,9 @@
 #include "client/host/who_text.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "dexlock/inspection.hpp"
-#include "lease/belief.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
-#include "platform/clock.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "os/platform/clock.hpp"
+#include "protocol/lease/belief.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,6 +1,7 @@
 // The public functions for reservations. They validate their arguments and start an operation.
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/api/async_calls.hpp"
 #include "client/api/blocking_lease.hpp"
 #include "client/api/call_engine.hpp"
@@ -10,8 +11,7 @@
 #include "client/ops/reservation_ops.hpp"
 #include "client/ops/stored_value.hpp"
 #include "dexlock/reservation.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {

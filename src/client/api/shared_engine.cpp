@@ -6,15 +6,15 @@
 #include <utility>
 #include <vector>
 
+#include "base/try.hpp"
 #include "client/host/warn.hpp"
 #include "client/ops/membership_change.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "dexlock/client.hpp"
-#include "lock/try.hpp"
-#include "platform/quiet_thread.hpp"
-#include "system/longest_wait.hpp"
-#include "system/mutex.hpp"
-#include "system/of_this_process.hpp"
+#include "os/longest_wait.hpp"
+#include "os/mutex.hpp"
+#include "os/of_this_process.hpp"
+#include "os/platform/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {

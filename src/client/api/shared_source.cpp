@@ -6,15 +6,15 @@
 #include <cstdlib>
 #include <stdexcept>
 
+#include "base/fields.hpp"
+#include "base/try.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/lease_preparation.hpp"
 #include "client/ops/stored_value.hpp"
-#include "lock/fields.hpp"
-#include "lock/try.hpp"
-#include "system/mutex.hpp"
-#include "system/of_this_process.hpp"
+#include "os/mutex.hpp"
+#include "os/of_this_process.hpp"
 
 namespace dexlock {
 namespace {

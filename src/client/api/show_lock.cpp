@@ -3,21 +3,21 @@
 
 #include <filesystem>
 
+#include "base/quoted_text.hpp"
+#include "base/try.hpp"
+#include "client/backends/ssh/files_store_check.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
 #include "client/host/home_directory.hpp"
 #include "client/ops/record_description.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/one_shot.hpp"
-#include "lock/lock_name.hpp"
-#include "lock/quoted_text.hpp"
-#include "lock/try.hpp"
-#include "store/files/files_store_check.hpp"
-#include "store/lmdb/embedded_store.hpp"
-#include "system/duration_text.hpp"
-#include "system/moment_text.hpp"
-#include "system/one_line.hpp"
-#include "system/wall_time.hpp"
+#include "os/duration_text.hpp"
+#include "os/moment_text.hpp"
+#include "os/one_line.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "store/embedded_store.hpp"
 
 namespace dexlock {
 namespace {

@@ -7,13 +7,13 @@
 #include <optional>
 #include <utility>
 
-#include "client/config/cluster_choice.hpp"
+#include "base/try.hpp"
+#include "client/backends/kubernetes/cluster_choice.hpp"
 #include "client/config/cluster_switch.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/used_groups.hpp"
 #include "client/host/warn.hpp"
-#include "lock/try.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 namespace {

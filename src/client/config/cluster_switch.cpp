@@ -4,7 +4,7 @@
 
 #include <cstddef>
 
-#include "client/config/cluster_choice.hpp"
+#include "client/backends/kubernetes/cluster_choice.hpp"
 #include "client/config/url_parts.hpp"
 #include "client/host/warn.hpp"
 

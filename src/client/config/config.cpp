@@ -12,17 +12,17 @@
 #include <system_error>
 #include <utility>
 
+#include "base/fields.hpp"
+#include "base/quoted_text.hpp"
+#include "base/try.hpp"
+#include "client/backends/etcd/rules/etcd_sight.hpp"
+#include "client/backends/postgresql/store_url.hpp"
+#include "client/backends/ssh/ssh_command.hpp"
 #include "client/config/config_places.hpp"
-#include "client/config/store_url.hpp"
 #include "client/host/local_paths.hpp"
 #include "client/host/who_text.hpp"
-#include "etcd/etcd_sight.hpp"
-#include "lock/fields.hpp"
-#include "lock/quoted_text.hpp"
-#include "lock/try.hpp"
-#include "system/config_file.hpp"
-#include "system/duration_text.hpp"
-#include "transport/ssh_command.hpp"
+#include "os/config_file.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {

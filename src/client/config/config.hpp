@@ -19,8 +19,8 @@
 #include "client/config/remote_path.hpp"
 #include "client/config/server_entry.hpp"
 #include "dexlock/error.hpp"
-#include "lock/quorum.hpp"
-#include "transport/tls_context.hpp"
+#include "net/tls_context.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "client/host/home_directory.hpp"
-#include "platform/machine.hpp"
-#include "platform/processes.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/processes.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,6 +1,6 @@
 #include "client/config/data_loss_advice.hpp"
 
-#include "register/assembly.hpp"
+#include "protocol/paxos/assembly.hpp"
 
 namespace dexlock {
 

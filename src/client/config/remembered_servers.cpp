@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/config/cluster_choice.hpp"
+#include "client/backends/kubernetes/cluster_choice.hpp"
 
 namespace dexlock {
 namespace {

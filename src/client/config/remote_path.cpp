@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "lock/quoted_text.hpp"
-#include "lock/try.hpp"
-#include "system/config_file.hpp"
+#include "base/quoted_text.hpp"
+#include "base/try.hpp"
+#include "os/config_file.hpp"
 
 namespace dexlock {
 namespace {

@@ -3,8 +3,8 @@
 //
 // Releases up to 1.0 took the line of that file as it stood: with a byte-order mark, quotes, a
 // comment or $HOME in it, it named another directory. Hosts that still have them must never lock
-// there while others lock in the right place (src/shell/store.sh sees to it), hence `literal` and
-// misread_paths.
+// there while others lock in the right place (src/client/backends/ssh/shell/store.sh sees to it),
+// hence `literal` and misread_paths.
 //
 // Threads: pure functions.
 #pragma once

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 
+#include "base/fields.hpp"
+#include "base/quoted_text.hpp"
+#include "base/try.hpp"
+#include "client/backends/postgresql/store_url.hpp"
 #include "client/config/remote_path.hpp"
-#include "client/config/store_url.hpp"
-#include "lock/fields.hpp"
-#include "lock/quoted_text.hpp"
-#include "lock/try.hpp"
-#include "transport/host_port.hpp"
+#include "net/host_port.hpp"
 
 namespace dexlock {
 namespace {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "transport/socket_address.hpp"
+#include "net/socket_address.hpp"
 
 namespace dexlock {
 

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "lock/try.hpp"
-#include "system/plugin.hpp"
+#include "base/try.hpp"
+#include "os/plugin.hpp"
 
 namespace dexlock {
 

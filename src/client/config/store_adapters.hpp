@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "cas/store.hpp"
+#include "client/backends/cas/rules/store.hpp"
 
 namespace dexlock {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lock/fields.hpp"
+#include "base/fields.hpp"
 
 namespace dexlock {
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/digest.hpp"
 #include "client/config/data_loss_advice.hpp"
 #include "client/engine/exclusion_notice.hpp"
-#include "lock/quorum.hpp"
-#include "store/digest.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

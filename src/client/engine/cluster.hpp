@@ -30,10 +30,10 @@
 #include "client/engine/runtime.hpp"
 #include "client/engine/single_address_check.hpp"
 #include "client/engine/subscribers.hpp"
-#include "lock/quorum.hpp"
-#include "register/assembly.hpp"
-#include "register/proposer.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/paxos/assembly.hpp"
+#include "protocol/paxos/proposer.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 
@@ -143,7 +143,7 @@ class Cluster {
   // The heartbeats of many locks, as one request. `on_noted` hears which of them a server has
   // noted; it has no marks if the server could not do it. `asker` hears if no answer has come.
   struct ManyBeats {
-    std::string list;  // as in wire/brief_beats.hpp
+    std::string list;  // as in protocol/wire/brief_beats.hpp
     std::function<void(std::size_t index, const BeatsNoted&)> on_noted;
   };
   void request(std::shared_ptr<const Asker> asker, std::size_t index,

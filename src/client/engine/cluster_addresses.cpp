@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "client/engine/cluster.hpp"
-#include "register/abandonment.hpp"
+#include "protocol/paxos/abandonment.hpp"
 
 namespace dexlock {
 namespace {

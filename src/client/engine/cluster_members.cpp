@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/engine/cluster.hpp"
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

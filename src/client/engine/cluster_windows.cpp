@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "client/engine/cluster.hpp"
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lock/try.hpp"
+#include "base/try.hpp"
 
 namespace dexlock {
 namespace {

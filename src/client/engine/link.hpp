@@ -15,14 +15,14 @@
 #include <variant>
 #include <vector>
 
-#include "cas/store.hpp"
+#include "client/backends/cas/rules/store.hpp"
+#include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "dexlock/error.hpp"
-#include "keeper/keeper_message.hpp"
-#include "register/assembly.hpp"
-#include "register/message.hpp"
-#include "wire/past_hold.hpp"
-#include "wire/reply_line.hpp"
-#include "wire/request_line.hpp"
+#include "protocol/paxos/assembly.hpp"
+#include "protocol/paxos/message.hpp"
+#include "protocol/wire/past_hold.hpp"
+#include "protocol/wire/reply_line.hpp"
+#include "protocol/wire/request_line.hpp"
 
 namespace dexlock {
 

@@ -5,9 +5,9 @@
 #include <iterator>
 #include <utility>
 
-#include "lease/timing.hpp"
-#include "lock/invariant.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "base/invariant.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

@@ -13,8 +13,8 @@
 #include "client/engine/cluster.hpp"
 #include "client/engine/timer.hpp"
 #include "client/host/host_memory.hpp"
-#include "session/session.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/session/session.hpp"
 
 namespace dexlock {
 

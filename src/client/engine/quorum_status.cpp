@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lock/quorum.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

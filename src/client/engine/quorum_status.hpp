@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/engine/cluster.hpp"
-#include "session/session.hpp"
+#include "protocol/session/session.hpp"
 
 namespace dexlock {
 

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "client/engine/cluster.hpp"
-#include "session/reading.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/session/reading.hpp"
 
 namespace dexlock {
 

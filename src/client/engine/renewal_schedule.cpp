@@ -11,7 +11,7 @@
 #include "client/engine/cluster.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/engine/timer.hpp"
-#include "wire/brief_beats.hpp"
+#include "protocol/wire/brief_beats.hpp"
 
 namespace dexlock {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "system/longest_wait.hpp"
+#include "os/longest_wait.hpp"
 
 namespace dexlock {
 

@@ -15,13 +15,13 @@
 #include <span>
 #include <string>
 
+#include "base/instant.hpp"
 #include "client/config/config.hpp"
 #include "client/engine/link.hpp"
 #include "client/engine/timer.hpp"
 #include "client/host/host_state.hpp"
-#include "lease/timing.hpp"
-#include "lock/ids.hpp"
-#include "lock/instant.hpp"
+#include "protocol/lease/timing.hpp"
+#include "protocol/record/ids.hpp"
 
 namespace dexlock {
 

@@ -8,8 +8,8 @@
 #include <limits>
 #include <utility>
 
-#include "lock/fields.hpp"
-#include "lock/quorum.hpp"
+#include "base/fields.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

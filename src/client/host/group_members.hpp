@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/host/host_state.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
 
 namespace dexlock {
 

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "client/host/process_proof.hpp"
-#include "platform/process_table.hpp"
-#include "platform/unique_fd.hpp"
+#include "os/platform/process_table.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 namespace {

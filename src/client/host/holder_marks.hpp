@@ -11,7 +11,7 @@
 #include <filesystem>
 
 #include "dexlock/lease.hpp"
-#include "lock/ids.hpp"
+#include "protocol/record/ids.hpp"
 
 namespace dexlock {
 

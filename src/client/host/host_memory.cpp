@@ -5,10 +5,10 @@
 #include <limits>
 #include <utility>
 
+#include "base/clock_reading.hpp"
+#include "base/digest.hpp"
+#include "base/fields.hpp"
 #include "client/host/state_file.hpp"
-#include "lock/clock_reading.hpp"
-#include "lock/fields.hpp"
-#include "store/digest.hpp"
 
 namespace dexlock {
 namespace {

@@ -16,8 +16,8 @@
 #include "client/host/host_state.hpp"
 #include "client/host/known_tokens.hpp"
 #include "dexlock/error.hpp"
-#include "lease/observer.hpp"
-#include "lease/queue_view.hpp"
+#include "protocol/lease/observer.hpp"
+#include "protocol/lease/queue_view.hpp"
 
 namespace dexlock {
 
@@ -103,7 +103,7 @@ class HostMemory {
   [[nodiscard]] std::optional<std::string> news() const;
   // False until remember_group() has noted where on the servers the locks are.
   [[nodiscard]] bool knows_place() const { return places_.has_used(); }
-  // What client/link/etcd/etcd_files.hpp remembers, where the servers are one etcd cluster.
+  // What client/backends/etcd/etcd_files.hpp remembers, where the servers are one etcd cluster.
   [[nodiscard]] StatePath etcd_file() const;
 
   [[nodiscard]] std::optional<SeenLock> seen(const std::string& lock_file) const;

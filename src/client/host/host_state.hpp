@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
-#include "lock/ids.hpp"
+#include "protocol/record/ids.hpp"
 
 namespace dexlock {
 

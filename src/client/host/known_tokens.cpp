@@ -3,9 +3,9 @@
 #include <charconv>
 #include <limits>
 
-#include "lock/fields.hpp"
-#include "lock/invariant.hpp"
-#include "store/digest.hpp"
+#include "base/digest.hpp"
+#include "base/fields.hpp"
+#include "base/invariant.hpp"
 
 namespace dexlock {
 namespace {

@@ -18,7 +18,7 @@
 #include <utility>
 
 #include "client/host/host_state.hpp"
-#include "lock/ids.hpp"
+#include "protocol/record/ids.hpp"
 
 namespace dexlock {
 

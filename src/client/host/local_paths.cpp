@@ -10,10 +10,10 @@
 #include <cstdlib>
 #include <system_error>
 
+#include "base/quoted_text.hpp"
+#include "base/try.hpp"
 #include "client/host/home_directory.hpp"
-#include "lock/quoted_text.hpp"
-#include "lock/try.hpp"
-#include "platform/machine.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock {
 namespace {

@@ -9,11 +9,11 @@
 #include <iterator>
 #include <string_view>
 
+#include "base/quoted_text.hpp"
+#include "base/try.hpp"
 #include "client/host/program_role.hpp"
-#include "lock/quoted_text.hpp"
-#include "lock/try.hpp"
-#include "platform/machine.hpp"
-#include "platform/process_table.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/process_table.hpp"
 
 namespace dexlock {
 namespace {

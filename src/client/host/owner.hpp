@@ -22,9 +22,9 @@
 #include <optional>
 #include <string>
 
+#include "base/instant.hpp"
 #include "client/host/process_proof.hpp"
 #include "dexlock/error.hpp"
-#include "lock/instant.hpp"
 
 namespace dexlock {
 

@@ -10,7 +10,7 @@
 #include "client/host/owner.hpp"
 #include "client/host/state_file.hpp"
 #include "client/host/try_flock.hpp"
-#include "session/saved.hpp"
+#include "protocol/session/saved.hpp"
 
 namespace dexlock {
 namespace {

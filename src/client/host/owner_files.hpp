@@ -10,8 +10,8 @@
 #include <functional>
 #include <string>
 
+#include "base/instant.hpp"
 #include "client/host/process_proof.hpp"
-#include "lock/instant.hpp"
 
 namespace dexlock {
 

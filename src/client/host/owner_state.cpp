@@ -11,7 +11,7 @@
 
 #include "client/host/owner_files.hpp"
 #include "client/host/state_file.hpp"
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 
 namespace dexlock {
 

@@ -16,8 +16,8 @@
 #include "client/host/host_state.hpp"
 #include "client/host/owner.hpp"
 #include "dexlock/error.hpp"
-#include "session/saved.hpp"
-#include "system/small_file.hpp"
+#include "os/small_file.hpp"
+#include "protocol/session/saved.hpp"
 
 namespace dexlock {
 

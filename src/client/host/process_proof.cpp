@@ -9,11 +9,11 @@
 #include <iterator>
 #include <limits>
 
-#include "lock/fields.hpp"
-#include "platform/abilities.hpp"
-#include "platform/machine.hpp"
-#include "platform/processes.hpp"
-#include "platform/unique_fd.hpp"
+#include "base/fields.hpp"
+#include "os/platform/abilities.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/processes.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 namespace {

@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "platform/process_table.hpp"
+#include "os/platform/process_table.hpp"
 
 namespace dexlock {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-#include "platform/process_table.hpp"
+#include "os/platform/process_table.hpp"
 
 namespace dexlock {
 namespace {

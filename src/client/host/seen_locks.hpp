@@ -14,7 +14,7 @@
 #include <unordered_map>
 
 #include "client/host/host_memory.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
 
 namespace dexlock {
 

@@ -24,7 +24,7 @@
 #include "client/host/state_file.hpp"
 #include "client/host/try_flock.hpp"
 #include "client/host/used_names.hpp"
-#include "platform/machine.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock {
 namespace {

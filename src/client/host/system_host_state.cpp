@@ -11,11 +11,11 @@
 #include "client/host/holder_marks.hpp"
 #include "client/host/host_state.hpp"
 #include "client/host/state_expiry.hpp"
-#include "platform/clock.hpp"
-#include "platform/machine.hpp"
-#include "platform/unique_fd.hpp"
-#include "system/of_this_process.hpp"
-#include "system/small_file.hpp"
+#include "os/of_this_process.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/machine.hpp"
+#include "os/platform/unique_fd.hpp"
+#include "os/small_file.hpp"
 
 namespace dexlock {
 namespace {

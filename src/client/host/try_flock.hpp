@@ -8,7 +8,7 @@
 
 #include <filesystem>
 
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 

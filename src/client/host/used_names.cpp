@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "store/digest.hpp"
+#include "base/digest.hpp"
 
 namespace dexlock {
 namespace {

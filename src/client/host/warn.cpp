@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "dexlock/warnings.hpp"
-#include "system/mutex.hpp"
-#include "system/of_this_process.hpp"
+#include "os/mutex.hpp"
+#include "os/of_this_process.hpp"
 
 namespace dexlock {
 namespace {

@@ -10,8 +10,8 @@
 #include <memory>
 #include <string_view>
 
-#include "lock/escape.hpp"
-#include "lock/record.hpp"
+#include "base/escape.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "client/engine/async_operation.hpp"
 #include "dexlock/lease.hpp"
-#include "lock/record.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

@@ -12,8 +12,8 @@
 
 #include "client/engine/async_operation.hpp"
 #include "client/engine/engine.hpp"
-#include "lock/record.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

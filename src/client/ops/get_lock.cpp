@@ -2,15 +2,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.hpp"
 #include "client/config/data_loss_advice.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
-#include "lease/timing.hpp"
-#include "lock/try.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

@@ -3,11 +3,11 @@
 #include <utility>
 #include <variant>
 
+#include "base/quoted_text.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
 #include "dexlock/maintenance.hpp"
-#include "lock/quoted_text.hpp"
 
 namespace dexlock {
 namespace {

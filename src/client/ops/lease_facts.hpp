@@ -12,10 +12,10 @@
 #include <utility>
 
 #include "client/engine/runtime.hpp"
-#include "lease/belief.hpp"
-#include "lock/ids.hpp"
-#include "lock/record.hpp"
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
+#include "protocol/lease/belief.hpp"
+#include "protocol/record/ids.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/fields.hpp"
+#include "base/invariant.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/lost_writes.hpp"
 #include "client/ops/record_description.hpp"
-#include "lease/timing.hpp"
-#include "lock/agreement.hpp"
-#include "lock/fields.hpp"
-#include "lock/invariant.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "protocol/lease/timing.hpp"
+#include "protocol/record/agreement.hpp"
 
 namespace dexlock {
 namespace {

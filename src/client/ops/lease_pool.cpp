@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "client/ops/several_locks.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
 
 namespace dexlock {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "client/ops/lease_loop.hpp"
 #include "client/ops/lock_editor.hpp"
-#include "lock/replacement.hpp"
-#include "lock/reservation.hpp"
+#include "protocol/record/replacement.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock {
 namespace {

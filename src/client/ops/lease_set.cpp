@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "client/ops/several_locks.hpp"
-#include "system/alive.hpp"
-#include "system/longest_wait.hpp"
+#include "os/alive.hpp"
+#include "os/longest_wait.hpp"
 
 namespace dexlock {
 namespace {

@@ -15,7 +15,7 @@
 
 #include "client/ops/lease_loop.hpp"
 #include "client/ops/lost_writes.hpp"
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 namespace {

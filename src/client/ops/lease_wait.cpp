@@ -11,9 +11,9 @@
 #include "client/ops/lease_loop.hpp"
 #include "client/ops/lost_writes.hpp"
 #include "client/ops/record_description.hpp"
-#include "lock/migration.hpp"
-#include "lock/quorum.hpp"
-#include "system/duration_text.hpp"
+#include "os/duration_text.hpp"
+#include "protocol/record/migration.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 

@@ -3,7 +3,7 @@
 #include <atomic>
 #include <string>
 
-#include "cas/recovery.hpp"
+#include "client/backends/cas/rules/recovery.hpp"
 #include "client/ops/failover_limits.hpp"
 
 namespace dexlock {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "client/config/config.hpp"
-#include "lock/record.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

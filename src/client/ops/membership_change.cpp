@@ -11,10 +11,10 @@
 
 #include "client/ops/record_transfer.hpp"
 #include "client/ops/server_queries.hpp"
-#include "lock/quorum.hpp"
-#include "register/abandonment.hpp"
-#include "register/epoch_jump.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/paxos/abandonment.hpp"
+#include "protocol/paxos/epoch_jump.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

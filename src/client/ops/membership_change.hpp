@@ -16,7 +16,7 @@
 #include "client/engine/async_operation.hpp"
 #include "client/engine/runtime.hpp"
 #include "dexlock/error.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
 
 namespace dexlock {
 

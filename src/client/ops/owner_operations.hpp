@@ -16,7 +16,7 @@
 #include "client/host/owner_state.hpp"
 #include "dexlock/maintenance.hpp"
 #include "dexlock/one_shot.hpp"
-#include "lease/belief.hpp"
+#include "protocol/lease/belief.hpp"
 
 namespace dexlock {
 

@@ -6,8 +6,8 @@
 
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/read_record.hpp"
-#include "lock/reservation.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "lease/timing.hpp"
-#include "lock/quorum.hpp"
+#include "protocol/lease/timing.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "client/engine/cluster.hpp"
-#include "lock/record.hpp"
-#include "register/message.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/paxos/message.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

@@ -6,7 +6,7 @@
 
 #include "client/engine/async_operation.hpp"
 #include "client/engine/engine.hpp"
-#include "lock/record.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
+#include "base/invariant.hpp"
 #include "client/ops/silence.hpp"
-#include "lock/invariant.hpp"
-#include "system/moment_text.hpp"
+#include "os/moment_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -13,8 +13,8 @@
 #include "dexlock/outcome.hpp"
 #include "dexlock/reservation.hpp"
 #include "dexlock/sharing.hpp"
-#include "lock/record.hpp"
-#include "session/session.hpp"
+#include "protocol/record/record.hpp"
+#include "protocol/session/session.hpp"
 
 namespace dexlock {
 

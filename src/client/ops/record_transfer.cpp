@@ -6,8 +6,8 @@
 #include <utility>
 #include <variant>
 
-#include "lock/quorum.hpp"
-#include "wire/durable_text.hpp"
+#include "protocol/record/quorum.hpp"
+#include "protocol/wire/durable_text.hpp"
 
 namespace dexlock {
 namespace {

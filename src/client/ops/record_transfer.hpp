@@ -15,7 +15,7 @@
 
 #include "client/ops/sealed_merge.hpp"
 #include "client/ops/server_queries.hpp"
-#include "register/group.hpp"
+#include "protocol/paxos/group.hpp"
 
 namespace dexlock {
 

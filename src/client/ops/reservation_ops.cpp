@@ -8,15 +8,15 @@
 #include <string_view>
 #include <utility>
 
+#include "base/digest.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/pool_read.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/several_locks.hpp"
-#include "lock/older_keys.hpp"
-#include "lock/reservation.hpp"
-#include "store/digest.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
+#include "protocol/record/older_keys.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock {
 namespace {

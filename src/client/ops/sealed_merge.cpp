@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "lock/quorum.hpp"
-#include "store/files/shell_acceptor.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "register/sealed_record.hpp"
-#include "wire/reply_line.hpp"
+#include "protocol/paxos/sealed_record.hpp"
+#include "protocol/wire/reply_line.hpp"
 
 namespace dexlock {
 

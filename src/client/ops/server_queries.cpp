@@ -6,8 +6,8 @@
 #include <utility>
 #include <variant>
 
-#include "lock/invariant.hpp"
-#include "lock/quorum.hpp"
+#include "base/invariant.hpp"
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock {
 namespace {

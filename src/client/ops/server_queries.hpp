@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "client/engine/cluster.hpp"
-#include "system/alive.hpp"
+#include "os/alive.hpp"
 
 namespace dexlock {
 

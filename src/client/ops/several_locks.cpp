@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "lock/lock_name.hpp"
-#include "lock/try.hpp"
+#include "base/try.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "lease/timing.hpp"
+#include "protocol/lease/timing.hpp"
 
 namespace dexlock {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "client/host/host_memory.hpp"
-#include "lease/observer.hpp"
-#include "register/message.hpp"
+#include "protocol/lease/observer.hpp"
+#include "protocol/paxos/message.hpp"
 
 namespace dexlock {
 

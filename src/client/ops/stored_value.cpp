@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "lock/escape.hpp"
-#include "lock/record.hpp"
+#include "base/escape.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

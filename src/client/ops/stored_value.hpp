@@ -9,7 +9,7 @@
 
 #include "dexlock/error.hpp"
 #include "dexlock/value.hpp"
-#include "lock/record.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "platform/quiet_thread.hpp"
+#include "os/platform/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {

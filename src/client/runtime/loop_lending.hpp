@@ -21,7 +21,7 @@
 #include <thread>
 #include <vector>
 
-#include "system/mutex.hpp"
+#include "os/mutex.hpp"
 
 namespace dexlock {
 

@@ -3,10 +3,10 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
-#include "client/link/server_link.hpp"
-#include "platform/clock.hpp"
-#include "platform/machine.hpp"
-#include "transport/side_thread.hpp"
+#include "client/backends/server_link.hpp"
+#include "net/side_thread.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock {
 

@@ -2,7 +2,7 @@
 #include "client/ops/read_record.hpp"
 #include "client/ops/reservation_ops.hpp"
 #include "engine_fixture.hpp"
-#include "lock/older_keys.hpp"
+#include "protocol/record/older_keys.hpp"
 
 namespace dexlock::sim::reservation_test {
 namespace {

@@ -1,4 +1,4 @@
-#include "cli/look/job_check.hpp"
+#include "cli/inspect/job_check.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <optional>
 
-#include "platform/unique_fd.hpp"
+#include "os/platform/unique_fd.hpp"
 
 namespace dexlock::log_writer_test {
 namespace {

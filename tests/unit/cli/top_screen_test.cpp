@@ -1,4 +1,4 @@
-#include "cli/look/top_screen.hpp"
+#include "cli/inspect/top_screen.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

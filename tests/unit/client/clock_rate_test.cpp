@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "lock/random.hpp"
+#include "base/random.hpp"
 
 namespace dexlock::clock_rate_test {
 namespace {

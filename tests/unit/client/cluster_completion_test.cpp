@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
+#include "client/backends/ssh/sealed_files_reader.hpp"
 #include "client/engine/cluster.hpp"
-#include "client/link/sealed_files_reader.hpp"
 #include "client/ops/record_transfer.hpp"
-#include "system/alive.hpp"
-#include "transport/line_process.hpp"
+#include "net/line_process.hpp"
+#include "os/alive.hpp"
 
 namespace dexlock::cluster_completion_test {
 namespace {

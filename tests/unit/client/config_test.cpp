@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
+#include "os/config_file.hpp"
 #include "scratch_directory.hpp"
-#include "system/config_file.hpp"
 
 namespace dexlock::config_test {
 namespace {

@@ -1,5 +1,5 @@
 // What a process has one of, beside threads and forked children.
-#include "system/of_this_process.hpp"
+#include "os/of_this_process.hpp"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>
@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "dexlock/lease.hpp"
+#include "os/own_helpers.hpp"
 #include "store_place.hpp"
-#include "system/own_helpers.hpp"
 
 namespace dexlock::of_this_process_test {
 namespace {

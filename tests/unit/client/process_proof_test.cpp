@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "platform/machine.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock::process_proof_test {
 namespace {

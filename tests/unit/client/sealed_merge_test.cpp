@@ -3,10 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/link/sealed_files_reader.hpp"
-#include "store/files/shell_acceptor.hpp"
-#include "wire/durable_text.hpp"
-#include "wire/sealed_text.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "client/backends/ssh/sealed_files_reader.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "protocol/wire/sealed_text.hpp"
 
 namespace dexlock::sealed_merge_test {
 namespace {

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/config/config.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "scratch_directory.hpp"
-#include "store/files/shell_acceptor.hpp"
 
 namespace dexlock::used_groups_test {
 namespace {

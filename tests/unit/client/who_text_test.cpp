@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "lock/escape.hpp"
-#include "lock/record.hpp"
+#include "base/escape.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::who_text_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <poll.h>
 
-#include "platform/clock.hpp"
+#include "os/platform/clock.hpp"
 #include "scratch_directory.hpp"
 
 namespace dexlock::job_test {

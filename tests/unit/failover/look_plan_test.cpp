@@ -1,4 +1,4 @@
-#include "package/look_plan.hpp"
+#include "failover/rules/look_plan.hpp"
 
 #include <gtest/gtest.h>
 

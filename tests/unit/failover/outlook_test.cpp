@@ -1,5 +1,5 @@
 // What a supervisor wants of its package before and after it knows what operators want.
-#include "package/outlook.hpp"
+#include "failover/rules/outlook.hpp"
 
 #include <gtest/gtest.h>
 

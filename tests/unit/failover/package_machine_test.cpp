@@ -1,4 +1,4 @@
-#include "package/package_machine.hpp"
+#include "failover/rules/package_machine.hpp"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "package/is_host.hpp"
+#include "failover/rules/is_host.hpp"
 
 namespace dexlock::package_settings_test {
 namespace {

@@ -1,5 +1,5 @@
 // When a host leaves a package to another one, by what all hosts say.
-#include "package/placement.hpp"
+#include "failover/rules/placement.hpp"
 
 #include <gmock/gmock.h>
 

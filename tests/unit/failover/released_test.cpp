@@ -12,13 +12,13 @@
 
 #include "client/host/host_memory.hpp"
 #include "failover/guard_trace.hpp"
-#include "package/package_records.hpp"
+#include "failover/rules/package_records.hpp"
+#include "os/small_file.hpp"
+#include "protocol/session/saved.hpp"
+#include "protocol/wire/greeting_line.hpp"
+#include "protocol/wire/reply_line.hpp"
+#include "protocol/wire/request_line.hpp"
 #include "scratch_directory.hpp"
-#include "session/saved.hpp"
-#include "system/small_file.hpp"
-#include "wire/greeting_line.hpp"
-#include "wire/reply_line.hpp"
-#include "wire/request_line.hpp"
 
 namespace dexlock::released_test {
 namespace {

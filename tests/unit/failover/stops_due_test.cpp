@@ -1,4 +1,4 @@
-#include "package/stops_due.hpp"
+#include "failover/rules/stops_due.hpp"
 
 #include <gmock/gmock.h>
 

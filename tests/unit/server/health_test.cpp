@@ -5,9 +5,9 @@
 #include <boost/asio/io_context.hpp>
 #include <chrono>
 
+#include "net/certificate_expiry.hpp"
+#include "protocol/wire/self_report.hpp"
 #include "server/server_status.hpp"
-#include "transport/certificate_expiry.hpp"
-#include "wire/self_report.hpp"
 
 namespace dexlock::health_test {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "lock/lock_name.hpp"
+#include "protocol/record/lock_name.hpp"
 
 namespace dexlock::name_permissions_test {
 namespace {

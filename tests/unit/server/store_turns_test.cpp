@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "scratch_directory.hpp"
-#include "store/lmdb/embedded_store.hpp"
+#include "store/embedded_store.hpp"
 
 namespace dexlock::store_turns_test {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/wire/reply_line.hpp"
 #include "server/watches.hpp"
-#include "wire/reply_line.hpp"
 
 namespace dexlock::wait_queues_test {
 namespace {

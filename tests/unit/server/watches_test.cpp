@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "lock/change.hpp"
+#include "protocol/record/change.hpp"
 
 namespace dexlock::watches_test {
 namespace {

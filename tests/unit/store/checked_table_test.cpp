@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "embedded_store_fixture.hpp"
-#include "store/lmdb/sealed_store.hpp"
+#include "store/sealed_store.hpp"
 #include "stored_files.hpp"
 
 namespace dexlock::embedded_store_fixture::checked_table_test {

@@ -1,11 +1,11 @@
 // The promise ceiling over real files. A reboot is played by removing the volatile table.
-#include "store/lmdb/embedded_acceptor.hpp"
+#include "store/embedded_acceptor.hpp"
 
 #include <gtest/gtest.h>
 
 #include "embedded_store_fixture.hpp"
-#include "store/lmdb/kept_record.hpp"
-#include "wire/durable_text.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "store/kept_record.hpp"
 
 namespace dexlock::embedded_acceptor_test {
 namespace {

@@ -4,9 +4,9 @@
 #include <set>
 
 #include "embedded_store_fixture.hpp"
-#include "lock/lock_name.hpp"
-#include "store/lmdb/embedded_acceptor.hpp"
-#include "wire/sealed_text.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/wire/sealed_text.hpp"
+#include "store/embedded_acceptor.hpp"
 
 namespace dexlock::embedded_epochs_test {
 namespace {

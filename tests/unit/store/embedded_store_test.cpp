@@ -1,4 +1,4 @@
-#include "store/lmdb/embedded_store.hpp"
+#include "store/embedded_store.hpp"
 
 #include <sys/syscall.h>
 

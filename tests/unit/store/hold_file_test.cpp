@@ -1,4 +1,4 @@
-#include "store/lmdb/hold_file.hpp"
+#include "store/hold_file.hpp"
 
 #include <gtest/gtest.h>
 

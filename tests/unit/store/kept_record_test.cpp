@@ -1,8 +1,8 @@
-#include "store/lmdb/kept_record.hpp"
+#include "store/kept_record.hpp"
 
 #include <gtest/gtest.h>
 
-#include "wire/durable_text.hpp"
+#include "protocol/wire/durable_text.hpp"
 
 namespace dexlock::kept_record_test {
 namespace {

@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "embedded_store_fixture.hpp"
-#include "store/lmdb/overflow_access.hpp"
+#include "store/overflow_access.hpp"
 
 namespace dexlock::overflow_queue_test {
 namespace {

@@ -1,0 +1,100 @@
+#include "cli/inspect/check_command.hpp"
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <exception>
+#include <future>
+
+#include "cli/args/parse.hpp"
+#include "cli/inspect/job_check.hpp"
+#include "cli/text/complain.hpp"
+#include "dexlock/outcome.hpp"
+#include "os/wall_time.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr DurationLimits kCheckPatienceLimits{std::chrono::milliseconds(10), std::chrono::hours(1)};
+// The library enforces its own time limit, except during a system call that hangs.
+constexpr std::chrono::seconds kHungReadGrace{3};
+
+struct CheckArguments {
+  std::string name;
+  std::string within;
+  std::string patience = "10";
+  bool json = false;
+};
+
+std::optional<int> parse_check(std::span<const std::string> words, CheckArguments& out) {
+  CLI::App app(
+      "Checks whether a command has recently succeeded under dex-lock run. It works from any "
+      "host, prints one line, and exits like a monitoring plugin: with 0 if the job is OK, 2 if it "
+      "is overdue or has never succeeded, and 3 if its state is unknown.",
+      "dex-lock check");
+  app.group("Inspect locks");
+  app.footer(R"(examples:
+  # check that the nightly backup has not been missed
+  dex-lock check backup --succeeded-within 26h
+  # check a monthly job, and print JSON
+  dex-lock check invoices --succeeded-within 32d --json
+)");
+  app.add_option("NAME", out.name, "name of the lock")->required();
+  app.add_option("--succeeded-within", out.within,
+                 "maximum time since the last successful run ended, such as 90m, 26h or 32d")
+      ->type_name("DURATION")
+      ->required();
+  app.add_option("--patience", out.patience, "wait up to this long for the lock servers")
+      ->type_name("SECONDS")
+      ->capture_default_str();
+  app.add_flag("--json", out.json, "print one line of JSON");
+  return parse_words(app, words);
+}
+
+int report_check(const JobCheck& check, bool json) {
+  const int printed = print((json ? job_check_json(check) : job_check_line(check)) + '\n');
+  return static_cast<int>(printed == 0 ? check.status : ExitStatus::unknown);
+}
+
+JobCheck run_check(const CheckArguments& given) {
+  const auto within = parse_idle_time(given.within, std::chrono::seconds(1), "--succeeded-within");
+  const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
+  if (!within || !patience) {
+    return {.name = given.name, .message = within ? patience.error().text : within.error().text};
+  }
+  auto read = std::async(std::launch::async, [&] { return last_job(given.name, *patience); });
+  if (read.wait_for(*patience + kHungReadGrace) != std::future_status::ready) {
+    const std::string why = "cannot read the lock within " + duration_text(*patience) +
+                            "; check whether a disk or a network file system hangs";
+    // Returning would wait for the thread that hangs.
+    std::_Exit(report_check({.name = given.name, .message = why, .within = *within}, given.json));
+  }
+  const auto job = read.get();
+  if (!job) {
+    return {.name = given.name, .message = job.error().text, .within = *within};
+  }
+  return check_job(given.name, *job, *within, wall_time());
+}
+
+}  // namespace
+
+int check_command(std::span<const std::string> words) {
+  // Invalid arguments are reported in JSON too, although parsing stops at the first error.
+  const bool json = std::ranges::find(words, "--json") != words.end();
+  CheckArguments given;
+  try {
+    const auto status = parse_check(words, given);
+    if (!status) {
+      return report_check(run_check(given), given.json);
+    }
+    return *status == 0
+               ? 0
+               : report_check({.message = "invalid arguments; see dex-lock check --help"}, json);
+  } catch (const std::exception& error) {
+    return report_check(
+        {.name = given.name, .message = std::string("cannot continue: ") + error.what()}, json);
+  }
+}
+
+}  // namespace dexlock

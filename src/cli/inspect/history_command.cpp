@@ -1,0 +1,90 @@
+#include "cli/inspect/history_command.hpp"
+
+#include <fmt/format.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+
+#include "cli/inspect/look_options.hpp"
+#include "cli/text/complain.hpp"
+#include "cli/text/shown_text.hpp"
+#include "cli/text/status_json.hpp"
+#include "cli/text/status_of.hpp"
+#include "os/wall_time.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr const char* kMayLack =
+    "this list may omit old holders, especially if a server has crashed or was lost; times come "
+    "from the servers' clocks";
+
+std::string how_text(const std::string& how) {
+  return how == "expired" ? "expired, taken over" : how == "ended" ? "ended, not known how" : how;
+}
+
+std::string hold_outcome_text(const JobOutcome& outcome) {
+  return fmt::format("exit {}{} on {}, started {}, took {}", outcome.exit_status,
+                     outcome.exit_status == 0 && !outcome.succeeded ? " (not a success)" : "",
+                     shown_text(outcome.host), shown_moment(unix_time_of(outcome.started)),
+                     shown_time(outcome.duration));
+}
+
+std::string table(const std::vector<HoldStatus>& holds) {
+  std::size_t who_width = std::string_view("WHO").size();
+  for (const HoldStatus& hold : holds) {
+    who_width = std::max(who_width, shown_text(hold.who).size());
+  }
+  std::string text;
+  const auto row = [&](std::string_view token, std::string_view from, std::string_view to,
+                       std::string_view how, std::string_view who, std::string_view outcome) {
+    text += fmt::format("{:>6}  {:<19}  {:<19}  {:<20}  ", token, from, to, how);
+    text += outcome.empty() ? fmt::format("{}\n", who)
+                            : fmt::format("{:<{}}  {}\n", who, who_width, outcome);
+  };
+  row("TOKEN", "FROM", "TO", "HOW", "WHO", "OUTCOME");
+  for (const HoldStatus& hold : holds) {
+    row(std::to_string(hold.token), shown_moment(hold.from), shown_moment(hold.to),
+        how_text(hold.how), hold.who.empty() ? "-" : shown_text(hold.who),
+        hold.outcome ? hold_outcome_text(*hold.outcome) : "");
+  }
+  return text;
+}
+
+}  // namespace
+
+int history_command(std::span<const std::string> words) {
+  CLI::App app(
+      "Shows up to 20 recent holders of a lock, newest first, with the outcome of each run. Plain "
+      "SSH servers keep no history, "
+      "so they report only the current holder, the previous holder and the last run.",
+      "dex-lock history");
+  app.group("Inspect locks");
+  app.footer(R"(examples:
+  # find out who held the lock last night
+  dex-lock history backup
+)");
+  std::string name;
+  LookOptions look{.majority_is_enough = true};
+  app.add_option("NAME", name, "name of the lock")->required();
+  look.add_to(app);
+  const auto inspector = look.open(app, words);
+  if (!inspector) {
+    return inspector.error();
+  }
+  const auto sight = (*inspector)->history(name);
+  if (!sight) {
+    return failed_by(sight.error());
+  }
+  const int status = status_after(sight->servers, sight->troubles);
+  if (!sight->servers.usable) {
+    return status;
+  }
+  if (!look.json) {
+    complain(kMayLack);
+  }
+  const int said = print(look.json ? json_answer(*sight) + '\n' : table(sight->holds));
+  return said != 0 ? said : status;
+}
+
+}  // namespace dexlock

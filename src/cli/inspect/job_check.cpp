@@ -1,0 +1,98 @@
+#include "cli/inspect/job_check.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/text/last_run_json.hpp"
+#include "cli/text/shown_text.hpp"
+#include "cli/text/status_json.hpp"
+#include "os/duration_text.hpp"
+#include "os/wall_time.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+// The job's host may have a clock that is this far ahead of ours.
+constexpr std::chrono::minutes kClockSkewMax{5};
+
+std::string rounded_age(milliseconds age) {
+  return duration_text(age < std::chrono::hours(1) ? std::chrono::floor<std::chrono::seconds>(age)
+                                                   : std::chrono::floor<std::chrono::minutes>(age));
+}
+
+// Returns an empty text if the run succeeded.
+std::string failure_note(const JobOutcome& outcome) {
+  if (outcome.succeeded) {
+    return "";
+  }
+  return fmt::format("; the run that started at {} on {} {}",
+                     shown_moment(unix_time_of(outcome.started)), outcome.host,
+                     outcome_result(outcome));
+}
+
+}  // namespace
+
+JobCheck check_job(const std::string& name, const std::optional<LastJob>& job, milliseconds within,
+                   milliseconds now) {
+  JobCheck check{.status = ExitStatus::overdue, .name = name, .within = within, .last_run = job};
+  if (!job || !job->last_success) {
+    check.message = "no successful run is recorded" + (job ? failure_note(job->outcome) : "");
+    return check;
+  }
+  const milliseconds success = unix_time_of(*job->last_success);
+  if (success > now + kClockSkewMax) {
+    check.status = ExitStatus::unknown;
+    check.message = fmt::format(
+        "the last success is dated {}, which is in the future; check the clocks of this host and "
+        "of the host that ran the job",
+        shown_moment(success));
+    return check;
+  }
+  const milliseconds age = std::max(now - success, milliseconds(0));
+  check.status = age <= within ? ExitStatus::ok : ExitStatus::overdue;
+  check.age = age;
+  check.message = fmt::format("last succeeded {} ago (limit: {}){}", rounded_age(age),
+                              duration_text(within), failure_note(job->outcome));
+  return check;
+}
+
+std::string job_check_line(const JobCheck& check) {
+  std::string line = check.status == ExitStatus::ok        ? "OK - "
+                     : check.status == ExitStatus::overdue ? "CRITICAL - "
+                                                           : "UNKNOWN - ";
+  line += shown_message(check.name.empty() ? check.message : check.name + ": " + check.message);
+  // Monitoring systems read everything after the first bar as performance data.
+  std::ranges::replace(line, '|', '?');
+  const auto seconds = [](milliseconds time) { return time / std::chrono::seconds(1); };
+  if (check.status == ExitStatus::unknown || !check.within) {
+    return line;
+  }
+  line += fmt::format(" | age={};;{};0", check.age ? fmt::format("{}s", seconds(*check.age)) : "U",
+                      seconds(*check.within));
+  if (check.last_run) {
+    const JobOutcome& outcome = check.last_run->outcome;
+    line +=
+        fmt::format(" duration={:.3f}s;;;0 exit_status={}",
+                    std::chrono::duration<double>(outcome.duration).count(), outcome.exit_status);
+  }
+  return line;
+}
+
+std::string job_check_json(const JobCheck& check) {
+  const auto count = [](milliseconds time) { return time.count(); };
+  return json_answer()
+      .add_if("name", check.name)
+      .add("state", check.status == ExitStatus::ok        ? "ok"
+                    : check.status == ExitStatus::overdue ? "overdue"
+                                                          : "unknown")
+      .add("message", shown_message(check.message, "; ", true))
+      .add("within_ms", check.within.transform(count))
+      .add("age_ms", check.age.transform(count))
+      .add_json("last_run", last_run_json(check.last_run))
+      .text();
+}
+
+}  // namespace dexlock

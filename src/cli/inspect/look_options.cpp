@@ -1,0 +1,66 @@
+#include "cli/inspect/look_options.hpp"
+
+#include <CLI/CLI.hpp>
+#include <utility>
+
+#include "cli/text/complain.hpp"
+#include "cli/text/status_of.hpp"
+#include "dexlock/exit_status.hpp"
+#include "dexlock/one_shot.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr DurationLimits kPatienceLimits{std::chrono::milliseconds(10), std::chrono::hours(1)};
+
+}  // namespace
+
+void LookOptions::add_to(CLI::App& app, bool with_json) {
+  if (with_json) {
+    app.add_flag("--json", json, "print one line of JSON");
+  }
+  app.add_option("--patience", patience,
+                 majority_is_enough
+                     ? "wait up to this long for every server, even after a majority has responded"
+                     : "give up on a server that does not respond within this time")
+      ->each([this](const std::string&) { majority_is_enough = false; })
+      ->type_name("SECONDS")
+      ->capture_default_str();
+}
+
+bool LookOptions::read(InspectorOptions& options) const {
+  options.majority_is_enough = majority_is_enough;
+  return read_duration(patience, kPatienceLimits, "--patience", options.patience);
+}
+
+std::expected<std::unique_ptr<Inspector>, int> LookOptions::open(
+    CLI::App& app, std::span<const std::string> words) const {
+  if (const auto status = parse_words(app, words)) {
+    return std::unexpected(*status);
+  }
+  InspectorOptions options;
+  if (!read(options)) {
+    return std::unexpected(static_cast<int>(ExitStatus::usage));
+  }
+  auto inspector = Inspector::open(options);
+  if (!inspector) {
+    return std::unexpected(failed_by(inspector.error()));
+  }
+  return std::move(*inspector);
+}
+
+int status_after(const ServersStatus& servers, const std::vector<std::string>& troubles) {
+  std::vector<std::string> told = servers.problems;
+  for (const ServerStatus& server : servers.servers) {
+    told.push_back(server.trouble);
+  }
+  told.insert(told.end(), troubles.begin(), troubles.end());
+  complain_of({.warnings = std::move(told)}, false);
+  if (servers.has_majority()) {
+    return static_cast<int>(ExitStatus::ok);
+  }
+  complain(servers.verdict() + "; run dex-lock doctor for details");
+  return static_cast<int>(servers.usable ? ExitStatus::not_held : ExitStatus::configuration);
+}
+
+}  // namespace dexlock

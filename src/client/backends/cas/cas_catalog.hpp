@@ -1,0 +1,89 @@
+// Reads and updates the keys that all locks of a compare-and-swap store share: the root and the
+// registry.
+//
+// Threads: the event loop's. A handler may be called from inside the call.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/backends/cas/rules/registry.hpp"
+#include "client/backends/cas/rules/store.hpp"
+#include "client/engine/runtime.hpp"
+
+namespace dexlock {
+
+// A client retries a write that has lost a race until this much time has passed.
+inline constexpr std::chrono::milliseconds kCasRetryLimit{4000};
+
+// After this long, no running client acts on a root that it had cached.
+inline constexpr std::chrono::seconds kCachedRootsExpire{15};
+
+[[nodiscard]] Error contended_error();
+[[nodiscard]] Error lagging_standby_error();
+
+class CasCatalog {
+ public:
+  struct Options {
+    std::chrono::milliseconds max_timeout{};
+    bool may_create = true;
+  };
+  // A client that reads leaves the root alone. One that writes first stores a new generation, and
+  // one that holds locks also stores its max_timeout.
+  enum class Use { read, write, hold };
+  struct Shard {
+    RegistryShard content;  // This is converted to the root's generation.
+    std::string version;
+  };
+  template <class T>
+  using Handler = CasStore::Handler<T>;
+
+  CasCatalog(Runtime& runtime, CasStore& store, Options options)
+      : runtime_(runtime), store_(store), options_(options) {}
+
+  // This is empty until the root has been read, and if the store has none.
+  [[nodiscard]] const std::optional<CasRoot>& root() const { return root_; }
+  // Reads the root unless it was read recently, and stores what `use` requires.
+  void refresh(Use use, Handler<void> handler);
+  void distrust_root() { trusted_until_ = {}; }
+  // Reads the root after a key has shown a later generation. Fails if the root is still older.
+  void catch_up(std::uint64_t generation, Handler<void> handler);
+  // Applies `change` to the stored root. It is called again if another client has changed the root.
+  void change_root(std::function<void(CasRoot&)> change, Handler<void> handler);
+  // This writes even an unchanged root, because an earlier commit may not have been replicated.
+  void rewrite_root(std::function<void(CasRoot&)> change, Handler<void> handler);
+
+  // These use the generation and the timeline of `root`, and return nothing if the store has moved
+  // on or another client has changed the shard.
+  void read_shard(const CasRoot& root, const std::string& key,
+                  Handler<std::optional<Shard>> handler);
+  void write_shard(const CasRoot& root, const std::string& key, Shard shard,
+                   Handler<CasWritten> handler);
+
+  // Fails if a standby is known to lack an acknowledged write.
+  void await_standbys(Handler<void> handler);
+
+ private:
+  using Change = std::function<void(CasRoot&)>;
+  void refresh_for_waiting();
+  // Without a change, this only creates a missing root.
+  void update_root(Change change, SteadyTime until, Handler<void> handler,
+                   bool always_writes = false);
+  [[nodiscard]] Result<std::optional<CasRoot>> root_in(const CasRead& seen) const;
+  void keep(CasRoot root, bool is_stored);
+
+  Runtime& runtime_;
+  CasStore& store_;
+  Options options_;
+  std::optional<CasRoot> root_;
+  SteadyTime trusted_until_;
+  bool is_stored_ = false;  // Otherwise root_ is only derived for a new timeline.
+  std::vector<std::pair<Use, Handler<void>>> refreshing_;
+};
+
+}  // namespace dexlock

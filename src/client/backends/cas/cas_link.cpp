@@ -1,0 +1,288 @@
+#include "client/backends/cas/cas_link.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/backends/cas/cas_examination.hpp"
+#include "client/backends/cas/cas_locks.hpp"
+#include "client/backends/cas/cas_pruning.hpp"
+#include "client/backends/cas/cas_root_changes.hpp"
+#include "client/backends/cas/failover_wait.hpp"
+#include "os/alive.hpp"
+
+namespace dexlock {
+namespace {
+
+// Every handler of the link's owner is posted, so the owner cannot close the link in mid-call.
+class CasLink final : public Link {
+ public:
+  CasLink(Runtime& runtime, CasLinkOptions options, Handlers handlers)
+      : runtime_(runtime),
+        options_(std::move(options)),
+        handlers_(std::move(handlers)),
+        mailbox_(runtime.new_client_id().text) {}
+  ~CasLink() override { close(); }
+
+  void open() override {
+    close();
+    auto store = options_.make_store();
+    if (!store) {
+      go_down(store.error());
+      return;
+    }
+    store_ = std::move(*store);
+    catalog_.emplace(runtime_, *store_, CasCatalog::Options{options_.max_timeout, !options_.looks});
+    place_.emplace(runtime_, *store_, *catalog_, options_.shown, mailbox_, options_.max_timeout);
+    place_->has_waited = has_waited_;
+    locks_.emplace(*place_);
+    scan_.emplace(*store_, progress_);
+    changes_.emplace(*place_, *scan_);
+    wait_.emplace(*place_);
+    read_root([this](const Result<void>& done) { done ? greet() : go_down(done.error()); });
+  }
+
+  void close() override {
+    alive_.forget();
+    store_.reset();
+    wait_.reset();
+    changes_.reset();
+    scan_.reset();
+    locks_.reset();
+    place_.reset();
+    catalog_.reset();
+  }
+
+  void request(const Where& where, const std::string& name, const Request& request,
+               ReplyHandler handler) override {
+    if (is_member(where)) {
+      has_waited_ |= std::holds_alternative<Post>(request);
+      place_->has_waited = has_waited_;
+      locks_->ask(name, request, posted<Reply>(std::move(handler)));
+      if (asks_for_lease(request)) {
+        wait_->join();
+      }
+    } else {
+      posted<Reply>(std::move(handler))(not_member());
+    }
+  }
+
+  void change_group(const GroupStep& step, GroupHandler handler) override {
+    if (!store_) {
+      return;
+    }
+    const bool activates = step.kind == GroupStep::Kind::activate;
+    catalog_->change_root(
+        [id = step.group.id, activates](CasRoot& root) {
+          root.group = root.group.empty() ? id : root.group;
+          root.active = root.active || (activates && root.group == id);
+        },
+        [this, reply = posted<Result<Group>>(std::move(handler))](const Result<void>& done) {
+          const auto group = stored_group();
+          if (done && group) {
+            reply(*group);
+          } else {
+            reply(std::unexpected(
+                named(done ? Error{Errc::store_gone, "it has no locks yet"} : done.error())));
+          }
+        });
+  }
+
+  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
+
+  [[nodiscard]] std::string why_blocked() const override {
+    const std::string why = wait_ ? wait_->text() : "";
+    return why.empty() ? why : options_.shown + ": " + why;
+  }
+
+  void ask(const Question& question, ToldHandler handler) override {
+    if (store_) {
+      const ToldHandler reply = posted<Told>(std::move(handler));
+      std::visit([&](const auto& asked) { answer(asked, reply); }, question);
+    }
+  }
+
+  void watch(const Where& where, const std::string& name, const ClientId& client,
+             AnswerHandler handler) override {
+    if (is_member(where)) {
+      locks_->watch(name, client, posted<Answer>(std::move(handler)));
+    }
+  }
+
+  void unwatch(const std::string& name, const ClientId& client) override {
+    if (locks_) {
+      locks_->unwatch(name, client);
+    }
+  }
+
+ private:
+  template <class Value, class Handler>
+  std::function<void(Value)> posted(Handler handler) {
+    return [this, handler = std::move(handler)](Value value) {
+      runtime_.post(alive_.only(
+          [handler, value = std::move(value)]() mutable { handler(std::move(value)); }));
+    };
+  }
+
+  [[nodiscard]] Error named(const Error& error) const {
+    return {error.code, options_.shown + ": " + error.text};
+  }
+  void go_down(const Error& why) { posted<Error>(handlers_.on_down)(named(why)); }
+  [[nodiscard]] Fault not_member() const {
+    return {FaultKind::not_member, options_.shown + ": belongs to another group"};
+  }
+
+  [[nodiscard]] std::optional<Group> stored_group() const {
+    const auto& root = catalog_->root();
+    return root && !root->group.empty()
+               ? std::optional(
+                     Group{.id = root->group, .epoch = root->epoch, .members = {root->incarnation}})
+               : std::nullopt;
+  }
+
+  [[nodiscard]] bool is_member(const Where& where) const {
+    const CasRoot* root = catalog_ && catalog_->root() ? &*catalog_->root() : nullptr;
+    return root != nullptr && root->active && root->group == where.group &&
+           root->incarnation == where.incarnation && where.epoch == place_->epoch;
+  }
+
+  void read_root(const CasStore::Handler<void>& handler) {
+    catalog_->refresh(CasCatalog::Use::read,
+                      on_success(handler, [this, handler](const Result<void>&) {
+                        options_.looks ? wait_->read([handler] { handler({}); }) : handler({});
+                      }));
+  }
+
+  void greet() {
+    const CasRoot root = catalog_->root().value_or(CasRoot{});
+    place_->epoch = root.epoch;
+    posted<LinkGreeting>(handlers_.on_greeting)(
+        {.identity = {.incarnation = root.incarnation,
+                      .proposed = stored_group(),
+                      .active = root.active ? std::optional(root.group) : std::nullopt},
+         .format = options_.format,
+         .sync = "commit",
+         .boot = "-",
+         .directory = options_.shown});
+  }
+
+  // Returns a handler that reports an error, and otherwise replies with the result of `convert`.
+  template <class Convert>
+  auto replying(const ToldHandler& reply, Convert convert) {
+    return [this, reply, convert](const auto& result) {
+      reply(result ? Told(convert(result)) : Told(place_->fault_of(result.error())));
+    };
+  }
+
+  CasStore::Handler<void> confirming(const ToldHandler& reply) {
+    return replying(reply, [](const auto&) { return Pong{}; });
+  }
+
+  template <class Convert>
+  void inspect(const Where& where, const std::string& name, const ToldHandler& reply,
+               Convert convert) {
+    if (!is_member(where)) {
+      reply(not_member());
+      return;
+    }
+    locks_->inspect(name, [reply, convert](const auto& lock) {
+      reply(lock ? Told(convert(**lock)) : Told(lock.error()));
+    });
+  }
+
+  [[nodiscard]] std::chrono::milliseconds quiet_time(const StoredLock& lock) const {
+    return std::max(place_->wall_time() - lock.active_at, std::chrono::milliseconds(0));
+  }
+
+  void answer(const auto& /*unsupported*/, const ToldHandler& reply) {
+    reply(Fault{FaultKind::refused, options_.shown + ": this server does not support the query"});
+  }
+  void answer(const Ping& /*asked*/, const ToldHandler& reply) {
+    catalog_->distrust_root();
+    read_root(confirming(reply));
+  }
+  void answer(const ExamineStore& /*asked*/, const ToldHandler& reply) {
+    examine_cas_store(*place_, *scan_, replying(reply, [this](const auto& found) {
+      StoreFindings all{*found};
+      if (std::string why = wait_->text(); !why.empty()) {
+        all.findings.push_back({StoreFinding::Level::warn, "server", std::move(why),
+                                "let a client wait for any lock"});
+      }
+      return all;
+    }));
+  }
+  void answer(const DeclareRestored& asked, const ToldHandler& reply) {
+    catalog_->root() ? changes_->declare_restored(asked, confirming(reply)) : reply(not_member());
+  }
+  void answer(const ChangeDatabase& asked, const ToldHandler& reply) {
+    catalog_->root() ? changes_->change_settings(asked, confirming(reply)) : reply(not_member());
+  }
+  void answer(const RaiseEpoch& asked, const ToldHandler& reply) {
+    Where where = asked.where;
+    where.epoch = place_->epoch;
+    is_member(where) ? changes_->raise_epoch(asked.least, confirming(reply)) : reply(not_member());
+  }
+  void answer(const ListKeys& /*asked*/, const ToldHandler& reply) {
+    scan_->list(replying(reply, [](const auto& names) { return Keys{.names = *names}; }));
+  }
+  void answer(const ListHolds& asked, const ToldHandler& reply) {
+    inspect(asked.where, asked.key, reply,
+            [](const StoredLock& lock) { return PastHolds{lock.history.holds()}; });
+  }
+  void answer(const AskQuiet& asked, const ToldHandler& reply) {
+    inspect(asked.where, asked.key, reply,
+            [this](const StoredLock& lock) { return Quiet{quiet_time(lock)}; });
+  }
+  void answer(const PruneRequest& asked, const ToldHandler& reply) {
+    if (!is_member(asked.where)) {
+      reply(not_member());
+    } else if (const auto* idle = std::get_if<ReadIdleTimes>(&asked.step)) {
+      read_idle_times(std::make_shared<const ReadIdleTimes>(*idle), {}, reply);
+    } else if (const auto* remove = std::get_if<RemoveRecords>(&asked.step)) {
+      remove_cas_locks(*place_, *remove, reply);
+    } else {
+      answer(asked.step, reply);
+    }
+  }
+
+  void read_idle_times(const std::shared_ptr<const ReadIdleTimes>& step, PruneReply found,
+                       const ToldHandler& reply) {
+    if (found.numbers.size() == step->names.size()) {
+      reply(std::move(found));
+      return;
+    }
+    locks_->inspect(step->names[found.numbers.size()], [=, this](const auto& lock) mutable {
+      if (!lock) {
+        reply(lock.error());
+        return;
+      }
+      const auto idle = std::chrono::floor<std::chrono::seconds>(quiet_time(**lock)).count();
+      found.numbers.push_back(
+          static_cast<std::uint32_t>(std::min<std::int64_t>(idle, kIdleSecondsMax)));
+      runtime_.post(alive_.only([=, this] { read_idle_times(step, found, reply); }));
+    });
+  }
+
+  Runtime& runtime_;
+  const CasLinkOptions options_;
+  const Handlers handlers_;
+  const std::string mailbox_;
+  std::unique_ptr<CasStore> store_;
+  std::optional<CasCatalog> catalog_;
+  std::optional<CasPlace> place_;
+  std::optional<CasLocks> locks_;
+  std::optional<CasScan> scan_;
+  std::optional<CasRootChanges> changes_;
+  std::optional<FailoverWait> wait_;
+  std::uint64_t progress_ = 0;
+  bool has_waited_ = false;
+  Alive alive_;
+};
+
+}  // namespace
+
+std::unique_ptr<Link> make_cas_link(Runtime& runtime, CasLinkOptions options,
+                                    Link::Handlers handlers) {
+  return std::make_unique<CasLink>(runtime, std::move(options), std::move(handlers));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,28 @@
+// The link to a compare-and-swap store, which is the only member of its group.
+//
+// Threads: as Link.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "client/backends/cas/rules/store.hpp"
+#include "client/engine/link.hpp"
+#include "client/engine/runtime.hpp"
+
+namespace dexlock {
+
+struct CasLinkOptions {
+  std::string shown;
+  std::string format;                       // This is "postgresql" or "kubernetes".
+  std::chrono::milliseconds max_timeout{};  // Zero means that there is no limit.
+  bool looks = false;                       // The link does not create a group.
+  std::function<Result<std::unique_ptr<CasStore>>()> make_store;
+};
+
+[[nodiscard]] std::unique_ptr<Link> make_cas_link(Runtime& runtime, CasLinkOptions options,
+                                                  Link::Handlers handlers);
+
+}  // namespace dexlock

@@ -1,0 +1,414 @@
+#include "client/backends/cas/cas_lock.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <type_traits>
+#include <utility>
+
+#include "base/digest.hpp"
+#include "client/backends/cas/cas_moves.hpp"
+#include "client/backends/cas/rules/moved_mark.hpp"
+#include "client/backends/cas/rules/recovery.hpp"
+
+namespace dexlock {
+namespace {
+
+// After this many lost races, a client pauses for a random time that doubles with each loss.
+constexpr std::uint32_t kImmediateRetries = 1;
+constexpr std::uint32_t kBackoffDoublings = 7;
+constexpr std::chrono::milliseconds kFirstCasBackoff{4};
+constexpr std::chrono::milliseconds kLongestCasBackoff{1500};
+
+// A waiter that may read but not write would wait forever, because its reads succeed. For this long
+// after a denied write or two failed ones, its reads therefore fail too.
+constexpr std::chrono::seconds kDenialLasts{1};
+
+std::string holders_text(const Record& record) {
+  std::string text;
+  for (const Holder& holder : record.holders) {
+    text += (text.empty() ? "" : ", ") + who_or_id(holder.who, holder.client);
+  }
+  return text;
+}
+
+CasCatalog::Use use_of(const Request& request) {
+  if (asks_for_lease(request) || std::holds_alternative<Heartbeat>(request)) {
+    return CasCatalog::Use::hold;
+  }
+  return std::holds_alternative<Read>(request) ? CasCatalog::Use::read : CasCatalog::Use::write;
+}
+
+}  // namespace
+
+std::chrono::milliseconds CasPlace::wall_time() const {
+  const auto now = runtime.wall_now().time_since_epoch();
+  return std::max(std::chrono::floor<std::chrono::milliseconds>(now), std::chrono::milliseconds(0));
+}
+
+Fault CasPlace::fault_of(const Error& error) const {
+  const FaultKind kind = must_correct(error.code)            ? FaultKind::denied
+                         : error.code == Errc::store_damaged ? FaultKind::corrupt
+                         : error.code == Errc::store_full    ? FaultKind::full
+                         : error.code == Errc::store_busy    ? FaultKind::busy
+                         : error.code == Errc::store_gone    ? FaultKind::not_member
+                                                             : FaultKind::unreachable;
+  return {kind, shown + ": " + error.text};
+}
+
+CasLock::CasLock(const CasPlace& place, const std::string& name, std::function<void()> on_served)
+    : place_(place),
+      key_(std::string(kCasLockPrefix) + name),
+      registry_(registry_place(sha256_hex(name))),
+      on_served_(std::move(on_served)),
+      tickets_(place.runtime, [this](Post post) { write_deferred(std::move(post)); }),
+      next_attempt_(place.runtime, [this] { attempt(); }) {}
+
+void CasLock::ask(Request request, Link::ReplyHandler handler) {
+  const bool was_idle = is_idle();
+  const bool renews = std::holds_alternative<Heartbeat>(request);
+  waiting_.push_back({std::move(request), std::move(handler)});
+  if (was_idle || (renews && next_attempt_.expiry() != SteadyTime::max())) {
+    next_attempt_.cancel();
+    attempt();
+  }
+}
+
+// The waiter may have left since, and its removal may be on its way already.
+void CasLock::write_deferred(Post post) {
+  const auto replaces = [&post](const Asked& asked) {
+    const auto* later = std::get_if<Post>(&asked.request);
+    return later != nullptr && later->ticket.claim.client == post.ticket.claim.client;
+  };
+  if (std::ranges::any_of(batch_, replaces) || std::ranges::any_of(waiting_, replaces)) {
+    return;
+  }
+  if (is_idle()) {
+    known_.reset();  // A write that is based on an old state would count as a lost race.
+  }
+  ask(std::move(post), [](const Reply&) {});
+}
+
+// Requests may join here, because everything that is read afterward is fresh for them too.
+void CasLock::attempt() {
+  if (batch_.empty()) {
+    conflicts_ = 0;
+    use_ = CasCatalog::Use::read;
+    until_ = place_.runtime.steady_now() + kCasRetryLimit;
+  }
+  has_priority_ = false;
+  attempt_began_ = place_.runtime.steady_now();
+  std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
+  for (const Asked& asked : batch_) {
+    use_ = std::max(use_, use_of(asked.request));
+  }
+  place_.catalog.refresh(use_, [this](const Result<void>& done) {
+    if (!done) {
+      give_up(done.error());
+      return;
+    }
+    const CasRoot& root = *place_.catalog.root();
+    if (root.epoch != place_.epoch) {
+      give_up({Errc::store_gone, "its fencing tokens have moved to another range; reconnecting"});
+      return;
+    }
+    if (root != root_) {
+      root_ = root;
+      registration_.reset();
+      known_.reset();
+    }
+    known_ && known_->is_stored ? evaluate(false) : load();
+  });
+}
+
+template <class T>
+bool CasLock::proceeds(const Result<std::optional<T>>& result) {
+  if constexpr (std::is_same_v<std::optional<T>, CasWritten>) {
+    const bool failed_before = std::exchange(last_write_failed_, !result);
+    if (!result && (failed_before || must_correct(result.error().code))) {
+      denial_ = place_.fault_of(result.error());
+      denied_until_ = place_.runtime.steady_now() + kDenialLasts;
+    }
+  }
+  if (!result) {
+    give_up(result.error());
+    return false;
+  }
+  if (!*result) {
+    retry();
+    return false;
+  }
+  return true;
+}
+
+void CasLock::load() {
+  known_.reset();
+  place_.store.read(key_, [this](const Result<CasRead>& seen) {
+    if (!seen) {
+      give_up(seen.error());
+      return;
+    }
+    const bool is_stored = !seen->version.empty() && seen->text != kPlaceholderText;
+    auto lock = is_stored ? parse_stored_lock(seen->text) : std::nullopt;
+    if (is_stored && !lock) {
+      give_up(
+          {Errc::store_damaged,
+           "its key " + key_ +
+               " is damaged or was written by a newer version; upgrade "
+               "dex-lock on this host, and delete that key only if no client has a newer version"});
+    } else if (seen->timeline != root_.timeline) {
+      place_.catalog.distrust_root();
+      retry();
+    } else if (lock && lock->generation > root_.generation) {
+      place_.catalog.catch_up(lock->generation, [this](const Result<void>& done) {
+        done ? retry() : give_up(done.error());
+      });
+    } else if (lock && !stands_in_for_mark(*lock)) {
+      known_ = {seen->version, lock_in(root_, std::move(*lock)), true};
+      if (root_.lossless) {
+        proof_.on_read(known_->lock, place_.mailbox);
+      }
+      if (conflicts_ > 0 && !needs_proof()) {
+        on_served_();  // A successor must learn of its handover even if its own write keeps losing.
+      }
+      evaluate(true);
+    } else {
+      resolve(seen->version);
+    }
+  });
+}
+
+// Derives the state of an absent key or a placeholder from the registry.
+void CasLock::resolve(const std::string& version) {
+  place_.catalog.read_shard(root_, registry_.key, [this, version](const auto& shard) {
+    if (!proceeds(shard)) {
+      return;
+    }
+    const RegistryShard& content = (*shard)->content;
+    known_ = {version, lock_without_key(root_, content, registry_.entry), false};
+    if (!content.entries.contains(registry_.entry)) {
+      evaluate(true);
+      return;
+    }
+    // The key was deleted, unless another client has created and registered it just now.
+    place_.store.read(key_, [this, version](const Result<CasRead>& seen) {
+      if (!seen) {
+        give_up(seen.error());
+      } else {
+        seen->version == version ? evaluate(true) : retry();
+      }
+    });
+  });
+}
+
+bool CasLock::needs_proof() const {
+  return root_.lossless && place_.has_waited && proof_.is_needed_for(known_->lock);
+}
+
+void CasLock::evaluate(bool is_fresh) {
+  const CasAcceptor::Context context{place_.wall_time(), place_.mailbox, place_.max_timeout,
+                                     tickets_.is_paused()};
+  Plan plan{.next = known_->lock};
+  const bool is_denied = place_.runtime.steady_now() < denied_until_;
+  for (const Asked& asked : batch_) {
+    if (const auto* post = std::get_if<Post>(&asked.request)) {
+      context.defers_tickets && !post->remove ? tickets_.defer(*post)
+                                              : tickets_.forget(post->ticket.claim.client);
+    }
+    plan.replies.push_back(is_denied && !std::holds_alternative<Heartbeat>(asked.request)
+                               ? Reply(denial_)
+                               : acceptor_.serve(plan.next, asked.request, context, plan.effects));
+  }
+  // Every registration has bounds of its own, and prune clears them. If the key has the same bounds
+  // as before this client's registration, the entry therefore still exists.
+  if (registration_ && registration_->replaces == known_->lock.registered) {
+    plan.next.registered = registration_->entry;
+  }
+  if (is_moved_mark(plan.next.registered.longest) &&
+      !keeps_moved_mark(plan.next.durable.value->gate)) {
+    plan.next.registered = {};  // The registration clears the mark.
+  }
+  plan.effects.changed |=
+      needs_proof() || (root_.lossless && std::ranges::any_of(plan.replies, confirms_write));
+  if (!plan.effects.changed) {
+    is_fresh ? conclude(std::move(plan.replies)) : load();
+  } else if (use_ == CasCatalog::Use::read ||
+             (plan.effects.starts_lease && !covers(root_, place_.max_timeout))) {
+    use_ = CasCatalog::Use::hold;
+    attempt();
+  } else if (!known_->is_stored) {
+    establish();
+  } else if (known_->lock.registered == kBeingPruned) {
+    interrupt_pruning();
+  } else if (const auto bounds = missing_bounds(plan.next)) {
+    register_bounds(std::move(plan), *bounds);
+  } else {
+    write(std::move(plan));
+  }
+}
+
+// The registry is read again while the placeholder exists. It then covers every earlier record of
+// this lock, including one that was created and deleted since the key was found absent.
+void CasLock::establish() {
+  const bool is_absent = known_->version.empty();
+  place_.store.write({key_, known_->version, root_.timeline,
+                      is_absent ? std::string(kPlaceholderText) : stored_lock_text(known_->lock)},
+                     [this, is_absent](const Result<CasWritten>& written) {
+                       if (!proceeds(written)) {
+                         return;
+                       }
+                       known_->version = **written;
+                       known_->is_stored = !is_absent;
+                       is_absent ? resolve(**written) : evaluate(true);
+                     });
+}
+
+// If prune deleted the key after a new registration, the lock would get a needless stand-in.
+void CasLock::interrupt_pruning() {
+  known_->lock.registered = {};
+  ++known_->lock.serial;
+  place_.store.write({key_, known_->version, root_.timeline, stored_lock_text(known_->lock)},
+                     [this](const Result<CasWritten>& written) {
+                       if (proceeds(written)) {
+                         known_->version = **written;
+                         evaluate(true);
+                       }
+                     });
+}
+
+void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
+  place_.catalog.read_shard(root_, registry_.key, [this, plan, bounds](auto shard) mutable {
+    if (!proceeds(shard)) {
+      return;
+    }
+    if (moved_gate((*shard)->content, registry_.entry) &&
+        !keeps_moved_mark(plan.next.durable.value->gate)) {
+      unmark_moved_lock(place_, {root_, key_, registry_, known_->version, known_->lock},
+                        std::move(**shard), [this](const Result<CasWritten>& written) {
+                          if (proceeds(written)) {
+                            load();
+                          }
+                        });
+      return;
+    }
+    register_lock((*shard)->content, registry_.entry, bounds);
+    plan.next.registered = (*shard)->content.entries.at(registry_.entry);
+    place_.catalog.write_shard(
+        root_, registry_.key, std::move(**shard), [this, plan](const Result<CasWritten>& written) {
+          if (!proceeds(written)) {
+            return;
+          }
+          if (const LockBounds& old = known_->lock.registered; old.count > 0) {
+            registration_ = {old, plan.next.registered};
+          }
+          write(plan);
+        });
+  });
+}
+
+void CasLock::write(Plan plan) {
+  const bool news = is_news(known_->lock, plan.next);
+  // All waiters depend on a change of the record, and on the ticket of the first waiter.
+  has_priority_ = known_->lock.durable != plan.next.durable;
+  has_priority_ |= !plan.next.queue.empty() && plan.next.queue.front().mailbox == place_.mailbox;
+  ++plan.next.serial;
+  plan.next.news += news ? 1 : 0;
+  CasWrite change{.key = key_,
+                  .version = known_->version,
+                  .timeline = root_.timeline,
+                  .text = stored_lock_text(plan.next),
+                  .holder = holders_text(plan.next.durable.value),
+                  .mailboxes = mailboxes_of(known_->lock, plan.next),
+                  .news = plan.next.news,
+                  .is_news = news};
+  const bool is_for_tickets = !has_priority_ && known_->lock.beats == plan.next.beats &&
+                              !tickets_.is_paused() &&
+                              std::ranges::any_of(batch_, [](const Asked& asked) {
+                                const auto* post = std::get_if<Post>(&asked.request);
+                                return post != nullptr && !post->remove;
+                              });
+  place_.store.write(std::move(change), [this, is_for_tickets, plan = std::move(plan)](
+                                            const Result<CasWritten>& written) mutable {
+    if (is_for_tickets && written && !*written) {
+      tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_);
+      known_.reset();
+      attempt();
+    } else if (proceeds(written)) {
+      on_written(**written, std::move(plan));
+    }
+  });
+}
+
+void CasLock::on_written(const std::string& version, Plan plan) {
+  tickets_.on_written();
+  if (root_.lossless) {
+    proof_.on_written(plan.next, place_.mailbox);
+  }
+  known_ = {version, std::move(plan.next), true};
+  if (!plan.effects.evicted || !outlasts_earlier_generations(root_, *plan.effects.evicted)) {
+    conclude(std::move(plan.replies));
+    return;
+  }
+  // If this fails, the next lock is only waited for needlessly.
+  place_.catalog.change_root(
+      [victim = *plan.effects.evicted](CasRoot& root) {
+        root.settled = root.settled || outlasts_earlier_generations(root, victim);
+      },
+      [this, replies = std::move(plan.replies)](const Result<void>&) { conclude(replies); });
+}
+
+// migrate acts on the other group after each step, so a step must survive a deletion or a failover.
+void CasLock::conclude(std::vector<Reply> replies) {
+  const auto is_accept = [](const Asked& asked) {
+    return std::holds_alternative<Accept>(asked.request);
+  };
+  if (!known_->is_stored || !keeps_moved_mark(known_->lock.durable.value->gate) ||
+      std::ranges::none_of(batch_, is_accept)) {
+    finish(std::move(replies));
+    return;
+  }
+  secure_moving_lock(place_, {root_, key_, registry_, known_->version, known_->lock},
+                     [this, replies = std::move(replies)](const Result<void>& done) {
+                       done ? finish(replies) : give_up(done.error());
+                     });
+}
+
+void CasLock::retry() {
+  known_.reset();
+  const auto renews = [](const Asked& asked) {
+    return std::holds_alternative<Heartbeat>(asked.request);
+  };
+  if (place_.runtime.steady_now() >= until_) {
+    give_up(contended_error());
+  } else if (++conflicts_ <= kImmediateRetries || has_priority_ ||
+             std::ranges::any_of(batch_, renews) || std::ranges::any_of(waiting_, renews)) {
+    attempt();
+  } else {
+    const auto took =
+        std::chrono::ceil<std::chrono::milliseconds>(place_.runtime.steady_now() - attempt_began_);
+    const auto longest = std::min<std::chrono::milliseconds>(
+        std::max(took, kFirstCasBackoff) * (1U << std::min(conflicts_, kBackoffDoublings)),
+        kLongestCasBackoff);
+    next_attempt_.set_after(std::chrono::milliseconds(place_.runtime.random_number() %
+                                                      static_cast<std::uint64_t>(longest.count())));
+  }
+}
+
+void CasLock::give_up(const Error& error) {
+  known_.reset();
+  place_.catalog.distrust_root();  // The next connection may lead to another database.
+  finish(std::vector<Reply>(batch_.size(), place_.fault_of(error)));
+}
+
+void CasLock::finish(std::vector<Reply> replies) {
+  delay_ = place_.runtime.steady_now() - attempt_began_;
+  for (std::size_t at = 0; at < batch_.size(); ++at) {
+    batch_[at].handler(std::move(replies[at]));
+  }
+  batch_.clear();
+  on_served_();
+  if (!waiting_.empty() && batch_.empty()) {
+    attempt();
+  }
+}
+
+}  // namespace dexlock

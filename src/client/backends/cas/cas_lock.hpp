@@ -1,0 +1,115 @@
+// Serves the requests for one lock in a compare-and-swap store. It takes all waiting requests
+// together, applies them in order to the state that it last saw, and writes the result. If the
+// write loses a race, it reads the key and starts over.
+//
+// Threads: the event loop's. It must not be destroyed before the store, unless it is idle.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/backends/cas/cas_catalog.hpp"
+#include "client/backends/cas/rules/cas_acceptor.hpp"
+#include "client/backends/cas/rules/replication_proof.hpp"
+#include "client/backends/cas/ticket_backoff.hpp"
+#include "client/engine/link.hpp"
+
+namespace dexlock {
+
+// What all locks of one link share.
+struct CasPlace {
+  Runtime& runtime;
+  CasStore& store;
+  CasCatalog& catalog;
+  std::string shown;
+  std::string mailbox;
+  std::chrono::milliseconds max_timeout{};
+  Epoch epoch{1};           // The link serves only the epoch that it has reported to its owner.
+  bool has_waited = false;  // The link has sent a ticket, on this connection or an earlier one.
+
+  [[nodiscard]] std::chrono::milliseconds wall_time() const;
+  [[nodiscard]] Fault fault_of(const Error& error) const;
+};
+
+class CasLock {
+ public:
+  // `on_served` is called after the replies to each batch of requests, and after a lost race.
+  CasLock(const CasPlace& place, const std::string& name, std::function<void()> on_served);
+
+  void ask(Request request, Link::ReplyHandler handler);
+
+  [[nodiscard]] bool is_idle() const { return batch_.empty() && waiting_.empty(); }
+  // Returns the state that the latest replies were based on, or null after a failure.
+  [[nodiscard]] const StoredLock* known() const { return known_ ? &known_->lock : nullptr; }
+  [[nodiscard]] bool defers_tickets() const { return tickets_.is_paused(); }
+  // Returns how long the store took for the latest attempt.
+  [[nodiscard]] std::chrono::nanoseconds delay() const { return delay_; }
+
+ private:
+  struct Asked {
+    Request request;
+    Link::ReplyHandler handler;
+  };
+  struct Known {
+    std::string version;  // This is empty if the key is absent.
+    StoredLock lock;
+    bool is_stored = false;  // Otherwise the key is absent or a placeholder.
+  };
+  // A write that has lost a race does not register again, because that would make it lose again.
+  struct Registration {
+    LockBounds replaces;
+    LockBounds entry;
+  };
+  struct Plan {
+    StoredLock next;
+    std::vector<Reply> replies;
+    CasAcceptor::Effects effects;
+  };
+
+  void write_deferred(Post post);
+  void attempt();
+  void load();
+  void resolve(const std::string& version);
+  [[nodiscard]] bool needs_proof() const;
+  void evaluate(bool is_fresh);
+  void establish();
+  void interrupt_pruning();
+  void register_bounds(Plan plan, const LockBounds& bounds);
+  void write(Plan plan);
+  void on_written(const std::string& version, Plan plan);
+  void conclude(std::vector<Reply> replies);
+  void retry();
+  void finish(std::vector<Reply> replies);
+  void give_up(const Error& error);
+  // Returns true if the call succeeded. Otherwise it has given up or started over.
+  template <class T>
+  bool proceeds(const Result<std::optional<T>>& result);
+
+  const CasPlace& place_;
+  const std::string key_;
+  const RegistryPlace registry_;
+  std::function<void()> on_served_;
+  CasAcceptor acceptor_;
+  ReplicationProof proof_;
+  std::vector<Asked> waiting_;
+  std::vector<Asked> batch_;
+  CasCatalog::Use use_ = CasCatalog::Use::read;  // The batch needs the root for this.
+  CasRoot root_;                                 // The current attempt uses this root.
+  std::optional<Known> known_;
+  std::optional<Registration> registration_;
+  std::uint32_t conflicts_ = 0;
+  bool has_priority_ = false;  // If the current write loses a race, it is retried without a pause.
+  SteadyTime until_;
+  SteadyTime attempt_began_;
+  std::chrono::nanoseconds delay_{};
+  TicketBackoff tickets_;
+  bool last_write_failed_ = false;
+  Fault denial_;
+  SteadyTime denied_until_;
+  Timer next_attempt_;
+};
+
+}  // namespace dexlock

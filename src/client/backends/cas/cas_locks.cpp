@@ -1,0 +1,152 @@
+#include "client/backends/cas/cas_locks.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace dexlock {
+namespace {
+
+// A lock that has been forgotten is only read once more before its next change.
+constexpr std::size_t kCasLocksKept = 4096;
+
+constexpr std::chrono::milliseconds kFirstWatchPoll{20};
+constexpr std::chrono::milliseconds kWatchPoll{1000};
+// Without notifications, a waiter polls this often for each two positions ahead of it, unless
+// the store is slow.
+constexpr std::chrono::milliseconds kWaiterPoll{40};
+
+void read_again(CasLock& lock) {
+  lock.ask(Read{}, [](const Reply&) {});
+}
+
+}  // namespace
+
+CasLocks::Entry::Entry(CasLocks& owner, const std::string& name)
+    : lock(owner.place_, name, [this, &owner] { owner.on_served(*this); }),
+      poll(owner.place_.runtime, [this] {
+        if (lock.is_idle()) {
+          read_again(lock);
+        }
+      }) {}
+
+CasLocks::Entry& CasLocks::entry_of(const std::string& name) {
+  if (const auto found = entries_.find(name); found != entries_.end()) {
+    return *found->second;
+  }
+  if (entries_.size() >= std::max(entries_max_, kCasLocksKept)) {
+    std::erase_if(entries_, [](const auto& one) {
+      return one.second->lock.is_idle() && one.second->watchers.empty();
+    });
+    entries_max_ = 2 * entries_.size();
+  }
+  return *entries_.emplace(name, std::make_unique<Entry>(*this, name)).first->second;
+}
+
+void CasLocks::ask(const std::string& name, Request request, Link::ReplyHandler handler) {
+  entry_of(name).lock.ask(std::move(request), std::move(handler));
+}
+
+void CasLocks::inspect(
+    const std::string& name,
+    std::function<void(const std::expected<const StoredLock*, Fault>&)> handler) {
+  CasLock& lock = entry_of(name).lock;
+  lock.ask(Read{}, [&lock, handler = std::move(handler)](const Reply& reply) {
+    if (const auto* fault = std::get_if<Fault>(&reply)) {
+      handler(std::unexpected(*fault));
+    } else {
+      handler(lock.known());
+    }
+  });
+}
+
+void CasLocks::watch(const std::string& name, const ClientId& client, Link::AnswerHandler handler) {
+  Entry& entry = entry_of(name);
+  entry.watchers[client] = std::move(handler);
+  entry.reported.reset();
+  entry.poll.set(std::min(entry.poll.expiry(), place_.runtime.steady_now() + kFirstWatchPoll));
+}
+
+void CasLocks::unwatch(const std::string& name, const ClientId& client) {
+  if (const auto found = entries_.find(name); found != entries_.end()) {
+    found->second->watchers.erase(client);
+    if (found->second->watchers.empty()) {
+      found->second->poll.cancel();
+    }
+  }
+}
+
+void CasLocks::listen() {
+  const auto on_news = [this](const std::string& key, std::uint64_t news) {
+    const auto found = entries_.find(key.substr(std::min(kCasLockPrefix.size(), key.size())));
+    if (found == entries_.end() || found->second->watchers.empty()) {
+      return;
+    }
+    CasLock& lock = found->second->lock;
+    if (lock.known() == nullptr || lock.known()->news != news) {
+      read_again(lock);
+    }
+  };
+  // A notification may have been missed, and the polling period has changed.
+  const auto on_listening = [this](bool is_listening) {
+    is_listening_ = is_listening;
+    for (const auto& [name, entry] : entries_) {
+      if (!entry->watchers.empty()) {
+        read_again(entry->lock);
+      }
+    }
+  };
+  place_.store.listen(place_.mailbox, {on_news, on_listening});
+}
+
+bool CasLocks::Entry::is_own(const QueuedTicket& queued) const {
+  return watchers.contains(queued.ticket.claim.client);
+}
+
+void CasLocks::on_served(Entry& entry) {
+  if (entry.watchers.empty()) {
+    return;
+  }
+  // A waiter may post its ticket before or after it starts to watch.
+  const StoredLock* known = entry.lock.known();
+  if (!has_asked_to_listen_ && known != nullptr &&
+      std::ranges::any_of(known->queue, std::bind_front(&Entry::is_own, &entry))) {
+    has_asked_to_listen_ = true;
+    listen();
+  }
+  if (const auto period = poll_period_of(entry)) {
+    entry.poll.set_after(*period);
+  } else {
+    entry.poll.cancel();
+  }
+  if (known == nullptr || entry.reported == std::pair(known->news, known->durable.accepted)) {
+    return;
+  }
+  entry.reported = {known->news, known->durable.accepted};
+  const Answer answer{Verdict::state, shown_state(*known)};
+  for (const auto& [client, handler] : entry.watchers) {
+    handler(answer);
+  }
+}
+
+std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& entry) const {
+  const StoredLock* known = entry.lock.known();
+  if (known == nullptr) {
+    return kWatchPoll;
+  }
+  const auto is_own = std::bind_front(&Entry::is_own, &entry);
+  const auto first = std::ranges::find_if(known->queue, is_own);
+  if (first != known->queue.end() && !is_listening_) {
+    const auto delay = std::chrono::ceil<std::chrono::milliseconds>(entry.lock.delay());
+    return std::clamp(2 * delay, kWaiterPoll, kWatchPoll) *
+           (1 + (first - known->queue.begin()) / 2);
+  }
+  const bool all_have_tickets =
+      std::cmp_equal(std::ranges::count_if(known->queue, is_own), entry.watchers.size());
+  // The sessions of waiters without a stored ticket poll by themselves.
+  const bool needs_no_poll =
+      all_have_tickets || known->queue.size() >= kCasQueueMax || entry.lock.defers_tickets();
+  return needs_no_poll ? std::nullopt : std::optional(kWatchPoll);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,49 @@
+// The locks that one link uses in a compare-and-swap store, and the watches on them. A waiter with
+// a ticket is notified by the store if that is possible. Every other watch polls.
+//
+// Threads: the event loop's. Handlers must not call back into this object.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "client/backends/cas/cas_lock.hpp"
+
+namespace dexlock {
+
+class CasLocks {
+ public:
+  explicit CasLocks(const CasPlace& place) : place_(place) {}
+
+  void ask(const std::string& name, Request request, Link::ReplyHandler handler);
+  // Reads the lock, and passes its whole state to `handler`.
+  void inspect(const std::string& name,
+               std::function<void(const std::expected<const StoredLock*, Fault>&)> handler);
+
+  void watch(const std::string& name, const ClientId& client, Link::AnswerHandler handler);
+  void unwatch(const std::string& name, const ClientId& client);
+
+ private:
+  struct Entry {
+    Entry(CasLocks& owner, const std::string& name);
+    [[nodiscard]] bool is_own(const QueuedTicket& queued) const;
+    CasLock lock;
+    std::map<ClientId, Link::AnswerHandler> watchers;
+    std::optional<std::pair<std::uint64_t, Ballot>> reported;  // The watchers have seen this.
+    Timer poll;
+  };
+
+  Entry& entry_of(const std::string& name);
+  void listen();
+  void on_served(Entry& entry);
+  [[nodiscard]] std::optional<std::chrono::milliseconds> poll_period_of(const Entry& entry) const;
+
+  const CasPlace& place_;
+  std::map<std::string, std::unique_ptr<Entry>, std::less<>> entries_;
+  std::size_t entries_max_ = 0;
+  bool has_asked_to_listen_ = false;
+  bool is_listening_ = false;
+};
+
+}  // namespace dexlock

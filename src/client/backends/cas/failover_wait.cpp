@@ -1,0 +1,70 @@
+#include "client/backends/cas/failover_wait.hpp"
+
+#include <algorithm>
+
+#include "base/fields.hpp"
+#include "os/duration_text.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr const char* kFailoverWaitKey = "wait";
+
+}  // namespace
+
+bool FailoverWait::is_blocked() const {
+  return place_.catalog.root() && !place_.catalog.root()->settled;
+}
+
+std::string FailoverWait::prefix() const {
+  return "dex-lock-wait-1 " + std::to_string(place_.catalog.root()->generation) + ' ';
+}
+
+// Returns zero if no client has started to wait, or if that client should have finished by now.
+std::chrono::milliseconds FailoverWait::remaining() const {
+  using std::chrono::milliseconds;
+  if (!seen_.text.starts_with(prefix())) {
+    return {};
+  }
+  const milliseconds began(parse_number(seen_.text.substr(prefix().size()), INT64_MAX).value_or(0));
+  const milliseconds whole = place_.catalog.root()->longest;
+  return whole - std::clamp(place_.wall_time() - began, milliseconds(0), whole);
+}
+
+void FailoverWait::read(const std::function<void()>& then) {
+  if (!is_blocked()) {
+    then();
+    return;
+  }
+  place_.store.read(kFailoverWaitKey, [this, then](const Result<CasRead>& seen) {
+    seen_ = seen.value_or(seen_);
+    then();
+  });
+}
+
+void FailoverWait::join() {
+  if (!is_blocked() || joined_ == place_.catalog.root()->generation) {
+    return;
+  }
+  joined_ = place_.catalog.root()->generation;
+  read([this] {
+    if (remaining().count() == 0) {
+      place_.store.write({kFailoverWaitKey, seen_.version, seen_.timeline,
+                          prefix() + std::to_string(place_.wall_time().count())},
+                         [](const Result<CasWritten>&) {});
+    }
+  });
+}
+
+std::string FailoverWait::text() const {
+  if (!is_blocked()) {
+    return {};
+  }
+  const auto left = std::chrono::ceil<std::chrono::seconds>(remaining());
+  return "after a failover or restore, all locks are blocked until one client has waited " +
+         duration_text(place_.catalog.root()->longest) +
+         (left.count() > 0 ? "; the first client has about " + duration_text(left) + " left"
+                           : "; that wait starts when a client requests a lock");
+}
+
+}  // namespace dexlock

@@ -1,0 +1,262 @@
+#include "client/backends/cas/rules/cas_acceptor.hpp"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <variant>
+
+#include "client/backends/cas/rules/recovery.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::size_t kPromisesKept = 256;
+
+// Heartbeats are stored with the record, so they are lost only together with their holder.
+BootId boot_of(const StoredLock& lock) { return BootId{"g" + std::to_string(lock.generation)}; }
+
+std::span<const QueuedTicket> head_of(const StoredLock& lock, std::size_t size = kQueueHead) {
+  return std::span(lock.queue).first(std::min(lock.queue.size(), size));
+}
+
+const ClientId& client_of(const QueuedTicket& queued) { return queued.ticket.claim.client; }
+
+SoftState soft_of(const StoredLock& lock, std::size_t tickets = kQueueHead) {
+  SoftState soft{.beats = lock.beats};
+  for (const QueuedTicket& queued : head_of(lock, tickets)) {
+    soft.tickets.push_back(queued.ticket);
+    if (soft.tickets.size() > kQueueHead) {
+      soft.tickets.back().ttl = kTicketOfSleeper;
+    }
+  }
+  return soft;
+}
+
+Verdict promise_on(Durable& durable, const StoredLock& lock, const Prepare& prepare) {
+  SoftState soft{.beats = lock.beats};
+  allow_any_round(durable, prepare);
+  return apply(durable, soft, boot_of(lock), prepare).verdict;
+}
+
+// What the only acceptor accepts is chosen, so a grant uses up its ticket, and a token that has
+// left the record never returns.
+void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall_time) {
+  const Record& before = lock.durable.value;
+  const Record& after = next.value;
+  for (const Holder& holder : before.holders) {
+    if (after.find(holder.token) == nullptr) {
+      lock.history.end(holder, after, wall_time);
+    }
+  }
+  for (const Holder& holder : after.holders) {
+    if (before.find(holder.token) == nullptr) {
+      lock.history.add({.token = holder.token, .from = wall_time, .who = holder.who});
+      std::erase_if(lock.queue, [&](const auto& one) { return client_of(one) == holder.client; });
+    }
+  }
+  lock.beats.erase_if([&](const auto& beat) { return after.find(beat.first) == nullptr; });
+  // A refused `run --try` writes the record again, which must not make a dead holder look alive.
+  lock.active_at = after.is_free() || after.holders != before.holders ? wall_time : lock.active_at;
+  lock.durable = std::move(next);
+}
+
+// Such a handover would keep the others waiting for the whole claim time.
+bool hands_to_absent_waiter(const StoredLock& lock, const Record& next) {
+  return std::ranges::any_of(next.holders, [&](const Holder& holder) {
+    return holder.ticket && lock.durable.value->find(holder.token) == nullptr &&
+           std::ranges::find(lock.queue, holder.client, client_of) == lock.queue.end();
+  });
+}
+
+// A lost record may have promised the same ballot, and its proposer still builds on that record.
+bool descends_from(const Record& base, const Record& next) {
+  return next.count >= base.count && std::ranges::all_of(next.holders, [&](const Holder& holder) {
+           return count_of(holder.token) > base.count ||
+                  base.find(GrantId{holder.token, holder.op}) != nullptr;
+         });
+}
+
+// Nobody watches the tickets behind the head, and a waiter refreshes its own when it gets there.
+bool needs_no_write(const StoredLock& lock, const QueuedTicket& old, const Post& post,
+                    const std::string& mailbox) {
+  Ticket same = post.ticket;
+  if (std::cmp_greater_equal(&old - lock.queue.data(), kQueueHead)) {
+    same.refresh = old.ticket.refresh;
+  }
+  return !post.remove && old.mailbox == mailbox && ticket_text(same) == ticket_text(old.ticket);
+}
+
+bool store_ticket(StoredLock& lock, const Post& post, const std::string& mailbox) {
+  const auto old = std::ranges::find(lock.queue, post.ticket.claim.client, client_of);
+  if (old == lock.queue.end()) {
+    if (post.remove || lock.queue.size() >= kCasQueueMax) {
+      return false;
+    }
+  } else if (post.ticket.refresh < old->ticket.refresh ||
+             needs_no_write(lock, *old, post, mailbox)) {
+    return false;
+  } else {
+    lock.queue.erase(old);
+  }
+  if (!post.remove) {
+    const auto place =
+        std::ranges::upper_bound(lock.queue, post.ticket, senior, &QueuedTicket::ticket);
+    lock.queue.insert(place, {post.ticket, mailbox});
+  }
+  return true;
+}
+
+// Returns the longest span that the client asks for itself. A handover was checked with its ticket.
+std::chrono::milliseconds asked_span(const StoredLock& lock, const Request& request) {
+  std::chrono::milliseconds span{};
+  if (const auto* fast = std::get_if<Fast>(&request)) {
+    span = span_of(fast->asker.terms);
+  } else if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
+    span = span_of(post->ticket.terms);
+  } else if (const auto* accept = std::get_if<Accept>(&request)) {
+    for (const Holder& holder : accept->value->holders) {
+      if (!holder.ticket && lock.durable.value->find(holder.token) == nullptr) {
+        span = std::max(span, span_of(holder.terms));
+      }
+    }
+  }
+  return span;
+}
+
+std::string seconds_text(std::chrono::milliseconds span) {
+  return std::to_string(std::chrono::ceil<std::chrono::seconds>(span).count()) + "s";
+}
+
+}  // namespace
+
+Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context& context,
+                         Effects& effects) {
+  const auto span = asked_span(lock, request);
+  effects.starts_lease |= span.count() > 0;
+  if (context.max_timeout.count() > 0 && span > context.max_timeout) {
+    return Fault{FaultKind::denied, "the timeout plus the stop timeout is " + seconds_text(span) +
+                                        ", but max_timeout is " +
+                                        seconds_text(context.max_timeout) +
+                                        "; shorten them, or add max_timeout=" + seconds_text(span) +
+                                        " to the URL on all clients"};
+  }
+  if (const auto* post = std::get_if<Post>(&request)) {
+    const bool is_behind = !lock.queue.empty() && senior(lock.queue.front().ticket, post->ticket);
+    if (post->remove || !is_behind || !context.defers_tickets) {
+      effects.changed |= store_ticket(lock, *post, context.mailbox);
+    }
+    State state = shown_state(lock);
+    if (state.queue && !post->remove) {
+      state.queue->position = static_cast<std::uint32_t>(
+          std::ranges::lower_bound(lock.queue, post->ticket, senior, &QueuedTicket::ticket) -
+          lock.queue.begin());
+    }
+    return Answer{Verdict::state, std::move(state)};
+  }
+  if (const auto* read = std::get_if<Read>(&request)) {
+    return Answer{Verdict::state, shown_state(lock, read->long_queue)};
+  }
+  if (const auto* prepare = std::get_if<Prepare>(&request)) {
+    return on_prepare(lock, *prepare);
+  }
+  if (const auto* accept = std::get_if<Accept>(&request)) {
+    const Verdict verdict = on_accept(lock, *accept, context, effects);
+    return Answer{verdict, shown_state(lock)};
+  }
+  Durable durable = lock.durable;
+  SoftState soft = soft_of(lock);
+  const Step step = apply(durable, soft, boot_of(lock), request);
+  if (step.durable_changed) {
+    store_record(lock, std::move(durable), context.wall_time);
+  } else if (step.soft_changed) {
+    lock.beats = std::move(soft.beats);
+    lock.active_at = context.wall_time;
+  }
+  effects.changed |= step.durable_changed || step.soft_changed;
+  // The only acceptor cannot have missed a grant, so it has lost the record.
+  return Answer{step.verdict == Verdict::behind ? Verdict::gone : step.verdict, shown_state(lock)};
+}
+
+Answer CasAcceptor::on_prepare(const StoredLock& lock, const Prepare& prepare) {
+  Durable durable = lock.durable;
+  Answer answer{promise_on(durable, lock, prepare), shown_state(lock)};
+  if (answer.verdict == Verdict::promise) {
+    answer.state.promised = durable.promised;
+    answer.state.fence = durable.fence;
+    if (promises_.size() >= kPromisesKept) {
+      promises_.clear();  // Their proposers are refused once, and start over.
+    }
+    promises_.insert_or_assign(prepare.ballot.proposer, Promise{prepare, lock.durable});
+  }
+  return answer;
+}
+
+Verdict CasAcceptor::on_accept(StoredLock& lock, const Accept& accept, const Context& context,
+                               Effects& effects) const {
+  Durable durable = lock.durable;
+  const auto found = promises_.find(accept.ballot.proposer);
+  const Promise* promise = found != promises_.end() && found->second.prepare.ballot == accept.ballot
+                               ? &found->second
+                               : nullptr;
+  // The promise is made again, so an eviction fails if a heartbeat has been written since. Another
+  // record may promise the same ballot to a successor, but that promise is for another value.
+  const bool is_promised =
+      promise == nullptr ? accept.ballot == durable.promised
+                         : promise->basis == durable &&
+                               promise_on(durable, lock, promise->prepare) == Verdict::promise;
+  const bool is_repeated = accept.ballot == lock.durable.accepted;
+  if (!is_repeated && (!is_promised || !descends_from(lock.durable.value, accept.value) ||
+                       hands_to_absent_waiter(lock, accept.value))) {
+    return Verdict::low;
+  }
+  SoftState soft;
+  const Step step = apply(durable, soft, boot_of(lock), accept);
+  if (!step.durable_changed) {
+    return step.verdict;
+  }
+  if (promise != nullptr && promise->prepare.intent == Intent::evict) {
+    if (const Holder* victim = lock.durable.value->find(promise->prepare.victim)) {
+      effects.evicted =
+          accept.value->find(victim->token) == nullptr ? std::optional(*victim) : effects.evicted;
+    }
+  }
+  store_record(lock, std::move(durable), context.wall_time);
+  effects.changed = true;
+  return step.verdict;
+}
+
+State shown_state(const StoredLock& lock, bool long_queue) {
+  State state = state_of(lock.durable, soft_of(lock, long_queue ? kTicketsPerReplyMax : kQueueHead),
+                         boot_of(lock));
+  if (lock.queue.size() > state.tickets.size()) {
+    state.queue = QueueSummary{static_cast<std::uint32_t>(lock.queue.size()),
+                               lock.queue.back().ticket.number, std::nullopt};
+  }
+  return state;
+}
+
+std::vector<std::string> mailboxes_of(const StoredLock& before, const StoredLock& after) {
+  std::vector<std::string> mailboxes;
+  for (const StoredLock* lock : {&before, &after}) {
+    for (const QueuedTicket& queued : head_of(*lock)) {
+      if (std::ranges::find(mailboxes, queued.mailbox) == mailboxes.end()) {
+        mailboxes.push_back(queued.mailbox);
+      }
+    }
+  }
+  return mailboxes;
+}
+
+bool asks_for_lease(const Request& request) {
+  const auto* prepare = std::get_if<Prepare>(&request);
+  const auto* post = std::get_if<Post>(&request);
+  return std::holds_alternative<Fast>(request) || (post != nullptr && !post->remove) ||
+         (prepare != nullptr && prepare->intent == Intent::acquire);
+}
+
+bool is_news(const StoredLock& before, const StoredLock& after) {
+  return before.durable.value != after.durable.value ||
+         !std::ranges::equal(head_of(before), head_of(after), {}, client_of, client_of);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,63 @@
+// The acceptor of one lock in a compare-and-swap store. The store is the only member of its group,
+// so a promise is not written. Instead, a value is accepted only on the very record that the
+// promise was made on.
+//
+// The caller applies requests to a copy of the stored lock. The replies count if that copy replaces
+// the original atomically, or if nothing changed and the original was read after the requests came.
+//
+// Threads: none.      Never does: I/O, clock reads.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/backends/cas/rules/stored_lock.hpp"
+
+namespace dexlock {
+
+class CasAcceptor {
+ public:
+  struct Context {
+    std::chrono::milliseconds wall_time{};
+    std::string mailbox;
+    std::chrono::milliseconds max_timeout{};  // Zero means that there is no limit.
+    bool defers_tickets = false;              // Only the first ticket of the queue is stored.
+  };
+  struct Effects {
+    bool changed = false;
+    bool starts_lease = false;      // The client has asked for a grant or a ticket of its own.
+    std::optional<Holder> evicted;  // This holder was silent for its whole lease.
+  };
+
+  [[nodiscard]] Reply serve(StoredLock& lock, const Request& request, const Context& context,
+                            Effects& effects);
+
+ private:
+  struct Promise {
+    Prepare prepare;
+    Durable basis;
+  };
+
+  [[nodiscard]] Answer on_prepare(const StoredLock& lock, const Prepare& prepare);
+  [[nodiscard]] Verdict on_accept(StoredLock& lock, const Accept& accept, const Context& context,
+                                  Effects& effects) const;
+
+  std::map<ProposerId, Promise> promises_;
+};
+
+// Returns what a reply shows. It lists the head of the queue, and summarizes the rest.
+[[nodiscard]] State shown_state(const StoredLock& lock, bool long_queue = false);
+
+// Returns true if the request shows by itself that its client wants to hold the lock.
+[[nodiscard]] bool asks_for_lease(const Request& request);
+
+// Returns the mailboxes of the waiters at the head of the queue in either state.
+[[nodiscard]] std::vector<std::string> mailboxes_of(const StoredLock& before,
+                                                    const StoredLock& after);
+// Returns true if those waiters must be notified of the change.
+[[nodiscard]] bool is_news(const StoredLock& before, const StoredLock& after);
+
+}  // namespace dexlock

@@ -1,0 +1,158 @@
+#include "client/backends/cas/rules/cas_root.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fields.hpp"
+#include "protocol/record/ids.hpp"
+#include "protocol/wire/where.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::string_view kRootHeader = "dex-lock-root-1";
+constexpr std::string_view kExtendedRootHeader = "dex-lock-root-2";
+constexpr std::size_t kRootFields = 9;
+constexpr std::size_t kExtendedRootFields = 14;
+
+std::string_view or_dash(const std::string& text) {
+  return text.empty() ? std::string_view("-") : text;
+}
+
+CasRoot advanced(CasRoot root, std::uint64_t generations) {
+  root.generation = std::min(root.generation + generations, kGenerationMax);
+  root.settled = false;
+  root.intact = 0;
+  root.lowering = {};
+  return root;
+}
+
+CasRoot advanced_without_loss(CasRoot root, std::uint64_t generations) {
+  const std::uint64_t steps = std::min(generations, kGenerationMax - root.generation);
+  root.generation += steps;
+  root.intact += steps;
+  return root;
+}
+
+bool read_root_extension(const Fields& part, CasRoot& root) {
+  const auto epoch = parse_epoch(part[9]);
+  const auto intact = parse_number(part[11], root.generation - 1);
+  const auto lower = parse_number(part[12], kSmallNumberMax);
+  if (!epoch || !intact || !lower || (part[13] != "-" && !is_id_text(part[13]))) {
+    return false;
+  }
+  root.epoch = *epoch;
+  root.lossless = part[10] == "lossless";
+  root.intact = *intact;
+  if (part[13] != "-") {
+    root.lowering = {std::chrono::milliseconds(*lower), std::string(part[13])};
+  }
+  return true;
+}
+
+}  // namespace
+
+std::string root_text(const CasRoot& root) {
+  const bool is_extended =
+      root.epoch != Epoch{1} || root.lossless || root.intact > 0 || !root.lowering.id.empty();
+  std::string text;
+  append(text, is_extended ? kExtendedRootHeader : kRootHeader, ' ', root.incarnation, ' ',
+         or_dash(root.group), root.active ? " active " : " forming ", root.generation,
+         root.settled ? " settled " : " waiting ", root.timeline, ' ', or_dash(root.system), ' ',
+         root.longest.count());
+  if (is_extended) {
+    append(text, ' ', root.epoch.value, root.lossless ? " lossless " : " lossy ", root.intact, ' ',
+           root.lowering.to.count(), ' ', or_dash(root.lowering.id));
+  }
+  return text;
+}
+
+std::optional<CasRoot> parse_root(std::string_view text) {
+  const auto fields = split_fields(text, ' ', kExtendedRootFields);
+  if (!fields || (fields->size() != kRootFields && fields->size() != kExtendedRootFields)) {
+    return std::nullopt;
+  }
+  const Fields& part = *fields;
+  const auto generation = parse_number(part[4], kGenerationMax);
+  const auto timeline = parse_number(part[6], UINT32_MAX);
+  const auto longest = parse_number(part[8], kSmallNumberMax);
+  if (!generation || *generation == 0 || !timeline || !longest || !is_id_text(part[1]) ||
+      (part[2] == "-" ? part[3] == "active" : !is_id_text(part[2]))) {
+    return std::nullopt;
+  }
+  CasRoot root{.incarnation = std::string(part[1]),
+               .group = std::string(part[2] == "-" ? "" : part[2]),
+               .active = part[3] == "active",
+               .generation = *generation,
+               .settled = part[5] == "settled",
+               .timeline = static_cast<std::uint32_t>(*timeline),
+               .system = std::string(part[7] == "-" ? "" : part[7]),
+               .longest = std::chrono::milliseconds(*longest)};
+  if (part.size() == kExtendedRootFields && !read_root_extension(part, root)) {
+    return std::nullopt;
+  }
+  return root_text(root) == text ? std::optional(root) : std::nullopt;
+}
+
+// A skipped timeline counts too, because its own generation may have been lost with it.
+CasRoot root_for(CasRoot root, const CasRead& seen) {
+  if (seen.timeline == root.timeline && seen.system == root.system) {
+    return root;
+  }
+  const std::uint32_t steps = seen.timeline > root.timeline ? seen.timeline - root.timeline : 1;
+  const bool is_promotion = seen.timeline > root.timeline && seen.system == root.system;
+  const bool is_intact = root.lossless && is_promotion;
+  root.timeline = seen.timeline;
+  root.system = seen.system;
+  return is_intact ? advanced_without_loss(std::move(root), steps)
+                   : advanced(std::move(root), steps);
+}
+
+CasRoot covering(CasRoot root, std::chrono::milliseconds max_timeout) {
+  root.longest = std::max(root.longest, max_timeout);
+  if (max_timeout > root.lowering.to) {
+    root.lowering = {};
+  }
+  return root;
+}
+
+bool covers(const CasRoot& root, std::chrono::milliseconds max_timeout) {
+  return max_timeout <= root.longest &&
+         (root.lowering.id.empty() || max_timeout <= root.lowering.to);
+}
+
+// A client that finds a key of a later generation reads the root again, whatever its version is.
+CasRoot with_epoch(CasRoot root, Epoch least) {
+  if (root.epoch >= least) {
+    return root;
+  }
+  root.epoch = least;
+  return advanced_without_loss(std::move(root), 1);
+}
+
+// Assuming a loss is always safe, and it makes the root readable for version 0.3.0 again.
+CasRoot with_lossless_failover(CasRoot root, bool lossless) {
+  root.lossless = lossless;
+  if (!lossless && root.epoch == Epoch{1}) {
+    root.intact = 0;
+  }
+  return root;
+}
+
+CasRoot after_restore(CasRoot root, std::uint64_t above) {
+  const Epoch epoch{(above >> kTokenCountBits) + 1};
+  // A count that would leave less than half of the generations is passed by the next epoch.
+  const bool is_high = count_of({above}) > kGenerationGap * (kGenerationMax / 2);
+  root.epoch = std::max(root.epoch, Epoch{epoch.value + (is_high ? 1 : 0)});
+  const std::uint64_t count = root.epoch == epoch ? count_of({above}) : 0;
+  const std::uint64_t needed = std::max(count / kGenerationGap + 2, root.generation + 1);
+  const std::uint64_t steps = needed - root.generation;
+  return advanced(std::move(root), steps);
+}
+
+std::uint64_t count_in(const CasRoot& root, std::uint64_t from, std::uint64_t count) {
+  const std::uint64_t steps = root.generation - std::min(from, root.generation);
+  return std::min(count + steps * kGenerationGap, kTokenCountMax);
+}
+
+}  // namespace dexlock

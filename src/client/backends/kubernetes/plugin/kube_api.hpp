@@ -1,0 +1,76 @@
+// Requests to the API server. This class keeps the credentials current, and repeats a request only
+// after a status which proves that the server has not executed it.
+//
+// Threads: the event loop's. No handler is called from inside a call, except that of with_access.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/backends/kubernetes/plugin/json_path.hpp"
+#include "client/backends/kubernetes/plugin/kube_connection.hpp"
+
+namespace dexlock {
+
+struct KubeRequest {
+  std::string method;
+  std::string path;
+  std::string body = {};
+  bool is_for_leases = true;  // The path is appended to that of the namespace's Leases.
+};
+
+struct KubeReply {
+  unsigned status = 0;
+  nlohmann::json body;
+};
+
+class KubeApi {
+ public:
+  using Handler = std::function<void(const Result<KubeReply>&)>;
+
+  KubeApi(const CasStoreOptions& options, PluginLoop& loop);
+
+  void call(KubeRequest request, Handler handler);
+  // Describes a reply that the caller has no use for.
+  [[nodiscard]] Error error_of(const Result<KubeReply>& reply) const;
+
+  // After a success, access() and message_of() may be called.
+  void with_access(std::function<void(const Result<void>&)> handler);
+  [[nodiscard]] const KubeAccessPtr& access() const { return access_; }
+  [[nodiscard]] std::string message_of(const KubeRequest& request) const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Call {
+    KubeRequest request;
+    Handler handler;
+    Clock::time_point until;
+    bool has_reloaded = false;
+    bool has_probed = false;
+  };
+
+  void send(const std::shared_ptr<Call>& call);
+  void on_response(const std::shared_ptr<Call>& call, const KubeAccessPtr& used,
+                   const KubeResponse& response);
+  void confirm_refusal(const std::shared_ptr<Call>& call, const KubeReply& refusal);
+  void reload();
+  void on_loaded(const Result<KubeAccessPtr>& loaded);
+  void release_waiting(const Result<void>& result);
+
+  PluginLoop& loop_;
+  const std::shared_ptr<KubeLogin> login_;
+  const KubeLogin::RunProgram run_program_;
+  KubeAccessPtr access_;
+  Clock::time_point reload_at_;
+  bool is_usable_ = false;  // The server has not rejected access_.
+  bool is_loading_ = false;
+  std::vector<std::function<void(const Result<void>&)>> waiting_;
+  PluginLoop::Timer waiting_limit_;
+  CallPool<KubeConnection> pool_;
+  Alive alive_;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,161 @@
+#include "client/backends/kubernetes/plugin/kube_login.hpp"
+
+#include <algorithm>
+#include <ctime>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/try.hpp"
+#include "client/backends/kubernetes/plugin/base64.hpp"
+#include "client/backends/kubernetes/plugin/json_path.hpp"
+#include "net/tls/openssl_tls.hpp"
+
+namespace dexlock {
+namespace {
+
+// The kubelet replaces a token at least two minutes before it expires.
+constexpr std::chrono::seconds kKubeFilesTrusted{30};
+constexpr std::chrono::seconds kPluginHeadStart{60};
+constexpr std::chrono::seconds kPluginPause{10};
+
+// The time is only used to refresh the credentials early, so an unusual zone does no harm.
+std::chrono::steady_clock::time_point plugin_refresh_time(const std::string& expiry) {
+  std::tm parts{};
+  if (::strptime(expiry.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) {
+    return std::chrono::steady_clock::time_point::max();
+  }
+  const std::chrono::seconds left(::timegm(&parts) - std::time(nullptr));
+  return std::chrono::steady_clock::now() +
+         std::clamp<std::chrono::seconds>(left - kPluginHeadStart, kPluginPause,
+                                          std::chrono::days(1));
+}
+
+std::string plugin_input(const KubeContext& context) {
+  std::string text = R"({"kind":"ExecCredential","apiVersion":)" +
+                     json_literal(context.exec.api_version) + R"(,"spec":{"interactive":false)";
+  if (context.exec.wants_cluster) {
+    text += R"(,"cluster":{"server":)" + json_literal(context.server) + R"(,"tls-server-name":)" +
+            json_literal(context.server_name) + R"(,"certificate-authority-data":")" +
+            to_base64(context.authority) + "\"}";
+  }
+  return text + "}}";
+}
+
+// The TLS context changes only with the certificates, because a change closes all connections.
+Result<void> prepare_tls(KubeAccess& access, const KubeAccess* previous) {
+  const KubeContext& now = access.context;
+  if (!is_visible_ascii(now.token)) {
+    return fail(Errc::bad_config, "the token of " + access.origin() +
+                                      " contains a space or an invalid character; replace it");
+  }
+  if (previous != nullptr && previous->context.authority == now.authority &&
+      previous->context.certificate == now.certificate && previous->context.key == now.key) {
+    access.tls = previous->tls;
+    return {};
+  }
+  auto tls = make_openssl_https(now.certificate, now.key, now.authority);
+  if (!tls) {
+    return fail(Errc::bad_config, "cannot use " + tls.error().text +
+                                      "; check the PEM certificates and key of " + access.origin());
+  }
+  access.tls = std::move(*tls);
+  return {};
+}
+
+Result<void> run_credential_plugin(KubeAccess& access, KubeLogin::RunProgram run_program) {
+  KubeContext& context = access.context;
+  std::vector<std::string> settings = context.exec.settings;
+  settings.push_back("KUBERNETES_EXEC_INFO=" + plugin_input(context));
+  const auto output = run_program(context.exec.command, settings);
+  if (!output) {
+    std::string hint = context.exec.install_hint;
+    std::ranges::replace(hint, '\n', ' ');
+    return fail(Errc::not_permitted, "cannot get credentials: " + output.error().text +
+                                         "; check that kubectl works with " + access.origin() +
+                                         (hint.empty() ? "" : " | " + hint));
+  }
+  const auto credential = nlohmann::json::parse(*output, nullptr, false);
+  context.token = json_text_at(credential, {"status", "token"});
+  context.certificate = json_text_at(credential, {"status", "clientCertificateData"});
+  context.key = json_text_at(credential, {"status", "clientKeyData"});
+  if (context.token.empty() && context.certificate.empty()) {
+    return fail(Errc::not_permitted,
+                "cannot get credentials: " + context.exec.command.front() +
+                    " printed no ExecCredential; check that kubectl works with " + access.origin());
+  }
+  access.refresh_at =
+      plugin_refresh_time(json_text_at(credential, {"status", "expirationTimestamp"}));
+  return {};
+}
+
+}  // namespace
+
+Result<std::string> KubeLogin::pin(const std::string& address) {
+  TRY_ASSIGN(KubeChoice choice, choose_kube_cluster(split_kube_address(address)));
+  std::string pinned = pinned_address_text(choice.pinned);
+  static_cast<void>(of(pinned, std::move(choice.kubeconfig)));
+  return pinned;
+}
+
+std::shared_ptr<KubeLogin> KubeLogin::of(const std::string& address, Kubeconfig kubeconfig) {
+  struct Logins {
+    std::mutex mutex;
+    std::map<std::string, std::shared_ptr<KubeLogin>> all;
+  };
+  // This is never destroyed, because OpenSSL may have shut down by then.
+  static auto* const logins = new Logins;
+  auto fresh =
+      std::make_shared<KubeLogin>(KubeChoice{split_kube_address(address), std::move(kubeconfig)});
+  const std::scoped_lock guard(logins->mutex);
+  return logins->all.try_emplace(address, std::move(fresh)).first->second;
+}
+
+KubeLogin::KubeLogin(KubeChoice choice) : choice_(std::move(choice)) {}
+
+Result<KubeContext> KubeLogin::read_context() {
+  if (choice_.pinned.server.empty()) {
+    TRY_ASSIGN(choice_, choose_kube_cluster(choice_.pinned));
+  }
+  const KubeAddress& pinned = choice_.pinned;
+  if (!pinned.account.empty()) {
+    return read_service_account(pinned.account, pinned.server);
+  }
+  // The first login reuses the contents, because a kubeconfig in a pipe can be read only once.
+  Kubeconfig kubeconfig = std::exchange(choice_.kubeconfig, {});
+  if (kubeconfig.empty()) {
+    TRY_ASSIGN(kubeconfig, read_kubeconfig(pinned.kubeconfigs, false));
+  }
+  return read_kube_context(kubeconfig, pinned.context);
+}
+
+Result<KubeAccessPtr> KubeLogin::access(const KubeAccessPtr& outdated, RunProgram run_program) {
+  const std::scoped_lock guard(mutex_);
+  if (current_ && current_ != outdated) {
+    return current_;
+  }
+  TRY_ASSIGN(KubeContext context, read_context());
+  const auto server = parse_kube_server(context.server);
+  if (!server || server->url != choice_.pinned.server) {
+    return fail(
+        Errc::bad_config,
+        context.origin() +
+            " now names another server, but this program or the dex-lock "
+            "command that started it uses the locks at " +
+            choice_.pinned.server +
+            "; change the kubeconfig back, or restart them if the same cluster has a new address");
+  }
+  context.name_space = choice_.pinned.name_space;
+  KubeAccess next{
+      *server, std::move(context), {}, std::chrono::steady_clock::now() + kKubeFilesTrusted};
+  if (!next.context.server.starts_with("http://")) {
+    if (!next.context.exec.command.empty()) {
+      TRY(run_credential_plugin(next, run_program));
+    }
+    TRY(prepare_tls(next, current_.get()));
+  }
+  current_ = std::make_shared<const KubeAccess>(std::move(next));
+  return current_;
+}
+
+}  // namespace dexlock

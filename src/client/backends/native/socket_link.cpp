@@ -1,0 +1,106 @@
+// The link to a native lock server that listens on a socket: unix, tcp or tls.
+//
+// Threads: as Link.
+#include <utility>
+
+#include "client/backends/native/conversation_link.hpp"
+#include "client/backends/native/native_session.hpp"
+#include "client/backends/native/told_greeting.hpp"
+#include "client/backends/server_link.hpp"
+#include "net/line_socket.hpp"
+
+namespace dexlock {
+namespace {
+
+class SocketLink final : public ConversationLink {
+ public:
+  SocketLink(boost::asio::io_context& loop, SocketAddress address,
+             std::function<Result<TlsContext>()> tls, Handlers handlers)
+      : ConversationLink(loop, std::move(handlers)),
+        address_(std::move(address)),
+        make_tls_(std::move(tls)) {}
+
+  void open() override {
+    close();
+    if (!make_tls_) {
+      connect();
+      return;
+    }
+    beside([this, make_tls = make_tls_] {
+      return [this, tls = make_tls()] {
+        // While certificates are being renewed the files may not fit each other: the last ones that
+        // did do.
+        tls_ = tls.value_or(tls_);
+        if (tls_) {
+          connect();
+        } else {
+          handlers_.on_down(Error{tls.error().code, address_.shown + ": " + tls.error().text});
+        }
+      };
+    });
+  }
+
+  void close() override {
+    forget();
+    socket_.reset();
+  }
+
+ private:
+  void connect() {
+    socket_ = LineSocket::connect(
+        loop_, address_, tls_,
+        {.on_line = [this](std::string_view line) { on_line(line); },
+         .on_end =
+             [this](const std::optional<Error>& why) {
+               const bool may_need_tls =
+                   !conversation_ && address_.kind == SocketAddress::Kind::tcp;
+               handlers_.on_down(why.value_or(Error{
+                   Errc::io,
+                   address_.shown + ": closed the connection" +
+                       (may_need_tls ? "; if the server uses TLS, change tcp:// to tls://" : "")}));
+             }});
+  }
+
+  void on_line(std::string_view line) {
+    if (!conversation_) {
+      greet(line);
+    } else if (!conversation_->on_line(line)) {
+      handlers_.on_down(Error{Errc::store_damaged, address_.shown + ": sent an invalid response"});
+    }
+  }
+
+  void greet(std::string_view line) {
+    const auto greeting = parse_greeting_line(line);
+    if (!greeting) {
+      handlers_.on_down(told_trouble(address_.shown, greeting.error()));
+      return;
+    }
+    if (greeting->format != "lmdb") {
+      handlers_.on_down(Error{Errc::bad_config, address_.shown + ": not a dex-lock server"});
+      return;
+    }
+    conversation_ = make_native_session(
+        [this](const std::string& text) {
+          socket_->write(text);
+          socket_->write("\n");
+        },
+        address_.shown, {}, greeting->queue);
+    handlers_.on_greeting(told_greeting(*greeting));
+  }
+
+  SocketAddress address_;
+  std::function<Result<TlsContext>()> make_tls_;
+  TlsContext tls_;
+  std::unique_ptr<LineSocket> socket_;
+};
+
+}  // namespace
+
+std::unique_ptr<Link> make_socket_link(boost::asio::io_context& loop, SocketAddress address,
+                                       std::function<Result<TlsContext>()> tls,
+                                       Link::Handlers handlers) {
+  return std::make_unique<SocketLink>(loop, std::move(address), std::move(tls),
+                                      std::move(handlers));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,23 @@
+// What a server's greeting tells a link, whatever carried it.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <string>
+
+#include "client/engine/link.hpp"
+#include "protocol/wire/greeting_line.hpp"
+
+namespace dexlock {
+
+[[nodiscard]] LinkGreeting told_greeting(const Greeting& greeting);
+
+// `shown`: the server, for messages.
+[[nodiscard]] Error told_trouble(const std::string& shown, const GreetingTrouble& trouble);
+
+// A store that only older clients use, in the directory `other` beside `root`; `both`: there is
+// something in `root`, too.
+[[nodiscard]] Error told_other_store(const std::string& shown, bool both, const std::string& other,
+                                     const std::string& root);
+
+}  // namespace dexlock

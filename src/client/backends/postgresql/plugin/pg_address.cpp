@@ -1,0 +1,158 @@
+#include "client/backends/postgresql/plugin/pg_address.hpp"
+
+#include <libpq-fe.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cstdlib>
+#include <map>
+#include <memory>
+
+namespace dexlock {
+namespace {
+
+using PgSettings = std::map<std::string, std::string>;
+
+// libpq's message about a malformed URL could quote the password, so it is not requested.
+std::optional<PgSettings> settings_in(const std::string& url) {
+  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(
+      PQconninfoParse(url.c_str(), nullptr), PQconninfoFree);
+  if (!parsed) {
+    return std::nullopt;
+  }
+  PgSettings settings;
+  for (const PQconninfoOption* option = parsed.get(); option->keyword != nullptr; ++option) {
+    if (option->val != nullptr) {
+      settings[option->keyword] = option->val;
+    }
+  }
+  return settings;
+}
+
+std::vector<std::string> split_at(char separator, std::string_view text) {
+  std::vector<std::string> parts(text.empty() ? 0 : 1);
+  for (const char c : text) {
+    if (c == separator) {
+      parts.emplace_back();
+    } else {
+      parts.back() += c;
+    }
+  }
+  return parts;
+}
+
+// PostgreSQL ignores the case of a setting's name, and reads - as _.
+std::string folded_setting(std::string name) {
+  for (char& c : name) {
+    c = c == '-' ? '_' : c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  return name;
+}
+
+// An unescaped & splits a password, so a name that follows a secret may be a part of it.
+Error parameter_error(const std::string& name, std::size_t after_secret) {
+  if (settings_in("postgresql://?" + name + "=1")) {
+    return {Errc::bad_config, "the URL parameter " + name + " has an invalid value; write = as " +
+                                  "%3D and % as %25"};
+  }
+  const bool is_schema = name == "schema" || name == "currentSchema" || name == "search_path";
+  if (after_secret > 0 && !is_schema && name != "pgbouncer") {
+    return {Errc::bad_config, "libpq does not know parameter " + std::to_string(after_secret) +
+                                  " after the password; remove it from the URL, or write & in the "
+                                  "password as %26"};
+  }
+  return {Errc::bad_config,
+          "libpq does not know the URL parameter \"" + name + "\"; remove it" +
+              (is_schema ? " (lock_schema=NAME selects the schema of the locks)" : "")};
+}
+
+Result<std::string> decoded_schema(const std::string& value) {
+  constexpr std::size_t kNameBytesMax = 63;
+  std::string name = settings_in("postgresql://?dbname=" + value).value_or(PgSettings())["dbname"];
+  if (name.empty() || name.size() > kNameBytesMax || name.starts_with("pg_") ||
+      std::ranges::any_of(name, [](unsigned char c) { return c < ' ' || c == ','; })) {
+    return fail(Errc::bad_config,
+                "lock_schema is invalid; use the name of one schema, which has 1 to 63 bytes and "
+                "does not start with pg_");
+  }
+  return name;
+}
+
+// A list that depends on a service file or on hostaddr is left to libpq.
+std::vector<PgHost> hosts_in(const PgSettings& settings) {
+  const auto list = [&settings](const char* name, const char* variable) {
+    const char* value = settings.contains(name) ? settings.at(name).c_str() : std::getenv(variable);
+    return split_at(',', value == nullptr ? "" : value);
+  };
+  const auto names = list("host", "PGHOST");
+  const auto ports = list("port", "PGPORT");
+  if (names.size() < 2 || std::ranges::any_of(names, &std::string::empty) ||
+      (ports.size() > 1 && ports.size() != names.size()) || !list("service", "PGSERVICE").empty() ||
+      !list("hostaddr", "PGHOSTADDR").empty()) {
+    return {PgHost{}};
+  }
+  std::vector<PgHost> hosts;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    hosts.push_back({names[i], ports.size() < 2 ? "" : ports[i].empty() ? "5432" : ports[i]});
+  }
+  return hosts;
+}
+
+}  // namespace
+
+Result<PgAddress> parse_pg_address(std::string_view url) {
+  PgAddress address;
+  address.url = url.substr(0, url.find('?'));
+  url.remove_prefix(std::min(address.url.size() + 1, url.size()));
+  std::size_t after_secret = 0;
+  for (const std::string& parameter : split_at('&', url)) {
+    const std::string name = parameter.substr(0, parameter.find('='));
+    if (parameter.starts_with("lock_schema=")) {
+      const auto schema = decoded_schema(parameter.substr(name.size() + 1));
+      if (!schema) {
+        return std::unexpected(schema.error());
+      }
+      if (!address.lock_schema.empty()) {
+        return fail(Errc::bad_config, "the URL has lock_schema twice; remove one of them");
+      }
+      address.lock_schema = *schema;
+    } else if (settings_in("postgresql://?" + parameter)) {
+      address.url += (address.url.contains('?') ? '&' : '?') + parameter;
+    } else {
+      return std::unexpected(parameter_error(name, after_secret));
+    }
+    if (after_secret > 0 || name.contains("password") || name.contains("secret") ||
+        name.contains('%')) {
+      ++after_secret;
+    }
+  }
+  const auto settings = settings_in(address.url);
+  if (!settings) {
+    return fail(Errc::bad_config,
+                "libpq cannot parse the URL; percent-encode special characters, such as % as %25");
+  }
+  address.hosts = hosts_in(*settings);
+  address.has_options = settings->contains("options");
+  return address;
+}
+
+std::optional<std::string> search_path_in(std::string_view options) {
+  std::vector<std::string> words(1);
+  for (std::size_t i = 0; i < options.size(); ++i) {
+    if (std::isspace(static_cast<unsigned char>(options[i])) == 0) {
+      words.back() += options[i] == '\\' && i + 1 < options.size() ? options[++i] : options[i];
+    } else if (words.back() != "-c") {
+      words.emplace_back();
+    }
+  }
+  std::optional<std::string> path;
+  for (const std::string& word : words) {
+    const std::string start = folded_setting(word.substr(0, word.find('=') + 1));
+    if (start == "_csearch_path=" || start == "__search_path=") {
+      path = word.substr(start.size());
+    }
+  }
+  return path;
+}
+
+}  // namespace dexlock

@@ -1,0 +1,102 @@
+// One connection to PostgreSQL on the event loop. libpq connects on another thread, because it
+// looks up names and reads files.
+//
+// Behind a pooler, other clients use the same sessions. Each transaction there starts by overriding
+// their settings, and leaves none of its own behind.
+//
+// Threads: the event loop's.
+#pragma once
+
+#include <libpq-fe.h>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/backends/postgresql/plugin/pg_address.hpp"
+#include "net/call_pool.hpp"
+#include "os/platform/unique_fd.hpp"
+
+namespace dexlock {
+
+// A statement runs as a transaction of its own.
+struct PgStatement {
+  std::string text;
+  std::vector<std::string> parameters = {};
+  const char* name = nullptr;  // A statement with a name is prepared, except behind a pooler.
+  // If this is set, the connection reports notifications, and then its own end as an empty text.
+  std::function<void(std::string_view)> on_notification = {};
+  std::string before = {};  // Behind a pooler, this runs first, in the same transaction.
+};
+
+struct PgOutcome {
+  std::shared_ptr<PGresult> result;
+  std::string warning;
+  bool is_pooled = false;
+  std::string options;  // libpq took this parameter from the URL, a service file or PGOPTIONS.
+
+  [[nodiscard]] std::string_view error_code() const;  // This is empty after a success.
+  [[nodiscard]] std::string error_text() const;
+  [[nodiscard]] int rows() const { return PQntuples(result.get()); }
+  [[nodiscard]] std::string at(int row, int column) const;  // NULL is an empty text.
+  [[nodiscard]] bool has_affected_rows() const;
+};
+
+// Returns nothing if the statement has succeeded.
+[[nodiscard]] std::optional<Error> pg_error_of(const Result<PgOutcome>& outcome);
+
+class PgConnection {
+ public:
+  using Request = PgStatement;
+  using Response = PgOutcome;
+
+  PgConnection(PluginLoop& loop, const Result<PgAddress>& address, ConnectionEvents events);
+  PgConnection(const PgConnection&) = delete;
+  PgConnection& operator=(const PgConnection&) = delete;
+  ~PgConnection();
+
+  void send(PgStatement statement, std::function<void(PgOutcome)> handler);
+
+ private:
+  void connect();
+  void start(std::shared_ptr<PGconn> connection);
+  void on_setup(const PgOutcome& outcome);
+  void become_ready();
+  [[nodiscard]] bool send_preamble();
+  void transmit();
+  void flush();
+  void receive();
+  void on_result(std::shared_ptr<PGresult> result);
+  void end();
+  void give_up(Error why);
+
+  PluginLoop& loop_;
+  const ConnectionEvents events_;
+  const PgAddress address_;
+  std::size_t host_ = 0;
+  std::string earlier_failures_;  // These are about the hosts before `host_`.
+  bool is_ready_ = false;
+  const std::shared_ptr<bool> is_wanted_ = std::make_shared<bool>();  // The other thread tests it.
+  std::shared_ptr<PGconn> connection_;
+  UniqueFd socket_;
+  std::unique_ptr<PluginWatch> watch_;
+  PluginLoop::Timer setup_limit_;
+  bool is_pooled_ = false;
+  std::set<std::string> prepared_;
+  PgStatement statement_;
+  std::chrono::steady_clock::time_point sent_at_;
+  PluginLoop::Timer retry_;
+  bool is_preparing_ = false;
+  std::function<void(PgOutcome)> handler_;
+  std::function<void(std::string_view)> on_notification_;
+  std::shared_ptr<PGresult> result_;
+  std::string warning_;
+  Alive alive_;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,372 @@
+// The compare-and-swap store in one PostgreSQL table. No statement relies on the state of a
+// session, so a pooler may run each on another one.
+#include <charconv>
+#include <deque>
+#include <random>
+#include <set>
+#include <utility>
+
+#include "client/backends/cas/rules/store.hpp"
+#include "client/backends/postgresql/plugin/pg_connection.hpp"
+#include "client/backends/postgresql/plugin/pg_findings.hpp"
+#include "client/backends/postgresql/plugin/pg_standbys.hpp"
+#include "client/backends/postgresql/plugin/pg_table.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::size_t kPgPageKeys = 5000;
+constexpr std::chrono::seconds kPgListenRetry{1};
+// Updates wait while this many statements with updates are running, and then share one commit.
+constexpr std::size_t kPgUpdatesRunningMax = 4;
+constexpr std::size_t kPgBatchMax = 64;
+constexpr std::size_t kPgParametersMax = 7;
+
+// The name of a WAL file starts with the timeline. The control file lags after a promotion.
+constexpr const char* kTimeline =
+    "('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint";
+
+// Besides checking the timeline, these conditions override three settings for one transaction:
+// - Without a synchronous commit, a crash loses writes and keeps the timeline.
+// - Without warnings, a commit whose wait for the standby was cancelled would look replicated.
+// - Without a lock timeout, abandoned writes pile up behind a commit that waits for the standby.
+// Changing a setting is slow, so a direct connection sets the last two once, for its session.
+// A pooled one waits only briefly for a row, because the application needs the session too.
+std::string write_conditions() {
+  return "starts_with(pg_walfile_name(pg_current_wal_lsn()), $2) AND "
+         "(current_setting('synchronous_commit') NOT IN ('off', 'local', 'remote_write') OR "
+         "set_config('synchronous_commit', 'on', true) <> '') AND "
+         "(current_setting('client_min_messages') = 'warning' OR "
+         "set_config('client_min_messages', 'warning', true) <> '') AND "
+         "(current_setting('lock_timeout') = '3s' OR set_config('lock_timeout', '500ms', true) <> "
+         "'')";
+}
+
+// Returns the start of the names of the timeline's WAL files.
+std::string wal_prefix(std::uint32_t timeline) {
+  std::string digits(8, '0');
+  for (auto digit = digits.rbegin(); timeline != 0; ++digit, timeline /= 16) {
+    *digit = std::string_view("0123456789ABCDEF")[timeline % 16];
+  }
+  return digits;
+}
+
+// Adds an element to the text of an array. The text must start as "{}".
+void append_element(std::string& array, std::string_view element) {
+  array.pop_back();
+  array += array.size() > 1 ? ",\"" : "\"";
+  for (const char c : element) {
+    if (c == '"' || c == '\\') {
+      array += '\\';
+    }
+    array += c;
+  }
+  array += "\"}";
+}
+
+// This skips locked rows, so batches cannot deadlock and a blocked row does not delay the others.
+std::string batch_update_text(const std::string& table) {
+  return "UPDATE " + table +
+         " AS t SET version = w.new, value = w.value FROM unnest($1::text[], "
+         "$3::bigint[], $4::text[], $5::bigint[]) AS w (key, new, value, old), LATERAL (SELECT key "
+         "FROM " +
+         table +
+         " WHERE key = w.key AND version = w.old FOR UPDATE SKIP LOCKED) AS free "
+         "WHERE t.key = ANY ($1) AND t.key = free.key AND t.version = w.old AND (SELECT " +
+         write_conditions() + ") RETURNING t.version";
+}
+
+template <class Number>
+Number number_in(std::string_view text) {
+  Number number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+class PgStore final : public CasStore {
+ public:
+  PgStore(const CasStoreOptions& options, std::shared_ptr<PluginLoop> loop)
+      : loop_(std::move(loop)),
+        address_(parse_pg_address(options.address)),
+        pool_(*loop_, {.connections = 4, .backlog = 2},
+              [this](ConnectionEvents events) {
+                return std::make_shared<PgConnection>(*loop_, address_, std::move(events));
+              }),
+        table_(pool_, address_.value_or(PgAddress()), options.may_create) {}
+  ~PgStore() override { alive_.forget(); }
+
+  void read(const std::string& key, Handler<CasRead> handler) override {
+    const bool is_root = key == kCasRootKey;
+    if (table_.name().empty()) {
+      find_table(
+          handler, [=, this] { read(key, handler); }, is_root ? Result<CasRead>() : no_table());
+      return;
+    }
+    const std::string text =
+        std::string("SELECT version, value, ") + kTimeline +
+        (is_root ? ", (SELECT system_identifier FROM pg_control_system())" : "") +
+        " FROM (SELECT) AS one LEFT JOIN " + table_.name() + " ON key = $1";
+    pool_.call({text, {key}, is_root ? nullptr : "dex_lock_read"},
+               [handler = std::move(handler)](const Result<PgOutcome>& row) {
+                 if (succeeded(row, handler)) {
+                   handler(CasRead{row->at(0, 0), row->at(0, 1),
+                                   number_in<std::uint32_t>(row->at(0, 2)), row->at(0, 3)});
+                 }
+               });
+  }
+
+  void write(CasWrite change, Handler<CasWritten> handler) override {
+    if (table_.name().empty()) {
+      find_table<CasWritten>(
+          handler, [=, this] { write(change, handler); }, no_table());
+      return;
+    }
+    const bool is_plain_update = change.text && !change.version.empty() && !notifies(change);
+    // A counter would repeat after a deletion.
+    Write write{std::move(change), std::to_string(random_() >> 1U), std::move(handler)};
+    if (is_plain_update) {
+      updates_.push_back(std::move(write));
+      send_updates();
+    } else {
+      send_alone(std::move(write), [] {});
+    }
+  }
+
+  void list(const std::string& cursor, Handler<Page> handler) override {
+    if (table_.name().empty()) {
+      find_table<Page>(
+          handler, [=, this] { list(cursor, handler); }, no_table());
+      return;
+    }
+    pool_.call(
+        {"SELECT key FROM " + table_.name() +
+             " WHERE key > $1 AND key < 'lock0' ORDER BY key LIMIT $2",
+         {cursor.empty() ? std::string(kCasLockPrefix) : cursor, std::to_string(kPgPageKeys)}},
+        [handler = std::move(handler)](const Result<PgOutcome>& rows) {
+          if (!succeeded(rows, handler)) {
+            return;
+          }
+          Page page;
+          for (int row = 0; row < rows->rows(); ++row) {
+            page.keys.push_back(rows->at(row, 0));
+          }
+          page.next = page.keys.size() == kPgPageKeys ? page.keys.back() : "";
+          handler(std::move(page));
+        });
+  }
+
+  void listen(const std::string& mailbox, Listener listener) override {
+    channel_ = "dex_lock_" + mailbox;
+    listener_ = std::move(listener);
+    subscribe();
+  }
+
+  void examine(Handler<std::vector<StoreFinding>> handler) override {
+    pool_.call(pg_findings_query(table_.name()),
+               [this, handler = std::move(handler)](const Result<PgOutcome>& row) {
+                 if (succeeded(row, handler)) {
+                   handler(pg_findings(*row, table_.name(), !address_->lock_schema.empty()));
+                 }
+               });
+  }
+
+  void await_standbys(const Handler<Replication>& handler) override { standbys_.await(handler); }
+
+ private:
+  struct Write {
+    CasWrite change;
+    std::string version;
+    Handler<CasWritten> handler;
+  };
+
+  static bool notifies(const CasWrite& change) {
+    return change.is_news && !change.mailboxes.empty();
+  }
+
+  static void report(const Write& write, const Result<PgOutcome>& done) {
+    if (done && done->error_code() == "40001") {
+      write.handler(CasWritten());  // A stricter isolation level reports a lost race this way.
+    } else if (done && !done->warning.empty()) {
+      write.handler(fail(Errc::no_quorum, "the commit may not be replicated (" + done->warning +
+                                              "); check the standby"));
+    } else if (succeeded(done, write.handler)) {
+      write.handler(done->has_affected_rows() ? CasWritten(write.version) : std::nullopt);
+    }
+  }
+
+  void send_alone(Write write, std::function<void()> then) {
+    PgStatement statement = statement_of(std::exchange(write.change, {}), write.version);
+    pool_.call(std::move(statement),
+               [write = std::move(write), then = std::move(then)](const Result<PgOutcome>& done) {
+                 report(write, done);
+                 then();
+               });
+  }
+
+  void send_updates() {
+    if (updates_.empty() || updates_running_ >= kPgUpdatesRunningMax) {
+      return;
+    }
+    std::vector<Write> batch;
+    const std::uint32_t timeline = updates_.front().change.timeline;
+    while (!updates_.empty() && batch.size() < kPgBatchMax &&
+           updates_.front().change.timeline == timeline) {
+      batch.push_back(std::move(updates_.front()));
+      updates_.pop_front();
+    }
+    ++updates_running_;
+    const auto send_next = [this] {
+      --updates_running_;
+      send_updates();
+    };
+    batch.size() == 1 ? send_alone(std::move(batch.front()), send_next)
+                      : send_together(std::move(batch), send_next);
+  }
+
+  // An update that the batch did not apply is sent again alone, because it may have been skipped.
+  void send_together(std::vector<Write> batch, std::function<void()> then) {
+    std::vector<std::string> values{"{}", wal_prefix(batch.front().change.timeline), "{}", "{}",
+                                    "{}"};
+    for (const Write& write : batch) {
+      append_element(values[0], write.change.key);
+      append_element(values[2], write.version);
+      append_element(values[3], *write.change.text);
+      append_element(values[4], write.change.version);
+    }
+    pool_.call({batch_update_text(table_.name()), std::move(values), "dex_lock_batch"},
+               [this, batch = std::move(batch),
+                then = std::move(then)](const Result<PgOutcome>& done) mutable {
+                 std::set<std::string> written;
+                 for (int row = 0; done && row < done->rows(); ++row) {
+                   written.insert(done->at(row, 0));
+                 }
+                 const bool has_run = done && done->error_code().empty();
+                 for (Write& write : batch) {
+                   has_run && !written.contains(write.version) ? send_alone(std::move(write), [] {})
+                                                               : report(write, done);
+                 }
+                 then();
+               });
+  }
+
+  // Reports an error to `handler`.
+  template <class T>
+  static bool succeeded(const Result<PgOutcome>& outcome, const Handler<T>& handler) {
+    const auto error = pg_error_of(outcome);
+    if (error) {
+      handler(std::unexpected(*error));
+    }
+    return !error;
+  }
+
+  [[nodiscard]] PgStatement statement_of(CasWrite change, const std::string& version) const {
+    static const std::string kIf = write_conditions();
+    const std::string& table = table_.name();
+    const std::string update =
+        "UPDATE " + table + " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " +
+        kIf;
+    const std::string timeline = wal_prefix(change.timeline);
+    if (!change.text) {
+      return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + kIf,
+              {change.key, timeline, change.version}};
+    }
+    std::vector<std::string> values;
+    values.reserve(kPgParametersMax);
+    values.insert(values.end(), {change.key, timeline, version});
+    values.push_back(std::move(*change.text));
+    if (change.version.empty()) {
+      return {"INSERT INTO " + table + " (key, version, value) SELECT $1, $3::bigint, $4 WHERE " +
+                  kIf + " ON CONFLICT DO NOTHING",
+              std::move(values)};
+    }
+    values.push_back(change.version);
+    if (!notifies(change)) {
+      return {update, std::move(values), "dex_lock_update"};
+    }
+    values.push_back(std::to_string(change.news) + ' ' + change.key);
+    values.emplace_back();
+    for (const std::string& mailbox : change.mailboxes) {
+      values.back() += (values.back().empty() ? "dex_lock_" : ",dex_lock_") + mailbox;
+    }
+    return {"WITH done AS (" + update +
+                " RETURNING 1) SELECT pg_notify(channel, $6) FROM done, "
+                "unnest(string_to_array($7, ',')) AS channel",
+            std::move(values), "dex_lock_notify"};
+  }
+
+  static std::unexpected<Error> no_table() {
+    return fail(Errc::store_gone, "the table dex_lock does not exist");
+  }
+
+  template <class T>
+  void find_table(const Handler<T>& handler, const std::function<void()>& then,
+                  const Result<T>& if_missing) {
+    table_.find([=, this](const Result<void>& done) {
+      if (!done) {
+        handler(std::unexpected(done.error()));
+      } else {
+        table_.name().empty() ? handler(if_missing) : then();
+      }
+    });
+  }
+
+  // Behind a pooler, LISTEN would stay with a session that other clients get.
+  void subscribe() {
+    pool_.call({"SELECT"}, [this](const Result<PgOutcome>& probe) {
+      if (!probe) {
+        subscribe_later();
+      } else if (!probe->is_pooled) {
+        pool_.call({.text = "LISTEN " + channel_,
+                    .on_notification =
+                        alive_.only([this](std::string_view text) { on_notification(text); })},
+                   [this](const Result<PgOutcome>& done) {
+                     done && done->error_code().empty() ? listener_.on_listening(true)
+                                                        : subscribe_later();
+                   });
+      }
+    });
+  }
+
+  void subscribe_later() {
+    retry_ = loop_->after(kPgListenRetry, [this] { subscribe(); });
+  }
+
+  void on_notification(std::string_view text) {
+    if (text.empty()) {
+      loop_->soon(alive_.only([this] { listener_.on_listening(false); }));
+      subscribe_later();
+    } else {
+      listener_.on_news(std::string(text.substr(text.find(' ') + 1)),
+                        number_in<std::uint64_t>(text));
+    }
+  }
+
+  static std::mt19937_64 seeded() {
+    std::random_device device;
+    std::seed_seq seed{device(), device(), device(), device()};
+    return std::mt19937_64(seed);
+  }
+
+  const std::shared_ptr<PluginLoop> loop_;
+  const Result<PgAddress> address_;
+  std::mt19937_64 random_ = seeded();
+  std::deque<Write> updates_;
+  std::size_t updates_running_ = 0;
+  std::string channel_;
+  Listener listener_;
+  PluginLoop::Timer retry_;
+  Alive alive_;
+  CallPool<PgConnection> pool_;
+  PgTable table_;
+  PgStandbys standbys_{*loop_, pool_};
+};
+
+}  // namespace
+
+extern "C" [[gnu::visibility("default")]] void dexlock_postgresql_make(
+    const CasStoreOptions& options, const std::shared_ptr<PluginLoop>& loop,
+    std::unique_ptr<CasStore>& made) {
+  made = std::make_unique<PgStore>(options, loop);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,197 @@
+#include "client/backends/postgresql/plugin/pg_table.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+namespace dexlock {
+namespace {
+
+// Clients create tables one at a time, under the advisory lock whose key spells "dex_lock".
+constexpr const char* kPgCreationLock = "pg_catalog.pg_advisory_xact_lock(7234320727677035371)";
+constexpr int kPgCreationsMax = 2;
+
+std::string sql_literal(std::string_view text) {
+  std::string literal = "E'";
+  for (const char c : text) {
+    literal.append(c == '\'' || c == '\\' ? 2 : 1, c);
+  }
+  return literal + '\'';
+}
+
+std::unexpected<Error> table_is_elsewhere(const std::vector<std::string>& schemas) {
+  return fail(Errc::bad_config,
+              "this database keeps locks in " + schemas.front() + ".dex_lock" +
+                  (schemas.size() > 1 ? " and in other schemas" : "") +
+                  ", outside this client's search path, and a new table would be a separate set "
+                  "of locks; add lock_schema=NAME to the URL, with the schema that the other "
+                  "clients of your locks use");
+}
+
+std::unexpected<Error> table_could_hide(const std::string& schema, const std::string& usual) {
+  return fail(
+      Errc::bad_config,
+      "a new table in the schema " + schema + " could hide " + usual +
+          ".dex_lock from the clients that find it through the search path; set lock_schema to " +
+          usual +
+          " to share their locks, or to a schema outside their search path to have separate locks");
+}
+
+}  // namespace
+
+// The default search path starts with the user's name, even if that schema does not exist yet.
+bool PgTable::Schemas::hides_public(const std::string& schema) const {
+  return has_table("public") && std::ranges::count(users, schema) > 0;
+}
+
+bool PgTable::Schemas::has_table(const std::string& schema) const {
+  return std::ranges::count(with_table, schema) > 0;
+}
+
+std::string PgTable::Schemas::first_with_table() const {
+  const auto found = std::ranges::find_first_of(path, with_table);
+  return found == path.end() ? "" : *found;
+}
+
+PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, bool may_create)
+    : pool_(pool), address_(std::move(address)), may_create_(may_create) {}
+
+void PgTable::find(Handler handler) {
+  waiting_.push_back(std::move(handler));
+  if (waiting_.size() == 1) {
+    creations_ = 0;
+    search();
+  }
+}
+
+void PgTable::read_schemas(const std::optional<std::string>& path,
+                           std::function<void(const Schemas&, const PgOutcome&)> then) {
+  PgStatement query{
+      std::string("SELECT 'path', quote_ident(name), place FROM unnest(current_schemas(false)) "
+                  "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') "
+                  "UNION ALL SELECT 'table', relnamespace::regnamespace::text, 0 FROM ") +
+          kPgLockTables +
+          " UNION ALL SELECT 'requested', quote_ident($1), count(*) FROM pg_catalog.pg_namespace "
+          "WHERE nspname = $1::name UNION ALL SELECT 'user', quote_ident(rolname), 0 FROM "
+          "pg_catalog.pg_roles WHERE rolcanlogin AND (rolname = $1::name OR rolname = ANY "
+          "(current_schemas(false))) ORDER BY 3",
+      {address_.lock_schema}};
+  if (path) {
+    query.before = "SELECT set_config('search_path', " + sql_literal(*path) + ", true)";
+  }
+  pool_.call(std::move(query), [this, then = std::move(then)](const Result<PgOutcome>& rows) {
+    if (const auto error = pg_error_of(rows)) {
+      finish(std::unexpected(*error));
+      return;
+    }
+    Schemas schemas;
+    for (int row = 0; row < rows->rows(); ++row) {
+      if (const std::string kind = rows->at(row, 0); kind == "requested") {
+        schemas.requested = rows->at(row, 1);
+        schemas.has_requested = rows->at(row, 2) != "0";
+      } else if (kind == "user") {
+        schemas.users.push_back(rows->at(row, 1));
+      } else {
+        (kind == "path" ? schemas.path : schemas.with_table).push_back(rows->at(row, 1));
+      }
+    }
+    then(schemas, *rows);
+  });
+}
+
+void PgTable::search() {
+  read_schemas(std::nullopt, [this](const Schemas& usual, const PgOutcome& outcome) {
+    const auto path = search_path_in(outcome.options);
+    // PGOPTIONS may be meant only for the command that runs under the lock.
+    const char* variable = std::getenv("PGOPTIONS");
+    const bool may_add =
+        path && (address_.has_options || variable == nullptr || outcome.options != variable);
+    if (!address_.lock_schema.empty()) {
+      use_requested(usual);
+    } else if (path && outcome.is_pooled) {
+      // A pooler may ignore the options. Version 0.3.0 then uses the table in the usual path, so a
+      // new table would separate this client from older ones with the same URL.
+      read_schemas(path, [this, usual, may_add](const Schemas& wanted, const PgOutcome&) {
+        use_path(wanted, may_add && usual.first_with_table().empty());
+      });
+    } else {
+      use_path(usual, may_add);
+    }
+  });
+}
+
+void PgTable::use_requested(const Schemas& schemas) {
+  const std::string usual = schemas.first_with_table();
+  const bool comes_first =
+      std::ranges::find(schemas.path, schemas.requested) < std::ranges::find(schemas.path, usual);
+  if (schemas.has_table(schemas.requested)) {
+    use(schemas.requested);
+  } else if (!usual.empty() &&
+             (comes_first || std::ranges::count(schemas.users, schemas.requested) > 0)) {
+    finish(table_could_hide(schemas.requested, usual));
+  } else if (schemas.hides_public(schemas.requested)) {
+    finish(table_could_hide(schemas.requested, "public"));
+  } else {
+    create(schemas.requested, !schemas.has_requested, true);
+  }
+}
+
+void PgTable::use_path(const Schemas& schemas, bool may_add) {
+  if (const std::string schema = schemas.first_with_table(); !schema.empty()) {
+    use(schema);
+  } else if (!schemas.with_table.empty() && !may_add) {
+    finish(table_is_elsewhere(schemas.with_table));
+  } else if (!schemas.path.empty() && schemas.hides_public(schemas.path.front())) {
+    finish(table_could_hide(schemas.path.front(), "public"));
+  } else if (!schemas.path.empty()) {
+    create(schemas.path.front(), false, may_add);
+  } else if (may_create_) {
+    finish(fail(Errc::bad_config,
+                "the search path has no schema that this user may use; create the schema and "
+                "grant access to it as in docs/postgresql.md"));
+  } else {
+    finish({});
+  }
+}
+
+void PgTable::create(const std::string& schema, bool with_schema, bool may_add) {
+  if (!may_create_) {
+    finish({});
+    return;
+  }
+  if (++creations_ > kPgCreationsMax) {
+    finish(fail(Errc::bad_config, "cannot create " + schema +
+                                      ".dex_lock, because another object has that name; rename "
+                                      "that object"));
+    return;
+  }
+  const std::string condition =
+      may_add ? "true" : std::string("NOT EXISTS (SELECT FROM ") + kPgLockTables + ")";
+  const std::string block =
+      std::string("BEGIN PERFORM ") + kPgCreationLock + "; IF " + condition + " THEN " +
+      (with_schema ? "CREATE SCHEMA IF NOT EXISTS " + schema + "; " : "") +
+      "CREATE TABLE IF NOT EXISTS " + schema +
+      R"(.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, )"
+      "value text NOT NULL); END IF; END";
+  // The connection reads committed data, so the condition sees the table of the previous client.
+  pool_.call({"DO " + sql_literal(block)}, [this](const Result<PgOutcome>& done) {
+    const std::string_view code = done ? done->error_code() : "";
+    // An older client or an administrator can create the same objects without the advisory lock.
+    const bool exists = code == "23505" || code == "42P06" || code == "42P07" || code == "42710";
+    const auto error = pg_error_of(done);
+    error && !exists ? finish(std::unexpected(*error)) : search();
+  });
+}
+
+void PgTable::use(const std::string& schema) {
+  name_ = schema + ".dex_lock";
+  finish({});
+}
+
+void PgTable::finish(const Result<void>& result) {
+  for (const Handler& handler : std::exchange(waiting_, {})) {
+    handler(result);
+  }
+}
+
+}  // namespace dexlock

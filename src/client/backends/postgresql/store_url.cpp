@@ -1,0 +1,162 @@
+#include "client/backends/postgresql/store_url.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <vector>
+
+#include "client/config/url_parts.hpp"
+#include "net/host_port.hpp"
+#include "os/duration_text.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::minutes kDefaultMaxTimeout{5};
+
+std::unexpected<Error> refuse_postgresql(std::string_view why) {
+  return fail(Errc::bad_config, fmt::format("the PostgreSQL URL is invalid: {}", why));
+}
+
+// An unescaped / ? or @ in a password makes its parts look like a port, a database or a parameter.
+bool may_expose_password(std::string_view url, std::string_view hosts) {
+  const auto ats = std::ranges::count(url.substr(0, url.find('?')), '@');
+  if (ats > 1 || hosts.contains('@')) {
+    return true;
+  }
+  for (std::string_view left = hosts.substr(0, hosts.find('/')); !left.empty();) {
+    const std::string_view host = left.substr(0, left.find(','));
+    const auto colon = host.find(':', host.starts_with('[') ? host.find(']') : 0);
+    if (colon != std::string_view::npos && colon + 1 < host.size() &&
+        !parse_port(host.substr(colon + 1))) {
+      return true;
+    }
+    left.remove_prefix(std::min(host.size() + 1, left.size()));
+  }
+  return false;
+}
+
+// The other parameters would only make every message longer.
+bool selects_locks(std::string_view name) {
+  return name == "host" || name == "hostaddr" || name == "port" || name == "dbname" ||
+         name == "service" || name == "options" || name == "user" || name == "lock_schema";
+}
+
+// An @ in any other parameter probably ends a password that has an unescaped ? in it.
+bool has_stray_at(std::string_view parameter) {
+  constexpr std::array<std::string_view, 14> kFreeTexts{"user=",
+                                                        "password=",
+                                                        "passfile=",
+                                                        "host=",
+                                                        "dbname=",
+                                                        "service=",
+                                                        "options=",
+                                                        "application_name=",
+                                                        "fallback_application_name=",
+                                                        "requirepeer=",
+                                                        "krbsrvname=",
+                                                        "lock_schema=",
+                                                        "ssl",
+                                                        "oauth_"};
+  return parameter.contains('@') &&
+         std::ranges::none_of(kFreeTexts, [parameter](std::string_view name) {
+           return parameter.starts_with(name);
+         });
+}
+
+// The name of a parameter is printed if it is unknown, and some values are printed too.
+bool has_stray_password(std::string_view parameter) {
+  const std::string_view name = parameter.substr(0, parameter.find('='));
+  const std::string_view value = parameter.substr(name.size());
+  const bool is_printed =
+      name == "max_timeout" || name == "sslmode" || (selects_locks(name) && name != "options");
+  return value.contains("password=") ||
+         (is_printed && (has_secret_setting(value) || value.contains("://")));
+}
+
+void encode_quotes(std::string& line, std::size_t begin, std::size_t end) {
+  if (begin >= end || ((line[begin] == '\'' || line[begin] == '"') &&
+                       line.find(line[begin], begin + 1) >= end - 1)) {
+    return;
+  }
+  for (std::size_t at = end; at-- > begin;) {
+    if (line[at] == '\'' || line[at] == '"') {
+      line.replace(at, 1, line[at] == '"' ? "%22" : "%27");
+    }
+  }
+}
+
+}  // namespace
+
+Result<ServerEntry> parse_postgresql_url(std::string_view url) {
+  const auto [place, parameters] = split_url(url);
+  const auto at = place.substr(0, place.find('/')).find('@');
+  const bool has_login = at != std::string_view::npos;
+  const std::string_view hosts = has_login ? place.substr(at + 1) : place;
+  // libpq takes everything before an @ for the login, unless a slash comes first.
+  const bool has_late_login = !place.contains('/') && !has_login && url.contains('@');
+  const bool has_split_login = place.contains(':') && std::ranges::any_of(parameters, has_stray_at);
+  if (has_late_login || has_split_login || may_expose_password(url, hosts)) {
+    return refuse_postgresql(
+        "use postgresql://USER@HOST:PORT/DATABASE; in a user name or password, write @ as %40, / "
+        "as %2F, ? as %3F and a space as %20, or put the password into ~/.pgpass or PGPASSWORD");
+  }
+  const std::string_view user = has_login ? place.substr(0, std::min(place.find(':'), at)) : "";
+  if (has_secret_setting(user) || (hosts.contains('=') && has_secret_setting(hosts)) ||
+      std::ranges::any_of(parameters, has_stray_password)) {
+    return refuse_postgresql("write ? before the first parameter, and & between parameters");
+  }
+  ServerEntry entry{.kind = ServerEntry::Kind::postgresql};
+  entry.shown = fmt::format("postgresql://{}{}{}", user, user.empty() ? "" : "@", hosts);
+  entry.address = fmt::format("postgresql://{}", place);
+  entry.max_timeout = kDefaultMaxTimeout;
+  bool follows_secret = false;  // An unescaped & splits a password into parameters.
+  for (const std::string_view parameter : parameters) {
+    const std::string_view name = parameter.substr(0, parameter.find('='));
+    if (name == parameter) {
+      return refuse_postgresql("each parameter must be NAME=VALUE; write & in a value as %26");
+    }
+    if (name == "max_timeout") {
+      const auto limit =
+          parse_duration(parameter.substr(name.size() + 1), {.min = std::chrono::seconds(1)}, name);
+      if (!limit) {
+        return refuse_postgresql(limit.error().text);
+      }
+      entry.max_timeout = *limit;
+      continue;
+    }
+    append_parameter(entry.address, parameter);
+    follows_secret = follows_secret || name.contains("password") || name.contains("secret") ||
+                     name.ends_with("_key") || name.contains('%');
+    // The saved state belongs to the shown address, so that must always have the schema.
+    if (name == "lock_schema" ||
+        (!follows_secret && selects_locks(name) && !has_secret_setting(parameter))) {
+      append_parameter(entry.shown, parameter);
+    }
+  }
+  return entry;
+}
+
+std::string with_password_quotes_encoded(std::string line) {
+  if (!line.starts_with("postgresql://") && !line.starts_with("postgres://")) {
+    return line;
+  }
+  const std::string url = line.substr(0, line.find_first_of(" \t"));
+  // A quote before the password may be one that is closed inside or after it.
+  const auto encode = [&](std::size_t begin, std::size_t end) {
+    if (url.find_first_of("'\"") >= begin) {
+      encode_quotes(line, begin, end);
+    }
+  };
+  if (const auto name = url.find("password="); name != std::string::npos) {
+    encode(url.find('=', name) + 1, std::min(url.find('&', name), url.size()));
+  }
+  const auto login = url.find("://") + 3;
+  if (const auto at = url.find('@'); at < url.find('/', login) && url.find(':', login) < at) {
+    encode(url.find(':', login) + 1, at);
+  }
+  return line;
+}
+
+}  // namespace dexlock

@@ -1,0 +1,483 @@
+#include "client/backends/ssh/files_session.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/escape.hpp"
+#include "base/fields.hpp"
+#include "client/backends/ssh/files_pruning.hpp"
+#include "client/backends/ssh/rules/content_checksum.hpp"
+#include "client/backends/ssh/rules/refused_tools.hpp"
+#include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "client/backends/ssh/sealed_files_reader.hpp"
+#include "client/backends/ssh/shell/store_text.hpp"
+#include "protocol/record/lock_name.hpp"
+#include "protocol/wire/durable_text.hpp"
+#include "protocol/wire/group_text.hpp"
+#include "protocol/wire/where.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::uint32_t kNumberMax = 999'999'999;
+
+// So much, and one record more, is loaded at once: few processes on the server for many locks. Some
+// shells end at 64 KB.
+constexpr std::size_t kLoadBytes = 40'000;
+
+// Beyond this many locks, one that was only read or has been released is not cached.
+constexpr std::size_t kLocksCachedMax = 4096;
+
+class FilesSession final : public Conversation {
+ public:
+  FilesSession(Write write, FilesSessionOptions options)
+      : write_(std::move(write)), options_(std::move(options)), next_(options_.before.last) {
+    for (const std::uint32_t number : options_.before.expected) {
+      expected_.push_back({number, {}});
+    }
+  }
+
+  void request(const Where& where, const std::string& name, const Request& request,
+               Link::ReplyHandler handler) override {
+    const std::string id = where_text(where) + '|' + name;
+    Lock& lock = locks_[id];
+    if (!lock.acceptor) {
+      lock.acceptor.emplace(ShellAcceptor::Place{.where = where,
+                                                 .name = name,
+                                                 .key = key_file_name(name),
+                                                 .boot = boot_in(where.epoch),
+                                                 .writer = options_.writer,
+                                                 .server = options_.server,
+                                                 .writes = evicted_writes_});
+      recall(where, name, *lock.acceptor);
+    }
+    if (name != kSuccessorKey) {
+      latest_ = id;
+    }
+    lock.only_read = lock.only_read && std::holds_alternative<Read>(request);
+    lock.waiting.push_back({request, std::move(handler)});
+    if (lock.waiting.size() == 1) {
+      advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
+    }
+  }
+
+  void change_group(const GroupStep& step, Link::GroupHandler handler) override {
+    greeting_holds_ = false;
+    teach();
+    send(group_line(step), [this, step, handler = std::move(handler)](std::string_view result) {
+      handler(group_result(step, result));
+    });
+  }
+
+  void ask(const Question& question, Link::ToldHandler handler) override {
+    if (const auto* listed = std::get_if<ListKeys>(&question)) {
+      teach();
+      list_keys("K " + where_text(listed->where), listed->where, std::move(handler));
+    } else if (const auto* closed = std::get_if<CloseToNewNames>(&question)) {
+      const std::string text = escape_text(closed->where_to);
+      teach();
+      list_keys("X " + where_text(closed->where) + ' ' + (text.empty() ? "-" : text), closed->where,
+                std::move(handler));
+    } else if (const auto* sealed = std::get_if<ReadSealed>(&question)) {
+      read_sealed(*sealed, std::move(handler));
+    } else if (const auto* load = std::get_if<LoadRecords>(&question)) {
+      load_records(*load, std::move(handler));
+    } else if (const auto* step = std::get_if<PruneRequest>(&question)) {
+      prune(*step, std::move(handler));
+    } else if (std::holds_alternative<AskFacts>(question)) {
+      teach(inspect_lesson);
+      send("S", [this, handler = std::move(handler)](std::string_view result) {
+        const auto facts = facts_of(result);
+        handler(facts ? Told(*facts) : cannot_tell());
+      });
+    } else if (std::holds_alternative<TryCommit>(question)) {
+      try_write(std::move(handler));
+    } else if (const auto* quiet = std::get_if<AskQuiet>(&question)) {
+      teach(inspect_lesson);
+      send("Q " + where_text(quiet->where) + ' ' + key_file_name(quiet->key),
+           [this, handler = std::move(handler)](std::string_view result) {
+             const auto seconds = result.starts_with("= ")
+                                      ? parse_number(result.substr(2), kSmallNumberMax)
+                                      : std::nullopt;
+             handler(seconds ? Told(Quiet{std::chrono::seconds(*seconds)}) : cannot_tell());
+           });
+    } else {
+      const bool pinged = std::holds_alternative<Ping>(question);
+      send("N", [this, pinged, handler = std::move(handler)](std::string_view) {
+        handler(pinged ? Told(Pong{}) : cannot_tell());
+      });
+    }
+  }
+
+  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
+
+  bool on_line(std::string_view line) override {
+    const auto blank = line.find(' ');
+    const auto number = parse_number(line.substr(0, blank), kNumberMax);
+    if (!number || blank == std::string_view::npos || expected_.empty() ||
+        expected_.front().number != *number) {
+      return false;
+    }
+    const std::string_view result = line.substr(blank + 1);
+    const Handler handler = expected_.front().handler;
+    const bool more = result.starts_with("k ") || result.starts_with("v ");
+    if (!more) {  // behind a lock comes another one, or the end
+      expected_.pop_front();
+    }
+    greeting_holds_ &= !result.starts_with("! sealed") && !result.starts_with("! gone");
+    if (handler) {
+      handler(result);
+    }
+    return true;
+  }
+
+  // A store that has joined a group, or left an epoch, has greeted as something else.
+  [[nodiscard]] std::optional<Unfinished> unfinished() const override {
+    if (!greeting_holds_) {
+      return std::nullopt;
+    }
+    Unfinished unfinished{.last = next_};
+    for (const Expected& expected : expected_) {
+      unfinished.expected.push_back(expected.number);
+    }
+    if (const auto lock = locks_.find(latest_); lock != locks_.end()) {
+      if (const auto seen = lock->second.acceptor->seen()) {
+        unfinished.seen = where_text(lock->second.acceptor->where()) + '|' + *seen;
+      }
+    }
+    return unfinished;
+  }
+
+ private:
+  using Handler = std::function<void(std::string_view result)>;
+  using Lesson = std::string (*)();
+
+  struct Waiting {
+    Request request;
+    Link::ReplyHandler handler;
+  };
+  struct Lock {
+    std::optional<ShellAcceptor> acceptor;
+    std::deque<Waiting> waiting;  // the first one is under way
+    bool only_read = true;
+  };
+  struct Expected {
+    std::uint32_t number = 0;
+    Handler handler;
+  };
+
+  // The process before on this connection saw its state like that: what asks for a change by that
+  // is refused by the server if it is another by now.
+  void recall(const Where& where, const std::string& name, ShellAcceptor& acceptor) const {
+    const std::string_view seen = options_.before.seen;
+    const std::size_t end = seen.find('|');
+    if (end != std::string_view::npos && seen.substr(0, end) == where_text(where)) {
+      acceptor.recall(name, seen.substr(end + 1));
+    }
+  }
+
+  void send(const std::string& line, Handler handler) {
+    next_ = next_ == kNumberMax ? 1 : next_ + 1;
+    expected_.push_back({next_, std::move(handler)});
+    write_(std::to_string(next_) + ' ' + line);
+  }
+
+  // What few connections need is sent when it is needed.
+  void teach(Lesson lesson = group_lesson) {
+    if (taught_.insert(lesson).second) {
+      send(lesson(), {});
+    }
+  }
+
+  void prune(const PruneRequest& asked, Link::ToldHandler handler) {
+    if (!std::holds_alternative<ReadFloor>(asked.step)) {
+      teach();
+      teach(create_lesson);
+      teach(prune_lesson);
+    }
+    prune_files({[this](const std::string& line, Handler then) { send(line, std::move(then)); },
+                 options_.server},
+                asked, std::move(handler));
+  }
+
+  // Heartbeats of one epoch say nothing of another, even where the machine has not started anew.
+  [[nodiscard]] BootId boot_in(Epoch epoch) const {
+    return epoch > Epoch{1} ? BootId{options_.boot.text + "-e" + std::to_string(epoch.value)}
+                            : options_.boot;
+  }
+
+  void advance(const std::string& id, Lock& lock, ShellAcceptor::Output output) {
+    if (output.line) {
+      if (output.line->starts_with("T ")) {
+        teach();
+      } else if (output.line->starts_with("C ") && lock.acceptor->pointer().starts_with('-')) {
+        teach(create_lesson);
+      }
+      send(*output.line, [this, id](std::string_view result) {
+        Lock& same = locks_.at(id);
+        advance(id, same, same.acceptor->on_result(result));
+      });
+      return;
+    }
+    if (!output.reply) {
+      return;
+    }
+    const Link::ReplyHandler handler = std::move(lock.waiting.front().handler);
+    const auto* accept = std::get_if<Accept>(&lock.waiting.front().request);
+    const bool is_unused = lock.only_read || (accept != nullptr && accept->value->is_free());
+    lock.waiting.pop_front();
+    if (!lock.waiting.empty()) {
+      advance(id, lock, lock.acceptor->start(lock.waiting.front().request));
+    } else if (is_unused && locks_.size() > kLocksCachedMax) {
+      evicted_writes_ = std::max(evicted_writes_, lock.acceptor->writes());
+      locks_.erase(id);
+    }
+    handler(std::move(*output.reply));
+  }
+
+  // The time includes one round trip.
+  void try_write(Link::ToldHandler handler) {
+    teach(inspect_lesson);
+    send("W", [this, begun = std::chrono::steady_clock::now(),
+               handler = std::move(handler)](std::string_view result) {
+      if (result == "ok") {
+        handler(CommitTook{std::chrono::steady_clock::now() - begun});
+      } else if (const auto refusal = refusal_in_reply(result)) {
+        // This kind of fault keeps reconfigure from making the server a member.
+        handler(Fault{FaultKind::full, options_.server + ": " + *refusal});
+      } else if (result.starts_with("! write")) {
+        handler(Fault{FaultKind::full, options_.server +
+                                           ": cannot write its store; check whether its disk is "
+                                           "full or read-only, and the directory's permissions"});
+      } else {
+        handler(cannot_tell());
+      }
+    });
+  }
+
+  Told cannot_tell() const {
+    return Fault{FaultKind::refused, options_.server + ": this server does not support the query"};
+  }
+
+  // `= BLOCKS FREE INODES FREE UPTIME [CLOSED]`, in kilobytes and seconds; `-` if unknown.
+  static std::optional<ServerFacts> facts_of(std::string_view result) {
+    constexpr std::uint64_t kKilobytesMax = std::uint64_t{1} << 50U;
+    constexpr std::uint64_t kSecondsMax = 9'000'000'000;
+    const auto parts = split_fields(result, ' ', 7);
+    if (!parts || parts->size() < 6 || (*parts)[0] != "=") {
+      return std::nullopt;
+    }
+    const auto number = [&](std::size_t at, std::uint64_t unit) {
+      const auto value = parse_number((*parts)[at], kKilobytesMax);
+      return value ? std::optional(*value * unit) : std::nullopt;
+    };
+    ServerFacts facts{.free_bytes = number(2, 1024),
+                      .bytes = number(1, 1024),
+                      .free_inodes = number(4, 1),
+                      .inodes = number(3, 1)};
+    if (facts.inodes == 0U) {  // it has no such limit
+      facts.inodes.reset();
+      facts.free_inodes.reset();
+    }
+    const std::string_view up = (*parts)[5];
+    const auto dot = up.find('.');
+    const auto seconds = parse_number(up.substr(0, dot), kSecondsMax);
+    const std::string_view rest = dot == std::string_view::npos ? "" : up.substr(dot + 1);
+    const bool digits = std::ranges::all_of(rest, [](char c) { return c >= '0' && c <= '9'; });
+    if (seconds && digits) {
+      std::string nine(rest.substr(0, 9));
+      nine.resize(9, '0');
+      facts.uptime = std::chrono::seconds(*seconds) + std::chrono::nanoseconds(std::stol(nine));
+    }
+    if (parts->size() == 7) {
+      facts.later.push_back("closed=" + std::string(parts->back()));
+    }
+    return facts;
+  }
+
+  // Names too long to be file names are looked up in the files of their locks.
+  struct Listing {
+    Keys keys;
+    std::size_t awaited = 1;  // answers
+    std::optional<Fault> fault;
+    Link::ToldHandler handler;
+
+    void answered() {
+      if (--awaited == 0) {
+        std::ranges::sort(keys.names);
+        handler(fault ? Told(*fault) : Told(std::move(keys)));
+      }
+    }
+  };
+
+  void list_keys(const std::string& line, const Where& where, Link::ToldHandler handler) {
+    auto listing = std::make_shared<Listing>();
+    listing->handler = std::move(handler);
+    send(line, [this, where, listing](std::string_view result) {
+      if (result == ".") {
+        listing->answered();
+      } else if (const auto refusal = refusal_in_reply(result)) {
+        listing->handler(Fault{FaultKind::denied, options_.server + ": " + *refusal});
+      } else if (!result.starts_with("k ")) {
+        listing->handler(result.starts_with("! write")
+                             ? Fault{FaultKind::full, options_.server + ": cannot write its store"}
+                             : Fault{FaultKind::not_member,
+                                     options_.server + ": its store was removed or replaced"});
+      } else if (listing->keys.names.size() + listing->awaited > kNamesToldMax) {
+        listing->fault = too_many_names(options_.server);
+      } else if (is_digest_key(result.substr(2))) {
+        ++progress_;
+        ++listing->awaited;
+        look_up(where, std::string(result.substr(2)), listing);
+      } else if (const auto name = name_of_key(result.substr(2))) {
+        ++progress_;
+        listing->keys.names.push_back(*name);
+      }
+    });
+  }
+
+  [[nodiscard]] Fault unnamed_lock(const std::string& key) const {
+    return {FaultKind::corrupt,
+            options_.server + ": the lock stored as " + key +
+                " is damaged, so its name cannot be read. Run dex-lock reconfigure to restore it "
+                "from the other servers. If too few of them respond, stop any job that holds the "
+                "lock, then remove its directory and the matching m.* file from this store"};
+  }
+
+  void look_up(const Where& where, const std::string& key, std::shared_ptr<Listing> listing) {
+    send("G " + where_text(where) + ' ' + key, [this, key, listing](std::string_view result) {
+      ++progress_;
+      const auto parts = split_fields(result, ' ', 4);
+      if (parts && parts->size() == 4 && LockName::parse((*parts)[2]) &&
+          key_file_name((*parts)[2]) == key) {
+        listing->keys.names.emplace_back((*parts)[2]);
+      } else if (result.starts_with("= ") || result.starts_with("! corrupt")) {
+        listing->fault = unnamed_lock(key);
+      }
+      listing->answered();
+    });
+  }
+
+  void read_sealed(const ReadSealed& asked, Link::ToldHandler handler) {
+    teach();
+    send("R " + asked.group + ' ' + std::to_string(asked.epoch.value),
+         [this, reader = std::make_shared<SealedFilesReader>(options_.server, asked.after),
+          handler = std::move(handler)](std::string_view result) {
+           ++progress_;
+           if (auto complete = reader->on_result(result)) {
+             handler(std::move(*complete));
+           }
+         });
+  }
+
+  struct Load {
+    std::size_t unanswered = 0;
+    std::string trouble;
+    Link::ToldHandler handler;
+  };
+
+  void load_records(const LoadRecords& asked, Link::ToldHandler handler) {
+    const auto load = std::make_shared<Load>();
+    load->handler = std::move(handler);
+    greeting_holds_ = false;
+    teach();
+    std::string keys;
+    std::string values;
+    for (const SealedRecord& record : asked.records) {
+      keys += (keys.empty() ? "" : ",") + key_file_name(record.name);
+      const std::string value = durable_text(record.durable);
+      values += " ^" + content_checksum(record.name, value) + ' ' + record.name + ' ' + value;
+      if (keys.size() + values.size() > kLoadBytes) {
+        load_some(asked.where, std::exchange(keys, {}) + std::exchange(values, {}), false, load);
+      }
+    }
+    load_some(asked.where, keys + values, asked.all, load);
+  }
+
+  void load_some(const Where& where, const std::string& text, bool all,
+                 const std::shared_ptr<Load>& load) {
+    ++load->unanswered;
+    const std::size_t bytes = text.size() + 1;  // with the newline behind it
+    send("O " + where.group + ' ' + std::to_string(where.epoch.value) + ' ' +
+             std::to_string(bytes) + (all ? " all\n" : " more\n") + text,
+         [this, load](std::string_view result) {
+           if (result != "ok" && load->trouble.empty()) {
+             load->trouble = result.substr(0, 200);
+           }
+           if (--load->unanswered > 0) {
+             return;
+           }
+           load->handler(load->trouble.empty()
+                             ? Told(Pong{})
+                             : Fault{load->trouble.starts_with("! write") ? FaultKind::full
+                                                                          : FaultKind::refused,
+                                     options_.server + ": its store cannot be loaded (" +
+                                         load->trouble + ")"});
+         });
+  }
+
+  static std::string group_line(const GroupStep& step) {
+    const Group& group = step.group;
+    const std::string epoch = group.id + ' ' + std::to_string(group.epoch.value);
+    switch (step.kind) {
+      case GroupStep::Kind::propose:
+        return "F " + group_text(group);
+      case GroupStep::Kind::enter:
+        return "E " + group_text(group);
+      case GroupStep::Kind::begin:
+        return "B " + epoch;
+      default:
+        return "A " + epoch;
+    }
+  }
+
+  // `= GROUP`, what stands there; or `ok`.
+  Result<Group> group_result(const GroupStep& step, std::string_view result) const {
+    const bool tells = step.kind == GroupStep::Kind::propose || step.kind == GroupStep::Kind::enter;
+    if (!tells && result.starts_with("ok")) {
+      return step.group;
+    }
+    if (const auto refusal = refusal_in_reply(result)) {
+      return fail(Errc::bad_config, options_.server + ": " + *refusal);
+    }
+    std::string why(result.substr(0, 100));
+    if (const auto stands =
+            tells && result.starts_with("= ") ? parse_group(result.substr(2)) : std::nullopt) {
+      if (step.kind == GroupStep::Kind::propose ||
+          (stands->id == step.group.id && stands->epoch == step.group.epoch &&
+           stands->members == step.group.members)) {
+        return *stands;
+      }
+      why = "it is in epoch " + std::to_string(stands->epoch.value) + " of group " + stands->id +
+            ", with the members " + members_text(stands->members);
+    }
+    return fail(result.starts_with("! write") ? Errc::store_full : Errc::store_damaged,
+                options_.server + ": its store cannot join the group (" + why + ")");
+  }
+
+  Write write_;
+  FilesSessionOptions options_;
+  std::uint32_t next_;
+  std::uint64_t progress_ = 0;
+  bool greeting_holds_ = true;
+  std::deque<Expected> expected_;     // without a handler: of another process
+  std::uint32_t evicted_writes_ = 0;  // No content file may ever get the name of an earlier one.
+  std::set<Lesson> taught_;
+  std::map<std::string, Lock> locks_;  // WHERE|NAME
+  std::string latest_;                 // of them
+};
+
+}  // namespace
+
+std::unique_ptr<Conversation> make_files_session(Conversation::Write write,
+                                                 FilesSessionOptions options) {
+  return std::make_unique<FilesSession>(std::move(write), std::move(options));
+}
+
+}  // namespace dexlock

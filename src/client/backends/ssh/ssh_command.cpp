@@ -1,0 +1,382 @@
+#include "client/backends/ssh/ssh_command.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <utility>
+
+#include "base/quoted_text.hpp"
+#include "net/host_port.hpp"
+#include "net/printable_line.hpp"
+#include "os/signal_names.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::string_view kBlanks = " \t\r\n";
+constexpr int kSshOwnFailure = 255;  // ssh's status for its own failures; else the remote command's
+constexpr int kShellCannotExec = 126;  // of a shell: found but may not be run
+constexpr int kShellNotFound = 127;
+constexpr std::size_t kQuotedMax = 200;  // bytes of ssh's own words in a message
+constexpr std::chrono::seconds kConnectTimeoutMax{3600};
+
+std::string printable_ssh_text(std::string_view text) { return printable_line(text, kQuotedMax); }
+
+std::string_view host_of(std::string_view user_host) {
+  const std::size_t at = user_host.rfind('@');
+  return at == std::string_view::npos ? user_host : user_host.substr(at + 1);
+}
+
+Result<void> check_target(const SshTarget& target) {
+  const std::string_view whole = target.user_host;
+  const std::string_view host = host_of(whole);
+  const bool strange = std::ranges::any_of(whole, [](char c) { return is_control(c) || c == ' '; });
+  if (host.empty() || strange || whole.starts_with('-') || host.starts_with('-') ||
+      whole.starts_with('@')) {
+    return fail(
+        Errc::bad_config,
+        fmt::format("lock server '{}' is not a valid host name for ssh; correct it in lock_servers",
+                    printable_ssh_text(whole)));
+  }
+  if (target.port && (*target.port < 1 || *target.port > kPortMax)) {
+    return fail(Errc::bad_config,
+                fmt::format("lock server '{}' has port {}; use a port from 1 to {}",
+                            printable_ssh_text(whole), *target.port, kPortMax));
+  }
+  return {};
+}
+
+std::unexpected<Error> bad_sshopt(std::string_view word, std::string_view reason) {
+  return fail(Errc::bad_config,
+              fmt::format("sshopt contains '{}', {}; remove it", printable_ssh_text(word), reason));
+}
+
+std::vector<std::string> ssh_program() {
+  std::vector<std::string> words;
+  const char* const named = std::getenv("DEXLOCK_SSH");
+  std::string_view rest = named == nullptr ? "" : named;
+  while (true) {
+    const std::size_t begin = rest.find_first_not_of(kBlanks);
+    if (begin == std::string_view::npos) {
+      break;
+    }
+    rest.remove_prefix(begin);
+    const std::string_view word = rest.substr(0, rest.find_first_of(kBlanks));
+    words.emplace_back(word);
+    rest.remove_prefix(word.size());
+  }
+  if (words.empty()) {
+    words.emplace_back("ssh");
+  }
+  return words;
+}
+
+// One kind of failure of ssh itself. The first row one of whose texts is in ssh's stderr explains
+// it, so what ssh says in addition to another message stands below that one.
+struct Row {
+  std::array<std::string_view, 5> texts;
+  Errc code;
+  std::string_view what;
+  std::string_view remedy;  // {by_hand}, {forget_key}, {host}, {port}
+};
+
+constexpr Row kRows[] = {
+    {{"HOST IDENTIFICATION HAS CHANGED", "has changed and you have requested strict"},
+     Errc::bad_config,
+     "its host key has changed, or a different machine is responding at its address",
+     "find out why; if the new key is correct, run `{forget_key}` and then `{by_hand}` once"},
+    {{"REVOKED HOST KEY"},
+     Errc::bad_config,
+     "its host key is marked as revoked",
+     "give the server a new host key, then run `{by_hand}` once"},
+    {{"Host key verification failed", "host key is known for"},
+     Errc::bad_config,
+     "its host key is not known on this machine",
+     "run `{by_hand}` once, verify the fingerprint, and answer yes"},
+    {{"UNPROTECTED PRIVATE KEY FILE"},
+     Errc::bad_config,
+     "ssh refuses a private key that other users can read",
+     "run `chmod 600` on that key file"},
+    {{"Too many authentication failures"},
+     Errc::bad_config,
+     "it refused the login: too many keys were offered",
+     "select one key with `-o IdentitiesOnly=yes -i KEYFILE` in the sshopt file"},
+    {{"Permission denied ("},
+     Errc::bad_config,
+     "it refused the login",
+     "add this user's public key to authorized_keys on the server (ssh-copy-id), and check that "
+     "`{by_hand}` logs in without any prompt"},
+    {{"Temporary failure in name resolution"},
+     Errc::no_quorum,
+     "its host name cannot be resolved at the moment",
+     "check this machine's network and DNS"},
+    {{"Could not resolve hostname"},
+     Errc::bad_config,
+     "its host name cannot be resolved",
+     "correct it in lock_servers, or add it to DNS, /etc/hosts or ~/.ssh/config"},
+    {{"Cannot execute command-line and remote command"},
+     Errc::bad_config,
+     "the ssh configuration sets RemoteCommand for this host",
+     "add `-o RemoteCommand=none` to the sshopt file"},
+    {{"onfiguration option", "unknown option", "usage: ssh", "Bad owner or permissions on",
+      "command-line line "},
+     Errc::bad_config,
+     "ssh rejected its options",
+     "correct the sshopt file or ~/.ssh/config"},
+    {{"Unable to negotiate"},
+     Errc::bad_config,
+     "the server and the local ssh client have no algorithm in common",
+     "upgrade the older of the two, or enable an algorithm with -o in the sshopt file"},
+    {{"Connection refused"},
+     Errc::no_quorum,
+     "no ssh server accepts connections on port {port}",
+     "start sshd on {host}, or correct the port"},
+    {{"Connection timed out", "Operation timed out", "Timeout, server", "timed out during banner"},
+     Errc::no_quorum,
+     "it does not respond",
+     "check that {host} is up and that no firewall blocks port {port}"},
+    {{"No route to host", "Network is unreachable", "Host is down"},
+     Errc::no_quorum,
+     "there is no network route to it",
+     "check this machine's network and routes, and that {host} is up"},
+    {{"Connection closed by", "Connection reset by", "closed by remote host", "Broken pipe",
+      "kex_exchange_identification"},
+     Errc::no_quorum,
+     "it closed the connection",
+     "check the sshd log on {host}; common causes are MaxStartups, PerSourcePenalties, a reboot, "
+     "or a firewall"},
+};
+
+// Without the control bytes and the blanks around it.
+std::string clean_line(std::string_view line) {
+  std::string out = printable_ssh_text(line);
+  out.erase(0, std::min(out.find_first_not_of(' '), out.size()));
+  while (out.ends_with(' ')) {
+    out.pop_back();
+  }
+  return out;
+}
+
+bool is_chatter(std::string_view line) {
+  constexpr std::string_view starts[] = {
+      "debug1:", "debug2:", "debug3:", "Pseudo-terminal will not", "Warning: Permanently added"};
+  return line.empty() || std::ranges::all_of(line, [](char c) { return c == '@' || c == '*'; }) ||
+         std::ranges::any_of(starts,
+                             [&](std::string_view start) { return line.starts_with(start); });
+}
+
+// The last line of `text` that has `needle` in it (any line if empty) and says something.
+std::string last_line(std::string_view text, std::string_view needle) {
+  while (!text.empty()) {
+    const std::size_t newline = text.rfind('\n');
+    const std::size_t begin = newline == std::string_view::npos ? 0 : newline + 1;
+    const std::string_view line = text.substr(begin);
+    if (line.find(needle) != std::string_view::npos) {
+      std::string cleaned = clean_line(line);
+      if (!is_chatter(cleaned)) {
+        return cleaned;
+      }
+    }
+    text = text.substr(0, newline == std::string_view::npos ? 0 : newline);
+  }
+  return {};
+}
+
+std::string fill_in(std::string_view remedy, const SshTarget& target) {
+  const std::string user_host = printable_ssh_text(target.user_host);
+  const std::string host = printable_ssh_text(host_of(target.user_host));
+  const int port = target.port.value_or(22);
+  const std::string by_hand =
+      port == 22 ? fmt::format("ssh {}", user_host) : fmt::format("ssh -p {} {}", port, user_host);
+  const std::string forget_key = port == 22 ? fmt::format("ssh-keygen -R {}", host)
+                                            : fmt::format("ssh-keygen -R '[{}]:{}'", host, port);
+  const std::string port_text =
+      target.port ? fmt::format("{}", port) : "22 (or the port in ~/.ssh/config)";
+  return fmt::format(fmt::runtime(remedy), fmt::arg("by_hand", by_hand),
+                     fmt::arg("forget_key", forget_key), fmt::arg("host", host),
+                     fmt::arg("port", port_text));
+}
+
+std::string in_brackets(std::string_view quoted) {
+  return quoted.empty() ? std::string() : fmt::format(" ({})", quoted);
+}
+
+// The last words on both streams: a login gives its reason on either.
+std::string last_words(std::string_view printed, std::string_view error_text) {
+  const std::string error = last_line(error_text, "");
+  return printable_ssh_text(printed) + (printed.empty() || error.empty() ? "" : "; ") + error;
+}
+
+std::optional<Error> explain_own_failure(const SshTarget& target, std::string_view server,
+                                         std::string_view text) {
+  constexpr std::string_view kNoKey = "Identity file ";
+  if (text.contains("Permission denied (") && text.contains(kNoKey)) {
+    return Error{Errc::bad_config,
+                 fmt::format("{}: it refused the login{}; correct the sshopt file", server,
+                             in_brackets(last_line(text, kNoKey)))};
+  }
+  for (const Row& row : kRows) {
+    for (const std::string_view needle : row.texts) {
+      if (needle.empty() || text.find(needle) == std::string_view::npos) {
+        continue;
+      }
+      return Error{row.code,
+                   fmt::format("{}: {}{}; {}", server, fill_in(row.what, target),
+                               in_brackets(last_line(text, needle)), fill_in(row.remedy, target))};
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
+  constexpr std::string_view with_argument = "bceilmopBDEFIJLPQORSwW";  // of OpenSSH 9
+  constexpr std::string_view unusable = "fnsGNOQVW";
+  for (std::size_t i = 0; i < sshopt.size(); ++i) {
+    const std::string& word = sshopt[i];
+    if (std::ranges::any_of(word, is_control)) {
+      return bad_sshopt(word, "which includes control characters");
+    }
+    if (word.size() < 2 || word[0] != '-' || word == "--") {
+      return bad_sshopt(word, "which is not an ssh option");
+    }
+    for (std::size_t letter = 1; letter < word.size(); ++letter) {
+      if (unusable.contains(word[letter])) {
+        return bad_sshopt(word, "which prevents dex-lock from using the ssh connection");
+      }
+      if (!with_argument.contains(word[letter])) {
+        continue;
+      }
+      if (word[letter] != 'o' && word.substr(letter + 1).starts_with(' ')) {
+        return bad_sshopt(word,
+                          "which quotes an option and its value as one argument, although ssh "
+                          "needs two (write them without quotes)");
+      }
+      if (letter + 1 == word.size() && ++i == sshopt.size()) {
+        return bad_sshopt(word, "an option that is missing its value");
+      }
+      break;
+    }
+  }
+  return {};
+}
+
+Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
+                                          const std::vector<std::string>& sshopt,
+                                          std::string_view remote_command,
+                                          std::chrono::seconds connect_timeout) {
+  if (auto checked = check_target(target); !checked) {
+    return std::unexpected(std::move(checked.error()));
+  }
+  if (auto checked = check_sshopt(sshopt); !checked) {
+    return std::unexpected(std::move(checked.error()));
+  }
+  if (remote_command.empty()) {
+    return fail(Errc::bad_argument,
+                "internal error: no remote command was specified for ssh; please report this bug");
+  }
+  std::vector<std::string> argv = ssh_program();
+  const auto option = [&argv](std::string value) {
+    argv.emplace_back("-o");
+    argv.push_back(std::move(value));
+  };
+  option("BatchMode=yes");
+  option("ClearAllForwardings=yes");
+  if (target.port) {
+    argv.emplace_back("-p");
+    argv.push_back(fmt::format("{}", *target.port));
+  }
+  argv.insert(argv.end(), sshopt.begin(), sshopt.end());
+  const auto timeout = std::clamp(connect_timeout, std::chrono::seconds{1}, kConnectTimeoutMax);
+  option(fmt::format("ConnectTimeout={}", timeout.count()));
+  option("ServerAliveInterval=5");
+  option("ServerAliveCountMax=3");
+  option("LogLevel=ERROR");
+  option("ControlMaster=no");
+  for (const char* const word : {"-T", "-a", "-x", "--"}) {
+    argv.emplace_back(word);
+  }
+  argv.push_back(target.user_host);
+  argv.emplace_back(remote_command);
+  return argv;
+}
+
+Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end, std::string_view printed) {
+  const std::string server = fmt::format(
+      "lock server {}", printable_ssh_text(target.shown.empty() ? target.user_host : target.shown));
+  const std::string said = in_brackets(last_words(printed, end.error_text));
+  const std::string by_hand = fill_in("`{by_hand}`", target);
+  if (!end.why.empty()) {
+    return {Errc::no_quorum, fmt::format("{}: the connection was dropped: {}{}; check with {}",
+                                         server, printable_ssh_text(end.why), said, by_hand)};
+  }
+  if (end.signal != 0) {
+    return {Errc::no_quorum,
+            fmt::format("{}: ssh was killed by signal {} (SIG{}); find out what sent the signal",
+                        server, end.signal, signal_name(end.signal))};
+  }
+  if (end.exit_status == kSshOwnFailure) {
+    if (auto explained = explain_own_failure(target, server, end.error_text)) {
+      return *std::move(explained);
+    }
+    return {Errc::no_quorum,
+            fmt::format("{}: ssh failed{}; check the output of {}", server, said, by_hand)};
+  }
+  if (end.exit_status == kShellCannotExec || end.exit_status == kShellNotFound) {
+    return {Errc::bad_config, fmt::format("{}: a required program is missing on the server{}; the "
+                                          "account needs a plain shell and /bin/sh",
+                                          server, said)};
+  }
+  if (end.exit_status == 0) {
+    return {Errc::no_quorum,
+            fmt::format("{}: the server closed the connection{}; check the output of {}", server,
+                        said, by_hand)};
+  }
+  if (end.exit_status < 0) {
+    return {Errc::no_quorum,
+            fmt::format("{}: ssh exited with an unknown status{}; make sure that this program does "
+                        "not ignore SIGCHLD or reap child processes elsewhere",
+                        server, said)};
+  }
+  return {Errc::no_quorum,
+          fmt::format("{}: the remote command exited with status {}{}; check the output of {}",
+                      server, end.exit_status, said, by_hand)};
+}
+
+LoginRefusal login_refusal(std::string_view error_text) {
+  const auto has = [error_text](std::string_view words) { return error_text.contains(words); };
+  if (has("Permission denied (") || has("Too many authentication failures")) {
+    return LoginRefusal::credentials;
+  }
+  if (has("Host key verification failed") || has("Unable to negotiate")) {
+    return LoginRefusal::handshake;
+  }
+  return LoginRefusal::none;
+}
+
+Error explain_login_pause(const SshTarget& target, std::string_view error_text,
+                          std::chrono::seconds pause) {
+  Error error = explain_ssh_end(
+      target, {.exit_status = kSshOwnFailure, .error_text = std::string(error_text), .why = {}});
+  error.text +=
+      fmt::format(" (dex-lock waits {} s between attempts, so that sshd does not ban this host)",
+                  pause.count());
+  return error;
+}
+
+std::string explain_silence(const SshTarget& target, std::string_view printed,
+                            std::string_view error_text) {
+  const std::string words = last_words(printed, error_text);
+  return fmt::format(
+      "{}; check where {} hangs, because a login script on the server may be starting another "
+      "program",
+      words.empty() ? "" : fmt::format(" (its last output was '{}')", words),
+      fill_in("`{by_hand} true`", target));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,187 @@
+// Sends calls over a few connections to one server. Each connection carries one call at a time.
+//
+// A Connection is constructed with ConnectionEvents, and starts to connect. It has the types
+// Request and Response, and `send(Request, std::function<void(Response)>)`. It reports every
+// failure with on_end, and calls no handler from inside a call.
+//
+// Threads: the event loop's. A handler may make calls, but must not destroy the pool.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <list>
+#include <memory>
+#include <utility>
+
+#include "dexlock/error.hpp"
+#include "net/plugin_loop.hpp"
+#include "os/alive.hpp"
+
+namespace dexlock {
+
+struct ConnectionEvents {
+  std::function<void()> on_ready;
+  std::function<void(const Error&)> on_end;
+};
+
+// This is below the time after which the engine gives a request up, so the engine learns the cause.
+inline constexpr std::chrono::milliseconds kCallLimit{4000};
+
+[[nodiscard]] inline Error no_answer_error() {
+  return {Errc::no_quorum, "no answer in time; check the server and the network"};
+}
+
+template <class Connection>
+class CallPool {
+ public:
+  using Request = typename Connection::Request;
+  using Response = typename Connection::Response;
+  using Handler = std::function<void(Result<Response>)>;
+  using Connect = std::function<std::shared_ptr<Connection>(ConnectionEvents)>;
+
+  struct Limits {
+    std::size_t connections = 1;
+    std::size_t backlog = 0;  // It opens another one if more calls than this wait for each.
+    std::chrono::milliseconds setup{};  // If it is set, a connection must be ready this soon.
+  };
+
+  CallPool(PluginLoop& loop, Limits limits, Connect connect)
+      : loop_(loop), limits_(limits), connect_(std::move(connect)) {}
+
+  void call(Request request, Handler handler) {
+    const auto job = std::make_shared<Job>(std::move(request), std::move(handler));
+    waiting_.push_back(job);
+    dispatch(true);
+    job->deadline =
+        loop_.after(kCallLimit, [this, late = std::weak_ptr(job)] { expire(late.lock()); });
+  }
+
+  // Sends nothing for this long.
+  void pause(std::chrono::milliseconds length) {
+    pause_ = loop_.after(length, [this] {
+      pause_.reset();
+      dispatch(true);
+    });
+  }
+
+  // Closes each connection once its call has ended.
+  void renew_connections() {
+    for (auto slot = slots_.begin(); slot != slots_.end();) {
+      slot->is_outdated = true;
+      slot = slot->job ? std::next(slot) : remove(slot);
+    }
+  }
+
+ private:
+  struct Job {
+    Job(Request asked, Handler reply) : request(std::move(asked)), handler(std::move(reply)) {}
+    Request request;
+    Handler handler;
+    PluginLoop::Timer deadline;
+  };
+  struct Slot {
+    std::shared_ptr<Connection> connection;
+    std::shared_ptr<Job> job;
+    PluginLoop::Timer setup_limit;
+    bool is_ready = false;
+    bool is_outdated = false;
+    Alive alive;
+  };
+  using SlotAt = typename std::list<Slot>::iterator;
+
+  void dispatch(bool may_connect) {
+    if (pause_) {
+      return;
+    }
+    for (auto slot = slots_.begin(); slot != slots_.end() && !waiting_.empty(); ++slot) {
+      if (slot->is_ready && !slot->job) {
+        slot->job = std::move(waiting_.front());
+        waiting_.pop_front();
+        slot->connection->send(std::move(slot->job->request),
+                               slot->alive.only([this, slot](Response response) {
+                                 on_response(slot, std::move(response));
+                               }));
+      }
+    }
+    const bool is_worth_it = waiting_.size() > limits_.backlog * slots_.size() &&
+                             slots_.size() < limits_.connections &&
+                             std::ranges::all_of(slots_, &Slot::is_ready);
+    if (is_worth_it && (may_connect || slots_.empty())) {
+      const auto slot = slots_.emplace(slots_.end());
+      slot->connection =
+          connect_({slot->alive.only([this, slot] {
+                      slot->is_ready = true;
+                      slot->setup_limit.reset();
+                      dispatch(true);
+                    }),
+                    slot->alive.only([this, slot](const Error& why) { on_end(slot, why); })});
+      if (limits_.setup.count() > 0) {
+        slot->setup_limit =
+            loop_.after(limits_.setup, [this, slot] { on_end(slot, no_answer_error()); });
+      }
+    }
+  }
+
+  void on_response(SlotAt slot, Response response) {
+    const auto job = std::exchange(slot->job, nullptr);
+    if (slot->is_outdated) {
+      remove(slot);
+    }
+    finish(job, std::move(response));
+    dispatch(true);
+  }
+
+  void on_end(SlotAt slot, Error why) {
+    std::list<std::shared_ptr<Job>> failed;
+    if (slot->job) {
+      failed.push_back(slot->job);
+    } else if (!slot->is_ready && slots_.size() == 1) {
+      failed.swap(waiting_);
+    }
+    remove(slot);
+    for (const auto& job : failed) {
+      finish(job, std::unexpected(why));
+    }
+    dispatch(false);
+  }
+
+  void expire(const std::shared_ptr<Job>& job) {
+    Error why = no_answer_error();
+    if (const auto slot = std::ranges::find(slots_, job, &Slot::job); slot != slots_.end()) {
+      remove(slot);
+      // The idle ones have probably died as well, and trying each could outlast a lease.
+      for (auto other = slots_.begin(); other != slots_.end();) {
+        other = other->is_ready && !other->job ? remove(other) : std::next(other);
+      }
+    } else if (waiting_.remove(job); pause_) {
+      why = {Errc::store_busy, "the server is overloaded and has asked this client to wait"};
+    }
+    finish(job, std::unexpected(why));
+    dispatch(false);
+  }
+
+  static void finish(const std::shared_ptr<Job>& job, Result<Response> result) {
+    job->deadline.reset();
+    job->handler(std::move(result));
+  }
+
+  // The connection may be the caller, so it is destroyed later.
+  SlotAt remove(SlotAt slot) {
+    closed_.push_back(std::move(slot->connection));
+    cleanup_ = loop_.after({}, [this] { closed_.clear(); });
+    return slots_.erase(slot);
+  }
+
+  PluginLoop& loop_;
+  const Limits limits_;
+  const Connect connect_;
+  std::list<std::shared_ptr<Job>> waiting_;
+  std::list<Slot> slots_;
+  std::list<std::shared_ptr<Connection>> closed_;
+  PluginLoop::Timer pause_;
+  PluginLoop::Timer cleanup_;
+};
+
+}  // namespace dexlock

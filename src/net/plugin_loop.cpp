@@ -1,0 +1,241 @@
+#include "net/plugin_loop.hpp"
+
+#include <fcntl.h>
+
+#include <array>
+#include <boost/asio/buffer.hpp>
+#include <boost/asio/connect.hpp>
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/write.hpp>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "net/side_thread.hpp"
+#include "os/alive.hpp"
+
+namespace dexlock {
+namespace {
+
+namespace asio = boost::asio;
+using asio::ip::tcp;
+using boost::system::error_code;
+
+constexpr std::size_t kWireChunk = std::size_t{16} << 10U;
+
+// Kept alive by its pending operations.
+class WireConnection : public std::enable_shared_from_this<WireConnection> {
+ public:
+  WireConnection(asio::io_context& loop, PluginWire::Handlers handlers)
+      : loop_(loop), handlers_(std::move(handlers)), resolver_(loop), socket_(loop) {}
+
+  void connect(const std::string& host, const std::string& port) {
+    error_code named;
+    if (const auto address = asio::ip::make_address(host, named); !named) {
+      const tcp::endpoint one(address, static_cast<std::uint16_t>(std::stoul(port)));
+      socket_.async_connect(
+          one, [self = shared_from_this()](const error_code& ec) { self->on_connected(ec); });
+      return;
+    }
+    try {
+      resolver_.async_resolve(host, port, asio::ip::resolver_base::numeric_service,
+                              [self = shared_from_this()](const error_code& ec, const auto& found) {
+                                if (ec || self->ended_) {
+                                  self->end("cannot resolve the host name: " + ec.message());
+                                  return;
+                                }
+                                asio::async_connect(self->socket_, found,
+                                                    [self](const error_code& refused, const auto&) {
+                                                      self->on_connected(refused);
+                                                    });
+                              });
+    } catch (const boost::system::system_error& error) {  // no thread to be had for it
+      asio::post(loop_, [self = shared_from_this(), why = error.code().message()] {
+        self->end("cannot resolve the host name: " + why);
+      });
+    }
+  }
+
+  void send(std::string bytes) {
+    if (ended_) {
+      return;
+    }
+    if (!sending_.empty()) {
+      queued_ += bytes;
+      return;
+    }
+    error_code left_to_the_rest;
+    bytes.erase(0, socket_.write_some(asio::buffer(bytes), left_to_the_rest));
+    if (!bytes.empty()) {
+      sending_ = std::move(bytes);
+      send_rest();
+    }
+  }
+
+  void close() {
+    ended_ = true;
+    error_code ignored;
+    resolver_.cancel();
+    socket_.close(ignored);
+  }
+
+ private:
+  void on_connected(const error_code& ec) {
+    if (ended_) {
+      return;
+    }
+    if (ec) {
+      end("cannot be reached: " + ec.message());
+      return;
+    }
+    error_code ignored;
+    socket_.set_option(tcp::no_delay(true), ignored);
+    socket_.non_blocking(true, ignored);
+    ::fcntl(socket_.native_handle(), F_SETFD, FD_CLOEXEC);
+    handlers_.on_open();
+    read();
+  }
+
+  void read() {
+    if (ended_) {
+      return;
+    }
+    socket_.async_read_some(asio::buffer(chunk_),
+                            [self = shared_from_this()](const error_code& ec, std::size_t got) {
+                              if (self->ended_) {
+                                return;
+                              }
+                              if (ec) {
+                                self->end("the connection was closed: " + ec.message());
+                                return;
+                              }
+                              self->handlers_.on_bytes({self->chunk_.data(), got});
+                              self->read();
+                            });
+  }
+
+  void send_rest() {
+    asio::async_write(socket_, asio::buffer(sending_),
+                      [self = shared_from_this()](const error_code& ec, std::size_t) {
+                        self->sending_ = std::exchange(self->queued_, {});
+                        if (ec) {
+                          self->end("the connection was closed: " + ec.message());
+                        } else if (!self->ended_ && !self->sending_.empty()) {
+                          self->send_rest();
+                        }
+                      });
+  }
+
+  void end(const std::string& why) {
+    if (!ended_) {
+      close();
+      handlers_.on_end(why);
+    }
+  }
+
+  asio::io_context& loop_;
+  PluginWire::Handlers handlers_;
+  tcp::resolver resolver_;
+  tcp::socket socket_;
+  bool ended_ = false;
+  std::array<char, kWireChunk> chunk_{};
+  std::string sending_;
+  std::string queued_;  // behind it
+};
+
+class Wire final : public PluginWire {
+ public:
+  explicit Wire(std::shared_ptr<WireConnection> connection) : connection_(std::move(connection)) {}
+  ~Wire() override { connection_->close(); }
+  void send(std::string bytes) override { connection_->send(std::move(bytes)); }
+
+ private:
+  std::shared_ptr<WireConnection> connection_;
+};
+
+class DescriptorWatch final : public PluginWatch {
+ public:
+  explicit DescriptorWatch(asio::io_context& loop) : descriptor_(loop) {}
+  ~DescriptorWatch() override { descriptor_.release(); }
+
+  bool assign(int fd) {
+    error_code error;
+    descriptor_.assign(fd, error);
+    return !error;
+  }
+  void when_readable(std::function<void()> what) override {
+    wait(Descriptor::wait_read, std::move(what));
+  }
+  void when_writable(std::function<void()> what) override {
+    wait(Descriptor::wait_write, std::move(what));
+  }
+
+ private:
+  using Descriptor = asio::posix::stream_descriptor;
+  void wait(Descriptor::wait_type type, std::function<void()> what) {
+    descriptor_.async_wait(type,
+                           alive_.only([what = std::move(what)](const error_code&) { what(); }));
+  }
+
+  Descriptor descriptor_;
+  Alive alive_;
+};
+
+class AsioPluginLoop final : public PluginLoop {
+ public:
+  explicit AsioPluginLoop(asio::io_context& loop) : loop_(loop) {}
+
+  std::unique_ptr<PluginWire> connect(const std::string& host, const std::string& port,
+                                      PluginWire::Handlers handlers) override {
+    auto connection = std::make_shared<WireConnection>(loop_, std::move(handlers));
+    connection->connect(host, port);
+    return std::make_unique<Wire>(std::move(connection));
+  }
+
+  Timer after(std::chrono::milliseconds delay, std::function<void()> what) override {
+    auto timer = std::make_shared<asio::steady_timer>(loop_, delay);
+    // Its end cancels it, but not what has already gone off.
+    timer->async_wait([alive = std::weak_ptr(timer), what = std::move(what)](const error_code& ec) {
+      if (!ec && !alive.expired()) {
+        what();
+      }
+    });
+    return timer;
+  }
+
+  void soon(std::function<void()> what) override { asio::post(loop_, std::move(what)); }
+
+  std::unique_ptr<PluginWatch> watch(int fd) override {
+    auto made = std::make_unique<DescriptorWatch>(loop_);
+    return made->assign(fd) ? std::move(made) : nullptr;
+  }
+
+  void in_background(SideThread::Task task) override {
+    try {
+      if (!thread_) {
+        thread_.emplace(loop_);
+      }
+    } catch (const std::system_error&) {  // No thread is available.
+      if (auto answer = task()) {
+        soon(std::move(answer));
+      }
+      return;
+    }
+    thread_->put(std::move(task));
+  }
+
+ private:
+  asio::io_context& loop_;
+  std::optional<SideThread> thread_;
+};
+
+}  // namespace
+
+std::shared_ptr<PluginLoop> make_plugin_loop(asio::io_context& loop) {
+  return std::make_shared<AsioPluginLoop>(loop);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,45 @@
+#include "protocol/paxos/token_floor.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "protocol/record/change.hpp"
+#include "protocol/record/replacement.hpp"
+
+namespace dexlock {
+
+TokenFloor highest_of(const TokenFloor& a, const TokenFloor& b) {
+  return {.count = std::max(a.count, b.count), .round = std::max(a.round, b.round)};
+}
+
+TokenFloor next_floor(const TokenFloor& lowest, const TokenFloor& target) {
+  return {.count = target.count, .round = std::min(target.round, lowest.round + kRoundStepMax / 2)};
+}
+
+TokenFloor floor_for(const State& state) {
+  return {.count = state.value->count, .round = std::max(state.promised.round, 1U)};
+}
+
+Record floor_record(const TokenFloor& floor, const BootId& boot) {
+  std::string op = "floor" + std::string(boot.text);
+  std::erase(op, '-');
+  op.resize(std::min(op.size(), kIdBytesMax));
+  Record record;
+  record.count = floor.count;
+  record.op = OpId{op};
+  return record;
+}
+
+bool is_disposable(const Record& record) {
+  return record.is_free() && record.gate.state == GateState::open && record.note.empty() &&
+         record.data.empty() && record.data_token.value == 0 && record.done.empty() &&
+         record.reservations.empty() && record.later_fields.empty() &&
+         record.version == kRecordVersion && !is_unfenced(record.last) && !has_order_number(record);
+}
+
+bool may_remove(const State& state, const TokenFloor& floor, const Ballot& everywhere) {
+  return state.accepted == everywhere && state.value && is_disposable(state.value) &&
+         state.tickets.empty() && highest_of(floor, floor_for(state)) == floor;
+}
+
+}  // namespace dexlock

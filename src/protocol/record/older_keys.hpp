@@ -1,0 +1,34 @@
+// The keys of finished jobs that no longer fit into a record's `done=` list. They are stored as
+// hashes in the field `older=`, newest first. Versions 0.1 and 0.2 do not know that field and copy
+// it unchanged, so it lives in Record::later_fields for every version.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/record/record.hpp"
+
+namespace dexlock {
+
+// This many hashes fit next to the largest record that an exclusive lock can otherwise have.
+inline constexpr std::size_t kOlderKeysMax = 304;
+// A full list is cut to this length. Dropping keys in batches means that a nightly job is warned
+// every two months instead of every night.
+inline constexpr std::size_t kOlderKeysKept = 240;
+
+// Returns 60 bits as ten characters. The function is part of the stored format.
+[[nodiscard]] std::string job_key_hash(std::string_view key);
+
+// Returns the hashes, newest first. A malformed field counts as empty.
+[[nodiscard]] std::vector<std::string> older_keys(const Record& record);
+
+// Replaces the hashes. An empty list removes the field.
+void set_older_keys(Record& record, const std::vector<std::string>& hashes);
+
+[[nodiscard]] bool has_older_key(const Record& record, std::string_view key);
+
+}  // namespace dexlock

@@ -1,0 +1,176 @@
+#include "protocol/record/record_extensions.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/escape.hpp"
+#include "base/fields.hpp"
+#include "protocol/record/record_text.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::string_view kLastRunField = "run=";
+constexpr std::string_view kReservationsField = "res=";
+constexpr std::string_view kReservationModes = "xsp";
+constexpr std::size_t kGrantBytesMax = 768;
+
+// Older versions take this text for a lock that is being migrated to their servers.
+const Gate& reserved_gate() {
+  static const Gate kGate{
+      GateState::hold,
+      "moving here, from group (none): this lock is reserved; upgrade dex-lock to see by whom"};
+  return kGate;
+}
+
+std::optional<WallTime> parse_wall_time(std::string_view text) {
+  const auto number = parse_number(text, static_cast<std::uint64_t>(kWallTimeMax.count()));
+  return number ? std::optional(WallTime(*number)) : std::nullopt;
+}
+
+std::optional<std::string> parse_limited_text(std::string_view text, std::size_t bytes_max) {
+  return text.size() > bytes_max ? std::nullopt : unescape_text(text);
+}
+
+std::optional<LastRun> parse_last_run(std::string_view text) {
+  constexpr std::size_t kParts = 7;
+  const auto parts = split_fields(text, ':', kParts);
+  if (!parts || parts->size() != kParts) {
+    return std::nullopt;
+  }
+  const Fields& part = *parts;
+  const auto token = parse_number(part[0], INT64_MAX);
+  const auto status = parse_number(part[1], UINT8_MAX);
+  const auto started = parse_wall_time(part[3]);
+  const auto duration = parse_wall_time(part[4]);
+  const auto last_success = parse_wall_time(part[5]);
+  auto host = parse_limited_text(part[6], kHostBytesMax);
+  if (!token || !status || (part[2] != "ok" && part[2] != "failed") || !started || !duration ||
+      (!last_success && part[5] != "-") || !host) {
+    return std::nullopt;
+  }
+  return LastRun{.token = FencingToken{*token},
+                 .outcome = {.status = static_cast<std::uint8_t>(*status),
+                             .succeeded = part[2] == "ok",
+                             .started = *started,
+                             .duration = *duration,
+                             .host = std::move(*host)},
+                 .last_success = last_success};
+}
+
+std::optional<Reservation> parse_reservation(std::string_view text) {
+  constexpr std::size_t kParts = 8;
+  const auto parts = split_fields(text, ':', kParts);
+  if (!parts || parts->size() != kParts) {
+    return std::nullopt;
+  }
+  const Fields& part = *parts;
+  auto key = parse_limited_text(part[0], kReservationKeyBytesMax);
+  const auto mode = part[1].size() == 1 ? kReservationModes.find(part[1]) : std::string_view::npos;
+  const auto weight = parse_number(part[2], kSmallNumberMax);
+  const auto capacity = parse_number(part[3], kSmallNumberMax);
+  const auto since = parse_wall_time(part[4]);
+  const auto until = parse_wall_time(part[5]);
+  auto who = parse_limited_text(part[6], kWhoBytesMax);
+  auto note = parse_limited_text(part[7], kNoteBytesMax);
+  if (!key || key->empty() || mode == std::string_view::npos || !weight || !capacity || !since ||
+      (!until && part[5] != "-") || !who || !note) {
+    return std::nullopt;
+  }
+  return Reservation{.key = std::move(*key),
+                     .mode = static_cast<Mode>(mode),
+                     .weight = static_cast<std::uint32_t>(*weight),
+                     .capacity = static_cast<std::uint32_t>(*capacity),
+                     .since = *since,
+                     .until = until,
+                     .who = std::move(*who),
+                     .note = std::move(*note)};
+}
+
+bool read_reservations(std::string_view text, Record& record) {
+  const auto entries = split_fields(text, ',', 1 + kReservationsMax);
+  Gate gate;
+  if (!entries || entries->size() < 2 ||
+      (entries->front() != "open" && !parse_gate(entries->front(), gate))) {
+    return false;
+  }
+  std::vector<Reservation> reservations;
+  for (std::size_t at = 1; at < entries->size(); ++at) {
+    auto one = parse_reservation((*entries)[at]);
+    if (!one || std::ranges::count(reservations, one->key, &Reservation::key) > 0) {
+      return false;
+    }
+    reservations.push_back(std::move(*one));
+  }
+  record.gate = std::move(gate);
+  record.reservations = std::move(reservations);
+  return true;
+}
+
+void append_optional_time(std::string& out, const std::optional<WallTime>& time) {
+  time ? append(out, time->count()) : append(out, '-');
+}
+
+// Returns the value of the first later field, if that has this name.
+std::optional<std::string_view> first_later_field(const Record& record, std::string_view name) {
+  if (record.later_fields.empty() || !record.later_fields.front().starts_with(name)) {
+    return std::nullopt;
+  }
+  return std::string_view(record.later_fields.front()).substr(name.size());
+}
+
+}  // namespace
+
+const Gate& gate_as_written(const Record& record) {
+  return record.reservations.empty() ? record.gate : reserved_gate();
+}
+
+void append_extensions(std::string& out, const Record& record) {
+  if (const auto& run = record.last_run) {
+    const RunOutcome& outcome = run->outcome;
+    append(out, ';', kLastRunField, run->token.value, ':', std::uint32_t{outcome.status},
+           outcome.succeeded ? ":ok:" : ":failed:", outcome.started.count(), ':',
+           outcome.duration.count(), ':');
+    append_optional_time(out, run->last_success);
+    append(out, ':', Escaped{outcome.host});
+  }
+  if (record.reservations.empty()) {
+    return;
+  }
+  append(out, ';', kReservationsField);
+  record.gate.state == GateState::open ? append(out, "open") : append_gate(out, record.gate);
+  for (const Reservation& one : record.reservations) {
+    append(out, ',', Escaped{one.key}, ':', kReservationModes[static_cast<std::size_t>(one.mode)],
+           ':', one.weight, ':', one.capacity, ':', one.since.count(), ':');
+    append_optional_time(out, one.until);
+    append(out, ':', Escaped{one.who}, ':', Escaped{one.note});
+  }
+}
+
+void read_extensions(Record& record) {
+  if (const auto text = first_later_field(record, kLastRunField)) {
+    record.last_run = parse_last_run(*text);
+    if (record.last_run) {
+      record.later_fields.erase(record.later_fields.begin());
+    }
+  }
+  if (const auto text = first_later_field(record, kReservationsField);
+      text && record.gate == reserved_gate() && read_reservations(*text, record)) {
+    record.later_fields.erase(record.later_fields.begin());
+  }
+}
+
+void drop_cancelled_reservations(Record& record) {
+  std::erase_if(record.later_fields,
+                [](const std::string& field) { return field.starts_with(kReservationsField); });
+}
+
+bool has_room_for_grant(const Record& record) {
+  return record_text(record).size() + kGrantBytesMax <= kRecordBytesMax;
+}
+
+}  // namespace dexlock

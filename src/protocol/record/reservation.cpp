@@ -1,0 +1,146 @@
+#include "protocol/record/reservation.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/escape.hpp"
+#include "protocol/record/migration.hpp"
+#include "protocol/record/record_extensions.hpp"
+
+namespace dexlock {
+namespace {
+
+std::string key_mark(std::string_view key) { return "as=" + escape_text(key); }
+
+// Returns the permits that other clients hold. With a key, it counts only those under that key.
+std::uint64_t permits_held(const Record& record, const ClientId& except,
+                           std::optional<std::string_view> key) {
+  const std::string mark = key ? key_mark(*key) : "";
+  std::uint64_t sum = 0;
+  for (const Holder& holder : record.holders) {
+    if (holder.client != except && (!key || std::ranges::count(holder.later_fields, mark) > 0)) {
+      sum += holder.weight;
+    }
+  }
+  return sum;
+}
+
+bool has_claim(const Reservation& reservation, Mode mode, std::uint32_t weight,
+               std::uint32_t capacity) {
+  return reservation.mode == mode && reservation.weight == weight &&
+         reservation.capacity == capacity;
+}
+
+// A migration copies the reservations as soon as the old lock has no holder. They must not change
+// from then on, or a slow second mover could overwrite a newer copy.
+std::optional<Declined> why_unchangeable(const Record& record) {
+  if (record.version > kRecordVersion) {
+    return Declined::too_new;
+  }
+  if (is_state_in_transit(record)) {
+    return Declined::gate_closed;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+const Reservation* find_reservation(const Record& record, std::string_view key, WallTime now) {
+  const auto found = std::ranges::find(record.reservations, key, &Reservation::key);
+  return found == record.reservations.end() || found->has_expired(now) ? nullptr : &*found;
+}
+
+bool is_reserved_against(const Record& record, const Claim& claim, std::string_view key,
+                         WallTime now) {
+  bool has_other_keys = false;
+  std::uint64_t unused = 0;
+  for (const Reservation& reservation : record.reservations) {
+    if (reservation.has_expired(now)) {
+      continue;
+    }
+    const bool is_own = reservation.key == key;
+    if (!is_own && (claim.mode == Mode::exclusive || reservation.mode != claim.mode ||
+                    reservation.capacity != claim.capacity)) {
+      return true;
+    }
+    has_other_keys = has_other_keys || !is_own;
+    const std::uint64_t used =
+        permits_held(record, claim.client, reservation.key) + (is_own ? claim.weight : 0);
+    unused += reservation.weight - std::min<std::uint64_t>(used, reservation.weight);
+  }
+  return has_other_keys && claim.mode == Mode::semaphore &&
+         permits_held(record, claim.client, std::nullopt) + claim.weight + unused > claim.capacity;
+}
+
+bool is_kept_out(const Record& record, const Claim& claim, std::string_view key, WallTime now) {
+  return !record.reservations.empty() &&
+         is_reserved_against(Record{.reservations = record.reservations}, claim, key, now);
+}
+
+std::vector<Ticket> admissible(const Record& record, std::vector<Ticket> waiting, WallTime now) {
+  std::erase_if(waiting,
+                [&](const Ticket& one) { return is_kept_out(record, one.claim, "", now); });
+  return waiting;
+}
+
+void drop_expired_reservations(Record& record, WallTime now) {
+  std::erase_if(record.reservations,
+                [now](const Reservation& reservation) { return reservation.has_expired(now); });
+  if (record.gate.state == GateState::open) {
+    drop_cancelled_reservations(record);
+  }
+}
+
+void mark_with_key(Holder& holder, std::string_view key) {
+  holder.later_fields.push_back(key_mark(key));
+}
+
+Change reserve(const Record& base, Reservation wanted, std::optional<FencingToken> token,
+               const ReleaseSpec& spec) {
+  if (const auto why = why_unchangeable(base)) {
+    return Change::decline(*why);
+  }
+  Record next = base;
+  drop_expired_reservations(next, spec.now);
+  const auto old = std::ranges::find(next.reservations, wanted.key, &Reservation::key);
+  const bool exists = old != next.reservations.end();
+  const Holder* holder = token ? base.find(*token) : nullptr;
+  if (exists && !has_claim(*old, wanted.mode, wanted.weight, wanted.capacity)) {
+    return Change::decline(Declined::held);
+  }
+  if (!exists &&
+      (holder == nullptr || !has_claim(wanted, holder->mode, holder->weight, base.capacity))) {
+    return Change::decline(Declined::not_held);
+  }
+  if (exists) {
+    wanted.since = old->since;
+    wanted.until = old->until && wanted.until ? std::max(old->until, wanted.until) : std::nullopt;
+    wanted.note = wanted.note.empty() ? old->note : wanted.note;
+    *old = std::move(wanted);
+  } else {
+    next.reservations.push_back(std::move(wanted));
+  }
+  drop_cancelled_reservations(next);
+  next.op = spec.op;
+  return next.reservations.size() <= kReservationsMax && has_room_for_grant(next)
+             ? Change::write_if_room(std::move(next))
+             : Change::decline(Declined::no_room);
+}
+
+Change unreserve(const Record& base, const std::vector<std::string>& keys,
+                 const ReleaseSpec& spec) {
+  if (const auto why = why_unchangeable(base)) {
+    return Change::decline(*why);
+  }
+  Record next = base;
+  const auto ends = [&keys](const Reservation& one) {
+    return std::ranges::count(keys, one.key) > 0;
+  };
+  if (std::erase_if(next.reservations, ends) > 0) {
+    return passed_on(std::move(next), spec);
+  }
+  // Writing the record back settles an earlier attempt that only a minority has accepted.
+  return base.op.text.empty() ? Change::decline(Declined::not_held) : Change::write(base);
+}
+
+}  // namespace dexlock

@@ -1,0 +1,221 @@
+// How a session waits in line: when its turn comes, how it inherits the lock, and how it passes the
+// lock on.
+#include <algorithm>
+#include <utility>
+
+#include "protocol/record/quorum.hpp"
+#include "protocol/session/session.hpp"
+
+namespace dexlock {
+namespace {
+
+// Who is not next acts only when all before it should have acted: so long for each.
+constexpr Nanoseconds kShortestTurn = std::chrono::milliseconds(100);
+constexpr std::size_t kRanksMax = 8;
+
+// A waiter that is far back is notified when it reaches the head. It polls only to report its
+// position, and in case a notification is lost. The interval grows with the position, so all the
+// waiters together send few requests.
+constexpr Nanoseconds kSleepPerPosition = std::chrono::milliseconds(100);
+constexpr Nanoseconds kLongestSleep = std::chrono::seconds(20);
+// Without notifications, each group of this many positions adds one interval between polls.
+constexpr std::size_t kPositionsPerPoll = 4;
+
+}  // namespace
+
+bool Session::in_line() const {
+  const auto* acquiring = std::get_if<Acquiring>(&task_);
+  return setup_.queues && acquiring != nullptr && acquiring->patience == Patience::wait;
+}
+
+// Once a ticket has left the record may list this client, also after a release.
+void Session::post(SessionOutput& output, const std::optional<Post>& post) {
+  if (!post) {
+    return;
+  }
+  if (!post->remove) {
+    listed_ = Listed::for_good;
+    output.save = true;
+    if (auto* acquiring = std::get_if<Acquiring>(&task_)) {
+      acquiring->posting.emplace(side_attempt_, setup_.servers);
+    }
+  }
+  send_all(output, side_attempt_++, *post);
+}
+
+bool Session::is_far_back() const {
+  return in_line() && place_.is_behind_head() && !has_reservation() &&
+         view_.record().find(setup_.claim.client) == nullptr;
+}
+
+Nanoseconds Session::time_to_next_look(const Record& record) const {
+  const std::size_t ahead = in_line() ? rank() : 0;
+  if (is_far_back()) {
+    return std::min(kLongestSleep,
+                    kSleepPerPosition * static_cast<std::int64_t>(std::max(ahead, kQueueHead)));
+  }
+  Nanoseconds wait = setup_.poll_max;
+  for (const Holder& holder : record.holders) {
+    wait = std::min(wait, poll_period(holder.terms));
+  }
+  return place_.longest_pause(wait * static_cast<std::int64_t>(1 + ahead / kPositionsPerPoll));
+}
+
+void Session::look_within(Nanoseconds limit, Instant now) {
+  if (pause_until_ && now.boot + limit < *pause_until_) {
+    pause(limit, now);
+  }
+}
+
+// A sleeping waiter that reaches the head refreshes its ticket immediately, because the lease of
+// a handover counts from that refresh.
+void Session::check_sleep(SessionOutput& output, std::size_t server, AttemptId attempt,
+                          bool answered, Instant now) {
+  if (answered && in_line() && view_.record().find(setup_.claim.client) == nullptr) {
+    post(output, place_.bypass_kept_out(view_.record(), wall_time_, now));
+  }
+  auto* acquiring = std::get_if<Acquiring>(&task_);
+  if (acquiring == nullptr || !acquiring->sleeps) {
+    return;
+  }
+  if (!is_far_back()) {
+    acquiring->sleeps = false;
+    post(output, place_.keep_ticket(now));
+    look_within(place_.longest_pause(setup_.poll_max), now);
+  } else if (auto& posting = acquiring->posting;
+             !answered && posting && posting->attempt == attempt) {
+    posting->failed.set(server);
+    if (posting->is_hopeless()) {
+      look_within(setup_.poll_max, now);
+    }
+  }
+}
+
+SessionOutput Session::on_connected(std::size_t server, Instant now) {
+  SessionOutput output;
+  if (const auto ticket = in_line() ? place_.repeat() : std::nullopt) {
+    output.sends.push_back(Send{server, side_attempt_++, *ticket});
+  }
+  const auto* acquiring = std::get_if<Acquiring>(&task_);
+  if (acquiring == nullptr || !acquiring->sleeps) {
+    look_within({}, now);  // The pause may have followed an attempt without a majority.
+  }
+  return output;
+}
+
+SessionOutput Session::disable_queue() {
+  SessionOutput output;
+  if (std::exchange(setup_.queues, false)) {
+    post(output, place_.disable());
+  }
+  return output;
+}
+
+void Session::sweep_queue(SessionOutput& output) {
+  constexpr std::size_t kSweepers = 3;  // those next in line, so that not all do the same
+  if (!in_line() || is_far_back() || rank() < kSweepers) {
+    for (const Ticket& left : place_.left_behind()) {
+      post(output, Post{.ticket = left, .remove = true});
+    }
+  }
+}
+
+Nanoseconds Session::delay_of_rank() const {
+  if (!in_line()) {
+    return Nanoseconds(0);
+  }
+  const Nanoseconds each = std::max(4 * round_trip_, kShortestTurn);
+  return each * static_cast<std::int64_t>(std::min(rank(), kRanksMax));
+}
+
+// How much longer a free lock is left to those before this one. One that has been handed the lock
+// by a ticket that it cannot rely on keeps nobody waiting for it.
+Nanoseconds Session::turn(Instant now) {
+  if (!in_line() || view_.record().find(setup_.claim.client) != nullptr) {
+    return Nanoseconds(0);
+  }
+  auto& free_since = std::get<Acquiring>(task_).free_since;
+  free_since = free_since.value_or(now);
+  return delay_of_rank() - elapsed_for_observer(*free_since, now);
+}
+
+ReleaseSpec Session::release_spec(OpId op, std::vector<Ticket> waiting) const {
+  return ReleaseSpec{.client = setup_.claim.client,
+                     .token = std::nullopt,
+                     .epoch = setup_.epoch,
+                     .op = std::move(op),
+                     .waiting = std::move(waiting),
+                     .holders_max = setup_.holders_max,
+                     .keep_unfenced = setup_.fences,
+                     .done = done_,
+                     .outcome = outcome_,
+                     .outcome_token = token_,
+                     .now = wall_time_};
+}
+
+// `change` gets the waiters that the servers show with their promises.
+ChangeFunction Session::passing_on(OpId op, PassingChange change, Instant now) const {
+  return [spec = release_spec(std::move(op), {}), departed = place_.departed(now),
+          change = std::move(change)](const Record& base, const std::vector<Ticket>& queue) {
+    ReleaseSpec with_waiters = spec;
+    with_waiters.waiting = departed.waiting(base, queue);
+    return change(base, with_waiters);
+  };
+}
+
+// True if the lock was handed over to this client, which holds it from now on. A race decides how
+// long:
+//
+//  1. This client reads its clock and sends refresh 7 of its ticket to all servers.
+//  2. The holder is shown the ticket, and proposes a record that lists this client with refresh 7.
+//  3. This client does not know of that record yet, and sends refresh 8.
+//  4. Servers accept the record and show it to all. An observer begins to watch this client as a
+//     holder then, which is after step 1 but may be before step 3. So the lease counts from step 1:
+//     it is over before any observation is. A lease from step 3 could last longer.
+//  5. One server shows this client the record. That proves nothing: another proposal may still
+//     replace it. When a majority shows the record at one ballot, it is chosen.
+//  6. If step 1 is long ago, the lease is nearly over, or this client has forgotten the refresh:
+//     then it believes nothing, and its next look leads to a grant of its own.
+bool Session::inherit(SessionOutput& output, Instant now) {
+  const State* newest = in_line() && proposer_.idle() ? view_.newest() : nullptr;
+  if (newest == nullptr || newest->copied || newest->accepted.fast != 0) {
+    return false;
+  }
+  const Value record = newest->value;
+  const Holder* mine = record->find(setup_.claim.client);
+  if (mine == nullptr || !mine->ticket || mine->token <= setup_.known_token) {
+    return false;
+  }
+  const auto count = [&](const auto& predicate) {
+    return static_cast<std::size_t>(std::ranges::count_if(view_.states(), predicate));
+  };
+  const auto shows = [&](const std::optional<State>& state) {
+    return state && state->accepted == newest->accepted && !state->copied;
+  };
+  const std::size_t quorum = majority(setup_.servers);
+  const std::optional<Instant> sent = place_.sent(*mine->ticket);
+  const Nanoseconds spare = Nanoseconds(mine->terms.claim) / 10;
+  if (!sent || Belief(*sent, mine->terms.claim).remaining(now) <= spare || count(shows) < quorum) {
+    return false;
+  }
+  const Ballot next{newest->accepted.epoch, newest->accepted.round + 1, setup_.proposer, 0};
+  const bool promised = count([&](const std::optional<State>& state) {
+                          return shows(state) && state->promised == next;
+                        }) >= quorum;
+  task_ = Nothing{};
+  look_.reset();
+  attempt_started_.reset();
+  pause_until_.reset();
+  token_ = mine->token;
+  granted_at_ = newest->accepted;
+  record_ = record;
+  sticky_ = promised && setup_.sticky_promises ? std::optional(Sticky{next, record}) : std::nullopt;
+  renewals_.begin(Belief(*sent, mine->terms.claim), mine->terms.lease);
+  output.save = true;
+  post(output, place_.drop_ticket());
+  output.events.emplace_back(Granted{.token = token_, .inherited = true});
+  renew(output, now);
+  return true;
+}
+
+}  // namespace dexlock

@@ -1,0 +1,28 @@
+// What a native server reports about its own state, as additional fields of its facts:
+//
+//   problem=TEXT   why it cannot vote or accept clients; `-` if it has checked and found nothing
+//   warning=TEXT   what needs attention soon; left out if there is nothing
+//
+// TEXT is escaped as in base/escape.hpp. Released clients ignore both fields.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "protocol/wire/server_facts.hpp"
+
+namespace dexlock {
+
+struct SelfReport {
+  std::string problem;
+  std::string warning;
+  friend bool operator==(const SelfReport&, const SelfReport&) = default;
+};
+
+void add_self_report(ServerFacts& facts, const SelfReport& report);
+// Returns nothing if the server does not check itself.
+[[nodiscard]] std::optional<SelfReport> self_report_of(const ServerFacts& facts);
+
+}  // namespace dexlock

@@ -1,0 +1,75 @@
+// Who had the locks of one store, for people: a small file beside the records, in slots of fixed
+// size. A lock's name leads to its slot, where the newest holds stand first and push out the
+// oldest. What changes often is kept together for up to a second, so that a busy server reads and
+// writes a slot once for many grants and ends; and it never syncs.
+//
+//   slot = line*, then a zero byte       line = NAME HOLD CHECKSUM newline
+//
+// An outcome has a line of its own under the name `NAME#`, which versions 0.1 and 0.2 preserve.
+//
+// Invariants:  the file never grows beyond kHoldFileBytes, whatever the number of locks;
+//              what cannot be kept is lost without a word: nothing is ever decided by it.
+//              Several processes may write at once; then one of two entries may be lost, and a
+//              line that is torn is passed over by its checksum.
+// Threads:     one at a time.      Never does: wait for anybody, sync.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <filesystem>
+#include <list>
+#include <span>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "os/platform/unique_fd.hpp"
+#include "protocol/wire/past_hold.hpp"
+
+namespace dexlock {
+
+inline constexpr std::size_t kHoldSlotBytes = 8192;
+inline constexpr std::size_t kHoldSlots = 256;
+inline constexpr std::size_t kHoldFileBytes = kHoldSlotBytes * kHoldSlots;
+
+class HoldFile {
+ public:
+  // Is made when there is something to keep.
+  explicit HoldFile(std::filesystem::path path) : path_(std::move(path)) {}
+  HoldFile(HoldFile&&) = default;
+  HoldFile& operator=(HoldFile&&) = default;
+  ~HoldFile() { flush(); }
+
+  // What a value has changed for the holders of `lock`. `now`: of the wall clock.
+  void note(const std::string& lock, const Record& before, const Record& after,
+            std::chrono::milliseconds now);
+
+  // The one that changed last first, at most kPastHoldsMax.
+  [[nodiscard]] std::vector<PastHold> holds_of(std::string_view lock);
+
+  // Writes what has been noted.
+  void flush();
+
+ private:
+  struct Noted {
+    PastHold hold;            // without `from` if it came before the last flush
+    std::uint64_t order = 0;  // of its latest change
+  };
+  using Named = std::pair<std::string_view, const Noted*>;
+
+  Noted& add(std::list<Noted>& of_lock, const Holder& holder);
+  void write(std::size_t slot, std::span<const Named> noted) const;
+  [[nodiscard]] bool open(int flags);
+  [[nodiscard]] std::string read_slot(std::size_t slot) const;
+
+  std::filesystem::path path_;
+  UniqueFd fd_;
+  // By lock: at most kPastHoldsMax, in their order.
+  std::unordered_map<std::string, std::list<Noted>> noted_;
+  std::size_t count_ = 0;  // of all locks
+  std::uint64_t order_ = 0;
+  std::chrono::milliseconds flushed_at_{};
+};
+
+}  // namespace dexlock

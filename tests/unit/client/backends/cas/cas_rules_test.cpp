@@ -1,0 +1,226 @@
+// The rules of the compare-and-swap backend, in orders of events that random runs rarely reach.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "client/backends/cas/rules/cas_acceptor.hpp"
+#include "client/backends/cas/rules/moved_mark.hpp"
+#include "client/backends/cas/rules/recovery.hpp"
+
+namespace dexlock::cas_rules_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+const CasRoot kFirst{.incarnation = "i", .timeline = 1, .longest = 60s};
+const Terms kTerms{.lease = 30s, .stop = 5s, .claim = 3s};
+
+Ballot ballot(std::uint32_t round, std::uint32_t proposer) { return {1, round, {proposer, 1}, 0}; }
+
+Record held(std::uint64_t token, const std::string& client) {
+  Record record{.count = token, .op = {client}};
+  record.holders.push_back(
+      {.token = {token}, .client = {client}, .op = {client}, .terms = kTerms, .who = client});
+  return record;
+}
+
+GrantId grant_in(const StoredLock& lock) {
+  const Holder& holder = lock.durable.value->holders.at(0);
+  return {holder.token, holder.op};
+}
+
+class CasRules : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(verdict(Prepare{.ballot = ballot(1, 1)}), Verdict::promise);
+    ASSERT_EQ(verdict(Accept{ballot(1, 1), held(7, "ann"), ballot(2, 1)}), Verdict::accepted);
+  }
+
+  Reply serve(const Request& request) {
+    CasAcceptor::Effects effects;
+    return acceptor.serve(lock, request, {.mailbox = "box", .max_timeout = 60s}, effects);
+  }
+  Verdict verdict(const Request& request) { return std::get<Answer>(serve(request)).verdict; }
+
+  CasAcceptor acceptor;
+  StoredLock lock = lock_without_key(kFirst, {}, "entry");
+};
+
+TEST_F(CasRules, AHeartbeatAfterThePromiseDefeatsAnEviction) {
+  const Prepare evict{.ballot = ballot(5, 2),
+                      .intent = Intent::evict,
+                      .victim = {7},
+                      .boots = {shown_state(lock).boot}};
+  ASSERT_EQ(verdict(evict), Verdict::promise);
+  const StoredLock silent = lock;
+  EXPECT_EQ(verdict(Heartbeat{{7}, 1, ballot(1, 1)}), Verdict::beating);
+  EXPECT_EQ(verdict(Accept{evict.ballot, held(8, "bob"), std::nullopt}), Verdict::low);
+  lock = silent;
+  EXPECT_EQ(verdict(Accept{evict.ballot, held(8, "bob"), std::nullopt}), Verdict::accepted);
+}
+
+TEST_F(CasRules, APiggybackedPromiseCarriesNoValueFromALostRecord) {
+  const Record lower{.count = 3, .op = {"release"}};
+  EXPECT_EQ(verdict(Accept{ballot(2, 1), lower, std::nullopt}), Verdict::low);
+  EXPECT_EQ(verdict(Accept{ballot(2, 1), held(7, "bob"), std::nullopt}), Verdict::low);
+  EXPECT_EQ(verdict(Accept{ballot(2, 1), held(8, "bob"), std::nullopt}), Verdict::accepted);
+}
+
+TEST_F(CasRules, WritingTheSameRecordAgainIsNeitherActivityNorNews) {
+  lock.active_at = 5s;
+  const StoredLock before = lock;
+  ASSERT_EQ(verdict(Accept{ballot(2, 1), held(7, "ann"), std::nullopt}), Verdict::accepted);
+  EXPECT_EQ(lock.active_at, 5s);
+  EXPECT_FALSE(is_news(before, lock));
+}
+
+TEST_F(CasRules, AWaiterBeyondAFullQueueGetsNoTicket) {
+  for (std::uint32_t number = 1; number <= kCasQueueMax + 1; ++number) {
+    const Ticket ticket{.number = number, .claim = {{std::to_string(number)}}, .terms = kTerms};
+    ASSERT_EQ(verdict(Post{ticket}), Verdict::state);
+  }
+  EXPECT_EQ(lock.queue.size(), kCasQueueMax);
+  EXPECT_EQ(lock.queue.back().ticket.number, kCasQueueMax);
+}
+
+TEST_F(CasRules, OnlyTheHeadOfTheQueueWritesItsRefreshes) {
+  for (const std::uint32_t refresh : {1U, 2U}) {
+    for (std::uint32_t number = 1; number <= kQueueHead + 1; ++number) {
+      verdict(Post{{.number = number,
+                    .claim = {{std::to_string(number)}},
+                    .terms = kTerms,
+                    .refresh = refresh}});
+    }
+  }
+  EXPECT_EQ(lock.queue.at(kQueueHead - 1).ticket.refresh, 2U);
+  EXPECT_EQ(lock.queue.at(kQueueHead).ticket.refresh, 1U);
+}
+
+TEST_F(CasRules, ALeaseAboveMaxTimeoutIsRefusedWithTheRemedy) {
+  const Reply reply = serve(Post{{.claim = {{"bob"}}, .terms = {.lease = 60s, .stop = 1s}}});
+  EXPECT_TRUE(std::get<Fault>(reply).text.contains("max_timeout=61s"));
+  EXPECT_TRUE(lock.queue.empty());
+}
+
+TEST_F(CasRules, AWriteInTheOldGenerationRestartsTheObservationOfTheStandIn) {
+  const CasRoot root = after_restore(kFirst, 0);
+  const GrantId before = grant_in(lock_in(root, lock));
+  ++lock.serial;
+  EXPECT_NE(grant_in(lock_in(root, lock)), before);
+}
+
+TEST_F(CasRules, AListedHolderIsWaitedForEvenInASettledGeneration) {
+  CasRoot root = after_restore(kFirst, 0);
+  EXPECT_EQ(span_of(lock_in(root, lock).durable.value->holders.at(0).terms), 60s);
+  root.settled = true;
+  EXPECT_EQ(span_of(lock_in(root, lock).durable.value->holders.at(0).terms), 35s);
+}
+
+TEST_F(CasRules, OnlyAStandInOfThePresentGenerationSettlesIt) {
+  CasRoot root = after_restore(kFirst, 0);
+  const Holder stand_in = lock_in(root, lock).durable.value->holders.at(0);
+  EXPECT_TRUE(outlasts_earlier_generations(root, stand_in));
+  root.generation = 21;
+  EXPECT_FALSE(outlasts_earlier_generations(root, stand_in));
+}
+
+TEST_F(CasRules, TokensAfterARestoreAreAboveTheGivenOne) {
+  for (const std::uint64_t above : {std::uint64_t{0}, kGenerationGap, kTokenCountMax / 2}) {
+    const CasRoot root = after_restore(after_restore(kFirst, above), above);
+    EXPECT_GT(lock_in(root, lock).durable.value->count, above);
+    EXPECT_GT(lock_without_key(root, shard_in(root, {}), "new").durable.value->count, above);
+    EXPECT_LT(lock_in(root, lock).durable.value->count, above + 3 * kGenerationGap);
+  }
+  EXPECT_EQ(count_in({.generation = kGenerationMax}, 1, 0), kTokenCountMax);
+  EXPECT_LT(count_in({.generation = kGenerationMax - 1}, 1, 0), kTokenCountMax);
+}
+
+TEST_F(CasRules, ARestorePassesTheTokensOfAnyEpoch) {
+  for (const FencingToken above :
+       {make_token(Epoch{2048}, 3 * kGenerationGap), make_token(Epoch{3}, kTokenCountMax),
+        FencingToken{kTokenCountMax}}) {
+    const CasRoot root = after_restore(with_epoch(kFirst, Epoch{3}), above.value);
+    EXPECT_GT(grant_in(lock_in(root, lock)).token, above);
+    EXPECT_GT(grant_in(lock_without_key(root, shard_in(root, {}), "new")).token, above);
+    EXPECT_LT(root.generation, 6U);
+  }
+}
+
+TEST_F(CasRules, TheDeclarationCoversOnlyALaterTimelineOfTheSameDatabase) {
+  const CasRoot promoted = root_for(with_lossless_failover(kFirst, true), {.timeline = 3});
+  EXPECT_EQ(grant_in(lock_in(promoted, lock)), grant_in(lock));
+  EXPECT_GT(lock_in(promoted, lock).durable.value->count, 2 * kGenerationGap);
+  const CasRoot restored = after_restore(promoted, 0);
+  for (const CasRoot& root :
+       {root_for(promoted, {.timeline = 2}), root_for(promoted, {.timeline = 4, .system = "other"}),
+        restored, root_for(restored, {.timeline = 4})}) {
+    EXPECT_TRUE(
+        outlasts_earlier_generations(root, lock_in(root, lock).durable.value->holders.at(0)));
+  }
+}
+
+TEST_F(CasRules, OnlyAChangeRegistersAfterARaisedEpoch) {
+  lock.registered = {1007, 35s};
+  lock = lock_in(with_epoch(kFirst, Epoch{2}), lock);
+  EXPECT_FALSE(missing_bounds(lock));
+  StoredLock rewritten = lock;
+  rewritten.durable.accepted.round = 1;
+  EXPECT_TRUE(missing_bounds(rewritten));
+  lock.durable.value = held(lock.durable.value->count + 1, "bob");
+  EXPECT_TRUE(missing_bounds(lock));
+}
+
+TEST(CasRegistry, AMovedMarkNamesItsGroupAndSurvivesALateRegistration) {
+  RegistryShard shard;
+  EXPECT_TRUE(set_moved_mark(shard, "one", {GateState::moved, "to group aa: host1"}));
+  EXPECT_TRUE(set_moved_mark(shard, "two", {GateState::moved, "to group bb"}));
+  register_lock(shard, "one", {1006, 35s});
+  clear_moved_mark(shard, "two", 35s);
+  shard = parse_shard(shard_text(shard)).value();
+  EXPECT_EQ(lock_without_key(kFirst, shard, "one").durable.value->gate,
+            (Gate{GateState::moved, "to group aa"}));
+  EXPECT_FALSE(moved_gate(shard, "two"));
+  EXPECT_EQ(shard.entries.size(), 3U);
+}
+
+TEST(CasRegistry, AFullShardStillMarksAMovedLock) {
+  RegistryShard shard;
+  while (shard.entries.size() < kShardEntriesMax) {
+    register_lock(shard, std::to_string(shard.entries.size()), {});
+  }
+  set_moved_mark(shard, "7", {GateState::moved, "to group aa"});
+  EXPECT_EQ(shard.entries.size(), kShardEntriesMax);
+  EXPECT_TRUE(moved_gate(shard, "7"));
+}
+
+// A client may save its observation of a stand-in, and look again much later.
+TEST(CasRegistry, ADeletionAfterEachRegistrationGivesAnotherStandIn) {
+  const LockBounds bounds{1006, 35s};
+  RegistryShard shard;
+  register_lock(shard, "entry", bounds);
+  const GrantId first = grant_in(lock_without_key(kFirst, shard, "entry"));
+  register_lock(shard, "entry", bounds);
+  const GrantId second = grant_in(lock_without_key(kFirst, shard, "entry"));
+  unregister_lock(shard, "entry", 5);
+  EXPECT_TRUE(lock_without_key(kFirst, shard, "entry").durable.value->is_free());
+  register_lock(shard, "entry", bounds);
+  EXPECT_LT(first.token, second.token);
+  EXPECT_LT(second.token, grant_in(lock_without_key(kFirst, shard, "entry")).token);
+}
+
+// Another client may create the record from an older floor. A host that had saved the stand-in's
+// token would then report that the store was rolled back.
+TEST(CasRegistry, AStandInWithoutAKeyIsAtBallotZero) {
+  const RegistryShard shard{.floor = 2000, .entries = {{"entry", {1006, 35s}}}};
+  const StoredLock lock = lock_without_key(kFirst, shard, "entry");
+  EXPECT_EQ(grant_in(lock).token, FencingToken{2001});
+  EXPECT_EQ(lock.durable.accepted, zero_ballot(Epoch{1}));
+  EXPECT_EQ(lock_in(after_restore(kFirst, 0), lock).durable.accepted, zero_ballot(Epoch{1}));
+}
+
+}  // namespace
+}  // namespace dexlock::cas_rules_test
