@@ -187,14 +187,14 @@ void route_cas_links(Simulation& sim, CasServer& server) {
     return make_cas_link(
         process,
         {.shown = entry.shown,
-         .format = entry.kind == ServerEntry::Kind::postgresql ? "postgresql" : "kubernetes",
+         .format = entry.backend == find_backend("postgresql") ? "postgresql" : "kubernetes",
          .max_timeout = entry.max_timeout,
          .looks = use.looks,
          .make_store = make_store},
         std::move(handlers));
   };
-  sim.link_makers[ServerEntry::Kind::postgresql] = make;
-  sim.link_makers[ServerEntry::Kind::kubernetes] = make;
+  sim.link_makers[find_backend("postgresql")] = make;
+  sim.link_makers[find_backend("kubernetes")] = make;
 }
 
 }  // namespace dexlock::sim

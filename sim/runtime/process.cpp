@@ -99,7 +99,7 @@ ProposerId Process::new_proposer_id() {
 std::unique_ptr<Link> Process::make_link(const Config& config, std::size_t server,
                                          Link::Handlers handlers, const ServerLinkUse& use) {
   const LinkFactory plain = [&](Link::Handlers own) {
-    const auto maker = sim().link_makers.find(config.servers[server].kind);
+    const auto maker = sim().link_makers.find(config.servers[server].backend);
     return maker != sim().link_makers.end()
                ? maker->second(*this, config, server, std::move(own), use)
                : make_simulated_link(*this, config.servers[server], std::move(own));

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/backends/native/native_session.hpp"
-#include "client/backends/native/told_greeting.hpp"
+#include "client/backends/ssh/ssh_handshake.hpp"
 #include "os/alive.hpp"
 #include "protocol/wire/greeting_line.hpp"
 #include "sim/runtime/connection.hpp"
@@ -21,7 +21,7 @@ class SimulatedLink final : public Link, private Connection::Client {
   SimulatedLink(Process& process, const ServerEntry& entry, Handlers handlers)
       : process_(process),
         address_(entry.shown),
-        pushes_(entry.kind == ServerEntry::Kind::socket),
+        pushes_(entry.capabilities.notifies),
         uses_text_(process.sim().scenario.text),
         handlers_(std::move(handlers)) {}
   ~SimulatedLink() override { disconnect(); }
@@ -129,7 +129,7 @@ class SimulatedLink final : public Link, private Connection::Client {
     session_ = make_native_session(
         [connection = connection_](const std::string& text) { connection->write(text); }, address_,
         {}, brief_);
-    handlers_.on_greeting(told_greeting(*greeting));
+    handlers_.on_greeting(ssh_handshake(*greeting));
   }
 
   void on_reply(std::uint32_t id, const Reply& reply) override {

@@ -90,7 +90,7 @@ class Simulation {
   std::vector<std::unique_ptr<Server>> servers;
   std::vector<std::unique_ptr<Host>> hosts;
   // Entries of a kind that is not listed here lead to `servers`.
-  std::map<ServerEntry::Kind, LinkMaker> link_makers;
+  std::map<const Backend*, LinkMaker> link_makers;
   bool healed = false;
   // If this is set, the run ends at that time without checking that every user was served.
   std::optional<Nanoseconds> ends_at;

@@ -22,9 +22,9 @@ Nanoseconds orphans_stop_within(const Scenario& scenario) {
 }  // namespace
 
 void EtcdWorld::add_servers() {
-  sim_.link_makers[ServerEntry::Kind::etcd] = [this](Process& process, const Config& config,
-                                                     std::size_t server, Link::Handlers handlers,
-                                                     const ServerLinkUse& use) {
+  sim_.link_makers[find_backend("etcd")] = [this](Process& process, const Config& config,
+                                                  std::size_t server, Link::Handlers handlers,
+                                                  const ServerLinkUse& use) {
     return make_checked_etcd_link(process, cluster_, config.servers[server], std::move(handlers),
                                   use);
   };

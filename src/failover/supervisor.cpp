@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/backends/kubernetes/cluster_choice.hpp"
+#include "client/backends/backend.hpp"
 #include "dexlock/one_shot.hpp"
 #include "failover/children.hpp"
 #include "failover/cluster_watch.hpp"
@@ -342,7 +342,7 @@ Result<void> supervise(SupervisorOptions options) {
     say(*change);
   }
   // Every guard must use the same Kubernetes cluster, however much later it starts.
-  for (const std::string& setting : with_cluster_choices({})) {
+  for (const std::string& setting : with_exported_choices({})) {
     const auto equals = setting.find('=');
     ::setenv(setting.substr(0, equals).c_str(), setting.substr(equals + 1).c_str(), 1);
   }

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/backends/server_link.hpp"
 #include "conformance/link_client.hpp"
 #include "net/program_output.hpp"
 
@@ -57,7 +56,7 @@ class CasPort final : public AcceptorPort {
     if (!client) {
       client =
           std::make_unique<LinkClient>([this](SystemRuntime& runtime, Link::Handlers handlers) {
-            return make_server_link(runtime, runtime.loop(), config_, 0, std::move(handlers), {});
+            return runtime.make_link(config_, 0, std::move(handlers), {});
           });
     }
     return client->ask(name, request);

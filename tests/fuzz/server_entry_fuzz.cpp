@@ -9,21 +9,21 @@ namespace {
 using namespace dexlock;
 
 std::string in_full(const ServerEntry& entry) {
-  if (entry.is_cas()) {
+  if (!entry.address.empty()) {
     return entry.address;
   }
-  if (entry.kind == ServerEntry::Kind::etcd) {
-    std::string text = entry.etcd_tls ? "etcds://" : "etcd://";
+  if (entry.backend == find_backend("etcd")) {
+    std::string text = entry.uses_tls ? "etcds://" : "etcd://";
     for (const std::string& endpoint : entry.endpoints) {
       text += endpoint + ',';
     }
     text.pop_back();
     return text;
   }
-  if (entry.kind == ServerEntry::Kind::dir) {
+  if (entry.backend == find_backend("dir")) {
     return "dir:" + entry.path;
   }
-  if (entry.kind == ServerEntry::Kind::socket) {
+  if (entry.backend == find_backend("tcp")) {
     const SocketAddress& at = entry.socket;
     if (at.kind == SocketAddress::Kind::unix_socket) {
       return "unix:" + at.path;
@@ -43,16 +43,17 @@ std::string in_full(const ServerEntry& entry) {
 }
 
 void check(const ServerEntry& entry) {
-  if (entry.kind == ServerEntry::Kind::dir) {
+  if (entry.backend == find_backend("dir")) {
     INVARIANT(entry.path.starts_with('/'));
-  } else if (entry.kind == ServerEntry::Kind::socket) {
+  } else if (entry.backend == find_backend("tcp")) {
     const bool is_path = entry.socket.kind == SocketAddress::Kind::unix_socket;
     INVARIANT(is_path == entry.socket.path.starts_with('/'));
     INVARIANT(is_path == entry.socket.host.empty());
     INVARIANT(is_path || (entry.socket.port >= 1 && entry.socket.port <= 65535));
-  } else if (entry.kind != ServerEntry::Kind::ssh) {
+  } else if (entry.backend != find_backend("ssh")) {
     INVARIANT(entry.user_host.empty() && fuzz::is_one_line(entry.shown));
-    INVARIANT(entry.is_cas() ? !entry.address.empty() : !entry.endpoints.empty());
+    INVARIANT(entry.backend == find_backend("etcd") ? !entry.endpoints.empty()
+                                                    : !entry.address.empty());
   } else {
     INVARIANT(!entry.user_host.empty() && entry.user_host.front() != '-');
     INVARIANT(entry.user_host.find_first_of(" \t\"'`$;&|<>(){}*?!#~=\n") == std::string::npos);

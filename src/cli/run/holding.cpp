@@ -20,7 +20,7 @@
 #include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/standard_streams.hpp"
-#include "client/backends/kubernetes/cluster_choice.hpp"
+#include "client/backends/backend.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/outcome.hpp"
@@ -49,7 +49,7 @@ class Holding {
         signals_(context.signals),
         deadline_file_(std::move(deadline_file)),
         watched_{options_,       lease_,         signals_,
-                 deadline_file_, context.wanted, with_cluster_choices(settings())},
+                 deadline_file_, context.wanted, with_exported_choices(settings())},
         granted_at_(boot_time() - lease_.elapsed()) {}
 
   // Returns the exit status, in the form that waitpid reports.

@@ -30,7 +30,7 @@ bool is_wrong_table(const Question& change, const std::optional<std::string>& gr
 // Every call to the database has a time limit of its own.
 Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
                               const std::string& command, const Question& change) {
-  if (!has_server(context.config, ServerEntry::Kind::postgresql)) {
+  if (context.config.servers.front().capabilities.restore != Restore::waits_out_leases) {
     return fail(
         Errc::bad_config,
         "dex-lock " + command +

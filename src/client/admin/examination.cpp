@@ -15,7 +15,6 @@
 #include "client/admin/host_examination.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/server_sights.hpp"
-#include "client/backends/etcd/rules/etcd_version.hpp"
 #include "client/host/clock_rate.hpp"
 #include "client/host/host_memory.hpp"
 #include "protocol/lease/timing.hpp"
@@ -28,7 +27,6 @@ using std::chrono::milliseconds;
 constexpr std::size_t kClockSamples = 10;  // at the begin, and at the end
 constexpr milliseconds kSlowCommit{50};
 constexpr milliseconds kSlowAnswer{500};
-constexpr std::chrono::nanoseconds kUptimeTick{10'000'000};  // of /proc/uptime
 
 class ServersExamination {
  public:
@@ -45,7 +43,6 @@ class ServersExamination {
     tell_servers();
     tell_reports(checks.reports);
     tell_group();
-    tell_endpoints();
     report_store_findings();
     tell_disks();
     tell_syncs();
@@ -73,15 +70,7 @@ class ServersExamination {
   }
 
   [[nodiscard]] bool is_local(std::size_t server) const {
-    return queries_.config().servers[server].kind == ServerEntry::Kind::dir;
-  }
-
-  [[nodiscard]] bool is_etcd(std::size_t server) const {
-    return queries_.config().servers[server].kind == ServerEntry::Kind::etcd;
-  }
-
-  [[nodiscard]] bool is_cas(std::size_t server) const {
-    return queries_.config().servers[server].is_cas();
+    return queries_.config().servers[server].capabilities.is_local;
   }
 
   void tell_servers() const {
@@ -177,88 +166,26 @@ class ServersExamination {
                                sight_.epoch, same, group->members.size())});
   }
 
-  // Of an etcd cluster each endpoint is told of: it goes on as long as one answers.
-  void tell_endpoints() {
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (is_etcd(server)) {
-        queries_.ask(server, AskEndpoints{}, [this, server](const Told& told) {
-          if (const auto* known = std::get_if<EndpointsTold>(&told)) {
-            for (const EndpointsTold::Endpoint& endpoint : known->endpoints) {
-              tell_about(server, judged_endpoint(endpoint));
-            }
-          }
-        });
-      }
-    }
-    queries_.settle();
-  }
-
   void report_store_findings() {
-    if (!is_cas(0) || !queries_.server(0).connected) {
+    if (!is_external(queries_.config()) || !queries_.server(0).connected) {
       return;
     }
     queries_.ask(0, ExamineStore{}, [this](const Told& told) {
       if (const auto* fault = std::get_if<Fault>(&told)) {
         tell_about(0, {.grade = Grade::fail, .check = "server", .text = fault->text});
       } else if (const auto* store = std::get_if<StoreFindings>(&told)) {
-        for (const auto& [level, check, text, remedy, when] : store->findings) {
-          const Grade grade = level == StoreFinding::Level::ok     ? Grade::ok
-                              : level == StoreFinding::Level::warn ? Grade::warn
-                                                                   : Grade::fail;
-          tell_about(0, {.grade = grade, .check = check, .text = text, .remedy = remedy});
+        for (const Diagnosis& finding : store->findings) {
+          tell_about(0, finding);
         }
       }
     });
     queries_.settle();
   }
 
-  static Diagnosis judged_endpoint(const EndpointsTold::Endpoint& endpoint) {
-    const std::string name = "endpoint " + endpoint.name + ": ";
-    if (!endpoint.trouble.empty()) {
-      return {.grade = Grade::warn,
-              .check = "server",
-              .text = name + "no answer (" + endpoint.trouble + ")",
-              .remedy = "check that etcd member and its network connection"};
-    }
-    if (std::ranges::any_of(endpoint.alarms,
-                            [](const std::string& alarm) { return alarm.contains("CORRUPT"); })) {
-      return {.grade = Grade::fail,
-              .check = "server",
-              .text = fmt::format("{}alarm {}", name, fmt::join(endpoint.alarms, ", ")),
-              .remedy = "replace the corrupt etcd member before you disarm the alarm"};
-    }
-    if (!endpoint.alarms.empty()) {
-      return {
-          .grade = Grade::fail,
-          .check = "server",
-          .text = fmt::format("{}alarm {}", name, fmt::join(endpoint.alarms, ", ")),
-          .remedy = "use etcdctl to compact and defragment the database, then disarm the alarm"};
-    }
-    if (endpoint.version.empty()) {
-      return {
-          .check = "server",
-          .text = name +
-                  "reachable; etcd reports its version and size only to users with the root role"};
-    }
-    const bool old = is_too_old(endpoint.version);
-    if (!old && is_unsafe_after_crash(endpoint.version)) {
-      return {.grade = Grade::warn,
-              .check = "server",
-              .text = name + "etcd " + endpoint.version +
-                      " can lose or repeat writes in a crash, which can lead to two holders",
-              .remedy = "upgrade etcd to at least 3.4.21, or 3.5.6 in the 3.5 series"};
-    }
-    return {.grade = old ? Grade::fail : Grade::ok,
-            .check = "server",
-            .text = fmt::format("{}etcd {}, database size {:.1f} MB", name, endpoint.version,
-                                static_cast<double>(endpoint.bytes) / 1e6),
-            .remedy = old ? "upgrade to etcd 3.4 or later" : ""};
-  }
-
   void tell_disks() const {
     for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
       const ServerStatus& one = sight_.servers[server];
-      if (one.reachable && !is_etcd(server) && !is_cas(server)) {
+      if (one.reachable && !is_external(queries_.config())) {
         tell_about(server, judged_room(one.free_bytes, one.free_inodes));
       }
     }
@@ -274,7 +201,8 @@ class ServersExamination {
     }
     queries_.settle();
     for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (!sight_.servers[server].reachable || is_cas(server)) {
+      if (!sight_.servers[server].reachable ||
+          queries_.cluster().capabilities(server).examines_sync) {
         continue;
       }
       tell_about(server, is_local(server) ? judged_commit(tried[server])
@@ -374,18 +302,17 @@ class ServersExamination {
   void sample_clocks(void (ClockRate::*add)(const ClockSample&)) {
     for (std::size_t sample = 0; sample < kClockSamples; ++sample) {
       for (std::size_t server = 0; server < queries_.size(); ++server) {
-        if (is_local(server) || is_etcd(server) || is_cas(server)) {
+        if (is_local(server) || is_external(queries_.config())) {
           continue;
         }
         const auto asked = queries_.runtime().now().boot;
         queries_.ask(server, AskFacts{}, [this, server, add, asked](const Told& told) {
           const auto* facts = std::get_if<ServerFacts>(&told);
           if (facts != nullptr && facts->uptime) {
-            const bool coarse = queries_.server(server).greeting->format == "files";
             (rates_[server].*add)({.asked = asked,
                                    .received = queries_.runtime().now().boot,
                                    .shown = *facts->uptime,
-                                   .tick = coarse ? kUptimeTick : std::chrono::nanoseconds(0)});
+                                   .tick = queries_.server(server).greeting->store.clock_tick});
           }
         });
       }
@@ -402,16 +329,10 @@ class ServersExamination {
         tell_about(server, {.check = "clock", .text = "the server uses this host's clock"});
         continue;
       }
-      if (is_etcd(server)) {
+      if (is_external(queries_.config())) {
         tell_about(server, {.check = "clock",
-                            .text = "not measured, because leases do not depend on etcd's clocks; "
-                                    "etcd uses them only to expire queue entries and unused data"});
-        continue;
-      }
-      if (is_cas(server)) {
-        tell_about(server,
-                   {.check = "clock",
-                    .text = "not measured, because leases do not depend on the store's clock"});
+                            .text = fmt::format("not measured, because leases do not depend on {}",
+                                                store_wording(queries_.config()).clock)});
         continue;
       }
       const auto bounds = rates_[server].bounds();

@@ -15,7 +15,6 @@
 #include "base/fields.hpp"
 #include "base/try.hpp"
 #include "client/admin/disk_room.hpp"
-#include "client/backends/kubernetes/cluster_choice.hpp"
 #include "os/platform/abilities.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
@@ -80,19 +79,6 @@ Result<Room> try_to_write(const std::filesystem::path& directory) {
   return room;
 }
 
-// As a shell would find it.
-bool is_program(const std::string& name) {
-  if (name.contains('/')) {
-    return ::access(name.c_str(), X_OK) == 0;
-  }
-  const char* path = std::getenv("PATH");
-  const auto directories = split_fields(path == nullptr ? "/usr/bin:/bin" : path, ':', SIZE_MAX);
-  return std::ranges::any_of(*directories, [&name](std::string_view directory) {
-    const std::string file = (directory.empty() ? "." : std::string(directory)) + '/' + name;
-    return ::access(file.c_str(), X_OK) == 0 && !std::filesystem::is_directory(file);
-  });
-}
-
 std::string seconds(Nanoseconds time) {
   return fmt::format("{:.4g} s", std::chrono::duration<double>(time).count());
 }
@@ -104,7 +90,7 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   const auto loaded =
       checked<Config>(check, "the configuration", limit, tell, []() -> Result<Config> {
         TRY_ASSIGN(Config found, load_config(standard_config_places()));
-        choose_cluster(found);
+        choose_place(found);
         return found;
       });
   if (!loaded) {
@@ -143,36 +129,10 @@ std::optional<LocalPaths> examine_state(milliseconds limit, const TellDiagnosis&
   return paths;
 }
 
-void examine_ssh(const Config& config, const TellDiagnosis& tell) {
-  if (!has_server(config, ServerEntry::Kind::ssh)) {
-    return;
+void examine_backends(const Config& config, const TellDiagnosis& tell) {
+  for (const Backend* backend : backends_of(config)) {
+    std::ranges::for_each(backend->examine_host(), tell);
   }
-  const char* given = std::getenv("DEXLOCK_SSH");
-  std::string_view words = given == nullptr ? "" : given;
-  words.remove_prefix(std::min(words.find_first_not_of(" \t\r\n"), words.size()));
-  const std::string program(words.empty() ? "ssh"
-                                          : words.substr(0, words.find_first_of(" \t\r\n")));
-  if (!is_program(program)) {
-    tell({.grade = Grade::fail,
-          .check = "ssh",
-          .text = program + " was not found or is not executable",
-          .remedy = given == nullptr ? "install the OpenSSH client"
-                                     : "correct the environment variable DEXLOCK_SSH"});
-    return;
-  }
-  const char* agent = std::getenv("SSH_AUTH_SOCK");
-  const bool has_agent = agent != nullptr && *agent != '\0';
-  if (has_agent && ::access(agent, R_OK | W_OK) != 0) {
-    tell({.grade = Grade::warn,
-          .check = "ssh",
-          .text = fmt::format("SSH_AUTH_SOCK points to {}, which is not accessible", agent),
-          .remedy = "restart ssh-agent or unset SSH_AUTH_SOCK (key files without a passphrase need "
-                    "no agent)"});
-    return;
-  }
-  tell({.check = "ssh",
-        .text = fmt::format("{} is installed, and {}", program,
-                            has_agent ? "an SSH agent is available" : "no SSH agent is in use")});
 }
 
 void examine_clock_source(const TellDiagnosis& tell) {

@@ -20,7 +20,7 @@ using TellDiagnosis = std::function<void(const Diagnosis&)>;
                                                           const TellDiagnosis& tell);
 [[nodiscard]] std::optional<LocalPaths> examine_state(std::chrono::milliseconds limit,
                                                       const TellDiagnosis& tell);
-void examine_ssh(const Config& config, const TellDiagnosis& tell);
+void examine_backends(const Config& config, const TellDiagnosis& tell);
 void examine_clock_source(const TellDiagnosis& tell);
 // Reports the guarantees that this operating system cannot keep.
 void examine_platform(const TellDiagnosis& tell);

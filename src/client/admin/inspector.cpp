@@ -10,9 +10,9 @@
 #include "client/admin/lock_sights.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/admin/server_sights.hpp"
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "dexlock/inspection.hpp"
 #include "os/wall_time.hpp"
+#include "protocol/record/key_file_name.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/quorum.hpp"
 
@@ -132,7 +132,7 @@ class ClusterInspector final : public Inspector {
     for (const std::size_t server : queries_.voters()) {
       queries_.read(server, name, [&, server](const Reply& reply) {
         if (const auto* answer = std::get_if<Answer>(&reply)) {
-          const bool local = queries_.config().servers[server].kind == ServerEntry::Kind::dir;
+          const bool local = queries_.config().servers[server].capabilities.is_local;
           shown[server] = {answer->state, local, server, now()};
         } else {
           troubles[server] = std::get<Fault>(reply).text;

@@ -97,7 +97,7 @@ class LockScan {
     }
     queries_.read(server, batch_[slot].first, [this, server, slot](const Reply& reply) {
       if (const auto* answer = std::get_if<Answer>(&reply)) {
-        const bool local = queries_.config().servers[server].kind == ServerEntry::Kind::dir;
+        const bool local = queries_.config().servers[server].capabilities.is_local;
         batch_[slot].second.push_back({answer->state, local, server, queries_.runtime().now()});
       } else {
         note(server, std::get<Fault>(reply));

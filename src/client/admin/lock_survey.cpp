@@ -19,7 +19,6 @@
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/admin/present_group.hpp"
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "dexlock/error.hpp"
 #include "protocol/lease/timing.hpp"
 #include "protocol/paxos/group.hpp"
@@ -201,7 +200,7 @@ struct DiskNeed {
 };
 
 bool stores_plain_files(const Cluster::Connection& server) {
-  return server.greeting && server.greeting->format == "files";
+  return server.greeting && server.greeting->store.has_file_per_lock;
 }
 
 // Returns true if any of the servers stores plain files.
@@ -241,17 +240,20 @@ std::string disk_shortage(const std::string& server, const ServerFacts& facts, D
 }
 
 Result<void> check_holders_fit(const BlockingQueries& target, const KnownLocks& locks) {
-  if (!uses_plain_files(target)) {
-    return {};
+  std::size_t limit = SIZE_MAX;
+  for (std::size_t index = 0; index < target.size(); ++index) {
+    if (const auto& greeting = target.server(index).greeting) {
+      limit = std::min(limit, greeting->store.holders_max.value_or(limit));
+    }
   }
   for (const auto& [name, holders] : locks.held) {
-    if (holders.size() > kFilesHoldersMax) {
+    if (holders.size() > limit) {
       return fail(
           Errc::bad_config,
           fmt::format("the lock {} has {} holders, but SSH servers that do not have dex-lock "
                       "installed support at most {} per lock. Nothing was changed. Wait until the "
                       "lock has fewer holders, or move to native servers",
-                      name, holders.size(), kFilesHoldersMax));
+                      name, holders.size(), limit));
     }
   }
   return {};

@@ -56,7 +56,7 @@ Result<GroupOutline> outline_group(const MigrationSide& side) {
                           {.answer = seconds(10), .connect = seconds(10)});
   queries.connect();
   GroupOutline group;
-  if (external_store(side.context().config).empty()) {
+  if (!is_external(side.context().config)) {
     for (const auto& [server, facts] : queries.facts()) {
       group.closed_note = closed_fact_of(facts).value_or(group.closed_note);
     }
@@ -92,7 +92,7 @@ class GroupMove {
   GroupMove(MigrationRun& run, Migration migration) : run_(run), migration_(std::move(migration)) {}
 
   Result<std::vector<std::string>> begin() {
-    if (!external_store(run_.from.context().config).empty()) {
+    if (is_external(run_.from.context().config)) {
       return close_source({});  // This fails, and explains what to do instead.
     }
     TRY(survey());

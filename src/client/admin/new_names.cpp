@@ -128,7 +128,7 @@ Reopening reopen_servers(BlockingQueries& queries, const Group& group) {
 // This needs neither a majority nor the group's exact list. A closed server cannot change its
 // epoch, so reopening it may be the only way to repair the group.
 Result<Reopening> reopen_reachable(Runtime& runtime, const ClientContext& context) {
-  if (!external_store(context.config).empty()) {
+  if (is_external(context.config)) {
     return Reopening{.has_majority = true};
   }
   BlockingQueries current(runtime, context.config, context.memory, kNamesConnectLimits);
@@ -158,11 +158,12 @@ Result<Reopening> reopen_reachable(Runtime& runtime, const ClientContext& contex
 Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const ClientContext& context,
                                                     const std::string& where_to,
                                                     const OnPruned& on_pruned) {
-  if (const std::string store = external_store(context.config); !store.empty()) {
+  if (is_external(context.config)) {
+    const std::string store(store_wording(context.config).product);
     return fail(Errc::bad_config, "cannot use --all, because " + store +
                                       " cannot stop clients from creating locks during the "
                                       "migration; stop all clients of the " +
-                                      (store == "PostgreSQL" ? "database" : "cluster") +
+                                      std::string(store_wording(context.config).unit) +
                                       ", then migrate each lock by name");
   }
   BlockingQueries queries(runtime, context.config, context.memory, kNamesConnectLimits);
@@ -191,7 +192,8 @@ Result<std::vector<std::string>> close_to_new_names(Runtime& runtime, const Clie
       const auto* keys = std::get_if<Keys>(&told);
       if (keys != nullptr) {
         ++done;
-        if (have_floors.contains(server) || queries.server(server).greeting->format == "files") {
+        if (have_floors.contains(server) ||
+            !queries.server(server).greeting->store.checks_floor_on_closing) {
           unchecked.insert(server);
         }
         for (const std::string& name : keys->names) {
@@ -237,7 +239,7 @@ Result<void> reopen_to_new_names(Runtime& runtime, const ClientContext& context)
 
 Result<ClosedServers> closed_servers(Runtime& runtime, const ClientContext& context) {
   ClosedServers found;
-  if (!external_store(context.config).empty()) {
+  if (is_external(context.config)) {
     return found;
   }
   BlockingQueries queries(runtime, context.config, context.memory, kNamesConnectLimits);
@@ -255,7 +257,8 @@ Result<ClosedServers> closed_servers(Runtime& runtime, const ClientContext& cont
 }
 
 Result<void> give_up_migration(Runtime& runtime, const ClientContext& source) {
-  if (const std::string store = external_store(source.config); !store.empty()) {
+  if (is_external(source.config)) {
+    const std::string store(store_wording(source.config).product);
     return fail(Errc::bad_config,
                 "there is nothing to give up, because migrate --all cannot move locks out of " +
                     store + "; run this command with the configuration of the old lock servers");

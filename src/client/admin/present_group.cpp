@@ -216,7 +216,8 @@ class GroupSearch {
  private:
   Result<void> connect(const AddressList& list) {
     TRY_ASSIGN(config_.servers, parse_server_entries(list));
-    if (const std::string store = external_store(config_); !store.empty()) {
+    if (is_external(config_)) {
+      const std::string store(store_wording(config_).product);
       return fail(Errc::bad_config,
                   "reconfigure cannot move locks out of " + store +
                       ", which is the only member of its group; run dex-lock migrate instead");

@@ -96,7 +96,7 @@ class PruneRun final : public Pruning {
   using Replies = std::vector<PruneReply>;
 
   // An external store keeps tokens increasing in its own way, and has no epochs.
-  [[nodiscard]] bool needs_floor() const { return external_store(queries_.config()).empty(); }
+  [[nodiscard]] bool needs_floor() const { return !is_external(queries_.config()); }
 
   [[nodiscard]] bool has_never_been_used() const {
     for (std::size_t server = 0; server < queries_.size(); ++server) {
@@ -288,7 +288,7 @@ class PruneRun final : public Pruning {
     const std::uint64_t needed = kSpareBytes + 2 * kept_bytes_ + kept * kOverheadPerLock;
     for (const auto& [server, facts] : queries_.facts()) {
       const Cluster::Connection& one = queries_.server(server);
-      if (one.greeting->format == "lmdb" && facts.free_bytes.value_or(needed) < needed) {
+      if (one.greeting->store.compacts_by_copying && facts.free_bytes.value_or(needed) < needed) {
         return fail(Errc::store_full,
                     fmt::format("{} needs {} MB of free disk space to compact its store; free up "
                                 "some space, then run prune again",

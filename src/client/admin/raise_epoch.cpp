@@ -85,8 +85,8 @@ Result<void> raise_epoch(Runtime& runtime, const ClientContext& context, Epoch l
                 "the fencing tokens have reached their highest range and cannot be raised further; "
                 "keep the locks on their current servers");
   }
-  return external_store(context.config).empty() ? change_to_epoch(runtime, context, least)
-                                                : raise_store_epoch(runtime, context, least);
+  return !is_external(context.config) ? change_to_epoch(runtime, context, least)
+                                      : raise_store_epoch(runtime, context, least);
 }
 
 }  // namespace dexlock

@@ -154,15 +154,16 @@ class MemberChange final : public Reconfiguration {
                   "no lock servers are configured; list the servers that you want in lock_servers, "
                   "then run the command again");
     }
-    if (has_server(context_.config, ServerEntry::Kind::etcd)) {
-      return fail(Errc::bad_config,
-                  "reconfigure cannot change the members of an etcd cluster; run etcdctl member "
-                  "remove ID, then etcdctl member add NAME --peer-urls=URL");
+    const StoreWording store = store_wording(context_.config);
+    if (!store.member_advice.empty()) {
+      return fail(Errc::bad_config, fmt::format("reconfigure cannot change the members of {}; {}",
+                                                store.description, store.member_advice));
     }
-    if (const std::string store = external_store(context_.config); !store.empty()) {
-      return fail(Errc::bad_config, "reconfigure cannot be used with " + store +
-                                        ", which is the only member of its group; to move locks "
-                                        "there or away, run dex-lock migrate");
+    if (is_external(context_.config)) {
+      return fail(Errc::bad_config,
+                  fmt::format("reconfigure cannot be used with {}, which is the only member of its "
+                              "group; to move locks there or away, run dex-lock migrate",
+                              store.product));
     }
     target_.connect();
     TRY(all_answer());
@@ -456,7 +457,7 @@ class MemberChange final : public Reconfiguration {
             one.shown + " keeps missing membership changes; check it with dex-lock doctor";
       }
       // If this server crashed while entering the jump, its old copy would pass for the latest.
-      if (one.greeting->format == "files" && identity(server).sealed) {
+      if (!one.greeting->store.enters_epochs_atomically && identity(server).sealed) {
         jump_obstacle_ =
             one.shown + " keeps an old copy of the locks; run dex-lock prune --old-copies";
       }

@@ -9,10 +9,11 @@
 namespace dexlock {
 
 Result<void> declare_restored(Runtime& runtime, const ClientContext& context, std::uint64_t above) {
-  if (has_server(context.config, ServerEntry::Kind::etcd)) {
+  const Restore method = context.config.servers.front().capabilities.restore;
+  if (method == Restore::raises_epoch) {
     return declare_etcd_restored(runtime, context, above);
   }
-  if (!has_server(context.config, ServerEntry::Kind::postgresql)) {
+  if (method == Restore::unsupported) {
     return fail(Errc::bad_config,
                 "dex-lock restored is only for a PostgreSQL database or an etcd cluster; for other "
                 "lock servers, see docs/operations.md");

@@ -84,13 +84,11 @@ Result<Group> recorded_or_marker(BlockingQueries& target, const std::string& gro
 Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& context,
                                     const std::string& server) {
   TRY_ASSIGN(const auto entry, parse_server_entry(server));
-  if (entry.kind == ServerEntry::Kind::etcd) {
+  if (entry.capabilities.is_external) {
+    const std::string store(entry.backend->wording().description);
     return fail(Errc::bad_argument,
-                "an etcd cluster cannot be retired. Revoke the clients' access to it instead");
-  }
-  if (entry.is_cas()) {
-    return fail(Errc::bad_argument,
-                entry.shown + " cannot be retired. Revoke the clients' access to it instead");
+                (store.empty() ? entry.shown : store) +
+                    " cannot be retired. Revoke the clients' access to it instead");
   }
   TRY_ASSIGN(const auto group, group_without(runtime, context, entry));
   Config config = context.config;

@@ -53,7 +53,7 @@ struct ServerProbe {
 };
 
 void ping_server(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
-  if (queries.config().servers[index].kind == ServerEntry::Kind::socket) {
+  if (queries.config().servers[index].capabilities.reports_exclusion) {
     const Cluster::Connection& server = queries.server(index);
     notify_if_excluded(*server.link, *server.greeting, queries.assembly().group(),
                        queries.cluster().remembered_group());
@@ -89,40 +89,20 @@ void request_facts(BlockingQueries& queries, std::size_t index, ServerProbe& pro
   });
 }
 
-void check_etcd_quota(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
-  // An unreachable endpoint delays the answer, which must not make the whole cluster count as down.
-  constexpr std::chrono::seconds kEndpointsTime{3};
-  if (queries.limits().answer < kEndpointsTime) {
-    return;
-  }
-  queries.ask(index, AskEndpoints{}, [&probe](const Told& told) {
-    if (const auto* known = std::get_if<EndpointsTold>(&told)) {
-      for (const EndpointsTold::Endpoint& endpoint : known->endpoints) {
-        if (std::ranges::any_of(endpoint.alarms, [](const std::string& alarm) {
-              return alarm.contains("NOSPACE");
-            })) {
-          probe.report.problem =
-              "etcd is out of space; compact and defragment it, then disarm the alarm";
-        }
-      }
-    }
-  });
-}
-
 void check_writing(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
-  const ServerEntry::Kind kind = queries.config().servers[index].kind;
+  const Capabilities& server = queries.cluster().capabilities(index);
   const LinkGreeting& greeting = *queries.server(index).greeting;
   if (self_report_of(probe.facts)) {
     return;  // The server has checked it.
   }
   // A read-only directory on this machine cannot even be opened, so only space is in doubt there.
   const bool worth_trying =
-      kind == ServerEntry::Kind::dir
+      server.is_local
           ? judged_room(probe.facts.free_bytes, probe.facts.free_inodes).grade != Grade::ok
-          : greeting.format == "files";
-  if (kind == ServerEntry::Kind::etcd) {
-    check_etcd_quota(queries, index, probe);
-  } else if (worth_trying && !greeting.identity.incarnation.empty()) {
+          : greeting.store.tests_writes;
+  const bool exists = server.is_external || !greeting.identity.incarnation.empty();
+  // A test that outlasts the limit would make the server count as down.
+  if (worth_trying && exists && queries.limits().answer >= server.write_check) {
     queries.ask(index, TryCommit{}, [&probe](const Told& told) { probe.note_fault(told); });
   } else if (probe.facts.free_bytes == 0U) {
     probe.report.problem = "its disk is full; free up some space";
@@ -224,11 +204,8 @@ ServerChecks check_servers(BlockingQueries& queries) {
 CertificateFinding check_own_certificate(const BlockingQueries& queries) {
   const Config& config = queries.config();
   for (std::size_t index = 0; index < queries.size(); ++index) {
-    const ServerEntry& entry = config.servers[index];
-    const bool uses_tls = entry.kind == ServerEntry::Kind::socket
-                              ? entry.socket.kind == SocketAddress::Kind::tls
-                              : entry.kind == ServerEntry::Kind::etcd && entry.etcd_tls;
-    if (uses_tls && queries.server(index).connected && !config.tls.certificate.empty()) {
+    if (config.servers[index].uses_tls && queries.server(index).connected &&
+        !config.tls.certificate.empty()) {
       const auto tls = make_tls(TlsSide::client, config.tls);
       return tls ? judge_certificates(TlsSide::client, (*tls)->dates(),
                                       queries.runtime().wall_now())

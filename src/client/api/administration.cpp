@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/hidden_passwords.hpp"
 #include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/database.hpp"
 #include "client/admin/host_examination.hpp"
-#include "client/backends/postgresql/store_url.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -154,7 +154,7 @@ void examine(const ExamineOptions& options, const std::function<void(const Diagn
   examine_clock_source(tell);
   examine_platform(tell);
   if (config) {
-    examine_ssh(*config, tell);
+    examine_backends(*config, tell);
     std::optional<HostMemory> memory;
     if (paths) {
       memory = memory_of_servers(paths->state_dir, *config);

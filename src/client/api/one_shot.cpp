@@ -5,7 +5,6 @@
 
 #include "base/try.hpp"
 #include "client/api/call_engine.hpp"
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
 #include "client/config/data_loss_advice.hpp"
@@ -15,6 +14,7 @@
 #include "dexlock/inspection.hpp"
 #include "os/platform/clock.hpp"
 #include "protocol/lease/belief.hpp"
+#include "protocol/record/key_file_name.hpp"
 #include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
@@ -111,7 +111,8 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
   const Group& group = *own.engine().cluster().group();
   if (former != group.id) {
     context.memory.forget_former();
-  } else if (has_server(context.config, ServerEntry::Kind::etcd) && group.epoch > Epoch{1}) {
+  } else if (context.config.servers.front().capabilities.restore == Restore::raises_epoch &&
+             group.epoch > Epoch{1}) {
     context.memory.etcd_file().remove();  // `restored` raises the epoch, but not the revision.
   } else {
     remarks.warnings.push_back(

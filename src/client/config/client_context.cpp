@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/backends/kubernetes/cluster_choice.hpp"
 #include "client/config/cluster_switch.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/used_groups.hpp"
@@ -29,16 +28,16 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
     return std::nullopt;
   }
   const auto other = parse_server_entries(used.front().servers);
-  const bool is_external =
-      !external_store(context.config).empty() ||
-      (other && other->size() == 1 && !other->front().external_store().empty());
+  const bool needs_migration =
+      is_external(context.config) ||
+      (other && other->size() == 1 && other->front().capabilities.is_external);
   return fmt::format(
       "warning: the locks on {} are separate from those on {} | this host has now used both "
       "groups, and two jobs can hold the same lock, one in each group | if you meant to move the "
       "locks, stop the jobs that use the new servers, then run dex-lock {} to see the "
       "next steps",
       fmt::join(shown_names(context.config), " "), used_group_text(used.front()),
-      is_external ? "migrate --help" : "reconfigure");
+      needs_migration ? "migrate --help" : "reconfigure");
 }
 
 }  // namespace
@@ -46,7 +45,7 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
 Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   TRY(check_lease_clock());
   TRY_ASSIGN(auto config, load_config(places));
-  const bool has_chosen = choose_cluster(config);
+  const bool has_chosen = choose_place(config);
   TRY_ASSIGN(auto paths, local_paths());
   HostMemory memory = memory_of_servers(paths.state(), config);
   ClientContext context{std::move(config), std::move(paths), std::move(memory)};

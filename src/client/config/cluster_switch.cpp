@@ -4,8 +4,6 @@
 
 #include <cstddef>
 
-#include "client/backends/kubernetes/cluster_choice.hpp"
-#include "client/config/url_parts.hpp"
 #include "client/host/warn.hpp"
 
 namespace dexlock {
@@ -21,7 +19,7 @@ struct ClusterUses {
 // All fields are empty for other kinds of stores.
 ClusterUses cluster_uses(const ClientContext& context) {
   constexpr std::size_t kBytesMax = 8192;
-  ClusterUses uses{.now = chosen_cluster(context.config)};
+  ClusterUses uses{.now = chosen_place(context.config).text};
   if (!uses.now.empty()) {
     uses.file = HostMemory::group_file(context.paths.state(), context.config.servers.front().shown)
                     .with_suffix(".clusters");
@@ -42,20 +40,17 @@ std::optional<std::string> cluster_switch_warning(const ClientContext& context) 
     return std::nullopt;
   }
   const std::string& address = context.config.servers.front().shown;
-  const UrlParts parts = split_url(address);
-  const bool is_explicit = !parts.place.empty() && !parts.parameters.empty();
   return fmt::format(
       "warning: {} now selects {} | on this host, it last selected {} | each cluster and namespace "
       "has its own locks and reservations | {}",
-      address, uses.now, uses.latest,
-      is_explicit ? "check KUBECONFIG, and give the context of each cluster a different name"
-                  : "to always use the same locks, write kubernetes://NAMESPACE?context=NAME");
+      address, uses.now, uses.latest, chosen_place(context.config).advice);
 }
 
 // A job that continues in the old cluster must not hide a switch back to it from the user.
 void note_cluster_use(const ClientContext& context) {
   const ClusterUses uses = cluster_uses(context);
-  if (uses.latest != uses.now && (uses.latest.empty() || !has_inherited_cluster(context.config))) {
+  if (uses.latest != uses.now &&
+      (uses.latest.empty() || !chosen_place(context.config).is_inherited)) {
     static_cast<void>(uses.file.replace(uses.now + '\n' + uses.latest + '\n'));
   }
 }

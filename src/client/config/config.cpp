@@ -16,6 +16,7 @@
 #include "base/quoted_text.hpp"
 #include "base/try.hpp"
 #include "client/backends/etcd/rules/etcd_sight.hpp"
+#include "client/backends/local/local_backend.hpp"
 #include "client/backends/postgresql/store_url.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/config/config_places.hpp"
@@ -74,12 +75,15 @@ Result<void> add_server(const path& file, std::string_view word,
                         std::vector<ServerEntry>& servers) {
   auto entry = parse_server_entry(word);
   // Nothing is quoted, because the words may be the halves of a password.
-  if (!servers.empty() && (servers.front().is_cas() || (entry && entry->is_cas()))) {
+  if (!servers.empty() &&
+      (!servers.front().address.empty() || (entry && !entry->address.empty()))) {
     return refuse_config(
         file,
         fmt::format("{} cannot be combined with other servers; keep only its URL, and write any "
                     "space in it as %20",
-                    (servers.front().is_cas() ? servers.front() : *entry).external_store()));
+                    (servers.front().address.empty() ? *entry : servers.front())
+                        .backend->wording()
+                        .product));
   }
   if (!entry) {
     const bool is_list = word.find_first_of(",;") != std::string_view::npos &&
@@ -187,49 +191,21 @@ Result<void> parse_options(const path& file, std::string_view text, Config& conf
   return {};
 }
 
-// Those who talk under TLS must have something to show.
-Result<void> check_tls(const path& dir, const Config& config) {
-  const auto tls = std::ranges::find_if(config.servers, [](const ServerEntry& entry) {
-    return entry.kind == ServerEntry::Kind::socket && entry.socket.kind == SocketAddress::Kind::tls;
-  });
-  const TlsFiles& files = config.tls;
-  if (tls != config.servers.end() &&
-      (files.certificate.empty() || files.key.empty() || files.authority.empty())) {
-    return refuse_config(dir / "options",
-                         fmt::format("lock server {} needs tls_certificate, tls_key and "
-                                     "tls_authority to be set in this file",
-                                     quoted_text(tls->shown)));
-  }
-  return {};
-}
-
-// An etcd cluster is the only acceptor of its group.
-Result<void> check_etcd(const path& dir, const Config& config) {
-  const auto etcd = std::ranges::find(config.servers, ServerEntry::Kind::etcd, &ServerEntry::kind);
-  if (etcd == config.servers.end()) {
-    return {};
-  }
-  if (config.servers.size() > 1) {
-    return refuse_config(dir / "lock_servers",
-                         fmt::format("{} is an etcd cluster and cannot be combined with other "
-                                     "servers; list all of its endpoints in one entry",
-                                     quoted_text(etcd->shown)));
-  }
-  if (etcd->etcd_tls &&
-      (config.tls.authority.empty() || config.tls.certificate.empty() != config.tls.key.empty())) {
-    return refuse_config(
-        dir / "options",
-        fmt::format("lock server {} needs tls_authority to be set in this file; if it requires a "
-                    "client certificate, set both tls_certificate and tls_key as well",
-                    quoted_text(etcd->shown)));
+Result<void> check_servers_suit(const path& dir, const Config& config) {
+  for (const Backend* backend : backends_of(config)) {
+    for (const ServerEntry& entry : config.servers) {
+      if (entry.backend == backend) {
+        TRY(backend->check(entry, config, dir));
+      }
+    }
   }
   return {};
 }
 
 void add_warnings(Config& config) {
   const std::size_t count = config.servers.size();
-  if (count == 1 && config.servers.front().kind != ServerEntry::Kind::dir &&
-      !config.servers.front().is_cas() && config.servers.front().endpoints.size() < 3) {
+  if (count == 1 && !any_server(config, &Capabilities::is_local) &&
+      !any_server(config, &Capabilities::is_redundant)) {
     config.warnings.push_back(single_server_warning(config.servers.front()));
   }
   if (count % 2 == 0) {
@@ -264,8 +240,7 @@ Result<Config> config_from(const path& dir, const ConfigTexts& texts,
   if (texts.options) {
     TRY(parse_options(dir / "options", *texts.options, config));
   }
-  TRY(check_tls(dir, config));
-  TRY(check_etcd(dir, config));
+  TRY(check_servers_suit(dir, config));
   add_warnings(config);
   return config;
 }
@@ -281,9 +256,7 @@ Result<Config> embedded_config() {
   }
   Config config;
   config.embedded_default = true;
-  config.servers.push_back({.kind = ServerEntry::Kind::dir,
-                            .shown = "dir:" + paths.store_dir.native(),
-                            .path = paths.store_dir.native()});
+  config.servers.push_back(local_entry(paths.store_dir.native()));
   return config;
 }
 
@@ -374,12 +347,36 @@ std::vector<std::string> shown_names(const Config& config) {
   return names;
 }
 
-bool has_server(const Config& config, ServerEntry::Kind kind) {
-  return std::ranges::find(config.servers, kind, &ServerEntry::kind) != config.servers.end();
+std::vector<const Backend*> backends_of(const Config& config) {
+  std::vector<const Backend*> used;
+  std::ranges::copy_if(all_backends(), std::back_inserter(used), [&config](const Backend* backend) {
+    return std::ranges::count(config.servers, backend, &ServerEntry::backend) > 0;
+  });
+  return used;
 }
 
-std::string external_store(const Config& config) {
-  return std::string(config.servers.size() == 1 ? config.servers.front().external_store() : "");
+bool any_server(const Config& config, bool Capabilities::*capability) {
+  return std::ranges::any_of(config.servers, capability, &ServerEntry::capabilities);
+}
+
+bool all_servers(const Config& config, bool Capabilities::*capability) {
+  return std::ranges::all_of(config.servers, capability, &ServerEntry::capabilities);
+}
+
+bool is_external(const Config& config) {
+  return config.servers.size() == 1 && config.servers.front().capabilities.is_external;
+}
+
+StoreWording store_wording(const Config& config) {
+  return is_external(config) ? config.servers.front().backend->wording() : StoreWording();
+}
+
+bool choose_place(Config& config) {
+  return config.servers.front().backend->choose_place(config.servers.front());
+}
+
+ChosenPlace chosen_place(const Config& config) {
+  return config.servers.front().backend->chosen_place(config.servers.front());
 }
 
 Result<void> check_max_timeout(const Config& config, std::chrono::milliseconds length) {
@@ -399,13 +396,7 @@ Result<void> check_max_timeout(const Config& config, std::chrono::milliseconds l
 }
 
 bool is_single_network_address(const Config& config) {
-  if (config.servers.size() != 1) {
-    return false;
-  }
-  const ServerEntry& entry = config.servers.front();
-  return entry.kind == ServerEntry::Kind::ssh ||
-         (entry.kind == ServerEntry::Kind::socket &&
-          entry.socket.kind != SocketAddress::Kind::unix_socket);
+  return config.servers.size() == 1 && config.servers.front().capabilities.balancer_probes > 0;
 }
 
 std::string single_server_warning(const ServerEntry& server) {

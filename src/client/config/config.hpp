@@ -47,11 +47,19 @@ Result<Config> load_config(const ConfigPlaces& places);
 
 [[nodiscard]] std::vector<std::string> shown_names(const Config& config);
 
-// Returns true if any of the servers is of this kind.
-[[nodiscard]] bool has_server(const Config& config, ServerEntry::Kind kind);
+// Returns each backend once, in the order of all_backends().
+[[nodiscard]] std::vector<const Backend*> backends_of(const Config& config);
 
-// Returns "etcd", "PostgreSQL" or "Kubernetes" if the locks are there, and otherwise an empty text.
-[[nodiscard]] std::string external_store(const Config& config);
+[[nodiscard]] bool any_server(const Config& config, bool Capabilities::*capability);
+[[nodiscard]] bool all_servers(const Config& config, bool Capabilities::*capability);
+
+// Returns true if the locks are in an external store, which is then the only server.
+[[nodiscard]] bool is_external(const Config& config);
+[[nodiscard]] StoreWording store_wording(const Config& config);
+
+// These call the backend of the first server, because only an external store has a choice.
+bool choose_place(Config& config);
+[[nodiscard]] ChosenPlace chosen_place(const Config& config);
 
 // Fails with bad_config if the lock server does not allow a lease of this length, which is the
 // timeout plus the stop timeout.

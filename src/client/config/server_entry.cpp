@@ -5,23 +5,12 @@
 #include <algorithm>
 #include <array>
 
-#include "base/fields.hpp"
+#include "base/hidden_passwords.hpp"
 #include "base/quoted_text.hpp"
 #include "base/try.hpp"
-#include "client/backends/postgresql/store_url.hpp"
-#include "client/config/remote_path.hpp"
-#include "net/host_port.hpp"
 
 namespace dexlock {
 namespace {
-
-constexpr std::size_t kEntryBytesMax = 1024;  // longer than any host name, user and path in use
-constexpr std::size_t kDatabaseUrlBytesMax = 16384;  // The password may be a signed token.
-
-constexpr std::string_view kForms =
-    "use HOST, USER@HOST, HOST:PORT, [V6ADDRESS]:PORT, ssh://USER@HOST:PORT/PATH, dir:/PATH, "
-    "unix:/PATH, tcp://HOST:PORT, tls://HOST:PORT, etcd://HOST:PORT,HOST:PORT,HOST:PORT, "
-    "postgresql://USER@HOST/DATABASE or kubernetes://NAMESPACE";
 
 std::string lower_case(std::string_view text) {
   std::string out(text);
@@ -43,18 +32,6 @@ bool is_list(std::string_view entry) {
          });
 }
 
-std::unexpected<Error> refuse(std::string_view entry, std::string_view why) {
-  return fail(Errc::bad_config,
-              fmt::format("lock server {}: {}", quoted_text(with_passwords_hidden(entry)), why));
-}
-
-// This is for a reason that quotes a part of the entry, which could be a part of a password.
-std::unexpected<Error> refuse_part(std::string_view entry, std::string_view why) {
-  return with_passwords_hidden(entry) == entry
-             ? refuse(entry, why)
-             : refuse(entry, fmt::format("invalid address; {}", kForms));
-}
-
 // The scheme of "scheme:..." where it is one that could be meant; a plain host:port has none.
 std::string scheme_of(std::string_view text) {
   if (const auto end = text.find("://"); end != std::string_view::npos) {
@@ -71,189 +48,84 @@ std::string scheme_of(std::string_view text) {
 
 // `tcp:host:7411`, where the slashes are missing, as it should be; tcp:22 is a host and its port.
 std::string with_slashes(std::string_view text) {
-  for (const std::string_view scheme : {"ssh", "tcp", "tls", "etcd", "etcds", "kubernetes"}) {
-    const std::string_view rest = text.substr(std::min(scheme.size() + 1, text.size()));
-    if (lower_case(text.substr(0, scheme.size() + 1)) == std::string(scheme) + ':' &&
-        rest.find_first_not_of("0123456789") != std::string_view::npos) {
-      return fmt::format("{}://{}", scheme,
-                         rest.substr(std::min(rest.find_first_not_of('/'), rest.size())));
-    }
+  const std::string scheme = lower_case(text.substr(0, text.find(':')));
+  const Backend* backend = scheme.empty() ? nullptr : find_backend(scheme);
+  const std::string_view rest = text.substr(std::min(scheme.size() + 1, text.size()));
+  if (backend == nullptr || backend->syntax().may_have_password ||
+      rest.find_first_not_of("0123456789") == std::string_view::npos) {
+    return {};
   }
-  return {};
-}
-
-// Without repeated and trailing slashes.
-std::string tidy_path(std::string_view text) {
-  std::string path;
-  for (const char c : text) {
-    if (c != '/' || !path.ends_with('/')) {
-      path += c;
-    }
-  }
-  if (path.size() > 1 && path.ends_with('/')) {
-    path.pop_back();
-  }
-  return path;
-}
-
-Result<ServerEntry> parse_dir(std::string_view entry) {
-  std::string path = tidy_path(entry.substr(4));
-  if (!path.starts_with('/')) {
-    return refuse(entry, "the path must be absolute, as in dir:/var/lib/locks");
-  }
-  return ServerEntry{
-      .kind = ServerEntry::Kind::dir, .shown = std::string(entry), .path = std::move(path)};
-}
-
-std::string user_fault(std::string_view user) {
-  if (user.empty()) {
-    return "the user name before @ is empty";
-  }
-  if (user.front() == '-' || user.back() == '\\' || !consists_of(user, "._+@\\-")) {
-    return "the user name before @ may contain only letters, digits and . _ + - and must not begin "
-           "with -";
-  }
-  return "";
-}
-
-// `target` is [USER@]HOST[:PORT]; `entry` is quoted in errors.
-Result<ServerEntry> parse_ssh(std::string_view entry, std::string_view target, std::string path) {
-  ServerEntry out{
-      .kind = ServerEntry::Kind::ssh, .shown = std::string(entry), .path = std::move(path)};
-  std::string_view host_text = target;
-  if (const auto at = target.rfind('@'); at != std::string_view::npos) {
-    if (const auto fault = user_fault(target.substr(0, at)); !fault.empty()) {
-      return refuse(entry, fault);
-    }
-    out.user_host = target.substr(0, at + 1);
-    host_text = target.substr(at + 1);
-  }
-  const auto split = split_host_port(host_text);
-  if (!split) {
-    return refuse(entry, fmt::format("invalid address; {}", kForms));
-  }
-  if (const auto fault = host_fault(split->host, split->bracketed); !fault.empty()) {
-    return refuse_part(entry, fmt::format("{}; {}", fault, kForms));
-  }
-  if (split->port) {
-    out.port = parse_port(*split->port);
-    if (!out.port && split->port->contains(':')) {
-      return refuse(entry, "an IPv6 address must be enclosed in brackets, as in [::1] or [::1]:22");
-    }
-    if (!out.port) {
-      return refuse_part(
-          entry,
-          fmt::format(
-              "port {} is not a number from 1 to {}; to specify a directory, use ssh://HOST/PATH",
-              quoted_text(*split->port), kPortMax));
-    }
-  }
-  out.user_host += split->host;
-  return out;
-}
-
-Result<ServerEntry> parse_ssh_url(std::string_view entry) {
-  const std::string_view rest = entry.substr(std::string_view("ssh://").size());
-  const auto slash = std::min(rest.find('/'), rest.size());
-  std::string_view path = rest.substr(slash);
-  if (path.empty() || path == "/") {
-    return parse_ssh(entry, rest.substr(0, slash), {});
-  }
-  if (path.starts_with("/~/")) {
-    path.remove_prefix(1);  // relative to the login directory
-  }
-  auto remote_path = parse_remote_path(path);
-  if (!remote_path) {
-    return refuse_part(entry, remote_path.error().text);
-  }
-  return parse_ssh(entry, rest.substr(0, slash), std::move(*remote_path));
-}
-
-Result<ServerEntry> parse_etcd(std::string_view entry, bool tls) {
-  ServerEntry out{.kind = ServerEntry::Kind::etcd, .shown = std::string(entry)};
-  out.etcd_tls = tls;
-  const auto endpoints = split_fields(entry.substr(entry.find("://") + 3), ',', SIZE_MAX);
-  for (const std::string_view endpoint : *endpoints) {
-    const auto split = split_host_port(endpoint);
-    const auto port = split && split->port ? parse_port(*split->port) : std::nullopt;
-    if (!port || !host_fault(split->host, split->bracketed).empty()) {
-      return refuse(entry, "specify an etcd cluster as etcd://HOST:PORT,HOST:PORT,HOST:PORT");
-    }
-    out.endpoints.emplace_back(endpoint);
-  }
-  return out;
+  return fmt::format("{}://{}", scheme,
+                     rest.substr(std::min(rest.find_first_not_of('/'), rest.size())));
 }
 
 }  // namespace
 
-std::string_view ServerEntry::external_store() const {
-  return kind == Kind::etcd         ? "etcd"
-         : kind == Kind::postgresql ? "PostgreSQL"
-         : kind == Kind::kubernetes ? "Kubernetes"
-                                    : "";
+std::string address_forms() {
+  std::string text;
+  for (const Backend* backend : all_backends()) {
+    text += text.empty() ? "use " : backend == all_backends().back() ? " or " : ", ";
+    text += backend->syntax().forms;
+  }
+  return text;
+}
+
+std::unexpected<Error> refuse_entry(std::string_view entry, std::string_view why) {
+  return fail(Errc::bad_config,
+              fmt::format("lock server {}: {}", quoted_text(with_passwords_hidden(entry)), why));
+}
+
+std::unexpected<Error> refuse_entry_part(std::string_view entry, std::string_view why) {
+  return with_passwords_hidden(entry) == entry
+             ? refuse_entry(entry, why)
+             : refuse_entry(entry, fmt::format("invalid address; {}", address_forms()));
 }
 
 bool is_same_place(const ServerEntry& a, const ServerEntry& b) {
-  return a.kind == b.kind && a.user_host == b.user_host && a.port == b.port && a.path == b.path &&
-         a.socket.path == b.socket.path && a.socket.host == b.socket.host &&
+  return a.backend == b.backend && a.user_host == b.user_host && a.port == b.port &&
+         a.path == b.path && a.socket.path == b.socket.path && a.socket.host == b.socket.host &&
          a.socket.port == b.socket.port && a.endpoints == b.endpoints && a.address == b.address;
 }
 
 Result<ServerEntry> parse_server_entry(std::string_view text) {
   const std::string scheme = scheme_of(text);
-  const bool is_postgresql = scheme == "postgresql" || scheme == "postgres";
-  if (const auto limit = is_postgresql ? kDatabaseUrlBytesMax : kEntryBytesMax;
-      text.size() > limit) {
-    return refuse(text, fmt::format("the entry is longer than {} bytes", limit));
+  const Backend* backend = text.starts_with("://") ? nullptr : find_backend(scheme);
+  const AddressSyntax syntax = backend != nullptr ? backend->syntax() : AddressSyntax();
+  if (text.size() > syntax.bytes_max) {
+    return refuse_entry(text, fmt::format("the entry is longer than {} bytes", syntax.bytes_max));
   }
   if (std::ranges::any_of(text, is_control)) {
-    return refuse(text, "the entry must not contain control characters");
+    return refuse_entry(text, "the entry must not contain control characters");
   }
-  if (is_postgresql) {
-    return parse_postgresql_url(text);
+  if (syntax.may_have_password) {
+    return backend->parse(text, scheme);
   }
   if (scheme == "jdbc:postgresql" || scheme.starts_with("postgresql+") ||
       (scheme.empty() && !text.starts_with('-') && text.contains('='))) {
-    return refuse(text,
-                  "dex-lock does not read this form of connection string; for PostgreSQL, use "
-                  "postgresql://USER@HOST:PORT/DATABASE");
+    return refuse_entry(
+        text,
+        "dex-lock does not read this form of connection string; for PostgreSQL, use "
+        "postgresql://USER@HOST:PORT/DATABASE");
   }
   if (!text.starts_with("etcd") && is_list(text)) {
-    return refuse(text,
-                  "this entry contains more than one server; separate lock servers with spaces, "
-                  "without commas or quotes");
+    return refuse_entry(
+        text,
+        "this entry contains more than one server; separate lock servers with spaces, "
+        "without commas or quotes");
   }
-  if (scheme == "kubernetes") {
-    return parse_kubernetes_url(text);
+  if (backend == nullptr) {
+    return refuse_entry(text, fmt::format("unknown server type; {}", address_forms()));
   }
-  if (scheme == "dir") {
-    return parse_dir(text);
-  }
-  if (scheme == "ssh") {
-    return parse_ssh_url(text);
-  }
-  if (scheme == "unix" || scheme == "tcp" || scheme == "tls") {
-    auto address = parse_socket_address(text);
-    if (!address) {
-      return refuse_part(text, address.error().text);
-    }
-    return ServerEntry{.kind = ServerEntry::Kind::socket,
-                       .shown = std::string(text),
-                       .socket = std::move(*address)};
-  }
-  if (scheme == "etcd" || scheme == "etcds") {
-    return parse_etcd(text, scheme == "etcds");
-  }
-  if (!scheme.empty() || text.contains("://")) {
-    return refuse(text, fmt::format("unknown server type; {}", kForms));
+  if (!scheme.empty()) {
+    return backend->parse(text, scheme);
   }
   if (const std::string meant = with_slashes(text); !meant.empty()) {
-    return refuse(text, "the address is missing \"//\"; use " + with_passwords_hidden(meant));
+    return refuse_entry(text, "the address is missing \"//\"; use " + with_passwords_hidden(meant));
   }
   if (lower_case(text).starts_with("postgres") && text.contains(":/")) {
-    return refuse(text, "the address is missing \"//\"; use postgresql://USER@HOST/DATABASE");
+    return refuse_entry(text, "the address is missing \"//\"; use postgresql://USER@HOST/DATABASE");
   }
-  return parse_ssh(text, text, {});
+  return backend->parse(text, scheme);
 }
 
 Result<std::vector<ServerEntry>> parse_server_entries(const std::vector<std::string>& texts) {

@@ -15,29 +15,25 @@
 #include <string_view>
 #include <vector>
 
+#include "client/backends/backend.hpp"
+#include "client/backends/capabilities.hpp"
 #include "dexlock/error.hpp"
 #include "net/socket_address.hpp"
 
 namespace dexlock {
 
 struct ServerEntry {
-  enum class Kind { ssh, dir, socket, etcd, postgresql, kubernetes };
-
-  Kind kind{};
+  const Backend* backend = nullptr;
+  Capabilities capabilities = {};
   std::string shown;      // as written, but never with a password
   std::string user_host;  // ssh: the destination word, an IPv6 address without brackets
   std::optional<int> port;
   std::string path;  // dir: an absolute path; ssh: instead of remote_path, or empty
   SocketAddress socket = {};
   std::vector<std::string> endpoints = {};  // etcd: HOST:PORT
-  bool etcd_tls = false;
+  bool uses_tls = false;                    // The connection uses the files in Config::tls.
   std::string address = {};  // The adapter of a compare-and-swap store gets this. Never print it.
   std::chrono::milliseconds max_timeout{};  // This limits leases on PostgreSQL.
-
-  [[nodiscard]] bool is_cas() const { return kind == Kind::postgresql || kind == Kind::kubernetes; }
-  // Returns "etcd", "PostgreSQL" or "Kubernetes", which are the only members of their groups and
-  // have no epochs. For other servers, it returns an empty text.
-  [[nodiscard]] std::string_view external_store() const;
 
   friend bool operator==(const ServerEntry&, const ServerEntry&) = default;
 };
@@ -48,5 +44,13 @@ bool is_same_place(const ServerEntry& a, const ServerEntry& b);
 // bad_config, in one line that quotes the entry.
 Result<ServerEntry> parse_server_entry(std::string_view text);
 Result<std::vector<ServerEntry>> parse_server_entries(const std::vector<std::string>& texts);
+
+// The backends' parsers use these. The errors quote the entry without its passwords.
+[[nodiscard]] std::unexpected<Error> refuse_entry(std::string_view entry, std::string_view why);
+// This is for a reason that quotes a part of the entry, which could be a part of a password.
+[[nodiscard]] std::unexpected<Error> refuse_entry_part(std::string_view entry,
+                                                       std::string_view why);
+// Returns advice that lists every form of address.
+[[nodiscard]] std::string address_forms();
 
 }  // namespace dexlock

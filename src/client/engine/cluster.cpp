@@ -166,28 +166,20 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
   return view;
 }
 
-bool Cluster::has_files_store() const {
+bool Cluster::lacks_queue() const {
   return std::ranges::any_of(servers_, [](const Server& server) {
-    return server.greeting && server.greeting->format == "files";
+    return server.greeting && !server.greeting->store.has_queue;
   });
 }
 
-bool Cluster::has_only(ServerEntry::Kind kind) const {
-  return std::ranges::all_of(options_.config.servers,
-                             [kind](const ServerEntry& entry) { return entry.kind == kind; });
-}
-
 bool Cluster::lets_waiters_sleep() const {
-  return has_only(ServerEntry::Kind::socket) &&
+  return all_servers(config(), &Capabilities::keeps_waiters) &&
          std::ranges::all_of(servers_, [](const Server& server) {
            return !server.greeting || server.greeting->queue;
          });
 }
 
-bool Cluster::pushes() const {
-  return !has_server(options_.config, ServerEntry::Kind::ssh) &&
-         !has_server(options_.config, ServerEntry::Kind::dir);
-}
+bool Cluster::pushes() const { return all_servers(config(), &Capabilities::notifies); }
 
 bool Cluster::all_up() const {
   return std::ranges::all_of(servers_, [](const Server& server) {
@@ -237,8 +229,7 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
     return;
   }
   for (std::size_t other = 0; other < servers_.size(); ++other) {
-    if (servers_[other].connected &&
-        options_.config.servers[other].kind == ServerEntry::Kind::socket) {
+    if (servers_[other].connected && capabilities(other).reports_exclusion) {
       notify_if_excluded(*servers_[other].link, *servers_[other].greeting, group(),
                          options_.remembered_group);
     }
@@ -279,8 +270,7 @@ void Cluster::on_down(std::size_t index, Error why) {
     }
   }
   assembly_.on_down(index, why.text);
-  const bool is_cheap =
-      options_.config.servers[index].kind == ServerEntry::Kind::socket && !must_correct(why.code);
+  const bool is_cheap = capabilities(index).reconnects_cheaply && !must_correct(why.code);
   const auto wait = std::min(is_cheap ? kLongestSocketRetry : kLongestRetry,
                              kFirstRetry * (1U << std::min(server.failures, kRetryDoublings)));
   ++server.failures;

@@ -178,6 +178,9 @@ class Cluster {
   [[nodiscard]] bool has_reported_group() const { return told_ready_ && group(); }
   [[nodiscard]] std::size_t size() const { return servers_.size(); }
   [[nodiscard]] const Config& config() const { return options_.config; }
+  [[nodiscard]] const Capabilities& capabilities(std::size_t index) const {
+    return config().servers[index].capabilities;
+  }
   [[nodiscard]] const Connection& connection(std::size_t index) const { return servers_.at(index); }
   [[nodiscard]] const Assembly& assembly() const { return assembly_; }
   [[nodiscard]] const std::optional<Group>& group() const { return assembly_.group(); }
@@ -194,11 +197,11 @@ class Cluster {
   [[nodiscard]] const std::optional<LinkGreeting>& greeting(std::size_t index) const {
     return servers_.at(index).greeting;
   }
-  // Returns true if a server is known to store plain files. Such a group has no queue.
-  [[nodiscard]] bool has_files_store() const;
+  // Returns true if a server is known to have no queue. The group then has none either.
+  [[nodiscard]] bool lacks_queue() const;
   // Returns true if the servers keep queues of any length, in which a waiter causes no traffic.
   [[nodiscard]] bool lets_waiters_sleep() const;
-  [[nodiscard]] bool is_local() const { return has_only(ServerEntry::Kind::dir); }
+  [[nodiscard]] bool is_local() const { return all_servers(config(), &Capabilities::is_local); }
   [[nodiscard]] bool pushes() const;  // all servers tell of changes
   [[nodiscard]] bool all_up() const;  // as far as is known
   [[nodiscard]] std::size_t pending_max() const { return options_.pending_max; }
@@ -290,7 +293,6 @@ class Cluster {
     bool taken = false;
   };
 
-  [[nodiscard]] bool has_only(ServerEntry::Kind kind) const;
   void make_links();
   [[nodiscard]] std::unique_ptr<Link> make_link(std::size_t index);
   void disconnect(std::size_t index);

@@ -15,7 +15,7 @@ constexpr std::size_t kFaultsMax = 1024;
 
 bool Cluster::takes_many_beats() const {
   return std::ranges::none_of(servers_, &Server::refuses_many_beats) &&
-         has_only(ServerEntry::Kind::socket);
+         all_servers(config(), &Capabilities::batches_renewals);
 }
 
 bool Cluster::has_answered(std::uint64_t asked) const {
@@ -144,7 +144,7 @@ bool Cluster::holds_back(std::size_t index, std::uint64_t id, const Fault& fault
   if (fault.kind != FaultKind::not_member) {
     return false;
   }
-  const bool has_epochs = options_.config.servers[index].external_store().empty();
+  const bool has_epochs = !capabilities(index).is_external;
   const auto least = pushes() ? kBetweenEpochs : kHurry;  // a login takes its time
   if (runtime_.steady_now() - server.opened < least &&
       (!has_epochs || (server.reconnected && !server.kept))) {
@@ -214,7 +214,7 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
   // A compare-and-swap store does not write a promise, so the cause of a failed write still holds.
   const bool only_read =
       pending.reads || (answer != nullptr && answer->verdict == Verdict::promise &&
-                        options_.config.servers.front().is_cas());
+                        !capabilities(index).writes_promises);
   if (const auto* fault = std::get_if<Fault>(&reply)) {
     if (server.faults.size() >= kFaultsMax && !server.faults.contains(name)) {
       server.faults.erase(server.faults.begin());

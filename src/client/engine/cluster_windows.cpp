@@ -11,33 +11,14 @@
 namespace dexlock {
 namespace {
 
-struct WindowSizes {
-  std::size_t renewals;
-  std::size_t ordinary;
-};
-
-// A native server commits 256 changes with one sync.
-constexpr WindowSizes kSocketWindows{.renewals = 1024, .ordinary = 256};
-// etcd handles requests concurrently, and 60 heartbeats share one transaction.
-constexpr WindowSizes kEtcdWindows{.renewals = 1024, .ordinary = 128};
-// Each lock takes a write of its own, and a renewal waits behind all earlier requests.
-constexpr WindowSizes kCasWindows{.renewals = 128, .ordinary = 64};
-// SSH servers and local stores handle one request at a time, and sync each change.
-constexpr WindowSizes kSerialWindows{.renewals = 128, .ordinary = 32};
-
 // A request with the heartbeats of many locks is a line of up to 16 KB.
 constexpr std::size_t kManyBeatsCost = 16;
 
 }  // namespace
 
 void Cluster::size_windows(std::size_t index) {
-  const ServerEntry& entry = options_.config.servers[index];
-  const WindowSizes sizes = entry.kind == ServerEntry::Kind::socket ? kSocketWindows
-                            : entry.kind == ServerEntry::Kind::etcd ? kEtcdWindows
-                            : entry.is_cas()                        ? kCasWindows
-                                                                    : kSerialWindows;
-  servers_[index].lane(Traffic::renewal).window = sizes.renewals;
-  servers_[index].lane(Traffic::ordinary).window = sizes.ordinary;
+  servers_[index].lane(Traffic::renewal).window = capabilities(index).renewal_window;
+  servers_[index].lane(Traffic::ordinary).window = capabilities(index).ordinary_window;
 }
 
 bool Cluster::has_room() const {

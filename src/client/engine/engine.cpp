@@ -52,7 +52,7 @@ Engine::Engine(Runtime& runtime, ClientContext context, EngineOptions options)
                     }}) {
   // Saving the group also notes which Kubernetes cluster was used last.
   if (!options_.may_block && context_.memory.knows_place() &&
-      !has_server(context_.config, ServerEntry::Kind::kubernetes)) {
+      !any_server(context_.config, &Capabilities::has_chosen_place)) {
     saved_group_ = cluster_.remembered_group();
   }
   cluster_.enter(*this);

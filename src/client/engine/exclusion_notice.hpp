@@ -20,7 +20,7 @@ inline void notify_if_excluded(Link& link, const LinkGreeting& greeting,
                                const std::optional<Group>& group,
                                const std::optional<std::string>& remembered) {
   const ServerIdentity& server = greeting.identity;
-  if (greeting.format != "lmdb" || server.incarnation.empty() || (!group && !remembered)) {
+  if (server.incarnation.empty() || (!group && !remembered)) {
     return;
   }
   const Where expected{group ? group->id : *remembered, server.incarnation,

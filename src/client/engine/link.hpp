@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -15,9 +16,10 @@
 #include <variant>
 #include <vector>
 
-#include "client/backends/cas/rules/store.hpp"
-#include "client/backends/ssh/keeper/keeper_message.hpp"
+#include "client/backends/capabilities.hpp"
+#include "client/backends/connection_pool.hpp"
 #include "dexlock/error.hpp"
+#include "dexlock/examination.hpp"
 #include "protocol/paxos/assembly.hpp"
 #include "protocol/paxos/message.hpp"
 #include "protocol/wire/past_hold.hpp"
@@ -28,20 +30,19 @@ namespace dexlock {
 
 struct LinkGreeting {
   ServerIdentity identity;
-  std::string format;  // files | lmdb | etcd | postgresql | kubernetes
+  std::string format;  // This names the kind of store for people. Decisions use `store`.
   std::string sync;    // how it makes things durable
   std::string boot;    // "-": it cannot name its boots; heartbeats are synced there
   std::string directory;
   bool queue = false;  // The server takes brief requests.
+  StoreTraits store = {};
 };
 
-// What is asked of a server by who looks on. TryCommit: how long one takes; only of a store in this
-// process, or of plain files.
+// Tests whether the store can be written.
 struct TryCommit {};
-// How each endpoint of an etcd cluster is; of no other server.
-struct AskEndpoints {};
-// Only a compare-and-swap store answers these three. It confirms a change with a Pong.
+// Runs the checks of `dex-lock doctor` that are specific to an external store.
 struct ExamineStore {};
+// A store with Restore::waits_out_leases confirms these two changes with a Pong.
 struct DeclareRestored {
   FencingToken above;
   std::string group = {};  // A store that has no group gets this one, unless it is empty.
@@ -57,27 +58,20 @@ struct RaiseEpoch {
   Where where;
   Epoch least;
 };
-using Question =
-    std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit, AskEndpoints,
-                 CloseToNewNames, ReadSealed, LoadRecords, BriefBeats, PruneRequest, ExamineStore,
-                 DeclareRestored, RaiseEpoch, ChangeDatabase>;
+// Each link visits this variant with one overload for each question, and names the questions that
+// it refuses with OneOf. A new question therefore fails to compile until every link handles it.
+using Question = std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit,
+                              CloseToNewNames, ReadSealed, LoadRecords, BriefBeats, PruneRequest,
+                              ExamineStore, DeclareRestored, RaiseEpoch, ChangeDatabase>;
+
+template <class Asked, class... Listed>
+concept OneOf = (std::same_as<Asked, Listed> || ...);
 
 struct CommitTook {
   std::chrono::nanoseconds time{};
 };
-struct EndpointsTold {
-  struct Endpoint {
-    std::string name;
-    std::string trouble;  // empty: it answers
-    std::string version;
-    std::string cluster;
-    std::uint64_t bytes = 0;  // of its database
-    std::vector<std::string> alarms;
-  };
-  std::vector<Endpoint> endpoints;
-};
 struct StoreFindings {
-  std::vector<StoreFinding> findings;
+  std::vector<Diagnosis> findings;
 };
 // This limit bounds the client's memory. A longer list of names is a fault, and is never cut short.
 inline constexpr std::size_t kNamesToldMax = 4'000'000;
@@ -87,16 +81,7 @@ inline constexpr std::size_t kNamesToldMax = 4'000'000;
 }
 // Keys: all of them. A fault of the kind `refused`: this server cannot tell.
 using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, CommitTook,
-                          EndpointsTold, SealedRecords, BeatsNoted, PruneReply, StoreFindings>;
-
-// Holds the connections that Link::keep() leaves behind for later calls.
-class ConnectionPool {
- public:
-  virtual ~ConnectionPool() = default;
-  // Returns a connection that was kept under this key, for this caller alone. Waits only briefly.
-  virtual std::optional<KeptConnection> take(const std::string& key) = 0;
-  virtual void keep(const std::string& key, KeptConnection connection) = 0;
-};
+                          SealedRecords, BeatsNoted, PruneReply, StoreFindings>;
 
 class Link {
  public:

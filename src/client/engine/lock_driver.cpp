@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/invariant.hpp"
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "protocol/lease/timing.hpp"
 
 namespace dexlock {
@@ -17,16 +16,6 @@ namespace {
 constexpr std::chrono::milliseconds kLocalPoll{20};
 constexpr std::chrono::milliseconds kRemotePoll{100};
 constexpr std::chrono::milliseconds kPushedPoll{500};
-
-// The first waiters each write four times in their claim time, which the API server must bear.
-constexpr std::chrono::milliseconds kKubernetesClaim{10'000};
-
-// It tells by its revision that it was set back, and counts the tokens of a record that is made
-// anew from there.
-bool is_etcd(const Cluster& cluster) {
-  const auto& greeting = cluster.greeting(0);
-  return greeting && greeting->format == "etcd";
-}
 
 // The count alone does not tell: in etcd it begins at the revision.
 bool shows_second_grant(const std::optional<State>& state) {
@@ -43,19 +32,19 @@ SessionSetup setup_for(const Cluster& cluster, const LockDriverOptions& options)
   setup.seed = cluster.runtime().random_number();
   setup.drift_ppm = setup.terms.drift_ppm = cluster.runtime().drift_ppm();
   setup.fast_ballots = cluster.config().fast_ballots;
-  if (has_server(cluster.config(), ServerEntry::Kind::ssh)) {  // It may store plain files.
-    setup.holders_max = kFilesHoldersMax;
+  for (const ServerEntry& entry : cluster.config().servers) {
+    const Capabilities& server = entry.capabilities;
+    setup.holders_max = std::min(setup.holders_max, server.holders_max.value_or(kHoldersMax));
+    setup.terms.claim = std::max(setup.terms.claim, std::min(setup.terms.lease, server.min_claim));
   }
-  if (has_server(cluster.config(), ServerEntry::Kind::kubernetes)) {
-    setup.terms.claim = std::max(setup.terms.claim, std::min(setup.terms.lease, kKubernetesClaim));
-  }
-  if (cluster.has_files_store()) {
+  if (cluster.lacks_queue()) {
     setup.queues = false;
     setup.step = {};
   } else {
     setup.poll_max = cluster.is_local() ? kLocalPoll : cluster.pushes() ? kPushedPoll : kRemotePoll;
   }
-  if (const auto& seen = options.seen; seen && seen->group == setup.group && !is_etcd(cluster)) {
+  if (const auto& seen = options.seen;
+      seen && seen->group == setup.group && !cluster.capabilities(0).detects_rollback) {
     setup.known_token = seen->token.token;
     // A fast ballot would count the tokens up until they pass for new ones.
     setup.fast_ballots = setup.fast_ballots && !seen->token.forgotten;
@@ -125,7 +114,7 @@ void LockDriver::on_new_members() {
 }
 
 void LockDriver::on_connected(std::size_t server) {
-  carry_out(cluster_.has_files_store() ? session_.disable_queue() : SessionOutput());
+  carry_out(cluster_.lacks_queue() ? session_.disable_queue() : SessionOutput());
   carry_out(session_.on_connected(server, input_time()));
 }
 
@@ -206,7 +195,8 @@ SeenLock LockDriver::seen() const {
   SeenLock seen{.group = cluster_.group()->id,
                 .round = session_.round_seen(),
                 .tickets = session_.tickets_seen()};
-  const FencingToken shown = is_etcd(cluster_) ? FencingToken{} : session_.highest_token();
+  const FencingToken shown =
+      cluster_.capabilities(0).detects_rollback ? FencingToken{} : session_.highest_token();
   seen.token = {.group = seen.group, .token = shown};
   if (remembered_ && remembered_->token.token > shown) {
     seen.token = remembered_->token;

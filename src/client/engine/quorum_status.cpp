@@ -64,7 +64,7 @@ bool has_never_formed(const Cluster& cluster, const std::string& name) {
 // The user of a compare-and-swap store has no reason to know of groups.
 std::string explain_no_group(const Cluster& cluster) {
   const bool has_problem =
-      cluster.config().servers.front().is_cas() && server_problems(cluster, {}, nullptr).count > 0;
+      cluster.capabilities(0).hides_group && server_problems(cluster, {}, nullptr).count > 0;
   return has_problem ? explain_no_quorum(cluster, {}).text : cluster.assembly().waiting_for();
 }
 
@@ -80,14 +80,12 @@ Error explain_no_quorum(const Cluster& cluster, const std::string& name, const S
   const Errc refusal = found.denied ? Errc::not_permitted : Errc::bad_config;
   const Errc code = useless ? refusal : Errc::no_quorum;
   if (const ServerEntry& store = cluster.config().servers.front();
-      store.is_cas() && (found.count > 0 || cluster.group())) {
+      store.capabilities.hides_group && (found.count > 0 || cluster.group())) {
     if (found.count > 0) {
       return Error{code, found.lines.substr(std::string_view(" | ").size())};
     }
-    return Error{
-        code,
-        store.shown + ": a write did not finish in time; check the server's load" +
-            (store.kind == ServerEntry::Kind::postgresql ? " and its synchronous standby" : "")};
+    return Error{code, store.shown + ": a write did not finish in time; check the server's load" +
+                           std::string(store.backend->wording().slow_write_hint)};
   }
   if (!cluster.group() && !cluster.remembered_group()) {
     return Error{code, found.count == 0 ? cluster.assembly().waiting_for()

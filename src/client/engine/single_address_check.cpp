@@ -4,14 +4,6 @@
 #include <utility>
 
 namespace dexlock {
-namespace {
-
-// A balancer that picks one of three servers at random passes 16 connections once in 43 million
-// tries. By default, sshd starts to drop logins when 10 are in progress, so it gets fewer.
-constexpr std::size_t kSocketConnections = 16;
-constexpr std::size_t kSshConnections = 4;
-
-}  // namespace
 
 SingleAddressCheck::SingleAddressCheck(Runtime& runtime, const Config& config,
                                        std::string incarnation, std::chrono::milliseconds limit,
@@ -19,8 +11,7 @@ SingleAddressCheck::SingleAddressCheck(Runtime& runtime, const Config& config,
     : address_(config.servers.front().shown),
       incarnation_(std::move(incarnation)),
       done_(std::move(done)),
-      answered_(config.servers.front().kind == ServerEntry::Kind::ssh ? kSshConnections
-                                                                      : kSocketConnections),
+      answered_(config.servers.front().capabilities.balancer_probes),
       timer_(runtime, [this] { finish({}); }) {
   for (std::size_t index = 0; index < answered_.size(); ++index) {
     const auto on_greeting = [this, index](const LinkGreeting& greeting) {

@@ -7,11 +7,11 @@
 #include <functional>
 #include <system_error>
 
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/host/group_members.hpp"
 #include "client/host/host_memory.hpp"
 #include "client/host/known_tokens.hpp"
 #include "client/host/used_names.hpp"
+#include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
 namespace {

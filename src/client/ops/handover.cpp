@@ -132,7 +132,7 @@ class Handover final : public LockOperation {
 
   void on_viewed() {
     // The type of a store is only known once its server has replied.
-    if (cluster().has_files_store()) {
+    if (cluster().lacks_queue()) {
       end_with(
           not_done("a handover needs a queue, and groups with SSH servers have none unless "
                    "dex-lock is installed on all of them; use release-lock instead"));

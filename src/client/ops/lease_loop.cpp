@@ -5,13 +5,13 @@
 
 #include "base/fields.hpp"
 #include "base/invariant.hpp"
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/engine/quorum_status.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/lost_writes.hpp"
 #include "client/ops/record_description.hpp"
 #include "protocol/lease/timing.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
 namespace {

@@ -38,7 +38,7 @@ void LeaseLoop::has_no_majority(const std::string& why) {
 }
 
 bool LeaseLoop::refuses_fifo() {
-  if (taken_ || !options_.fifo || !cluster_.has_files_store()) {
+  if (taken_ || !options_.fifo || !cluster_.lacks_queue()) {
     return false;
   }
   settle(fail(Errc::bad_config,
@@ -159,12 +159,11 @@ void LeaseLoop::waits(Waiting waiting) {
   }
   waiting.name = options_.name;
   waiting.servers = cluster_.size();
-  waiting.queues = !cluster_.has_files_store();
+  waiting.queues = !cluster_.lacks_queue();
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     const auto view = cluster_.view(server, name_);
     waiting.answering += view.greeting && !view.down ? 1U : 0U;
-    waiting.short_queue |=
-        view.greeting && view.greeting->format == "lmdb" && !view.greeting->queue;
+    waiting.short_queue |= view.greeting && view.greeting->store.has_short_queue;
   }
   if (driver_) {
     waiting.before = driver_->session().rank();
@@ -186,7 +185,7 @@ Error LeaseLoop::not_in_time() {
                                              : !cluster_.view(server, name_).down;
     // An external store can answer every read and promise, and still fail every write.
     const bool cannot_write =
-        !external_store(cluster_.config()).empty() && !cluster_.view(server, name_).fault.empty();
+        is_external(cluster_.config()) && !cluster_.view(server, name_).fault.empty();
     usable += counts && !cannot_write ? 1U : 0U;
   }
   if (lacks_majority_) {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/engine/quorum_status.hpp"
+#include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
 

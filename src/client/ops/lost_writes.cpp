@@ -3,8 +3,8 @@
 #include <atomic>
 #include <string>
 
-#include "client/backends/cas/rules/recovery.hpp"
 #include "client/ops/failover_limits.hpp"
+#include "protocol/paxos/successor.hpp"
 
 namespace dexlock {
 namespace {
@@ -16,7 +16,8 @@ std::atomic<bool> ignores_failover_limits = false;
 void ignore_limits_after_failover() { ignores_failover_limits = true; }
 
 bool is_limited_failover_wait(const Config& config, const Record& record) {
-  return !ignores_failover_limits && has_server(config, ServerEntry::Kind::postgresql) &&
+  return !ignores_failover_limits &&
+         config.servers.front().capabilities.restore == Restore::waits_out_leases &&
          is_held_by_stand_in(record);
 }
 

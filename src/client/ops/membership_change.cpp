@@ -77,7 +77,7 @@ class ChangeAttempt {
   void on_connected() {
     find_participants();
     if (any_server([](const Cluster::Connection& one) {
-          return one.greeting && one.greeting->format == "files";
+          return one.greeting && one.greeting->store.has_file_per_lock;
         })) {
       queries_.set_limits({.answer = kFilesAnswerLimit, .connect = kConnectLimit});
     }
@@ -332,7 +332,7 @@ class ChangeAttempt {
     for (const auto& [server, one] : participants_) {
       const LinkGreeting& greeting = *queries_.server(server).greeting;
       if (one.state == Participation::entered && !one.is_old && !one.begun &&
-          greeting.format == "files") {
+          !greeting.store.enters_epochs_atomically) {
         queries_.change_group(
             server, {.kind = GroupStep::Kind::enter, .group = *greeting.identity.proposed},
             [](const Result<Group>&) {});

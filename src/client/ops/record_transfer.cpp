@@ -119,7 +119,7 @@ void RecordTransfer::read_sources() {
 bool RecordTransfer::stop_awaiting_hung_sources() {
   const std::size_t before = hung_sources_.size();
   for (const std::size_t server : merge_.awaited()) {
-    const bool has_files = queries_.server(server).greeting->format == "files";
+    const bool has_files = queries_.server(server).greeting->store.has_file_per_lock;
     if (queries_.awaits_answer(server) &&
         queries_.is_unresponsive_for(server,
                                      has_files ? kDamagedLockWaitForFiles : kDamagedLockWait)) {

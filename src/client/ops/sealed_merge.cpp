@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "protocol/record/key_file_name.hpp"
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock {

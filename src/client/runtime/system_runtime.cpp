@@ -3,7 +3,7 @@
 #include <boost/asio/post.hpp>
 #include <utility>
 
-#include "client/backends/server_link.hpp"
+#include "client/engine/link_setup.hpp"
 #include "net/side_thread.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
@@ -55,10 +55,10 @@ bool SystemRuntime::run_until(const std::function<bool()>& done) {
 std::unique_ptr<Link> SystemRuntime::make_link(const Config& config, std::size_t server,
                                                Link::Handlers handlers, const ServerLinkUse& use) {
   const ServerEntry& entry = config.servers.at(server);
-  if (entry.kind != ServerEntry::Kind::socket && !entry.is_cas()) {
+  if (!entry.capabilities.runs_on_any_thread) {
     may_lend_links_ = false;
   }
-  return make_server_link(*this, loop_, config, server, std::move(handlers), use);
+  return entry.backend->make_link({*this, loop_, config, entry, std::move(handlers), use});
 }
 
 void SystemRuntime::run_file_task(FileTask task) { on_file_thread(loop_, std::move(task)); }

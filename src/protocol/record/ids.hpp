@@ -67,4 +67,7 @@ constexpr bool is_id_text(std::string_view text) {
   return !text.empty() && text.size() <= kIdBytesMax && kIdAlphabet.has_all(text);
 }
 
+// This client holds a lock in place of a holder that the servers may have forgotten.
+inline constexpr std::string_view kStandInClient = "standin";
+
 }  // namespace dexlock

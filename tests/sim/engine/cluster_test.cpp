@@ -40,7 +40,7 @@ class ClusterTest : public EngineTest {
     Process& process = new_client();
     ClusterOptions options = cluster_options(process.host().context());
     options.pending_max = pending_max;
-    sim.link_makers[options.config.servers[0].kind] =
+    sim.link_makers[options.config.servers[0].backend] =
         [this](Process& owner, const Config& config, std::size_t server, Link::Handlers handlers,
                const ServerLinkUse&) {
           return std::make_unique<RecordingLink>(

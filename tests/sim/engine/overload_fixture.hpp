@@ -89,7 +89,7 @@ class OverloadTest : public EngineTest {
   // Starts a client. It and all later clients reach the servers through a SerialLink.
   Process& slow_client() {
     Process& process = new_client();
-    sim.link_makers[process.host().context().config.servers[0].kind] =
+    sim.link_makers[process.host().context().config.servers[0].backend] =
         [this](Process& owner, const Config& config, std::size_t server, Link::Handlers handlers,
                const ServerLinkUse&) {
           return std::make_unique<SerialLink>(

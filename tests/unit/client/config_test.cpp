@@ -77,7 +77,7 @@ TEST_F(ConfigTest, WithoutAnyTheEmbeddedStoreServes) {
   EXPECT_TRUE(config.embedded_default);
   EXPECT_EQ(config.source, "");
   ASSERT_EQ(config.servers.size(), 1U);
-  EXPECT_EQ(config.servers[0].kind, ServerEntry::Kind::dir);
+  EXPECT_EQ(config.servers[0].backend, find_backend("dir"));
   EXPECT_EQ(config.servers[0].path, (scratch_.path() / "state" / "store").native());
   EXPECT_TRUE(config.warnings.empty());
 }

@@ -74,7 +74,8 @@ TEST(MemoryOfServers, KnowsTheGroupThatTheSameFileLedToBefore) {
   const ScratchDirectory state;
   Config config;
   for (const char* host : {"b", "a"}) {
-    config.servers.push_back({.shown = host, .user_host = host, .port = {}, .path = {}});
+    config.servers.push_back(
+        {.backend = find_backend("ssh"), .shown = host, .user_host = host, .port = {}, .path = {}});
   }
   config.remote_path = {.path = "/srv/locks", .literal = "/srv/locks # ours"};
   for (const char* literal : {"\"/srv/locks\"", "/srv/locks # ours"}) {
@@ -95,7 +96,7 @@ Config three_hosts(const std::string& remote_path) {
   Config config;
   for (const char* host : {"b", "a", "me@c"}) {
     config.servers.push_back(
-        {.kind = ServerEntry::Kind::ssh, .shown = host, .user_host = host, .port = {}, .path = {}});
+        {.backend = find_backend("ssh"), .shown = host, .user_host = host, .port = {}, .path = {}});
   }
   config.remote_path.path = remote_path;
   return config;

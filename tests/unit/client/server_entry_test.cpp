@@ -33,7 +33,7 @@ std::string refusal(std::string_view text) {
 void expect_ssh(std::string_view text, std::string_view user_host, std::optional<int> port,
                 std::string_view path) {
   const ServerEntry parsed = entry(text);
-  EXPECT_EQ(parsed.kind, ServerEntry::Kind::ssh) << text;
+  EXPECT_EQ(parsed.backend, find_backend("ssh")) << text;
   EXPECT_EQ(parsed.user_host, user_host) << text;
   EXPECT_EQ(parsed.port, port) << text;
   EXPECT_EQ(parsed.path, path) << text;
@@ -66,7 +66,7 @@ TEST(ServerEntry, ReadsSshUrls) {
 TEST(ServerEntry, ReadsDirectories) {
   for (const auto* text : {"dir:/a/b", "dir:/a//b/", "dir:///a/b", "DIR:/a/b"}) {
     const ServerEntry parsed = entry(text);
-    EXPECT_EQ(parsed.kind, ServerEntry::Kind::dir);
+    EXPECT_EQ(parsed.backend, find_backend("dir"));
     EXPECT_EQ(parsed.path, "/a/b") << text;
     EXPECT_TRUE(parsed.user_host.empty());
   }
@@ -81,7 +81,7 @@ TEST(ServerEntry, ReadsSockets) {
   using Kind = SocketAddress::Kind;
   for (const auto* text : {"unix:/run/x", "unix:///run/x", "UNIX:/run//x"}) {
     const ServerEntry parsed = entry(text);
-    EXPECT_EQ(parsed.kind, ServerEntry::Kind::socket);
+    EXPECT_EQ(parsed.backend, find_backend("tcp"));
     EXPECT_EQ(parsed.socket.kind, Kind::unix_socket);
     EXPECT_EQ(parsed.socket.path, "/run/x") << text;
     EXPECT_EQ(parsed.socket.shown, text);
@@ -114,8 +114,8 @@ TEST(ServerEntry, RefusesSocketsThatCannotBe) {
 TEST(ServerEntry, AnEtcdClusterIsOneEntryWithItsEndpoints) {
   const auto entry = parse_server_entry("etcds://a:2379,[::1]:1,b.example:2379");
   ASSERT_TRUE(entry) << entry.error().text;
-  EXPECT_EQ(entry->kind, ServerEntry::Kind::etcd);
-  EXPECT_TRUE(entry->etcd_tls);
+  EXPECT_EQ(entry->backend, find_backend("etcd"));
+  EXPECT_TRUE(entry->uses_tls);
   EXPECT_EQ(entry->endpoints, (std::vector<std::string>{"a:2379", "[::1]:1", "b.example:2379"}));
   for (const auto* text :
        {"etcd://a", "etcds://a:1,", "ETCD://a:0", "etcd://", "etcd://a:1,-b:2"}) {

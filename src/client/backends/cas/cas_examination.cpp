@@ -16,14 +16,14 @@ using LocksByEntry = std::map<std::string, std::string>;
 void add_failover_findings(const CasRoot& root, std::vector<StoreFinding>& findings) {
   const std::string wait = duration_text(root.longest);
   findings.push_back(
-      {StoreFinding::Level::ok, "server",
+      {Grade::ok, "server",
        root.lossless
            ? "failover is declared lossless, so holders keep their locks; run dex-lock restored "
              "after a forced promotion or a point-in-time recovery, which blocks all locks for " +
                  wait
            : "a failover stops all holders, and blocks all locks for " + wait});
   if (!root.lowering.id.empty()) {
-    findings.push_back({StoreFinding::Level::warn, "server",
+    findings.push_back({Grade::warn, "server",
                         "a change of the wait after a failover has not finished, and version 0.3.0 "
                         "cannot use the table until it does",
                         "run dex-lock database --failover-wait " +
@@ -76,7 +76,7 @@ StoreFinding missing_registry(const LocksByEntry& locks, bool is_database) {
   const std::string& name = locks.begin()->second;
   const std::string key = registry_place(sha256_hex(name)).key;
   return {
-      StoreFinding::Level::warn, "server",
+      Grade::warn, "server",
       (is_database ? "the row " + key
                    : std::string("the registry Lease dex-lock-registry-") + key.back()) +
           " is missing or incomplete, so the lock " + name +
@@ -110,8 +110,8 @@ void examine_cas_store(const CasPlace& place, CasScan& scan,
         const auto locks = std::make_shared<LocksByEntry>();
         find_unregistered(scan, locks, [=](const Result<void>& done) mutable {
           if (!done) {
-            findings.push_back({StoreFinding::Level::warn, "server",
-                                "cannot check the registry: " + done.error().text});
+            findings.push_back(
+                {Grade::warn, "server", "cannot check the registry: " + done.error().text});
           } else if (!locks->empty()) {
             findings.push_back(missing_registry(*locks, is_database));
           }

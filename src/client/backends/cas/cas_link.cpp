@@ -193,7 +193,9 @@ class CasLink final : public Link {
     return std::max(place_->wall_time() - lock.active_at, std::chrono::milliseconds(0));
   }
 
-  void answer(const auto& /*unsupported*/, const ToldHandler& reply) {
+  void answer(const OneOf<AskFacts, TryCommit, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats,
+                          decltype(PruneRequest::step)> auto& /*refused*/,
+              const ToldHandler& reply) {
     reply(Fault{FaultKind::refused, options_.shown + ": this server does not support the query"});
   }
   void answer(const Ping& /*asked*/, const ToldHandler& reply) {
@@ -202,10 +204,13 @@ class CasLink final : public Link {
   }
   void answer(const ExamineStore& /*asked*/, const ToldHandler& reply) {
     examine_cas_store(*place_, *scan_, replying(reply, [this](const auto& found) {
-      StoreFindings all{*found};
+      StoreFindings all;
+      for (const StoreFinding& one : *found) {
+        all.findings.push_back({one.level, one.check, "", one.text, one.remedy});
+      }
       if (std::string why = wait_->text(); !why.empty()) {
-        all.findings.push_back({StoreFinding::Level::warn, "server", std::move(why),
-                                "let a client wait for any lock"});
+        all.findings.push_back(
+            {Grade::warn, "server", "", std::move(why), "let a client wait for any lock"});
       }
       return all;
     }));

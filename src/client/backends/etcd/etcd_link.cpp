@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/backends/etcd/etcd_calls.hpp"
+#include "client/backends/etcd/etcd_endpoint.hpp"
 #include "client/backends/etcd/etcd_epoch.hpp"
 #include "client/backends/etcd/etcd_pruning.hpp"
 #include "client/backends/etcd/etcd_requests.hpp"
@@ -152,29 +153,8 @@ class EtcdLink final : public Link {
   [[nodiscard]] std::uint64_t progress() const override { return progress_; }
 
   void ask(const Question& question, ToldHandler handler) override {
-    if (!calls_) {
-      return;
-    }
-    if (std::holds_alternative<Ping>(question)) {
-      ask_ranges({EtcdRange{.key = group_key(), .keys_only = true}}, handler,
-                 [handler](const EtcdOutcome&) { handler(Pong{}); });
-    } else if (std::holds_alternative<ListKeys>(question)) {
-      ask_names(range_of_prefix(locks_prefix()).key, std::make_shared<Keys>(), std::move(handler));
-    } else if (const auto* holds = std::get_if<ListHolds>(&question)) {
-      ask_ranges(past_ranges(keys_of(holds->key)), handler, [handler](const EtcdOutcome& outcome) {
-        handler(PastHolds{past_holds_of(outcome)});
-      });
-    } else if (const auto* quiet = std::get_if<AskQuiet>(&question)) {
-      ask_ranges(past_ranges(keys_of(quiet->key)), handler,
-                 [this, handler](const EtcdOutcome& outcome) { handler(quiet_of(outcome)); });
-    } else if (std::holds_alternative<AskEndpoints>(question)) {
-      ask_endpoints(handler);
-    } else if (const auto* prune = std::get_if<PruneRequest>(&question)) {
-      take_prune_step(*prune, handler);
-    } else if (const auto* raise = std::get_if<RaiseEpoch>(&question)) {
-      raise_to(raise->least, handler);
-    } else {
-      post([this, handler] { handler(cannot_tell()); });
+    if (calls_) {
+      std::visit([&](const auto& asked) { answer(asked, handler); }, question);
     }
   }
 
@@ -192,6 +172,8 @@ class EtcdLink final : public Link {
   }
 
  private:
+  using Endpoints = std::vector<EtcdEndpoint>;
+
   [[nodiscard]] std::string group_key() const { return options_.prefix + "group"; }
   [[nodiscard]] std::string locks_prefix() const { return options_.prefix + "lock/"; }
   [[nodiscard]] EtcdKeys keys_of(const std::string& name) const { return {options_.prefix, name}; }
@@ -211,9 +193,52 @@ class EtcdLink final : public Link {
                : cannot_tell();
   }
 
+  void answer(const OneOf<AskFacts, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats,
+                          DeclareRestored, ChangeDatabase> auto& /*refused*/,
+              const ToldHandler& handler) {
+    post([this, handler] { handler(cannot_tell()); });
+  }
+
+  void answer(const Ping& /*asked*/, const ToldHandler& handler) {
+    ask_ranges({EtcdRange{.key = group_key(), .keys_only = true}}, handler,
+               [handler](const EtcdOutcome&) { handler(Pong{}); });
+  }
+
+  void answer(const ListKeys& /*asked*/, const ToldHandler& handler) {
+    ask_names(range_of_prefix(locks_prefix()).key, std::make_shared<Keys>(), handler);
+  }
+
+  void answer(const ListHolds& asked, const ToldHandler& handler) {
+    ask_ranges(past_ranges(keys_of(asked.key)), handler, [handler](const EtcdOutcome& outcome) {
+      handler(PastHolds{past_holds_of(outcome)});
+    });
+  }
+
+  void answer(const AskQuiet& asked, const ToldHandler& handler) {
+    ask_ranges(past_ranges(keys_of(asked.key)), handler,
+               [this, handler](const EtcdOutcome& outcome) { handler(quiet_of(outcome)); });
+  }
+
+  void answer(const ExamineStore& /*asked*/, const ToldHandler& handler) {
+    ask_endpoints([handler](const Endpoints& endpoints) {
+      StoreFindings all;
+      std::ranges::transform(endpoints, std::back_inserter(all.findings), judged_endpoint);
+      handler(std::move(all));
+    });
+  }
+
+  void answer(const TryCommit& /*asked*/, const ToldHandler& handler) {
+    ask_endpoints([this, handler](const Endpoints& endpoints) {
+      handler(std::ranges::any_of(endpoints, is_out_of_space)
+                  ? Fault{FaultKind::full,
+                          "etcd is out of space; compact and defragment it, then disarm the alarm"}
+                  : cannot_tell());
+    });
+  }
+
   // A restored snapshot may be older than the group's key.
-  void raise_to(Epoch least, const ToldHandler& handler) {
-    const auto start = [this, least, handler] {
+  void answer(const RaiseEpoch& asked, const ToldHandler& handler) {
+    const auto start = [this, least = asked.least, handler] {
       raise_etcd_epoch(runtime_, *calls_,
                        {.said = said_of(),
                         .incarnation = group_.incarnation,
@@ -225,7 +250,7 @@ class EtcdLink final : public Link {
     group_.incarnation.empty() ? make_group(start) : start();
   }
 
-  void take_prune_step(const PruneRequest& request, const ToldHandler& handler) {
+  void answer(const PruneRequest& request, const ToldHandler& handler) {
     const SteadyTime until = runtime_.steady_now() + kEtcdAskLimit;
     if (const auto* idle = std::get_if<ReadIdleTimes>(&request.step)) {
       read_etcd_idle_times(*calls_, said_of(), *idle, until, handler);
@@ -353,9 +378,8 @@ class EtcdLink final : public Link {
   // Of two clusters below one entry each would have locks of its own. Whoever is not there now
   // cannot have them either, as long as most are.
   void make_group(const std::function<void()>& then) {
-    ask_endpoints([this, then](const Told& told) {
+    ask_endpoints([this, then](const Endpoints& endpoints) {
       std::size_t same = 0;
-      const auto& endpoints = std::get<EndpointsTold>(told).endpoints;
       for (const auto& endpoint : endpoints) {
         const bool known = endpoint.trouble.empty();
         if (known && endpoint.cluster != cluster_text(cluster_)) {
@@ -399,31 +423,32 @@ class EtcdLink final : public Link {
         .format = "etcd",
         .sync = "raft",
         .boot = "-",
-        .directory = options_.prefix};
+        .directory = options_.prefix,
+        .store = {.tests_writes = true}};
     if (group_.active) {
       greeting.identity.active = group_.group->id;
     }
     handlers_.on_greeting(greeting);
   }
 
-  void ask_endpoints(const ToldHandler& handler) {
-    const auto told = std::make_shared<EndpointsTold>();
+  void ask_endpoints(const std::function<void(const Endpoints&)>& handler) {
+    const auto told = std::make_shared<Endpoints>();
     const auto left = std::make_shared<std::size_t>(access_.service.endpoints.size());
     for (const std::string& name : access_.service.endpoints) {
-      told->endpoints.push_back({.name = name});
+      told->push_back({.name = name});
     }
     const auto done = [told, left, handler] {
       if (--*left == 0) {
-        handler(std::move(*told));
+        handler(*told);
       }
     };
-    for (std::size_t at = 0; at < told->endpoints.size(); ++at) {
-      ask_endpoint(at, std::shared_ptr<EndpointsTold::Endpoint>(told, &told->endpoints[at]), done);
+    for (std::size_t at = 0; at < told->size(); ++at) {
+      ask_endpoint(at, std::shared_ptr<EtcdEndpoint>(told, &(*told)[at]), done);
     }
   }
 
   // Some versions tell of themselves to users with the role root only.
-  void ask_endpoint(std::size_t at, const std::shared_ptr<EndpointsTold::Endpoint>& endpoint,
+  void ask_endpoint(std::size_t at, const std::shared_ptr<EtcdEndpoint>& endpoint,
                     const std::function<void()>& done) {
     calls_->status(at, [this, at, endpoint, done](const auto& status) {
       if (status) {

@@ -9,8 +9,7 @@
 #include <string_view>
 
 #include "base/digest.hpp"
-#include "client/config/config.hpp"
-#include "client/config/store_adapters.hpp"
+#include "client/backends/kubernetes/kubernetes_adapter.hpp"
 #include "client/config/url_parts.hpp"
 
 namespace dexlock {
@@ -54,11 +53,7 @@ std::string find_choice(const std::string& list, const std::string& key) {
 
 }  // namespace
 
-bool choose_cluster(Config& config) {
-  if (!has_server(config, ServerEntry::Kind::kubernetes)) {
-    return false;
-  }
-  ServerEntry& entry = config.servers.front();
+bool choose_cluster(ServerEntry& entry) {
   const std::string key = choice_key(entry);
   while (true) {
     const OwnChoices* own = own_choices().load();
@@ -80,11 +75,10 @@ bool choose_cluster(Config& config) {
   }
 }
 
-std::string chosen_cluster(const Config& config) {
+std::string chosen_cluster(const ServerEntry& entry) {
   constexpr std::string_view kServer = "server=";
-  if (has_server(config, ServerEntry::Kind::kubernetes) &&
-      !config.servers.front().address.empty()) {
-    const UrlParts parts = split_url(config.servers.front().address);
+  if (!entry.address.empty()) {
+    const UrlParts parts = split_url(entry.address);
     for (const std::string_view parameter : parts.parameters) {
       if (parameter.starts_with(kServer)) {
         return fmt::format("the namespace {} at {}", parts.place, parameter.substr(kServer.size()));
@@ -94,17 +88,15 @@ std::string chosen_cluster(const Config& config) {
   return {};
 }
 
-bool has_inherited_cluster(const Config& config) {
-  return !find_choice(choice_variable(kChoicesVariable), choice_key(config.servers.front()))
-              .empty();
+bool has_inherited_cluster(const ServerEntry& entry) {
+  return !find_choice(choice_variable(kChoicesVariable), choice_key(entry)).empty();
 }
 
-std::vector<std::string> with_cluster_choices(std::vector<std::string> settings) {
+void add_cluster_choices(std::vector<std::string>& settings) {
   if (const OwnChoices* own = own_choices().load()) {
     settings.push_back(
         fmt::format("{}={}{}", kChoicesVariable, own->list, choice_variable(kChoicesVariable)));
   }
-  return settings;
 }
 
 }  // namespace dexlock

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-namespace dexlock {
+#include "client/config/server_entry.hpp"
 
-struct Config;
+namespace dexlock {
 
 // Replaces the adapter's address of a Kubernetes entry with the pinned address that
 // client/backends/kubernetes/plugin/kube_address.hpp describes. Returns true if this call has made
@@ -17,13 +17,13 @@ struct Config;
 //
 // If no choice is possible, the address becomes empty. The link then reports the cause as a problem
 // of the server, so commands such as status still print their reports.
-bool choose_cluster(Config& config);
+bool choose_cluster(ServerEntry& entry);
 
-// Returns "the namespace NAME at URL", or an empty text if the configuration has no pinned address.
-[[nodiscard]] std::string chosen_cluster(const Config& config);
-[[nodiscard]] bool has_inherited_cluster(const Config& config);
+// Returns "the namespace NAME at URL", or an empty text if the entry has no pinned address.
+[[nodiscard]] std::string chosen_cluster(const ServerEntry& entry);
+[[nodiscard]] bool has_inherited_cluster(const ServerEntry& entry);
 
 // Adds the variable that passes this process's choices on to a command, if there are any.
-[[nodiscard]] std::vector<std::string> with_cluster_choices(std::vector<std::string> settings);
+void add_cluster_choices(std::vector<std::string>& settings);
 
 }  // namespace dexlock

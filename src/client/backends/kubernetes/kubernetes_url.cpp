@@ -1,7 +1,9 @@
+#include "client/backends/kubernetes/kubernetes_url.hpp"
+
 #include <fmt/format.h>
 
+#include "base/hidden_passwords.hpp"
 #include "base/quoted_text.hpp"
-#include "client/backends/postgresql/store_url.hpp"
 #include "client/config/url_parts.hpp"
 
 namespace dexlock {
@@ -30,7 +32,7 @@ Result<ServerEntry> parse_kubernetes_url(std::string_view url) {
             "and the API server's address comes from the pod or the kubeconfig",
             quoted_text(with_passwords_hidden(url))));
   }
-  ServerEntry entry{.kind = ServerEntry::Kind::kubernetes};
+  ServerEntry entry;
   entry.shown = fmt::format("kubernetes://{}", place);
   for (const std::string_view parameter : parameters) {
     append_parameter(entry.shown, parameter);

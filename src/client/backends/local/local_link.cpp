@@ -3,6 +3,8 @@
 // one.
 //
 // Threads: as Link; the store's thread touches nothing of the link but its mailbox.
+#include "client/backends/local/local_link.hpp"
+
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
@@ -13,7 +15,6 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/backends/server_link.hpp"
 #include "net/side_thread.hpp"
 #include "os/alive.hpp"
 #include "protocol/wire/sealed_text.hpp"
@@ -149,7 +150,6 @@ class LocalLink final : public Link {
     return holds ? Told(PastHolds{std::move(*holds)}) : failed(holds.error());
   }
   static Told answer(EmbeddedAcceptor& acceptor, const AskFacts&) { return acceptor.facts(); }
-  static Told answer(EmbeddedAcceptor&, const BriefBeats&) { return cannot_tell(); }
 
   static Told answer(EmbeddedAcceptor& acceptor, const AskQuiet& asked) {
     return std::visit([](const auto& told) { return Told(told); },
@@ -158,11 +158,12 @@ class LocalLink final : public Link {
   static Told answer(EmbeddedAcceptor& acceptor, const PruneRequest& asked) {
     return std::visit([](const auto& reply) { return Told(reply); }, acceptor.prune(asked));
   }
-  static Told answer(EmbeddedAcceptor&, const AskEndpoints&) { return cannot_tell(); }
-  static Told answer(EmbeddedAcceptor&, const ExamineStore&) { return cannot_tell(); }
-  static Told answer(EmbeddedAcceptor&, const DeclareRestored&) { return cannot_tell(); }
-  static Told answer(EmbeddedAcceptor&, const ChangeDatabase&) { return cannot_tell(); }
-  static Told answer(EmbeddedAcceptor&, const RaiseEpoch&) { return cannot_tell(); }
+  static Told answer(
+      EmbeddedAcceptor&,
+      const OneOf<BriefBeats, ExamineStore, DeclareRestored, ChangeDatabase, RaiseEpoch> auto&) {
+    return cannot_tell();
+  }
+
   static Told answer(EmbeddedAcceptor& acceptor, const ReadSealed& asked) {
     const auto found = acceptor.read_sealed(asked);
     if (!found) {
@@ -193,8 +194,11 @@ class LocalLink final : public Link {
 
   static Result<LinkGreeting> open_store(std::unique_ptr<EmbeddedAcceptor>& acceptor,
                                          const LocalLinkOptions& options, bool creates) {
-    LinkGreeting greeting{
-        .format = "lmdb", .sync = "commit", .directory = options.path.string(), .queue = true};
+    LinkGreeting greeting{.format = "lmdb",
+                          .sync = "commit",
+                          .directory = options.path.string(),
+                          .queue = true,
+                          .store = {.compacts_by_copying = true}};
     if (!creates) {
       TRY_ASSIGN(const bool missing, StoreDirectory::is_missing(options.path));
       if (missing) {

@@ -267,11 +267,12 @@ class NativeSession final : public Conversation {
   // Nothing: it is no question to a server.
   static std::optional<ClientLine> line_of(const Question& question) {
     return std::visit(
-        [](const auto& asked) -> std::optional<ClientLine> {
-          if constexpr (std::is_constructible_v<ClientLine, decltype(asked)>) {
-            return ClientLine(asked);
-          } else {
+        []<class Asked>(const Asked& asked) -> std::optional<ClientLine> {
+          if constexpr (OneOf<Asked, TryCommit, ExamineStore, DeclareRestored, RaiseEpoch,
+                              ChangeDatabase>) {
             return std::nullopt;
+          } else {
+            return ClientLine(asked);
           }
         },
         question);

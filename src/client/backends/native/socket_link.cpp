@@ -1,12 +1,13 @@
 // The link to a native lock server that listens on a socket: unix, tcp or tls.
 //
 // Threads: as Link.
+#include "client/backends/native/socket_link.hpp"
+
 #include <utility>
 
 #include "client/backends/native/conversation_link.hpp"
 #include "client/backends/native/native_session.hpp"
 #include "client/backends/native/told_greeting.hpp"
-#include "client/backends/server_link.hpp"
 #include "net/line_socket.hpp"
 
 namespace dexlock {

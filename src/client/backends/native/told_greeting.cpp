@@ -1,32 +1,6 @@
 #include "client/backends/native/told_greeting.hpp"
 
-#include <fmt/format.h>
-
-#include <algorithm>
-
-#include "client/backends/ssh/rules/refused_tools.hpp"
-
 namespace dexlock {
-namespace {
-
-// The directory as a word of a shell, which can be typed and has no byte that a terminal obeys.
-std::string shell_word(const std::string& directory) {
-  const bool is_plain =
-      std::ranges::all_of(directory, [](char c) { return c >= ' ' && c <= '~' && c != '\''; });
-  std::string word = is_plain ? "'" : "\"$(printf '";
-  word += directory.starts_with('/') || directory.starts_with("./") ? "" : "./";
-  for (const char c : directory) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (is_plain || (c > ' ' && c <= '~' && !std::string_view("'%\\").contains(c))) {
-      word += c;
-    } else {
-      word += fmt::format("\\{:03o}", byte);
-    }
-  }
-  return word + (is_plain ? "'" : "')\"");
-}
-
-}  // namespace
 
 LinkGreeting told_greeting(const Greeting& greeting) {
   LinkGreeting told{.identity = {.incarnation = greeting.incarnation,
@@ -36,7 +10,8 @@ LinkGreeting told_greeting(const Greeting& greeting) {
                     .sync = greeting.sync,
                     .boot = greeting.boot ? greeting.boot->text : "-",
                     .directory = greeting.directory,
-                    .queue = greeting.queue};
+                    .queue = greeting.queue,
+                    .store = {.has_short_queue = !greeting.queue, .compacts_by_copying = true}};
   if (greeting.active) {
     told.identity.active = greeting.active->group;
   }
@@ -51,35 +26,7 @@ Error told_trouble(const std::string& shown, const GreetingTrouble& trouble) {
   if (trouble.reason == "later") {
     return Error{Errc::no_quorum, text};
   }
-  if (trouble.reason == "unsafe") {
-    return Error{Errc::bad_config, shown + ": " + explain_refused_tools(trouble.detail)};
-  }
-  if (trouble.reason == "nosync") {
-    return Error{
-        Errc::bad_config,
-        text + " (to accept this risk, add `allow_unsynced_store yes` to the options file)"};
-  }
   return Error{Errc::bad_config, text};
-}
-
-Error told_other_store(const std::string& shown, bool both, const std::string& other,
-                       const std::string& root) {
-  const std::string odd = shell_word(other);
-  const std::string right = shell_word(root);
-  const std::string remedy =
-      both
-          ? fmt::format(
-                "stop all jobs that use the locks, then remove one of the two stores on every lock "
-                "server; if you remove {}, also run `mv {} {} && touch {}`; tokens may then be "
-                "lower than before, so reset the tokens that your resources have saved",
-                right, odd, right, odd)
-          : fmt::format("run `mv {} {} && touch {}` on every lock server; held locks are preserved",
-                        odd, right, odd);
-  return Error{
-      Errc::bad_config,
-      fmt::format("{}: remote_path refers to {}, but older versions of dex-lock read it "
-                  "as {}. Older clients may still be using the store there. To fix this, {}",
-                  shown, right, odd, remedy)};
 }
 
 }  // namespace dexlock

@@ -15,9 +15,4 @@ namespace dexlock {
 // `shown`: the server, for messages.
 [[nodiscard]] Error told_trouble(const std::string& shown, const GreetingTrouble& trouble);
 
-// A store that only older clients use, in the directory `other` beside `root`; `both`: there is
-// something in `root`, too.
-[[nodiscard]] Error told_other_store(const std::string& shown, bool both, const std::string& other,
-                                     const std::string& root);
-
 }  // namespace dexlock

@@ -107,7 +107,7 @@ Result<ServerEntry> parse_postgresql_url(std::string_view url) {
       std::ranges::any_of(parameters, has_stray_password)) {
     return refuse_postgresql("write ? before the first parameter, and & between parameters");
   }
-  ServerEntry entry{.kind = ServerEntry::Kind::postgresql};
+  ServerEntry entry;
   entry.shown = fmt::format("postgresql://{}{}{}", user, user.empty() ? "" : "@", hosts);
   entry.address = fmt::format("postgresql://{}", place);
   entry.max_timeout = kDefaultMaxTimeout;

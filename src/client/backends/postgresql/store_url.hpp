@@ -1,4 +1,4 @@
-// Parses the entries of lock_servers that name a PostgreSQL database or a Kubernetes namespace.
+// Parses the entries of lock_servers that name a PostgreSQL database.
 //
 // Threads: pure functions.
 #pragma once
@@ -13,7 +13,6 @@ namespace dexlock {
 
 // The errors never quote the URL, because a malformed one can have its password anywhere.
 [[nodiscard]] Result<ServerEntry> parse_postgresql_url(std::string_view url);
-[[nodiscard]] Result<ServerEntry> parse_kubernetes_url(std::string_view url);
 
 // Percent-encodes the quotes in the password of a line that starts with a PostgreSQL URL, so that
 // splitting the line into words keeps them. Quotes around the whole password are still removed.

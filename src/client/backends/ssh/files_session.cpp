@@ -76,43 +76,7 @@ class FilesSession final : public Conversation {
   }
 
   void ask(const Question& question, Link::ToldHandler handler) override {
-    if (const auto* listed = std::get_if<ListKeys>(&question)) {
-      teach();
-      list_keys("K " + where_text(listed->where), listed->where, std::move(handler));
-    } else if (const auto* closed = std::get_if<CloseToNewNames>(&question)) {
-      const std::string text = escape_text(closed->where_to);
-      teach();
-      list_keys("X " + where_text(closed->where) + ' ' + (text.empty() ? "-" : text), closed->where,
-                std::move(handler));
-    } else if (const auto* sealed = std::get_if<ReadSealed>(&question)) {
-      read_sealed(*sealed, std::move(handler));
-    } else if (const auto* load = std::get_if<LoadRecords>(&question)) {
-      load_records(*load, std::move(handler));
-    } else if (const auto* step = std::get_if<PruneRequest>(&question)) {
-      prune(*step, std::move(handler));
-    } else if (std::holds_alternative<AskFacts>(question)) {
-      teach(inspect_lesson);
-      send("S", [this, handler = std::move(handler)](std::string_view result) {
-        const auto facts = facts_of(result);
-        handler(facts ? Told(*facts) : cannot_tell());
-      });
-    } else if (std::holds_alternative<TryCommit>(question)) {
-      try_write(std::move(handler));
-    } else if (const auto* quiet = std::get_if<AskQuiet>(&question)) {
-      teach(inspect_lesson);
-      send("Q " + where_text(quiet->where) + ' ' + key_file_name(quiet->key),
-           [this, handler = std::move(handler)](std::string_view result) {
-             const auto seconds = result.starts_with("= ")
-                                      ? parse_number(result.substr(2), kSmallNumberMax)
-                                      : std::nullopt;
-             handler(seconds ? Told(Quiet{std::chrono::seconds(*seconds)}) : cannot_tell());
-           });
-    } else {
-      const bool pinged = std::holds_alternative<Ping>(question);
-      send("N", [this, pinged, handler = std::move(handler)](std::string_view) {
-        handler(pinged ? Told(Pong{}) : cannot_tell());
-      });
-    }
+    std::visit([&](const auto& asked) { answer(asked, std::move(handler)); }, question);
   }
 
   [[nodiscard]] std::uint64_t progress() const override { return progress_; }
@@ -195,7 +159,49 @@ class FilesSession final : public Conversation {
     }
   }
 
-  void prune(const PruneRequest& asked, Link::ToldHandler handler) {
+  // The refusal waits for the server, so that it arrives in order and outside this call.
+  void answer(const OneOf<ListHolds, BriefBeats, ExamineStore, DeclareRestored, RaiseEpoch,
+                          ChangeDatabase> auto& /*refused*/,
+              Link::ToldHandler handler) {
+    send("N", [this, handler = std::move(handler)](std::string_view) { handler(cannot_tell()); });
+  }
+
+  void answer(const Ping& /*asked*/, Link::ToldHandler handler) {
+    send("N", [handler = std::move(handler)](std::string_view) { handler(Pong{}); });
+  }
+
+  void answer(const ListKeys& asked, Link::ToldHandler handler) {
+    teach();
+    list_keys("K " + where_text(asked.where), asked.where, std::move(handler));
+  }
+
+  void answer(const CloseToNewNames& asked, Link::ToldHandler handler) {
+    const std::string text = escape_text(asked.where_to);
+    teach();
+    list_keys("X " + where_text(asked.where) + ' ' + (text.empty() ? "-" : text), asked.where,
+              std::move(handler));
+  }
+
+  void answer(const AskFacts& /*asked*/, Link::ToldHandler handler) {
+    teach(inspect_lesson);
+    send("S", [this, handler = std::move(handler)](std::string_view result) {
+      const auto facts = facts_of(result);
+      handler(facts ? Told(*facts) : cannot_tell());
+    });
+  }
+
+  void answer(const AskQuiet& asked, Link::ToldHandler handler) {
+    teach(inspect_lesson);
+    send("Q " + where_text(asked.where) + ' ' + key_file_name(asked.key),
+         [this, handler = std::move(handler)](std::string_view result) {
+           const auto seconds = result.starts_with("= ")
+                                    ? parse_number(result.substr(2), kSmallNumberMax)
+                                    : std::nullopt;
+           handler(seconds ? Told(Quiet{std::chrono::seconds(*seconds)}) : cannot_tell());
+         });
+  }
+
+  void answer(const PruneRequest& asked, Link::ToldHandler handler) {
     if (!std::holds_alternative<ReadFloor>(asked.step)) {
       teach();
       teach(create_lesson);
@@ -242,7 +248,7 @@ class FilesSession final : public Conversation {
   }
 
   // The time includes one round trip.
-  void try_write(Link::ToldHandler handler) {
+  void answer(const TryCommit& /*asked*/, Link::ToldHandler handler) {
     teach(inspect_lesson);
     send("W", [this, begun = std::chrono::steady_clock::now(),
                handler = std::move(handler)](std::string_view result) {
@@ -364,7 +370,7 @@ class FilesSession final : public Conversation {
     });
   }
 
-  void read_sealed(const ReadSealed& asked, Link::ToldHandler handler) {
+  void answer(const ReadSealed& asked, Link::ToldHandler handler) {
     teach();
     send("R " + asked.group + ' ' + std::to_string(asked.epoch.value),
          [this, reader = std::make_shared<SealedFilesReader>(options_.server, asked.after),
@@ -382,7 +388,7 @@ class FilesSession final : public Conversation {
     Link::ToldHandler handler;
   };
 
-  void load_records(const LoadRecords& asked, Link::ToldHandler handler) {
+  void answer(const LoadRecords& asked, Link::ToldHandler handler) {
     const auto load = std::make_shared<Load>();
     load->handler = std::move(handler);
     greeting_holds_ = false;

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "client/engine/link.hpp"
 #include "dexlock/one_shot.hpp"
 

@@ -2,6 +2,8 @@
 // acceptor runs here), or the native program, as the server's greeting tells.
 //
 // Threads: as Link.
+#include "client/backends/ssh/ssh_link.hpp"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <poll.h>
@@ -22,13 +24,13 @@
 #include "base/fields.hpp"
 #include "client/backends/native/conversation_link.hpp"
 #include "client/backends/native/native_session.hpp"
-#include "client/backends/native/told_greeting.hpp"
-#include "client/backends/server_link.hpp"
 #include "client/backends/ssh/background_login.hpp"
 #include "client/backends/ssh/files_session.hpp"
 #include "client/backends/ssh/greeting.hpp"
+#include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "client/backends/ssh/login_backoff.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
+#include "client/backends/ssh/ssh_handshake.hpp"
 #include "client/host/local_paths.hpp"
 #include "net/line_process.hpp"
 #include "os/alive.hpp"
@@ -414,14 +416,14 @@ class SshLink final : public ConversationLink {
     if (kept && greeting.active) {
       doubt(greeting);
     } else {
-      handlers_.on_greeting(told_greeting(greeting));
+      handlers_.on_greeting(ssh_handshake(greeting));
     }
   }
 
   // It was said to another process, and the group may have gone on to other members since. Who only
   // looks waits for the answer, so as to tell nothing outdated; others lose no time.
   void doubt(const Greeting& greeting) {
-    const auto told = told_greeting(greeting);
+    const auto told = ssh_handshake(greeting);
     conversation_->request(
         *greeting.active, std::string(kSuccessorKey), Read{}, [this, told](const Reply& reply) {
           const auto* fault = std::get_if<Fault>(&reply);
@@ -446,14 +448,14 @@ class SshLink final : public ConversationLink {
       return;
     }
     if (const auto greeting = parse_greeting_line(greeting_)) {
-      handlers_.on_greeting(told_greeting(*greeting));
+      handlers_.on_greeting(ssh_handshake(*greeting));
     }
   }
 
   // The greeting shows no bytes above ASCII, and a command must name the directory as it is.
   [[nodiscard]] Error trouble(const GreetingTrouble& told) const {
     if (told.reason != "other" && told.reason != "both") {
-      return told_trouble(options_.target.shown, told);
+      return ssh_handshake_error(options_.target.shown, told);
     }
     std::vector<std::string> others = options_.misread;
     others.push_back(options_.literal);

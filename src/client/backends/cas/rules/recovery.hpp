@@ -14,8 +14,6 @@
 
 namespace dexlock {
 
-inline constexpr std::string_view kStandInClient = "standin";
-
 // Returns the state of a lock whose key is absent or a placeholder. `shard` must be converted to
 // the root's generation.
 [[nodiscard]] StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "dexlock/examination.hpp"
 
 namespace dexlock {
 
@@ -47,8 +48,7 @@ struct CasWrite {
 using CasWritten = std::optional<std::string>;
 
 struct StoreFinding {
-  enum class Level { ok, warn, fail };
-  Level level = Level::ok;
+  Grade level = Grade::ok;
   std::string check;
   std::string text;
   std::string remedy = {};

@@ -22,16 +22,16 @@ constexpr std::string_view kLeaseListQuery = "?labelSelector=dex-lock/kind%3Dloc
 
 struct LeaseVerb {
   const char* name;
-  StoreFinding::Level level;
+  Grade level;
   const char* consequence;
 };
 constexpr std::array<LeaseVerb, 6> kLeaseVerbs{{
-    {"get", StoreFinding::Level::fail, "locks cannot be read"},
-    {"create", StoreFinding::Level::fail, "new locks cannot be acquired"},
-    {"update", StoreFinding::Level::fail, "locks cannot be acquired"},
-    {"list", StoreFinding::Level::warn, "commands that list locks fail"},
-    {"watch", StoreFinding::Level::warn, "waiters have to poll"},
-    {"delete", StoreFinding::Level::warn, "dex-lock prune fails"},
+    {"get", Grade::fail, "locks cannot be read"},
+    {"create", Grade::fail, "new locks cannot be acquired"},
+    {"update", Grade::fail, "locks cannot be acquired"},
+    {"list", Grade::warn, "commands that list locks fail"},
+    {"watch", Grade::warn, "waiters have to poll"},
+    {"delete", Grade::warn, "dex-lock prune fails"},
 }};
 
 bool is_ascii_alphanumeric(char c) {
@@ -177,7 +177,7 @@ class LeaseStore final : public CasStore {
       const std::string version = json_text_at(reply->body, {"gitVersion"});
       review(
           0,
-          {{StoreFinding::Level::ok, "server",
+          {{Grade::ok, "server",
             "Kubernetes " + (version.empty() ? "" : version + " ") + "at " + access.context.server +
                 ", namespace " + access.context.name_space + ", using " + access.origin()}},
           handler);
@@ -202,8 +202,8 @@ class LeaseStore final : public CasStore {
               const Handler<std::vector<StoreFinding>>& handler) {
     if (index == kLeaseVerbs.size()) {
       if (found.size() == 1) {
-        found.push_back({StoreFinding::Level::ok, "access",
-                         "may get, list, watch, create, update and delete Leases"});
+        found.push_back(
+            {Grade::ok, "access", "may get, list, watch, create, update and delete Leases"});
       }
       handler(std::move(found));
       return;
@@ -216,7 +216,7 @@ class LeaseStore final : public CasStore {
     api_.call({"POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", body, false},
               [=, this](const Result<KubeReply>& reply) mutable {
                 if (!reply || reply->status != 201) {
-                  found.push_back({StoreFinding::Level::warn, "access",
+                  found.push_back({Grade::warn, "access",
                                    "cannot check the permissions: " + api_.error_of(reply).text});
                   handler(std::move(found));
                   return;

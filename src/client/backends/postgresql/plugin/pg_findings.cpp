@@ -6,7 +6,7 @@
 namespace dexlock {
 namespace {
 
-using PgLevel = StoreFinding::Level;
+using PgLevel = Grade;
 
 // Web gateways such as PostgREST use these roles for their visitors, and "public" is every role.
 // Row-level security keeps a role out unless a policy lets it write.

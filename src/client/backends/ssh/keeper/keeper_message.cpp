@@ -95,27 +95,6 @@ Received receive_message(int socket, KeeperMessage& message) {
   return (header.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) == 0 ? Received::message : Received::closed;
 }
 
-KeptConnection& KeptConnection::operator=(KeptConnection&& other) noexcept {
-  if (this != &other) {
-    end();
-    input = std::move(other.input);
-    output = std::move(other.output);
-    errors = std::move(other.errors);
-    process = std::move(other.process);
-    since = other.since;
-    rest = std::move(other.rest);
-    greeting = std::move(other.greeting);
-  }
-  return *this;
-}
-
-void KeptConnection::end() {
-  if (process.get() >= 0) {
-    signal_process_fd(process.get(), SIGKILL);
-    process.reset();
-  }
-}
-
 bool send_kept(int socket, std::string_view verb, std::string_view key,
                const KeptConnection& connection) {
   const std::array<int, kConnectionFds> fds{connection.input.get(), connection.output.get(),

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/backends/connection_pool.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
@@ -41,26 +42,6 @@ enum class Received { message, nothing, closed };
 
 // `nothing`: not now. What is no packet of ours counts as closed.
 [[nodiscard]] Received receive_message(int socket, KeeperMessage& message);
-
-// A connection that is kept. Destroying it ends it.
-struct KeptConnection {
-  KeptConnection() = default;
-  KeptConnection(KeptConnection&&) = default;
-  KeptConnection& operator=(KeptConnection&& other) noexcept;
-  KeptConnection(const KeptConnection&) = delete;
-  KeptConnection& operator=(const KeptConnection&) = delete;
-  ~KeptConnection() { end(); }
-
-  void end();  // kills the process, if it is still this object's
-
-  UniqueFd input;  // of the process
-  UniqueFd output;
-  UniqueFd errors;
-  UniqueFd process;         // pidfd
-  std::uint64_t since = 0;  // seconds of the boot clock
-  std::string rest;         // no blanks
-  std::string greeting;
-};
 
 [[nodiscard]] bool send_kept(int socket, std::string_view verb, std::string_view key,
                              const KeptConnection& connection);

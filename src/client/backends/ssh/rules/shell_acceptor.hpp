@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "protocol/paxos/acceptor.hpp"
+#include "protocol/record/key_file_name.hpp"
 #include "protocol/wire/request_line.hpp"
 
 namespace dexlock {
@@ -88,13 +89,5 @@ class ShellAcceptor {
   bool has_fresh_floor_ = false;  // The floor was read for the current request.
   std::uint32_t lost_ = 0;
 };
-
-// The name of a lock as a file name: lower-case letters, digits, - and _ as they are, the rest %xx;
-// over 150 bytes the first 80, a % and the digest (64 hexadecimal digits of SHA-256).
-[[nodiscard]] std::string key_file_name(std::string_view name);
-// True if `key` may be that of a longer name, which only the lock's files tell.
-[[nodiscard]] bool is_digest_key(std::string_view key);
-// Of another key: the name of which it is the file name; nothing if it is none.
-[[nodiscard]] std::optional<std::string> name_of_key(std::string_view key);
 
 }  // namespace dexlock

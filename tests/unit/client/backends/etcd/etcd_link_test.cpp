@@ -140,14 +140,13 @@ TEST_F(EtcdLinkTest, TellsOfEachEndpoint) {
   open();
   etcd_.troubles = {{1, Kind::unknown}};
   std::optional<Told> told;
-  link_->ask(AskEndpoints{}, [&](Told got) { told = std::move(got); });
+  link_->ask(ExamineStore{}, [&](Told got) { told = std::move(got); });
   run_until([&] { return told.has_value(); });
-  const auto& endpoints = std::get<EndpointsTold>(*told).endpoints;
+  const auto& endpoints = std::get<StoreFindings>(*told).findings;
   ASSERT_EQ(endpoints.size(), 3U);
-  EXPECT_EQ(endpoints[0].name, "a:1");
-  EXPECT_EQ(endpoints[0].version, "3.4.23");
-  EXPECT_EQ(endpoints[1].trouble, "told so");
-  EXPECT_EQ(endpoints[2].trouble, "");
+  EXPECT_TRUE(endpoints[0].text.starts_with("endpoint a:1: etcd 3.4.23,"));
+  EXPECT_TRUE(endpoints[1].text.ends_with("no answer (told so)"));
+  EXPECT_EQ(endpoints[2].grade, Grade::ok);
 }
 
 TEST_F(EtcdLinkTest, RefusesAClusterThatKnowsLessThanItHasTold) {
@@ -211,11 +210,11 @@ TEST_F(EtcdLinkTest, MakesItsLocksWhereEndpointsTellOfThemselvesToRootOnly) {
   open();
   ASSERT_TRUE(greeting_) << down_->text;
   std::optional<Told> told;
-  link_->ask(AskEndpoints{}, [&](Told got) { told = std::move(got); });
+  link_->ask(ExamineStore{}, [&](Told got) { told = std::move(got); });
   run_until([&] { return told.has_value(); });
-  const auto& endpoints = std::get<EndpointsTold>(*told).endpoints;
-  EXPECT_EQ(endpoints[0].trouble, "");
-  EXPECT_EQ(endpoints[2].trouble, "told so");
+  const auto& endpoints = std::get<StoreFindings>(*told).findings;
+  EXPECT_EQ(endpoints[0].grade, Grade::ok);
+  EXPECT_TRUE(endpoints[2].text.ends_with("no answer (told so)"));
 }
 
 // It may be far ahead of the right one: what it tells is not kept.

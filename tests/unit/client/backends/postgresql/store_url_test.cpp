@@ -30,7 +30,7 @@ TEST(StoreUrl, PassesLibpqsUrlsOn) {
         "postgresql://app@[2001:db8::1]:5433,db2/app", "postgresql://%2Frun%2Fpostgresql/app",
         "postgresql:///app?host=/run/postgresql&user=a@b", "postgresql://?service=locks"}) {
     const ServerEntry parsed = entry(url);
-    EXPECT_EQ(parsed.kind, ServerEntry::Kind::postgresql);
+    EXPECT_EQ(parsed.backend, find_backend("postgresql"));
     EXPECT_EQ(parsed.address, url);
     EXPECT_EQ(parsed.shown, url);
     EXPECT_EQ(parsed.max_timeout, std::chrono::minutes(5));
@@ -147,7 +147,7 @@ TEST(StoreUrl, ReadsANamespaceAndAContext) {
   for (const std::string_view url :
        {"kubernetes://", "kubernetes://my-namespace", "kubernetes://?context=admin@prod",
         "kubernetes://jobs?context=arn:aws:eks:eu-west-1:1:cluster/prod"}) {
-    EXPECT_EQ(entry(url).kind, ServerEntry::Kind::kubernetes);
+    EXPECT_EQ(entry(url).backend, find_backend("kubernetes"));
     EXPECT_EQ(entry(url).address, url);
   }
   EXPECT_EQ(entry("kubernetes://jobs/").address, "kubernetes://jobs");

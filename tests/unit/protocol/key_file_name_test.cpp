@@ -1,8 +1,8 @@
+#include "protocol/record/key_file_name.hpp"
+
 #include <gtest/gtest.h>
 
 #include <string>
-
-#include "client/backends/ssh/rules/shell_acceptor.hpp"
 
 namespace dexlock::key_file_name_test {
 namespace {

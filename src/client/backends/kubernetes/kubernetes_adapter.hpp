@@ -1,5 +1,4 @@
-// Finds the functions of the PostgreSQL and Kubernetes adapters. Each call fails with bad_config if
-// its adapter is not installed.
+// Finds the functions of the Kubernetes adapter. Each call fails if the adapter is not installed.
 //
 // Threads: any.
 #pragma once
@@ -10,7 +9,6 @@
 
 namespace dexlock {
 
-[[nodiscard]] Result<CasMakeFunction> postgresql_adapter();
 [[nodiscard]] Result<CasMakeFunction> kubernetes_adapter();
 
 // Chooses the cluster and the namespace, and returns an address that names both.

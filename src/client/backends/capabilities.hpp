@@ -1,0 +1,67 @@
+// What a lock server can do. Code outside the backends reads these values, and never asks which
+// kind of server it has.
+//
+// Threads: plain values.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+
+namespace dexlock {
+
+// What `dex-lock restored` does after a store has lost writes.
+enum class Restore {
+  unsupported,
+  raises_epoch,     // The operator has to stop the holders first.
+  waits_out_leases  // The store also does this by itself when it detects a failover.
+};
+
+// These follow from the server's address, so they are known before it has answered.
+struct Capabilities {
+  // The store is another product, and is the only member of its group. It has no membership
+  // changes and no token floor, cannot be closed to new names, and reports no disk or clock.
+  bool is_external = false;
+  bool is_local = false;          // The store is in this process, and shares its clock.
+  bool is_redundant = false;      // One address is enough to survive the loss of a machine.
+  bool notifies = false;          // Link::watch() reports changes.
+  bool keeps_waiters = false;     // A queue entry can last as long as its connection.
+  bool batches_renewals = false;  // One request can renew many locks.
+  bool reconnects_cheaply = false;
+  bool reports_exclusion = false;   // Its health check fails once it learns that it has no vote.
+  bool runs_on_any_thread = false;  // Its link allows a blocking call to borrow the event loop.
+  bool writes_promises = true;      // A promise proves that the store can be written.
+  bool hides_group = false;         // Messages do not mention groups or majorities.
+  bool examines_sync = false;       // ExamineStore reports whether writes are durable.
+  bool detects_rollback = false;    // The host does not need to compare tokens to notice one.
+  bool has_chosen_place = false;    // The environment decides where the address leads.
+  Restore restore = Restore::unsupported;
+
+  // This many requests of each kind may be in flight. The defaults suit a server that handles one
+  // request at a time, and syncs each change.
+  std::size_t renewal_window = 128;
+  std::size_t ordinary_window = 32;
+  // This many connections test whether the address is a load balancer, before a group is formed.
+  std::size_t balancer_probes = 0;
+  std::optional<std::size_t> holders_max = {};
+  std::chrono::milliseconds min_claim{};    // A waiter needs this long to claim a handover.
+  std::chrono::milliseconds write_check{};  // TryCommit may take this long on a healthy server.
+
+  friend bool operator==(const Capabilities&, const Capabilities&) = default;
+};
+
+// These come from the handshake, because one address can lead to different stores and versions.
+struct StoreTraits {
+  bool has_queue = true;
+  bool has_short_queue = false;  // The queue holds only as many waiters as fit into one reply.
+  bool tests_writes = false;     // TryCommit is the only way to find out whether it is writable.
+  bool enters_epochs_atomically = true;
+  bool checks_floor_on_closing = true;
+  bool compacts_by_copying = false;
+  // Such a store needs inodes, and is silent for a long time while it reads or syncs all locks.
+  bool has_file_per_lock = false;
+  std::optional<std::size_t> holders_max = {};
+  std::chrono::nanoseconds clock_tick{};  // This is the resolution of the uptime that it reports.
+};
+
+}  // namespace dexlock

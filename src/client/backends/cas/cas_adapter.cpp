@@ -1,0 +1,36 @@
+#include "client/backends/cas/cas_adapter.hpp"
+
+#include <utility>
+
+#include "base/digest.hpp"
+#include "base/try.hpp"
+#include "client/backends/cas/cas_link.hpp"
+#include "net/plugin_loop.hpp"
+#include "net/program_output.hpp"
+
+namespace dexlock {
+
+std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
+                                        std::function<Result<CasMakeFunction>()> find_adapter) {
+  const ServerEntry& entry = setup.entry;
+  const CasStoreOptions options{.address = entry.address.empty() ? entry.shown : entry.address,
+                                .may_create = !setup.use.looks,
+                                .digest = [](std::string_view text) { return sha256_hex(text); },
+                                .run_program = program_output};
+  auto make_store = [&loop = setup.loop, options,
+                     find = std::move(find_adapter)]() -> Result<std::unique_ptr<CasStore>> {
+    TRY_ASSIGN(const auto make, find());
+    std::unique_ptr<CasStore> store;
+    make(options, make_plugin_loop(loop), store);
+    return store;
+  };
+  return make_cas_link(setup.runtime,
+                       {.shown = entry.shown,
+                        .format = std::move(format),
+                        .max_timeout = entry.max_timeout,
+                        .looks = setup.use.looks,
+                        .make_store = std::move(make_store)},
+                       std::move(setup.handlers));
+}
+
+}  // namespace dexlock
