@@ -16,7 +16,7 @@ void OutcomeJudge::on_released(FencingToken token, Nanoseconds now) {
 
 void OutcomeJudge::on_chosen(const Record& value) {
   if (value.last_run) {
-    stored_.insert(value.last_run->token);
+    stored_.insert(FencingToken{value.last_run->token});
   }
 }
 
@@ -36,29 +36,29 @@ void OutcomeJudge::check_change(const Record& present, Nanoseconds now) {
   }
 }
 
-std::string OutcomeJudge::fault_of(const LastRun& run, const Record& present) const {
-  const auto noted = noted_.find(run.token);
+std::string OutcomeJudge::fault_of(const LastJob& run, const Record& present) const {
+  const auto noted = noted_.find(FencingToken{run.token});
   if (noted == noted_.end() || noted->second != run.outcome) {
     return "the holder of that token has not reported this outcome";
   }
-  const bool is_evicted =
-      present.last && present.last->token == run.token && present.last->how != EndKind::released;
-  if (is_evicted || std::ranges::count(previous_holders_, run.token) == 0 ||
-      present.find(run.token) != nullptr) {
+  const bool is_evicted = present.last && present.last->token == FencingToken{run.token} &&
+                          present.last->how != EndKind::released;
+  if (is_evicted || std::ranges::count(previous_holders_, FencingToken{run.token}) == 0 ||
+      present.find(FencingToken{run.token}) != nullptr) {
     return "the outcome was not stored by the release of its holder";
   }
   return explains_last_success(run) ? "" : "the time of the last success is wrong";
 }
 
 // Several holders of a shared lock can release it between two chosen records.
-bool OutcomeJudge::explains_last_success(const LastRun& run) const {
+bool OutcomeJudge::explains_last_success(const LastJob& run) const {
   const auto is_last_success = [&](FencingToken token) {
     const auto noted = noted_.find(token);
     return noted != noted_.end() && noted->second.succeeded &&
            run.last_success == noted->second.started + noted->second.duration;
   };
   if (run.outcome.succeeded) {
-    return is_last_success(run.token);
+    return is_last_success(FencingToken{run.token});
   }
   return run.last_success == (previous_ ? previous_->last_success : std::nullopt) ||
          std::ranges::any_of(previous_holders_, is_last_success);

@@ -20,7 +20,7 @@ class OutcomeJudge {
       : may_forget_(may_forget), findings_(findings) {}
 
   // The holder of `token` is about to release the lock with this outcome.
-  void on_noted(FencingToken token, const RunOutcome& outcome) { noted_[token] = outcome; }
+  void on_noted(FencingToken token, const JobOutcome& outcome) { noted_[token] = outcome; }
   // The release of an exclusive holder was confirmed before its lease had expired.
   void on_released(FencingToken token, Nanoseconds now);
 
@@ -30,14 +30,14 @@ class OutcomeJudge {
 
  private:
   // Returns what is wrong with `run`, which has just been stored, or an empty text.
-  [[nodiscard]] std::string fault_of(const LastRun& run, const Record& present) const;
-  [[nodiscard]] bool explains_last_success(const LastRun& run) const;
+  [[nodiscard]] std::string fault_of(const LastJob& run, const Record& present) const;
+  [[nodiscard]] bool explains_last_success(const LastJob& run) const;
 
   bool may_forget_;
   Findings& findings_;
-  std::map<FencingToken, RunOutcome> noted_;
+  std::map<FencingToken, JobOutcome> noted_;
   std::set<FencingToken> stored_;
-  Boxed<LastRun> previous_;
+  Boxed<LastJob> previous_;
   std::vector<FencingToken> previous_holders_;
 };
 

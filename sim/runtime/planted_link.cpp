@@ -137,7 +137,7 @@ class PlantedLink final : public ForwardingLink {
     } else if (sim_.planted(Plant::outcome_forgotten)) {
       value.last_run = {};
     } else if (sim_.planted(Plant::failed_run_succeeds) && value.last_run) {
-      const RunOutcome& outcome = value.last_run->outcome;
+      const JobOutcome& outcome = value.last_run->outcome;
       value.last_run->last_success = outcome.started + outcome.duration;
     } else if (sim_.planted(Plant::latest_stops_holder) && value.newer) {
       value.newer->token = latest_token(value, Epoch{1});
@@ -166,7 +166,7 @@ class PlantedLink final : public ForwardingLink {
         accept.ballot == prepared_ || latest_->promised != accept.ballot) {
       return;
     }
-    if (const Change plain = plain_release(*latest_->value, run->token); plain.next) {
+    if (const Change plain = plain_release(*latest_->value, FencingToken{run->token}); plain.next) {
       ForwardingLink::request(where, name, Accept{accept.ballot, *plain.next, std::nullopt, false},
                               [](Reply&&) {});
     }

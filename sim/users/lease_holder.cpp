@@ -164,8 +164,8 @@ void LeaseHolder::note_outcome(bool succeeded) {
     return;
   }
   const std::chrono::milliseconds duration(sim_.random.below(1000));
-  const auto ended = std::chrono::floor<WallTime>(host_.wall_now().time_since_epoch());
-  const RunOutcome outcome{.status = static_cast<std::uint8_t>(succeeded ? 0 : 1),
+  const auto ended = std::chrono::floor<WallTime>(host_.wall_now());
+  const JobOutcome outcome{.exit_status = succeeded ? 0 : 1,
                            .succeeded = succeeded,
                            .started = ended - duration,
                            .duration = duration,

@@ -36,7 +36,7 @@ class FakeLease final : public AsyncLease {
   bool holds() const override { return why_.empty(); }
   std::string loss() const override { return why_; }
   std::optional<Predecessor> previous() const override { return std::nullopt; }
-  void note_outcome(const RunOutcome&) override {}
+  void note_outcome(const JobOutcome&) override {}
   void abandon() override { ADD_FAILURE() << "unexpected call of abandon()"; }
 
   void start_release(Milliseconds limit, Completion<void> done) override {

@@ -40,7 +40,7 @@ void add(SaidOfToken& said, const PastHold& hold) {
   keep_earlier(sight.from, hold.from);
   keep_earlier(sight.to, hold.to);
   if (hold.outcome) {
-    sight.outcome = job_outcome_of(*hold.outcome);
+    sight.outcome = hold.outcome;
   }
   // Who has missed the end says that it still goes on, or not how it ended.
   const bool says_more =

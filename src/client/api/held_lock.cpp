@@ -140,7 +140,7 @@ class HeldLock final : public BlockingLease {
   // The destructor releases only a lease that is still held.
   void abandon() override { facts_->end("abandoned"); }
   void note_job_done() override { job_done_ = has_job_; }
-  void note_outcome(const RunOutcome& outcome) override {
+  void note_outcome(const JobOutcome& outcome) override {
     post([outcome](LeaseLoop& loop) { loop.note_outcome(outcome); });
   }
 

@@ -73,7 +73,7 @@ class HeldSet final : public BlockingLease {
     done(fail(Errc::bad_argument, "answer_wanted() needs a lease on a single lock"));
   }
 
-  void note_outcome(const RunOutcome& outcome) override {
+  void note_outcome(const JobOutcome& outcome) override {
     for (const auto& one : set_.members) {
       one.lease->note_outcome(outcome);
     }

@@ -208,11 +208,9 @@ void note_job_done(Lease& lease) {
 
 void note_outcome(Lease& lease, const JobOutcome& outcome) {
   if (auto* ours = dynamic_cast<AsyncLease*>(&lease)) {
-    ours->note_outcome({.status = static_cast<std::uint8_t>(outcome.exit_status),
-                        .succeeded = outcome.succeeded,
-                        .started = std::chrono::floor<WallTime>(outcome.started.time_since_epoch()),
-                        .duration = outcome.duration,
-                        .host = outcome.host.empty() ? system_host_name() : outcome.host});
+    JobOutcome complete = outcome;
+    complete.host = outcome.host.empty() ? system_host_name() : outcome.host;
+    ours->note_outcome(complete);
   }
 }
 

@@ -47,7 +47,7 @@ class LockDriver final : private Cluster::Follower {
   }
   void answer(std::string text) { carry_out(session_.answer(std::move(text), input_time())); }
   void set_waiting_max(std::optional<std::size_t> limit) { session_.set_waiting_max(limit); }
-  void set_outcome(RunOutcome outcome) { session_.set_outcome(std::move(outcome)); }
+  void set_outcome(JobOutcome outcome) { session_.set_outcome(std::move(outcome)); }
   void release();
   void finish();  // as Session::finish()
   void hand_over(std::optional<ClientId> heir) {

@@ -28,7 +28,7 @@ class AsyncLease : public Lease {
   // After this, the destructor leaves the lock to expire instead of releasing it.
   virtual void abandon() = 0;
   virtual void note_job_done() {}
-  virtual void note_outcome(const RunOutcome& outcome) = 0;
+  virtual void note_outcome(const JobOutcome& outcome) = 0;
 };
 
 using LeasePointer = std::unique_ptr<AsyncLease>;

@@ -412,7 +412,7 @@ void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
   }
 }
 
-void LeaseLoop::note_outcome(RunOutcome outcome) {
+void LeaseLoop::note_outcome(JobOutcome outcome) {
   if (driver_ && taken_ && !given_up_) {
     driver_->set_outcome(std::move(outcome));
   }

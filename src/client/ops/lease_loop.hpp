@@ -40,7 +40,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   // `send` starts a change of the record. Changes run one at a time, in the order of the calls.
   using SendChange = std::function<void(LockDriver&)>;
   void write(SendChange send, std::chrono::milliseconds limit, Done done);
-  void note_outcome(RunOutcome outcome);
+  void note_outcome(JobOutcome outcome);
   // `job_done`: so it says, too.
   void release(std::chrono::milliseconds limit, bool job_done, Done done);
   void close();

@@ -228,14 +228,6 @@ std::string reservation_text(const LockReservation& reservation) {
       reservation.note.empty() ? "" : ": " + reservation.note);
 }
 
-JobOutcome job_outcome_of(const RunOutcome& outcome) {
-  return {.exit_status = outcome.status,
-          .succeeded = outcome.succeeded,
-          .started = time_point_of(outcome.started),
-          .duration = outcome.duration,
-          .host = outcome.host};
-}
-
 std::string outcome_result(const JobOutcome& outcome) {
   if (outcome.succeeded) {
     return "succeeded";
@@ -245,12 +237,7 @@ std::string outcome_result(const JobOutcome& outcome) {
 }
 
 std::optional<LastJob> last_job_of(const Record& record) {
-  if (!record.last_run) {
-    return std::nullopt;
-  }
-  return LastJob{.token = record.last_run->token.value,
-                 .outcome = job_outcome_of(record.last_run->outcome),
-                 .last_success = record.last_run->last_success.transform(time_point_of)};
+  return record.last_run ? std::optional(*record.last_run) : std::nullopt;
 }
 
 Wanted wanted_of(const Plea& plea, bool newer) {

@@ -42,7 +42,6 @@ namespace dexlock {
 [[nodiscard]] std::vector<LockReservation> reservations_of(const std::string& name,
                                                            const Record& record, WallTime now);
 
-[[nodiscard]] JobOutcome job_outcome_of(const RunOutcome& outcome);
 [[nodiscard]] std::optional<LastJob> last_job_of(const Record& record);
 
 [[nodiscard]] Wanted wanted_of(const Plea& plea, bool newer);

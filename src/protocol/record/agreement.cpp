@@ -74,18 +74,14 @@ std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
   return wanted - hashes.size();
 }
 
-void note_outcome(Record& record, FencingToken token, RunOutcome outcome) {
-  outcome.started = std::clamp(outcome.started, WallTime(0), kWallTimeMax);
-  outcome.duration = std::clamp(outcome.duration, WallTime(0), kWallTimeMax - outcome.started);
-  while (escaped_size(outcome.host) > kHostBytesMax) {
-    outcome.host.pop_back();
-  }
+void note_outcome(Record& record, FencingToken token, JobOutcome outcome) {
+  outcome = storable_outcome(std::move(outcome));
   // A later success replaces an earlier one even if its time is lower. Otherwise one run with a
   // clock in the future would hide every missed job.
   const auto earlier = record.last_run ? record.last_run->last_success : std::nullopt;
   const auto success = outcome.succeeded ? outcome.started + outcome.duration : earlier;
-  Boxed<LastRun> previous =
-      std::exchange(record.last_run, LastRun{token, std::move(outcome), success});
+  Boxed<LastJob> previous =
+      std::exchange(record.last_run, LastJob{token.value, std::move(outcome), success});
   if (!has_room_for_grant(record)) {
     record.last_run = std::move(previous);
   }

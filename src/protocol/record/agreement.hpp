@@ -27,7 +27,7 @@ std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
 
 // Stores how the run with `token` ended. A release must always succeed, so a record that is almost
 // full keeps its previous outcome.
-void note_outcome(Record& record, FencingToken token, RunOutcome outcome);
+void note_outcome(Record& record, FencingToken token, JobOutcome outcome);
 
 // From now on `key` is not done; if it is empty, no job is.
 [[nodiscard]] Change forget_done(const Record& base, std::string_view key, const OpId& op);

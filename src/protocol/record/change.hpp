@@ -75,7 +75,7 @@ struct ReleaseSpec {
   std::size_t holders_max = kHoldersMax;
   bool keep_unfenced = false;
   std::optional<DoneJob> done;        // stored by the change that ends the holding, and by no other
-  std::optional<RunOutcome> outcome;  // It is stored in the same way.
+  std::optional<JobOutcome> outcome;  // It is stored in the same way.
   FencingToken outcome_token;         // The outcome belongs to this hold.
   WallTime now{};                     // Reservations that have expired by then are dropped.
 };

@@ -14,6 +14,7 @@
 
 #include "base/boxed.hpp"
 #include "protocol/record/ids.hpp"
+#include "protocol/record/stored_outcome.hpp"
 
 namespace dexlock {
 
@@ -108,23 +109,6 @@ struct Reservation {
   [[nodiscard]] bool has_expired(WallTime now) const { return until && *until <= now; }
 };
 
-struct RunOutcome {
-  std::uint8_t status = 0;
-  bool succeeded = false;
-  WallTime started{};
-  std::chrono::milliseconds duration{};
-  std::string host;
-  friend bool operator==(const RunOutcome&, const RunOutcome&) = default;
-};
-
-// The latest outcome that a holder has stored with its release.
-struct LastRun {
-  FencingToken token;
-  RunOutcome outcome;
-  std::optional<WallTime> last_success;  // This is when the latest successful run ended.
-  friend bool operator==(const LastRun&, const LastRun&) = default;
-};
-
 struct Record {
   std::uint32_t version = 1;
   std::uint64_t count = 0;      // grants so far in this epoch, below 2^40
@@ -139,7 +123,7 @@ struct Record {
   std::vector<DoneJob> done;  // the latest first
   Boxed<Plea> plea;           // the latest
   Boxed<Plea> newer;          // the latest for work that is newer than the holder's
-  Boxed<LastRun> last_run;
+  Boxed<LastJob> last_run;
   std::vector<Reservation> reservations;
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Record&, const Record&) = default;

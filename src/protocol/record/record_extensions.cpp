@@ -36,32 +36,6 @@ std::optional<std::string> parse_limited_text(std::string_view text, std::size_t
   return text.size() > bytes_max ? std::nullopt : unescape_text(text);
 }
 
-std::optional<LastRun> parse_last_run(std::string_view text) {
-  constexpr std::size_t kParts = 7;
-  const auto parts = split_fields(text, ':', kParts);
-  if (!parts || parts->size() != kParts) {
-    return std::nullopt;
-  }
-  const Fields& part = *parts;
-  const auto token = parse_number(part[0], INT64_MAX);
-  const auto status = parse_number(part[1], UINT8_MAX);
-  const auto started = parse_wall_time(part[3]);
-  const auto duration = parse_wall_time(part[4]);
-  const auto last_success = parse_wall_time(part[5]);
-  auto host = parse_limited_text(part[6], kHostBytesMax);
-  if (!token || !status || (part[2] != "ok" && part[2] != "failed") || !started || !duration ||
-      (!last_success && part[5] != "-") || !host) {
-    return std::nullopt;
-  }
-  return LastRun{.token = FencingToken{*token},
-                 .outcome = {.status = static_cast<std::uint8_t>(*status),
-                             .succeeded = part[2] == "ok",
-                             .started = *started,
-                             .duration = *duration,
-                             .host = std::move(*host)},
-                 .last_success = last_success};
-}
-
 std::optional<Reservation> parse_reservation(std::string_view text) {
   constexpr std::size_t kParts = 8;
   const auto parts = split_fields(text, ':', kParts);
@@ -131,12 +105,8 @@ const Gate& gate_as_written(const Record& record) {
 
 void append_extensions(std::string& out, const Record& record) {
   if (const auto& run = record.last_run) {
-    const RunOutcome& outcome = run->outcome;
-    append(out, ';', kLastRunField, run->token.value, ':', std::uint32_t{outcome.status},
-           outcome.succeeded ? ":ok:" : ":failed:", outcome.started.count(), ':',
-           outcome.duration.count(), ':');
-    append_optional_time(out, run->last_success);
-    append(out, ':', Escaped{outcome.host});
+    append(out, ';', kLastRunField);
+    append_last_job(out, *run);
   }
   if (record.reservations.empty()) {
     return;
@@ -153,7 +123,7 @@ void append_extensions(std::string& out, const Record& record) {
 
 void read_extensions(Record& record) {
   if (const auto text = first_later_field(record, kLastRunField)) {
-    record.last_run = parse_last_run(*text);
+    record.last_run = parse_last_job(*text);
     if (record.last_run) {
       record.later_fields.erase(record.later_fields.begin());
     }

@@ -171,7 +171,7 @@ class Session {
   [[nodiscard]] SessionOutput finish(std::uint64_t at, Instant now);
 
   // The next release stores this outcome, unless the lock has been taken away.
-  void set_outcome(RunOutcome outcome) { outcome_ = std::move(outcome); }
+  void set_outcome(JobOutcome outcome) { outcome_ = std::move(outcome); }
   // Only the expiry of reservations depends on this clock.
   void set_wall_time(WallTime now) { wall_time_ = now; }
   // Returns true if reservations would exclude this client even if `record` had no holders.
@@ -397,7 +397,7 @@ class Session {
   std::optional<Sticky> plain_sticky_;  // saved by an earlier process: for the plain release only
   std::optional<Storing> storing_;      // not known to be chosen yet
   std::optional<DoneJob> done_;         // to be stored with the release
-  std::optional<RunOutcome> outcome_;   // The release stores this.
+  std::optional<JobOutcome> outcome_;   // The release stores this.
   WallTime wall_time_{};
   std::set<OpId> heard_;       // pleas
   std::optional<OpId> newer_;  // the latest newer one that it knows; nothing: not asked yet

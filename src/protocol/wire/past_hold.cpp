@@ -35,22 +35,6 @@ std::optional<Moment> parse_moment(std::string_view text) {
 constexpr std::size_t kHoldParts = 5;
 constexpr std::size_t kHoldPartsWithOutcome = 10;
 
-std::optional<RunOutcome> parse_hold_outcome(const Fields& part) {
-  constexpr auto kTimeMax = static_cast<std::uint64_t>(kWallTimeMax.count());
-  const auto status = parse_number(part[5], UINT8_MAX);
-  const auto started = parse_number(part[7], kTimeMax);
-  const auto duration = parse_number(part[8], kTimeMax);
-  auto host = part[9].size() <= kHostBytesMax ? unescape_text(part[9]) : std::nullopt;
-  if (!status || (part[6] != "ok" && part[6] != "failed") || !started || !duration || !host) {
-    return std::nullopt;
-  }
-  return RunOutcome{.status = static_cast<std::uint8_t>(*status),
-                    .succeeded = part[6] == "ok",
-                    .started = WallTime(*started),
-                    .duration = std::chrono::milliseconds(*duration),
-                    .host = std::move(*host)};
-}
-
 }  // namespace
 
 std::string past_hold_text(const PastHold& hold) {
@@ -61,9 +45,9 @@ std::string past_hold_text(const PastHold& hold) {
   append_moment(out, hold.to);
   append(out, ':', kStates[hold.state], ':', Escaped{hold.who});
   if (const auto& outcome = hold.outcome) {
-    append(out, ':', std::uint32_t{outcome->status},
-           outcome->succeeded ? ":ok:" : ":failed:", outcome->started.count(), ':',
-           outcome->duration.count(), ':', Escaped{outcome->host});
+    append(out, ':');
+    append_outcome(out, *outcome);
+    append(out, ':', Escaped{outcome->host});
   }
   return out;
 }
@@ -73,7 +57,8 @@ std::optional<PastHold> parse_past_hold(std::string_view text) {
   if (!parts || parts->size() < kHoldParts || (*parts)[4].size() > kWhoBytesMax) {
     return std::nullopt;
   }
-  auto outcome = parts->size() == kHoldPartsWithOutcome ? parse_hold_outcome(*parts) : std::nullopt;
+  auto outcome =
+      parts->size() == kHoldPartsWithOutcome ? parse_outcome(*parts, kHoldParts) : std::nullopt;
   if (!outcome && parts->size() != kHoldParts) {
     return std::nullopt;
   }
@@ -130,8 +115,8 @@ HoldState how_ended(const Holder& holder, const Record& after) {
   return HoldState::ended;
 }
 
-std::optional<RunOutcome> stored_outcome(const Holder& holder, const Record& after) {
-  return after.last_run && after.last_run->token == holder.token
+std::optional<JobOutcome> stored_outcome(const Holder& holder, const Record& after) {
+  return after.last_run && after.last_run->token == holder.token.value
              ? std::optional(after.last_run->outcome)
              : std::nullopt;
 }

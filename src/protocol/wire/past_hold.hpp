@@ -34,7 +34,7 @@ struct PastHold {
   std::optional<std::chrono::milliseconds> to;
   HoldState state = HoldState::holding;
   std::string who;
-  std::optional<RunOutcome> outcome{};
+  std::optional<JobOutcome> outcome{};
   friend bool operator==(const PastHold&, const PastHold&) = default;
 };
 
@@ -50,7 +50,7 @@ inline constexpr std::size_t kPastHoldsMax = 20;  // of one lock
 // What became of `holder`, which `after` does not list any more.
 [[nodiscard]] HoldState how_ended(const Holder& holder, const Record& after);
 // Returns the outcome that `holder` stored with its release, if `after` has it.
-[[nodiscard]] std::optional<RunOutcome> stored_outcome(const Holder& holder, const Record& after);
+[[nodiscard]] std::optional<JobOutcome> stored_outcome(const Holder& holder, const Record& after);
 [[nodiscard]] std::string_view hold_word(HoldState state);
 
 }  // namespace dexlock

@@ -55,7 +55,7 @@ TEST(PastHolds, NeverChosenAreOutvotedAndWhatIsOverIsNotHeld) {
 
 TEST(PastHolds, TakeOutcomesFromAnyServerAndFromTheRecord) {
   PastHold failed = hold(1, "ann", HoldState::ended, 100, 200);
-  failed.outcome = RunOutcome{.status = 3};
+  failed.outcome = JobOutcome{.exit_status = 3};
   const auto merged =
       merged_holds({{failed}, {hold(1, "ann", HoldState::holding, 100)}},
                    {.last = LastHolderStatus{3, "cid", "expired"},

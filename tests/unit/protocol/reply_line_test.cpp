@@ -26,11 +26,12 @@ std::vector<PastHold> past_holds_of(WireSamples& samples) {
       hold.to = std::chrono::milliseconds(samples.small());
     }
     if (samples.coin()) {
-      hold.outcome = RunOutcome{.status = static_cast<std::uint8_t>(samples.below(256)),
-                                .succeeded = samples.coin(),
-                                .started = WallTime(samples.small()),
-                                .duration = std::chrono::milliseconds(samples.small()),
-                                .host = samples.free_text(kHostBytesMax / 3)};
+      hold.outcome =
+          JobOutcome{.exit_status = static_cast<std::uint8_t>(samples.below(256)),
+                     .succeeded = samples.coin(),
+                     .started = std::chrono::sys_time<WallTime>(WallTime(samples.small())),
+                     .duration = std::chrono::milliseconds(samples.small()),
+                     .host = samples.free_text(kHostBytesMax / 3)};
     }
     holds.push_back(hold);
   }

@@ -18,6 +18,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+using At = std::chrono::system_clock::time_point;
+
 constexpr WallTime kNoon = 1'800'000'000s;
 
 Claim permits(const std::string& client, std::uint32_t weight, std::uint32_t capacity) {
@@ -192,7 +194,7 @@ TEST(ReservationText, ReadsAndWritesTheSample) {
             (std::vector<Reservation>{
                 {.key = "ci 7", .since = 1'700'000'000s, .who = "ann@ci", .note = "v4,2"}}));
   EXPECT_EQ(record.last_run,
-            (LastRun{{3}, {1, false, 1'700'000'000s, 1500ms, "web1"}, 1'690'000'000s}));
+            (LastJob{3, {1, false, At(1'700'000'000s), 1500ms, "web1"}, At(1'690'000'000s)}));
   EXPECT_EQ(record_text(record), text);
 }
 
@@ -212,7 +214,7 @@ TEST(ReservationText, AForcedUnfreezeOfAnOlderVersionEndsIt) {
   EXPECT_EQ(parse_record(record_text(again)), again);
 }
 
-Record after_run(const Record& base, const RunOutcome& outcome) {
+Record after_run(const Record& base, const JobOutcome& outcome) {
   ReleaseSpec spec = leaving("job");
   spec.outcome = outcome;
   spec.outcome_token = FencingToken{base.count + 1};
@@ -220,13 +222,13 @@ Record after_run(const Record& base, const RunOutcome& outcome) {
 }
 
 TEST(Outcome, OnlyASuccessMovesTheLastSuccess) {
-  Record record = after_run({}, {1, false, kNoon, 1s, "a"});
+  Record record = after_run({}, {1, false, At(kNoon), 1s, "a"});
   EXPECT_FALSE(record.last_run->last_success);
-  record = after_run(record, {0, true, kNoon + 9000h, 2s, "fast"});
-  record = after_run(record, {0, true, kNoon, 2s, "b"});
-  record = after_run(record, {0, false, kNoon + 1h, 2s, "c"});
-  EXPECT_EQ(record.last_run->last_success, kNoon + 2s);
-  EXPECT_EQ(record.last_run->token, FencingToken{4});
+  record = after_run(record, {0, true, At(kNoon + 9000h), 2s, "fast"});
+  record = after_run(record, {0, true, At(kNoon), 2s, "b"});
+  record = after_run(record, {0, false, At(kNoon + 1h), 2s, "c"});
+  EXPECT_EQ(record.last_run->last_success, At(kNoon + 2s));
+  EXPECT_EQ(record.last_run->token, 4U);
   EXPECT_TRUE(is_disposable(record));
 }
 
@@ -234,7 +236,7 @@ TEST(Outcome, IsNotStoredByAHolderThatWasRemoved) {
   const Record held = acquire({}, asking({{"job"}})).next.value();
   const Record broken = break_holder(held, FencingToken{1}, leaving("ops")).next.value();
   ReleaseSpec spec = leaving("job");
-  spec.outcome = RunOutcome{0, true, kNoon, 1s, "a"};
+  spec.outcome = JobOutcome{0, true, At(kNoon), 1s, "a"};
   spec.outcome_token = FencingToken{1};
   EXPECT_EQ(release(broken, spec).next, broken);
   const Record handed_back =
@@ -243,10 +245,11 @@ TEST(Outcome, IsNotStoredByAHolderThatWasRemoved) {
 }
 
 TEST(Outcome, NeverMakesARecordUnreadable) {
-  const Record odd = after_run({}, {255, true, -1s, WallTime::max(), std::string(300, ' ')});
+  const Record odd = after_run({}, {255, true, At(-1s), WallTime::max(), std::string(300, ' ')});
   EXPECT_EQ(parse_record(record_text(odd)), odd);
   const Record full{.later_fields = {"x=" + std::string(kRecordBytesMax - 120, 'x')}};
-  const Record released = after_run(full, {0, true, kNoon, 1s, std::string(kHostBytesMax, 'h')});
+  const Record released =
+      after_run(full, {0, true, At(kNoon), 1s, std::string(kHostBytesMax, 'h')});
   EXPECT_TRUE(released.is_free());
   EXPECT_TRUE(can_be_read_back(released));
 }

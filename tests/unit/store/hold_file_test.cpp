@@ -57,14 +57,14 @@ TEST_F(HoldFileTest, KeepsTheOutcomesOfTheLatestHolds) {
     Record after = left(token, EndKind::released);
     // The odd holders store no outcome, so the record still has the previous one.
     const auto run = static_cast<std::uint8_t>(token - token % 2);
-    after.last_run = LastRun{{run}, {.status = run, .host = "web 1"}, {}};
+    after.last_run = LastJob{run, {.exit_status = run, .host = "web 1"}, {}};
     file_.note("a", {}, held(token), milliseconds(token * 600));
     file_.note("a", held(token), after, milliseconds(token * 600 + 500));
   }
   const auto holds = file_.holds_of("a");
   ASSERT_EQ(holds.size(), kPastHoldsMax);
   for (const PastHold& hold : holds) {
-    const RunOutcome outcome{.status = static_cast<std::uint8_t>(hold.token.value),
+    const JobOutcome outcome{.exit_status = static_cast<std::uint8_t>(hold.token.value),
                              .host = "web 1"};
     EXPECT_EQ(hold.outcome, hold.token.value % 2 == 0 ? std::optional(outcome) : std::nullopt);
     EXPECT_EQ(hold.from, milliseconds(hold.token.value * 600));

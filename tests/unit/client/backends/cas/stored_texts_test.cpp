@@ -175,7 +175,10 @@ TEST(CasHistory, KeepsTheLatestHoldsExactly) {
     const auto how = random.below(8) == 0 ? EndKind::expired : EndKind::released;
     Record after{.last = Departed{.token = ended.token, .how = how}};
     if (random.below(4) == 0) {
-      after.last_run = LastRun{ended.token, {.status = 3, .started = now, .host = "a,b:c"}, {}};
+      after.last_run = LastJob{
+          ended.token.value,
+          {.exit_status = 3, .started = std::chrono::sys_time<WallTime>(now), .host = "a,b:c"},
+          {}};
     }
     ended.outcome = stored_outcome(holder, after);
     ended.to = tick();
@@ -213,8 +216,8 @@ TEST(CasLockText, FitsIntoAnObjectWithAFullQueue) {
   for (std::size_t at = 0; at < kPastHoldsMax; ++at) {
     PastHold hold = lock.history.holds().back();
     hold.who = std::string(kWhoBytesMax, at % 2 == 0 ? 'a' : 'b');
-    hold.outcome =
-        RunOutcome{255, false, kWallTimeMax, kWallTimeMax, std::string(kHostBytesMax, 'h')};
+    hold.outcome = JobOutcome{255, false, std::chrono::sys_time<WallTime>(kWallTimeMax),
+                              kWallTimeMax, std::string(kHostBytesMax, 'h')};
     lock.history.add(hold);
   }
   for (std::uint64_t at = 0; at < kHoldersMax; ++at) {
