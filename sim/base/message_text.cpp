@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/fields.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::sim {
 namespace {

@@ -14,6 +14,7 @@
 
 #include "protocol/paxos/promise_ceiling.hpp"
 #include "protocol/paxos/sealed_record.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/exhaust/exhaust_files.hpp"
 #include "sim/exhaust/exhaust_intern.hpp"
 #include "sim/exhaust/exhaust_plant.hpp"

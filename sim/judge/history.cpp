@@ -13,7 +13,7 @@ namespace {
 constexpr std::uint64_t kLargest = (std::uint64_t{1} << 62U);
 constexpr std::size_t kFields = 7;
 
-using Fields = std::array<std::string_view, kFields>;
+using HistoryFields = std::array<std::string_view, kFields>;
 
 enum Place : std::size_t { lock, client, what, argument, invoked, answered, outcome };
 
@@ -55,7 +55,7 @@ class Parser {
         return wrong("has " + std::to_string(words.size()) +
                      " fields; LOCK CLIENT OPERATION ARGUMENT INVOKED ANSWERED OUTCOME are 7");
       }
-      Fields fields{};
+      HistoryFields fields{};
       std::ranges::copy(words, fields.begin());
       if (auto added = add(fields); !added) {
         return std::unexpected(added.error());
@@ -69,7 +69,7 @@ class Parser {
     return fail(Errc::bad_argument, "line " + std::to_string(line_) + ' ' + why);
   }
 
-  Result<void> add(const Fields& fields) {
+  Result<void> add(const HistoryFields& fields) {
     const bool plain = fields[what] == "change" || fields[what] == "read";
     TimedOperation timed;
     if (auto times = read_times(fields, timed); !times) {
@@ -100,7 +100,7 @@ class Parser {
     return {};
   }
 
-  Result<void> read_times(const Fields& fields, TimedOperation& timed) const {
+  Result<void> read_times(const HistoryFields& fields, TimedOperation& timed) const {
     const auto from = parse_number(fields[invoked], kLargest);
     if (!from) {
       return wrong("has no number of nanoseconds as INVOKED");
@@ -117,7 +117,7 @@ class Parser {
     return {};
   }
 
-  Result<RegisterOperation> read_lock_operation(const Fields& fields) {
+  Result<RegisterOperation> read_lock_operation(const HistoryFields& fields) {
     using Kind = RegisterOperation::Kind;
     const bool get = fields[what] == "get";
     if (!get && fields[what] != "release" && fields[what] != "lost") {
@@ -133,7 +133,7 @@ class Parser {
                              .client = clients_.number(fields[client])};
   }
 
-  Result<RegisterOperation> read_change(const Fields& fields) {
+  Result<RegisterOperation> read_change(const HistoryFields& fields) {
     const auto value = [&](std::string_view name) {
       return name == "nil" ? 0 : values_.number(name);
     };

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "protocol/paxos/acceptor.hpp"
+#include "protocol/record/record.hpp"
 #include "sim/base/finding.hpp"
 
 namespace dexlock::sim {

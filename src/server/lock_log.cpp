@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/quoted_text.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/past_hold.hpp"
 
 namespace dexlock {

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 #include "protocol/wire/request_line.hpp"
 
 namespace dexlock {

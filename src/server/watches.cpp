@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "protocol/record/record.hpp"
 #include "protocol/record/ticket.hpp"
 
 namespace dexlock {

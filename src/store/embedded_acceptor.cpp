@@ -14,6 +14,7 @@
 #include "os/wall_time.hpp"
 #include "protocol/paxos/promise_ceiling.hpp"
 #include "protocol/record/lock_name.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/beat_origins.hpp"
 #include "protocol/wire/brief_beats.hpp"
 #include "protocol/wire/closed_fact.hpp"

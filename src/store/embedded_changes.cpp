@@ -6,6 +6,7 @@
 
 #include "base/fields.hpp"
 #include "base/invariant.hpp"
+#include "protocol/record/change.hpp"
 #include "store/cell_access.hpp"
 #include "store/embedded_store.hpp"
 #include "store/sequence.hpp"

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "protocol/record/change.hpp"
 #include "store/cell_access.hpp"
 #include "store/embedded_store.hpp"
 #include "store/sequence.hpp"

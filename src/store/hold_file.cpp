@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/fields.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

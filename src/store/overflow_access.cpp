@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "os/wall_time.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/record/ticket_lists.hpp"
 #include "store/overflow_queue.hpp"
 

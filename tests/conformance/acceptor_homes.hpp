@@ -14,6 +14,7 @@
 #include "conformance/acceptor_port.hpp"
 #include "conformance/cas_ports.hpp"
 #include "conformance/etcd_port.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::testing {
 

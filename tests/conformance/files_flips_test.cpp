@@ -15,6 +15,7 @@
 #include "client/backends/ssh/files_store_check.hpp"
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "conformance/shell_session.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/greeting_line.hpp"
 #include "protocol/wire/where.hpp"

@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "store/embedded_acceptor.hpp"
 #include "unit/embedded_store_fixture.hpp"

@@ -1,6 +1,7 @@
 // What a server keeps durably: the text is canonical, and the acceptor may work on whatever is
 // read.
 #include "fuzz/fuzz.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {

@@ -2,6 +2,7 @@
 // ceiling may work on whatever is read. What was promised is not given away by a loss.
 #include "fuzz/fuzz.hpp"
 #include "protocol/paxos/promise_ceiling.hpp"
+#include "protocol/record/record.hpp"
 #include "store/kept_record.hpp"
 
 void dexlock::fuzz::consume(std::string_view text) {

@@ -4,6 +4,7 @@
 #include "base/fields.hpp"
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "fuzz/fuzz.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/line_fields.hpp"
 #include "protocol/wire/reply_line.hpp"
 

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "client/backends/etcd/etcd_link.hpp"
+#include "protocol/record/record.hpp"
 #include "unit/fake_etcd.hpp"
 #include "unit/scratch_directory.hpp"
 #include "unit/virtual_runtime.hpp"

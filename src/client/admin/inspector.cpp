@@ -15,6 +15,7 @@
 #include "protocol/record/key_file_name.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,6 +8,7 @@
 
 #include "protocol/paxos/choose.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

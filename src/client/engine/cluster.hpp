@@ -32,7 +32,7 @@
 #include "client/engine/subscribers.hpp"
 #include "os/alive.hpp"
 #include "protocol/paxos/assembly.hpp"
-#include "protocol/paxos/proposer.hpp"
+#include "protocol/paxos/message.hpp"
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock {

@@ -12,8 +12,9 @@
 #include <string>
 
 #include "client/engine/async_operation.hpp"
+#include "dexlock/job_outcome.hpp"
 #include "dexlock/lease.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/lease/timing.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

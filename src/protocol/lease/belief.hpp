@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "base/instant.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

@@ -15,7 +15,7 @@
 
 #include "base/instant.hpp"
 #include "protocol/record/ids.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

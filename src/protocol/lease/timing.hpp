@@ -20,7 +20,7 @@
 #include <cstdint>
 
 #include "base/instant.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

@@ -2,6 +2,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/paxos/successor.hpp"
+#include "protocol/record/change.hpp"
 
 namespace dexlock {
 

@@ -12,9 +12,11 @@
 #include <vector>
 
 #include "protocol/paxos/group.hpp"
-#include "protocol/record/change.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
+
+struct Change;
 
 // Returns true if both describe one change. The addresses may differ, since each host may have its
 // own names for the servers. A client counts a server as sealed only if this holds.

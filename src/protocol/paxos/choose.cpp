@@ -5,6 +5,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 

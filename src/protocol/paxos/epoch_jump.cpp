@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "protocol/paxos/successor.hpp"
+#include "protocol/record/change.hpp"
 
 namespace dexlock {
 

@@ -6,9 +6,11 @@
 #pragma once
 
 #include "protocol/paxos/group.hpp"
-#include "protocol/record/change.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
+
+struct Change;
 
 // Returns the epoch that follows `present` on the shortest way to `least` or beyond.
 [[nodiscard]] Epoch epoch_toward(Epoch present, Epoch least);

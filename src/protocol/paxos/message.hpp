@@ -14,7 +14,7 @@
 #include "protocol/paxos/beats.hpp"
 #include "protocol/paxos/value.hpp"
 #include "protocol/record/ids.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 #include "protocol/record/ticket.hpp"
 
 namespace dexlock {
@@ -138,5 +138,14 @@ struct Fault {
 using Reply = std::variant<Answer, Fault>;
 
 [[nodiscard]] inline const Record& record_of(const State& state) { return *state.value; }
+
+// Pairs replies with requests: replies of another attempt are strays.
+using AttemptId = std::uint32_t;
+
+struct Send {
+  std::size_t server = 0;
+  AttemptId attempt = 0;
+  Request request;
+};
 
 }  // namespace dexlock

@@ -27,15 +27,6 @@
 
 namespace dexlock {
 
-// Pairs replies with requests: replies of another attempt are strays.
-using AttemptId = std::uint32_t;
-
-struct Send {
-  std::size_t server = 0;
-  AttemptId attempt = 0;
-  Request request;
-};
-
 // A promise for `ballot` that came with the acceptance of `base`: phase 1 is done already.
 struct Sticky {
   Ballot ballot;

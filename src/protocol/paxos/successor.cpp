@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/fields.hpp"
+#include "protocol/record/change.hpp"
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock {

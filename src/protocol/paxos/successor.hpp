@@ -13,9 +13,11 @@
 #include <string_view>
 
 #include "protocol/paxos/group.hpp"
-#include "protocol/record/change.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
+
+struct Change;
 
 [[nodiscard]] std::string successor_text(const Group& next);
 [[nodiscard]] std::optional<Group> parse_successor(std::string_view text);

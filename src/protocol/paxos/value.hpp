@@ -4,11 +4,12 @@
 // Threads: as a std::shared_ptr<const Record>.
 #pragma once
 
+#include <concepts>
 #include <memory>
 #include <optional>
 #include <utility>
 
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 
@@ -17,34 +18,30 @@ class Value {
   Value() = default;
   // NOLINTBEGIN(google-explicit-constructor): as a std::optional<Record>
   Value(std::nullopt_t) {}
-  Value(const Record& record) : record_(std::make_shared<const Record>(record)) {}
-  Value(Record&& record) : record_(std::make_shared<const Record>(std::move(record))) {}
-  Value(const std::optional<Record>& record) : Value(record ? Value(*record) : Value()) {}
-  Value(std::optional<Record>&& record) : Value(record ? Value(*std::move(record)) : Value()) {}
+  Value(const Record& record);
+  Value(Record&& record);
+  template <std::same_as<Record> Complete>  // Only the caller has to know the record's members.
+  Value(std::optional<Complete> record) : Value(record ? Value(*std::move(record)) : Value()) {}
   operator const Record&() const { return **this; }
   // NOLINTEND(google-explicit-constructor)
 
   [[nodiscard]] bool has_value() const { return record_ != nullptr; }
   explicit operator bool() const { return has_value(); }
-  const Record& operator*() const {
-    static const Record kFree;
-    return record_ ? *record_ : kFree;
-  }
+  const Record& operator*() const { return record_ ? *record_ : free_record(); }
   const Record* operator->() const { return &**this; }
 
   // A copy of the record, to change this one alone. Valid until the next call.
-  Record& edit() {
-    auto own = std::make_shared<Record>(**this);
-    record_ = own;
-    return *own;
-  }
+  Record& edit();
 
   friend bool operator==(const Value& a, const Value& b) {
-    return a.record_ == b.record_ || (a.has_value() && b.has_value() && *a == *b);
+    return a.record_ == b.record_ || (b.has_value() && a.holds(*b));
   }
-  friend bool operator==(const Value& a, const Record& b) { return a.has_value() && *a == b; }
+  friend bool operator==(const Value& a, const Record& b) { return a.holds(b); }
 
  private:
+  static const Record& free_record();
+  [[nodiscard]] bool holds(const Record& record) const;
+
   std::shared_ptr<const Record> record_;
 };
 

@@ -15,19 +15,9 @@
 #include "base/boxed.hpp"
 #include "protocol/record/ids.hpp"
 #include "protocol/record/stored_outcome.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
-
-enum class Mode { exclusive, shared, semaphore };
-
-// What a holder was promised; in the record, so that peers need no common configuration.
-struct Terms {
-  std::chrono::milliseconds lease{};  // T: without a fresh majority for that long the lock is lost
-  std::chrono::milliseconds stop{};   // T2: then the loser has this long to stop its work
-  std::chrono::milliseconds claim{};  // Tc: the lease of a hand-over that nobody has claimed yet
-  std::uint32_t drift_ppm{};          // rho of the holder's clock, parts per million
-  friend bool operator==(const Terms&, const Terms&) = default;
-};
 
 struct Holder {
   FencingToken token;
@@ -40,14 +30,6 @@ struct Holder {
   std::string who;                        // for people: user, host, pid, command
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Holder&, const Holder&) = default;
-};
-
-// One grant. The token alone does not name it: a value that was never chosen may show the same
-// token for another client.
-struct GrantId {
-  FencingToken token;
-  OpId op;
-  friend auto operator<=>(const GrantId&, const GrantId&) = default;
 };
 
 enum class GateState { open, hold, moved };  // not open: nothing is granted
@@ -90,9 +72,6 @@ struct Plea {
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Plea&, const Plea&) = default;
 };
-
-// This is a time since 1970 on some client's wall clock. It never decides who holds a lock.
-using WallTime = std::chrono::milliseconds;
 
 // Only clients with the key are granted the lock, or the reserved permits. See reservation.hpp.
 struct Reservation {
@@ -137,32 +116,9 @@ struct Record {
 // For people: what a client says of itself, or else its id.
 [[nodiscard]] std::string who_or_id(const std::string& who, const ClientId& client);
 
-inline constexpr std::uint32_t kRecordVersion = 1;
-inline constexpr std::uint32_t kDriftPpmMax = 500'000;  // no clock is that bad; keeps sums small
-inline constexpr std::size_t kHoldersMax = 64;
-inline constexpr std::size_t kWhoBytesMax = 160;    // escaped
-inline constexpr std::size_t kNoteBytesMax = 200;   // escaped
-inline constexpr std::size_t kDataBytesMax = 2048;  // escaped
-inline constexpr std::size_t kDoneJobsMax = 16;
-inline constexpr std::size_t kJobKeyBytesMax = 100;  // escaped
-inline constexpr std::size_t kReservationsMax = 64;
-inline constexpr std::size_t kReservationKeyBytesMax = 100;  // escaped
-inline constexpr std::size_t kHostBytesMax = 64;             // escaped
-// This is in the year 2223. A time point in nanoseconds can still hold it.
-inline constexpr WallTime kWallTimeMax{8'000'000'000'000};
-inline constexpr std::size_t kRecordBytesMax = 12288;  // leaves room for the rest of a 16 KiB line
-
 // Of the latest grant; 0: there was none. A record that came from an earlier epoch counts on there,
 // but its tokens so far are those of that one. `epoch`: the present one.
 [[nodiscard]] FencingToken latest_token(const Record& record, Epoch epoch);
-
-// What a client asks for.
-struct Claim {
-  ClientId client;
-  Mode mode = Mode::exclusive;
-  std::uint32_t weight = 1;
-  std::uint32_t capacity = 1;
-};
 
 // True if `claim` can be granted beside the holders of `record` that belong to other clients.
 [[nodiscard]] bool compatible(const Record& record, const Claim& claim);

@@ -6,6 +6,7 @@
 
 #include "base/escape.hpp"
 #include "base/fields.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "protocol/record/ids.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

@@ -11,7 +11,7 @@
 
 #include "protocol/lease/timing.hpp"
 #include "protocol/record/ids.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

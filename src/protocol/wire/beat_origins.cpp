@@ -5,6 +5,7 @@
 
 #include "base/fields.hpp"
 #include "protocol/lease/beat_number.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/line_fields.hpp"
 
 namespace dexlock {

@@ -22,7 +22,8 @@
 #include <vector>
 
 #include "protocol/record/ids.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/stored_outcome.hpp"
+#include "protocol/record/terms.hpp"
 
 namespace dexlock {
 

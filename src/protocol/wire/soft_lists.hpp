@@ -16,7 +16,7 @@
 
 #include "protocol/paxos/acceptor.hpp"
 #include "protocol/record/ids.hpp"
-#include "protocol/record/record.hpp"
+#include "protocol/record/terms.hpp"
 #include "protocol/record/ticket.hpp"
 
 namespace dexlock {

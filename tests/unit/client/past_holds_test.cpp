@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/record/record.hpp"
+
 namespace dexlock::past_holds_test {
 namespace {
 

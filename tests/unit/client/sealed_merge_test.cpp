@@ -5,6 +5,7 @@
 
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/backends/ssh/sealed_files_reader.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/sealed_text.hpp"
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::acceptor_test {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "base/random.hpp"
 #include "protocol/record/lock_name.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/reply_line.hpp"
 

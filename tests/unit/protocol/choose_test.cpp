@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::choose_test {
 namespace {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/record/change.hpp"
+
 namespace dexlock::epoch_jump_test {
 namespace {
 

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/record/record.hpp"
+
 namespace dexlock::lock_view_test {
 namespace {
 

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/record/record.hpp"
+
 namespace dexlock::sealed_record_test {
 namespace {
 

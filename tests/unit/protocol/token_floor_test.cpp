@@ -6,6 +6,7 @@
 
 #include "protocol/paxos/acceptor.hpp"
 #include "protocol/paxos/choose.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/reply_line.hpp"
 #include "protocol/wire/request_line.hpp"
 

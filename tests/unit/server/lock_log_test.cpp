@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "protocol/record/record.hpp"
+
 namespace dexlock::lock_log_test {
 namespace {
 

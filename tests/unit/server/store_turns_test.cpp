@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "protocol/record/record.hpp"
 #include "scratch_directory.hpp"
 #include "store/embedded_store.hpp"
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "embedded_store_fixture.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "store/kept_record.hpp"
 

@@ -5,6 +5,7 @@
 
 #include "embedded_store_fixture.hpp"
 #include "protocol/record/lock_name.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/sealed_text.hpp"
 #include "store/embedded_acceptor.hpp"
 

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "protocol/record/record.hpp"
 #include "scratch_directory.hpp"
 
 namespace dexlock::hold_file_test {

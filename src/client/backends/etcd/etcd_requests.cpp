@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/fields.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/backends/etcd/rules/etcd_acceptor.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

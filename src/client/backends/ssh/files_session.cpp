@@ -18,6 +18,7 @@
 #include "client/backends/ssh/sealed_files_reader.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "protocol/record/lock_name.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/group_text.hpp"
 #include "protocol/wire/where.hpp"

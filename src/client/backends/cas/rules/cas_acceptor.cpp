@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "client/backends/cas/rules/recovery.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

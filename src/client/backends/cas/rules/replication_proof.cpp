@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <variant>
 
+#include "protocol/record/record.hpp"
+
 namespace dexlock {
 
 bool confirms_write(const Reply& reply) {

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "protocol/record/record.hpp"
+
 namespace dexlock {
 namespace {
 

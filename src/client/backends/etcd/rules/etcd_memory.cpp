@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/backends/etcd/rules/etcd_txns.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 
 namespace dexlock {

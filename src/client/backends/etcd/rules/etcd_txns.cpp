@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/record/record.hpp"
 #include "protocol/wire/beat_origins.hpp"
 #include "protocol/wire/durable_text.hpp"
 

@@ -10,6 +10,7 @@
 #include "client/backends/ssh/rules/files_floor.hpp"
 #include "client/backends/ssh/rules/refused_tools.hpp"
 #include "protocol/record/lock_name.hpp"
+#include "protocol/record/record.hpp"
 #include "protocol/wire/closed_store.hpp"
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/line_fields.hpp"

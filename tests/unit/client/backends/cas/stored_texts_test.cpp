@@ -12,6 +12,7 @@
 #include "client/backends/cas/rules/cas_root.hpp"
 #include "client/backends/cas/rules/registry.hpp"
 #include "client/backends/cas/rules/stored_lock.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock::stored_texts_test {
 namespace {

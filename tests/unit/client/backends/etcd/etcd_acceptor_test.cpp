@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 
 namespace dexlock::etcd_acceptor_test {

@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 
+#include "protocol/record/record.hpp"
 #include "scratch_directory.hpp"
 #include "server/line_server.hpp"
 
