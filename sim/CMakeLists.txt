@@ -1,7 +1,6 @@
 # The simulator runs the client engine on simulated clocks, networks and disks.
 dexlock_folder(sim PURE IN ${CMAKE_CURRENT_SOURCE_DIR} USES dexlock_failover dexlock_server)
 target_include_directories(dexlock_sim PUBLIC ${PROJECT_SOURCE_DIR})
-set_target_properties(dexlock_sim PROPERTIES UNITY_BUILD_BATCH_SIZE 8)  # worlds and judges have names in common
 
 add_executable(dex-lock-sim main.cpp)
 target_link_libraries(dex-lock-sim PRIVATE dexlock_sim CLI11::CLI11)
