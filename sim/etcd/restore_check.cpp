@@ -98,7 +98,7 @@ std::unique_ptr<Link> make_checked_etcd_link(Process& process, EtcdCluster& clus
                                                         .prefix = std::string(kEtcdPrefix),
                                                         .shown = entry.shown,
                                                         .idle = process.sim().scenario.idle,
-                                                        .remembered_file = use.etcd_file,
+                                                        .remembered_file = use.link_state,
                                                         .looks = use.looks},
                                         std::move(handlers));
 }

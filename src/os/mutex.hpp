@@ -11,12 +11,6 @@
 //
 // clang checks neither constructors nor destructors, and cannot follow a lock that is moved.
 //
-// Used by:  client/host/side_thread,
-//           client/lease/{connections,election,lease,lease_facts,lease_race,loss_news},
-//           cli/dashboard/dashboard_look, cli/look/top_command, cli/run/waiting_line,
-//           cli/text/log_writer, failover/cluster_watch, server/status_board,
-//           store/{embedded_store,open_stores,write_lock}, system/{call_inbox,own_helpers},
-//           transport/child_process
 // Threads:  any.
 #pragma once
 

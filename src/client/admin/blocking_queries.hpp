@@ -25,7 +25,7 @@ class BlockingQueries : public ServerQueries {
       : ServerQueries(runtime,
                       {.config = std::move(config),
                        .remembered_group = memory ? memory->group() : std::nullopt,
-                       .etcd_file = memory ? memory->etcd_file() : StatePath(),
+                       .link_state = memory ? memory->link_state() : StatePath(),
                        .pool = pool},
                       limits),
         memory_(std::move(memory)) {}

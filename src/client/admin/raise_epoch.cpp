@@ -7,8 +7,8 @@
 
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
-#include "client/admin/etcd_restored.hpp"
 #include "client/admin/member_change.hpp"
+#include "client/admin/restored_epoch.hpp"
 
 namespace dexlock {
 namespace {
@@ -58,8 +58,8 @@ Result<void> raise_store_epoch(Runtime& runtime, const ClientContext& context, E
 
 }  // namespace
 
-Result<void> declare_etcd_restored(Runtime& runtime, const ClientContext& context,
-                                   std::uint64_t above) {
+Result<void> raise_restored_epoch(Runtime& runtime, const ClientContext& context,
+                                  std::uint64_t above) {
   // This host may have saved a revision that the restored cluster has not reached.
   BlockingQueries store(runtime, context.config, std::nullopt, kRaiseLimits);
   store.connect();

@@ -3,7 +3,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/admin/database.hpp"
-#include "client/admin/etcd_restored.hpp"
+#include "client/admin/restored_epoch.hpp"
 #include "protocol/wire/where.hpp"
 
 namespace dexlock {
@@ -11,7 +11,7 @@ namespace dexlock {
 Result<void> declare_restored(Runtime& runtime, const ClientContext& context, std::uint64_t above) {
   const Restore method = context.config.servers.front().capabilities.restore;
   if (method == Restore::raises_epoch) {
-    return declare_etcd_restored(runtime, context, above);
+    return raise_restored_epoch(runtime, context, above);
   }
   if (method == Restore::unsupported) {
     return fail(Errc::bad_config,

@@ -113,7 +113,7 @@ Result<void> init_lock(const OneShotOptions& options, Remarks& remarks) {
     context.memory.forget_former();
   } else if (context.config.servers.front().capabilities.restore == Restore::raises_epoch &&
              group.epoch > Epoch{1}) {
-    context.memory.etcd_file().remove();  // `restored` raises the epoch, but not the revision.
+    context.memory.link_state().remove();  // `restored` raises the epoch, but not the revision.
   } else {
     remarks.warnings.push_back(
         "no new group was formed, because the lock servers still store group " + group.id +

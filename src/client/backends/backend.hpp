@@ -30,25 +30,25 @@ struct AddressSyntax {
   bool may_have_password = false;  // Such an address may contain almost any text.
 };
 
-// The parts of messages that differ between external stores. Other backends leave them empty.
+// These parts of messages differ between external stores. Other backends leave them empty.
 struct StoreWording {
   std::string_view product = {};      // For example, "PostgreSQL".
   std::string_view unit = {};         // For example, "database".
   std::string_view description = {};  // If this is empty, messages show the address.
   std::string_view data_loss_advice = {};
-  std::string_view member_advice = {};           // How the product's own tools replace a member.
+  std::string_view member_advice = {};           // This says how to replace a member.
   std::string_view slow_write_hint = {};         // This continues "check the server's load".
   std::string_view clock = "the store's clock";  // This continues "leases do not depend on".
 };
 
-// Where an entry leads. The host's saved state is filed under these texts, so they must not change.
+// These texts say where an entry leads. Saved state is filed under them, so they must not change.
 struct StorePlace {
   std::string key;                            // Entries with equal keys have the same locks.
   std::string host;                           // This is the address without the directory.
   std::optional<std::string> directory = {};  // This is set if a host can have several stores.
 };
 
-// The result of Backend::choose_place().
+// This is the result of Backend::choose_place().
 struct ChosenPlace {
   std::string text;              // This is empty if there is no choice.
   bool is_inherited = false;     // A parent process has made the choice.

@@ -1,5 +1,5 @@
-// What a lock server can do. Code outside the backends reads these values, and never asks which
-// kind of server it has.
+// These values describe what a lock server can do. Code outside the backends reads them, and never
+// tests which kind of server it has.
 //
 // Threads: plain values.
 #pragma once
@@ -10,7 +10,7 @@
 
 namespace dexlock {
 
-// What `dex-lock restored` does after a store has lost writes.
+// This decides what `dex-lock restored` does after a store has lost writes.
 enum class Restore {
   unsupported,
   raises_epoch,     // The operator has to stop the holders first.
@@ -58,7 +58,7 @@ struct StoreTraits {
   bool enters_epochs_atomically = true;
   bool checks_floor_on_closing = true;
   bool compacts_by_copying = false;
-  // Such a store needs inodes, and is silent for a long time while it reads or syncs all locks.
+  // Such a store needs inodes, and is unresponsive while it reads or syncs all locks.
   bool has_file_per_lock = false;
   std::optional<std::size_t> holders_max = {};
   std::chrono::nanoseconds clock_tick{};  // This is the resolution of the uptime that it reports.

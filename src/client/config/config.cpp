@@ -199,6 +199,11 @@ Result<void> check_servers_suit(const path& dir, const Config& config) {
       }
     }
   }
+  if (any_server(config, &Capabilities::is_external) && !is_external(config)) {
+    return refuse_config(
+        dir / kServersFile,
+        "an external store cannot be combined with other servers; keep only its address");
+  }
   return {};
 }
 

@@ -28,7 +28,7 @@ ClusterOptions cluster_options(const ClientContext& context) {
   }
   ClusterOptions options{.config = context.present_config(),
                          .remembered_group = context.memory.group(),
-                         .etcd_file = context.memory.etcd_file(),
+                         .link_state = context.memory.link_state(),
                          .listed = context.config.servers};
   if (options.config.servers != context.config.servers) {
     options.known_epoch = context.memory.members().epoch_of_instead();
@@ -78,7 +78,7 @@ std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
       {.on_greeting = [this, index](const LinkGreeting& greeting) { on_greeting(index, greeting); },
        .on_down = [this, index](Error why) { on_link_down(index, std::move(why)); }},
       {.pool = options_.pool != nullptr ? &pool_ : nullptr,
-       .etcd_file = options_.etcd_file,
+       .link_state = options_.link_state,
        .looks = !options_.forms_group});
 }
 

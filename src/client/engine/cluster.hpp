@@ -44,7 +44,7 @@ using ChangeCompleter = std::function<OperationHandle(Runtime& runtime, const Co
 struct ClusterOptions {
   Config config;
   std::optional<std::string> remembered_group;
-  StatePath etcd_file = {};              // see HostMemory
+  StatePath link_state = {};             // see HostMemory
   ConnectionPool* pool = nullptr;        // of connections over ssh; must outlive the cluster
   bool forms_group = true;               // else it makes no stores either
   ChangeCompleter complete_change = {};  // Without it, other clients have to complete a change.

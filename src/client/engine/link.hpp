@@ -38,7 +38,7 @@ struct LinkGreeting {
   StoreTraits store = {};
 };
 
-// Tests whether the store can be written.
+// Tests whether the store can be written. etcd only reports its alarms, and otherwise refuses.
 struct TryCommit {};
 // Runs the checks of `dex-lock doctor` that are specific to an external store.
 struct ExamineStore {};

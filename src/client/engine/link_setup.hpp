@@ -1,4 +1,4 @@
-// What a backend needs to create a link to a real server.
+// A backend needs these values to create a link to a real server.
 //
 // Threads: as Link.
 #pragma once

@@ -27,7 +27,7 @@ namespace dexlock {
 
 struct ServerLinkUse {
   ConnectionPool* pool = nullptr;  // Holds SSH connections. It must outlive the link.
-  StatePath etcd_file = {};        // See HostMemory::etcd_file().
+  StatePath link_state = {};       // See HostMemory::link_state().
   bool looks = false;              // The link does not create a store.
 };
 

@@ -162,12 +162,12 @@ void HostMemory::forget_former() const {
   for (const StatePath& file : former_files_) {
     file.remove();
   }
-  etcd_file().remove();
+  link_state().remove();
   members_.forget();
   tokens_.forget_all();
 }
 
-StatePath HostMemory::etcd_file() const { return group_file_.with_suffix(".etcd"); }
+StatePath HostMemory::link_state() const { return group_file_.with_suffix(".etcd"); }
 
 std::optional<SeenLock> HostMemory::seen(const std::string& lock_file) const {
   const auto text = read_state_file(state_dir_ / "seen" / lock_file);

@@ -103,8 +103,8 @@ class HostMemory {
   [[nodiscard]] std::optional<std::string> news() const;
   // False until remember_group() has noted where on the servers the locks are.
   [[nodiscard]] bool knows_place() const { return places_.has_used(); }
-  // What client/backends/etcd/etcd_files.hpp remembers, where the servers are one etcd cluster.
-  [[nodiscard]] StatePath etcd_file() const;
+  // A link may save what it knows about an external store in this file.
+  [[nodiscard]] StatePath link_state() const;
 
   [[nodiscard]] std::optional<SeenLock> seen(const std::string& lock_file) const;
   void remember_seen(const std::string& lock_file, const SeenLock& seen) const;

@@ -6,6 +6,7 @@
 namespace dexlock {
 namespace {
 
+// Of a name that is too long for a file name, so many bytes begin its key.
 constexpr std::size_t kHeadBytes = 80;
 
 }  // namespace

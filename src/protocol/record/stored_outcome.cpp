@@ -18,13 +18,13 @@ WallTime since_1970(JobTime time) { return std::chrono::floor<WallTime>(time.tim
 }  // namespace
 
 // A new member breaks the structured bindings, so it cannot be forgotten here.
-bool operator==(const JobOutcome& a, const JobOutcome& b) {
+bool outcome_equality::operator==(const JobOutcome& a, const JobOutcome& b) {
   const auto& [status, succeeded, started, duration, host] = a;
   return status == b.exit_status && succeeded == b.succeeded && started == b.started &&
          duration == b.duration && host == b.host;
 }
 
-bool operator==(const LastJob& a, const LastJob& b) {
+bool outcome_equality::operator==(const LastJob& a, const LastJob& b) {
   const auto& [token, outcome, last_success] = a;
   return token == b.token && outcome == b.outcome && last_success == b.last_success;
 }

@@ -14,9 +14,11 @@ namespace dexlock {
 
 class Fields;
 
-// These are not in the public header, because programs may have defined their own.
+// Programs may have defined their own comparisons, so these are private and have other symbols.
+inline namespace outcome_equality {
 [[nodiscard]] bool operator==(const JobOutcome& a, const JobOutcome& b);
 [[nodiscard]] bool operator==(const LastJob& a, const LastJob& b);
+}  // namespace outcome_equality
 
 // Returns `outcome` with the precision and the limits of its text.
 [[nodiscard]] JobOutcome storable_outcome(JobOutcome outcome);

@@ -228,7 +228,7 @@ std::optional<std::optional<Ballot>> parse_next(std::string_view text) {
   return std::nullopt;
 }
 
-std::optional<Value> parse_value(std::string_view text) {
+std::optional<Value> parse_register_value(std::string_view text) {
   auto record = parse_record(text);
   return record ? std::optional<Value>(std::in_place, std::move(*record)) : std::nullopt;
 }
@@ -258,7 +258,7 @@ Request read_accept(LineFields& fields) {
   Accept accept{.ballot = fields.next("ballot", parse_ballot)};
   accept.next = fields.next("next ballot", parse_next);
   accept.open = fields.next("openness", kOpen);
-  accept.value = fields.next("record", parse_value);
+  accept.value = fields.next("record", parse_register_value);
   return accept;
 }
 

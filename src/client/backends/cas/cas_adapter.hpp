@@ -1,4 +1,4 @@
-// What the backends of all compare-and-swap stores share. Each has an adapter, which implements
+// All compare-and-swap backends share this code. Each has an adapter, which implements
 // CasStore and is a plugin, except in the static program.
 //
 // Threads: any.

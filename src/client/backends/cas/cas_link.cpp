@@ -194,7 +194,7 @@ class CasLink final : public Link {
   }
 
   void answer(const OneOf<AskFacts, TryCommit, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats,
-                          decltype(PruneRequest::step)> auto& /*refused*/,
+                          ReadFloor, RaiseFloor, CompactStore, DropSealed> auto& /*refused*/,
               const ToldHandler& reply) {
     reply(Fault{FaultKind::refused, options_.shown + ": this server does not support the query"});
   }
@@ -240,13 +240,17 @@ class CasLink final : public Link {
   void answer(const PruneRequest& asked, const ToldHandler& reply) {
     if (!is_member(asked.where)) {
       reply(not_member());
-    } else if (const auto* idle = std::get_if<ReadIdleTimes>(&asked.step)) {
-      read_idle_times(std::make_shared<const ReadIdleTimes>(*idle), {}, reply);
-    } else if (const auto* remove = std::get_if<RemoveRecords>(&asked.step)) {
-      remove_cas_locks(*place_, *remove, reply);
     } else {
-      answer(asked.step, reply);
+      std::visit([&](const auto& step) { answer(step, reply); }, asked.step);
     }
+  }
+
+  void answer(const ReadIdleTimes& step, const ToldHandler& reply) {
+    read_idle_times(std::make_shared<const ReadIdleTimes>(step), {}, reply);
+  }
+
+  void answer(const RemoveRecords& step, const ToldHandler& reply) {
+    remove_cas_locks(*place_, step, reply);
   }
 
   void read_idle_times(const std::shared_ptr<const ReadIdleTimes>& step, PruneReply found,

@@ -103,7 +103,7 @@ class EtcdBackend final : public Backend {
                            .prefix = config.etcd_prefix,
                            .shown = setup.entry.shown,
                            .idle = config.etcd_idle,
-                           .remembered_file = setup.use.etcd_file,
+                           .remembered_file = setup.use.link_state,
                            .make_service = std::bind_front(make_etcd_service, std::ref(setup.loop)),
                            .looks = setup.use.looks},
                           std::move(setup.handlers));

@@ -1,4 +1,4 @@
-// What one endpoint of an etcd cluster reports about itself.
+// Evaluates what one endpoint of an etcd cluster reports about itself.
 //
 // Threads: pure functions.
 #pragma once

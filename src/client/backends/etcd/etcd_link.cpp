@@ -252,13 +252,16 @@ class EtcdLink final : public Link {
 
   void answer(const PruneRequest& request, const ToldHandler& handler) {
     const SteadyTime until = runtime_.steady_now() + kEtcdAskLimit;
-    if (const auto* idle = std::get_if<ReadIdleTimes>(&request.step)) {
-      read_etcd_idle_times(*calls_, said_of(), *idle, until, handler);
-    } else if (const auto* remove = std::get_if<RemoveRecords>(&request.step)) {
-      remove_etcd_records(*calls_, said_of(), request.where.epoch, *remove, until, handler);
-    } else {
-      post([this, handler] { handler(cannot_tell()); });
-    }
+    const auto take = [&]<class Step>(const Step& step) {
+      if constexpr (OneOf<Step, ReadFloor, RaiseFloor, CompactStore, DropSealed>) {
+        post([this, handler] { handler(cannot_tell()); });
+      } else if constexpr (OneOf<Step, ReadIdleTimes>) {
+        read_etcd_idle_times(*calls_, said_of(), step, until, handler);
+      } else {
+        remove_etcd_records(*calls_, said_of(), request.where.epoch, step, until, handler);
+      }
+    };
+    std::visit(take, request.step);
   }
 
   // On the loop, unless the link is closed before.

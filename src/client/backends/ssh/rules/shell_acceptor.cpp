@@ -24,8 +24,6 @@ constexpr std::uint32_t kLostMax = 100;
 // Longer is no file name.
 constexpr std::size_t kPointerBytesMax = 255;
 
-// Of a name that is too long for a file name, so many bytes begin its key.
-
 // Heartbeats of tokens that the value no longer lists follow the record in the content.
 constexpr char kPastMark = '~';
 
