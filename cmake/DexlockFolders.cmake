@@ -65,6 +65,7 @@ function(dexlock_folder name)
     dexlock_keep_platform_sources(sources)
   endif()
   add_library(dexlock_${name} STATIC ${sources})
+  set_target_properties(dexlock_${name} PROPERTIES OPTIMIZE_DEPENDENCIES ON)  # It need not wait for lower layers.
   target_link_libraries(dexlock_${name} PUBLIC dexlock_settings ${ARG_USES})
   if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT ARG_PURE)  # has threads: src/os/mutex.hpp
     target_compile_options(dexlock_${name} PRIVATE -Wthread-safety -Werror=thread-safety)

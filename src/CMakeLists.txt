@@ -50,6 +50,12 @@ file(GLOB backend_plugins CONFIGURE_DEPENDS client/backends/*/plugin/plugin.cmak
 foreach(plugin ${backend_plugins})
   include(${plugin})
 endforeach()
+get_directory_property(plugin_targets BUILDSYSTEM_TARGETS)
+list(FILTER plugin_targets INCLUDE REGEX "_plugin$")
+set(DEXLOCK_PLUGIN_TARGETS ${plugin_targets} PARENT_SCOPE)
+if(DEXLOCK_SANITIZE)  # The checks are the same without optimization, and the build is much faster.
+  set_property(TARGET ${plugin_targets} APPEND PROPERTY COMPILE_OPTIONS -O0 ${DEXLOCK_UNFUZZED})
+endif()
 target_compile_definitions(dexlock_client PRIVATE $<$<BOOL:${DEXLOCK_STATIC}>:DEXLOCK_STATIC>)
 
 dexlock_folder(server USES dexlock_store dexlock_net)

@@ -15,9 +15,9 @@ constexpr std::size_t kRemotePathBytesMax = 1024;
 
 // Why a line cannot mean a directory of a lock server, or nothing.
 std::string_view path_fault(std::string_view text) {
-  constexpr std::string_view kName = "remote_path";
-  if (text.starts_with(kName)) {
-    const auto next = text.find_first_not_of(' ', kName.size());
+  constexpr std::string_view kPathName = "remote_path";
+  if (text.starts_with(kPathName)) {
+    const auto next = text.find_first_not_of(' ', kPathName.size());
     if (next != std::string_view::npos && (text[next] == '=' || text[next] == ':')) {
       return "write only the directory, without `remote_path=` before it";
     }
