@@ -37,8 +37,8 @@ void warn_of_long_step(const OneShotOptions& options) {
 }
 
 // A status to end with, or nothing: go on.
-std::optional<int> read_arguments(CLI::App& app, Takes takes, std::span<const std::string> words,
-                                  Arguments& arguments) {
+std::optional<int> read_lock_arguments(CLI::App& app, Takes takes,
+                                       std::span<const std::string> words, Arguments& arguments) {
   std::string name = "default";
   std::string timeout = "30";
   std::string timeout2 = "0";
@@ -91,7 +91,7 @@ std::optional<int> read_arguments(CLI::App& app, Takes takes, std::span<const st
 // For those of whose result there is nothing to say.
 int carry_out(CLI::App& app, std::span<const std::string> words, Arguments& arguments,
               Result<void> (*call)(const OneShotOptions& options, Remarks& remarks)) {
-  if (const auto status = read_arguments(app, Takes::timeouts, words, arguments)) {
+  if (const auto status = read_lock_arguments(app, Takes::timeouts, words, arguments)) {
     return *status;
   }
   Remarks remarks;
@@ -133,7 +133,7 @@ int get_lock_command(std::span<const std::string> words) {
   token=$(get-lock --print-token backup) && write_with "$token"
 )");
   Arguments arguments;
-  if (const auto status = read_arguments(app, Takes::step, words, arguments)) {
+  if (const auto status = read_lock_arguments(app, Takes::step, words, arguments)) {
     return *status;
   }
   Remarks remarks;
@@ -191,7 +191,7 @@ int show_lock_command(std::span<const std::string> words) {
   show-lock backup
 )");
   Arguments arguments;
-  if (const auto status = read_arguments(app, Takes::name, words, arguments)) {
+  if (const auto status = read_lock_arguments(app, Takes::name, words, arguments)) {
     return *status;
   }
   const auto text = show_lock(arguments.options);

@@ -42,7 +42,7 @@ struct StoreWording {
 };
 
 // These texts say where an entry leads. Saved state is filed under them, so they must not change.
-struct StorePlace {
+struct ServerPlace {
   std::string key;                            // Entries with equal keys have the same locks.
   std::string host;                           // This is the address without the directory.
   std::optional<std::string> directory = {};  // This is set if a host can have several stores.
@@ -69,7 +69,7 @@ class Backend {
   // Fails if the other settings, which were read from `dir`, do not suit the entry.
   [[nodiscard]] virtual Result<void> check(const ServerEntry& entry, const Config& config,
                                            const std::filesystem::path& dir) const = 0;
-  [[nodiscard]] virtual StorePlace place(const ServerEntry& entry, const Config& config) const = 0;
+  [[nodiscard]] virtual ServerPlace place(const ServerEntry& entry, const Config& config) const = 0;
   // Checks what this host needs to reach such a server, for `dex-lock doctor`.
   [[nodiscard]] virtual std::vector<Diagnosis> examine_host() const = 0;
   [[nodiscard]] virtual std::unique_ptr<Link> make_link(LinkSetup setup) const = 0;

@@ -29,7 +29,7 @@ KnownPlaces places_of(const StatePath& state_dir, const Config& config) {
   std::vector<std::string> hosts;
   std::set<std::string> places;
   for (const ServerEntry& entry : config.servers) {
-    const StorePlace place = entry.backend->place(entry, config);
+    const ServerPlace place = entry.backend->place(entry, config);
     hosts.push_back(place.host);
     if (place.directory) {
       places.insert(*place.directory);

@@ -9,7 +9,7 @@
 namespace dexlock::config_test {
 namespace {
 
-class ConfigTest : public testing::Test {
+class ConfigTest : public ::testing::Test {
  protected:
   ConfigTest() { ::setenv("DEXLOCK_STATE", (scratch_.path() / "state").c_str(), 1); }
   ~ConfigTest() override { ::unsetenv("DEXLOCK_STATE"); }

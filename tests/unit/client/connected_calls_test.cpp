@@ -33,7 +33,7 @@ std::string value_of_job() {
   return value ? value->value_or(StoredValue{.text = "none"}).text : value.error().text;
 }
 
-struct ConnectedCallsTest : testing::Test {
+struct ConnectedCallsTest : ::testing::Test {
   ConnectedCallsTest() {
     open_lines();
     std::ofstream list(std::string(std::getenv("DEXLOCK_CONF")) + "/lock_servers");

@@ -10,7 +10,7 @@
 namespace dexlock::home_directory_test {
 namespace {
 
-class HomeDirectoryTest : public testing::Test {
+class HomeDirectoryTest : public ::testing::Test {
  protected:
   HomeDirectoryTest() {
     if (const char* home = ::getenv("HOME"); home != nullptr) {

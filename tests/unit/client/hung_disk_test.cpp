@@ -37,7 +37,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::seconds kPatience{60};
 
-struct HungDiskTest : testing::Test {
+struct HungDiskTest : ::testing::Test {
   HungDiskTest() { hangs = true; }
   ~HungDiskTest() override { go_on(); }
 

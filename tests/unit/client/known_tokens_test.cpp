@@ -8,7 +8,7 @@
 namespace dexlock::known_tokens_test {
 namespace {
 
-struct KnownTokensTest : testing::Test {
+struct KnownTokensTest : ::testing::Test {
   ScratchDirectory scratch;
   KnownTokens tokens{scratch.path() / "groups" / "x.tokens"};
 };

@@ -14,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 using Names = std::vector<std::string>;
 
-struct LeasePoolTest : testing::Test {
+struct LeasePoolTest : ::testing::Test {
   VirtualRuntime runtime;
   std::map<std::string, Error> refused;
   std::set<std::string> held;    // Requests for these locks wait until grant() is called.

@@ -14,7 +14,7 @@ namespace {
 using std::chrono::milliseconds;
 using Names = std::vector<std::string>;
 
-struct LeaseSetTest : testing::Test {
+struct LeaseSetTest : ::testing::Test {
   StorePlace place;
   VirtualRuntime runtime;
   Names asked, released, losses;

@@ -27,7 +27,7 @@ bool readable(int fd, milliseconds limit) {
   return ::poll(&watched, 1, static_cast<int>(limit.count())) == 1;
 }
 
-struct LeaseTest : testing::Test {
+struct LeaseTest : ::testing::Test {
   StorePlace place;
 
   static std::unique_ptr<Lease> held(LeaseOptions options) {

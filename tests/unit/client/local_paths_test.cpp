@@ -18,7 +18,7 @@ mode_t mode_of(const path& file) {
   return status.st_mode & 07777U;
 }
 
-class LocalPathsTest : public testing::Test {
+class LocalPathsTest : public ::testing::Test {
  protected:
   LocalPathsTest() {
     std::filesystem::create_directory(root() / "tmp");

@@ -31,7 +31,7 @@ class WaitForFailure final : public LockOperation {
   Completion<bool> done_;
 };
 
-struct LockOperationTest : testing::Test {
+struct LockOperationTest : ::testing::Test {
   LockOperationTest() {
     const std::filesystem::path conf = std::getenv("DEXLOCK_CONF");
     std::ofstream(conf / "lock_servers") << "unix:" << (conf / "none").native() << '\n';

@@ -23,7 +23,7 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
-class OwnerTest : public testing::Test {
+class OwnerTest : public ::testing::Test {
  protected:
   OwnerTest() { ::setenv("PROBE", OWNER_PROBE, 1); }
 

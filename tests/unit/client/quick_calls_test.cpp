@@ -23,7 +23,7 @@ using namespace std::chrono_literals;
 constexpr auto kLimit = 60s;
 const auto kDirectly = [](const std::function<void()>& call) { call(); };
 
-struct QuickCallsTest : testing::Test {
+struct QuickCallsTest : ::testing::Test {
   QuickCallsTest() {
     for (int call = 0; call < 3; ++call) {
       cycle();

@@ -20,7 +20,7 @@ using std::chrono::seconds;
 
 constexpr seconds kPatience{60};
 
-struct ReleaseDeadTest : testing::Test {
+struct ReleaseDeadTest : ::testing::Test {
   StorePlace place;
 
   // A process that holds the lock for an hour and is killed.

@@ -69,9 +69,9 @@ TEST(MisreadPaths, HaveTheLiteralOneOfEverySpelling) {
         std::string("'/srv/locks'"), std::string("$HOME/locks"), std::string("\"~/locks\""),
         std::string(kMark) + "~/locks"}) {
     const RemotePath path = parsed(spelled);
-    EXPECT_THAT(misread_paths(path.path), testing::Contains(path.literal));
+    EXPECT_THAT(misread_paths(path.path), ::testing::Contains(path.literal));
   }
-  EXPECT_THAT(misread_paths("/srv/locks"), testing::Contains("remote_path=/srv/locks"));
+  EXPECT_THAT(misread_paths("/srv/locks"), ::testing::Contains("remote_path=/srv/locks"));
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class RenewalScheduleTest : public testing::Test {
+class RenewalScheduleTest : public ::testing::Test {
  protected:
   struct Held {
     std::optional<LockDriver> driver;

@@ -30,7 +30,7 @@ Keys keys_in(const Result<std::vector<LockReservation>>& reservations) {
   return keys;
 }
 
-struct ReservationCallsTest : testing::Test {
+struct ReservationCallsTest : ::testing::Test {
   ServedPlace place;
 };
 

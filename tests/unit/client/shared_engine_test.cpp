@@ -41,7 +41,7 @@ std::unique_ptr<Lease> held(const std::string& name, milliseconds timeout = 30s)
 
 const auto kAtOnce = [](const std::function<void()>& call) { call(); };
 
-struct SharedEngineTest : testing::Test {
+struct SharedEngineTest : ::testing::Test {
   StorePlace place;
 
   static std::shared_ptr<SharedEngine> connections() {

@@ -25,7 +25,7 @@ using std::chrono::days;
 constexpr ExpiryLimits kLimits{.idle = 20, .observed = 50};
 
 // The test writes the files as an older version would, and dates them by its own clocks.
-class StateExpiryTest : public testing::Test {
+class StateExpiryTest : public ::testing::Test {
  protected:
   void pass(Nanoseconds time) {
     now.wall += time;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "protocol/paxos/successor.hpp"
+#include "protocol/record/change.hpp"
 #include "protocol/record/record.hpp"
 
 namespace dexlock::abandonment_test {

@@ -82,7 +82,7 @@ class EtcdBackend final : public Backend {
     return {};
   }
 
-  StorePlace place(const ServerEntry& entry, const Config& config) const override {
+  ServerPlace place(const ServerEntry& entry, const Config& config) const override {
     // Each prefix of a cluster has a group of its own.
     return {.key = entry.shown + ' ' + config.etcd_prefix,
             .host = entry.shown,

@@ -44,7 +44,7 @@ class KubernetesBackend final : public Backend {
     return {};
   }
 
-  StorePlace place(const ServerEntry& entry, const Config& /*config*/) const override {
+  ServerPlace place(const ServerEntry& entry, const Config& /*config*/) const override {
     return {.key = entry.shown, .host = entry.shown};
   }
 

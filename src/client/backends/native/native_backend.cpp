@@ -61,7 +61,7 @@ class NativeBackend final : public Backend {
     return {};
   }
 
-  StorePlace place(const ServerEntry& entry, const Config& /*config*/) const override {
+  ServerPlace place(const ServerEntry& entry, const Config& /*config*/) const override {
     return {.key = entry.shown, .host = entry.shown};
   }
 

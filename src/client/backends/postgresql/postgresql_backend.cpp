@@ -72,7 +72,7 @@ class PostgresqlBackend final : public Backend {
     return {};
   }
 
-  StorePlace place(const ServerEntry& entry, const Config& /*config*/) const override {
+  ServerPlace place(const ServerEntry& entry, const Config& /*config*/) const override {
     return {.key = entry.shown + postgresql_variables(), .host = entry.shown};
   }
 

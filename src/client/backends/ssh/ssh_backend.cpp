@@ -49,7 +49,7 @@ class SshBackend final : public Backend {
     return {};
   }
 
-  StorePlace place(const ServerEntry& entry, const Config& config) const override {
+  ServerPlace place(const ServerEntry& entry, const Config& config) const override {
     const std::string host = entry.user_host.substr(entry.user_host.find('@') + 1);
     return {.key = entry.shown,
             .host = host + ':' + std::to_string(entry.port.value_or(22)),

@@ -33,7 +33,7 @@ GrantId grant_in(const StoredLock& lock) {
   return {holder.token, holder.op};
 }
 
-class CasRules : public testing::Test {
+class CasRules : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_EQ(verdict(Prepare{.ballot = ballot(1, 1)}), Verdict::promise);

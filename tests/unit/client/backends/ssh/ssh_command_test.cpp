@@ -16,7 +16,7 @@ using Words = std::vector<std::string>;
 const SshTarget kAlpha{.user_host = "lock@alpha", .port = std::nullopt, .shown = "alpha"};
 
 // Without DEXLOCK_SSH, whatever the one who runs the tests has set.
-class SshCommand : public testing::Test {
+class SshCommand : public ::testing::Test {
  protected:
   void SetUp() override { ::unsetenv("DEXLOCK_SSH"); }
   void TearDown() override { ::unsetenv("DEXLOCK_SSH"); }

@@ -196,7 +196,7 @@ class Sshd {
   std::unique_ptr<LineProcess> process_;
 };
 
-class SshErrors : public testing::Test {
+class SshErrors : public ::testing::Test {
  protected:
   void SetUp() override {
     if (::access(kSshd, X_OK) != 0) {
