@@ -66,7 +66,6 @@ if(DEXLOCK_UNIT_TESTS)
   unit_tests_of(client client server)
   unit_tests_of(failover failover server)
   unit_tests_of(cli cli)
-  gtest_program(worlds worlds 300 protocol)
 
   # owner_test starts this program.
   add_executable(owner_probe unit/client/owner_probe.cpp)
@@ -77,6 +76,7 @@ if(DEXLOCK_UNIT_TESTS)
   set_source_files_properties(unit/client/owner_test.cpp PROPERTIES
     COMPILE_DEFINITIONS OWNER_PROBE="$<TARGET_FILE:owner_probe>")
 endif()
+gtest_program(worlds worlds 300 protocol)
 # Building the simulator with sanitizers would take longer than everything else.
 if(NOT DEXLOCK_SANITIZE)
   gtest_program(sim sim 300 sim)
@@ -206,7 +206,7 @@ foreach(rule layers names words links format shell python types javascript selft
 endforeach()
 add_test(NAME lint.tidy
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/tidy ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
-set_tests_properties(lint.tidy PROPERTIES LABELS lint TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77)
+set_tests_properties(lint.tidy PROPERTIES LABELS tidy TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77)
 
 # Scheduling. A typical test of the commands mostly waits, and uses a third of a processor. ./test therefore gives
 # CTest several slots for each processor, and a test that computes all the time takes two of them.

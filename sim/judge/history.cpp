@@ -15,7 +15,15 @@ constexpr std::size_t kFields = 7;
 
 using HistoryFields = std::array<std::string_view, kFields>;
 
-enum Place : std::size_t { lock, client, what, argument, invoked, answered, outcome };
+enum Place : std::size_t {
+  kLockField,
+  kClientField,
+  kWhatField,
+  kArgumentField,
+  kInvokedField,
+  kAnsweredField,
+  kOutcomeField
+};
 
 std::vector<std::string_view> words_of(std::string_view line) {
   std::vector<std::string_view> words;
@@ -70,23 +78,24 @@ class Parser {
   }
 
   Result<void> add(const HistoryFields& fields) {
-    const bool plain = fields[what] == "change" || fields[what] == "read";
+    const bool plain = fields[kWhatField] == "change" || fields[kWhatField] == "read";
     TimedOperation timed;
     if (auto times = read_times(fields, timed); !times) {
       return times;
     }
-    const bool said_no = fields[outcome] == "no" && fields[what] == "get";
-    const bool known = fields[outcome] == (fields[what] == "get" ? "held" : "done");
+    const bool said_no = fields[kOutcomeField] == "no" && fields[kWhatField] == "get";
+    const bool known = fields[kOutcomeField] == (fields[kWhatField] == "get" ? "held" : "done");
     if (!said_no && !(known && timed.answered) &&
-        !(fields[outcome] == "unknown" && !timed.answered)) {
-      return wrong("has the outcome \"" + std::string(fields[outcome]) +
+        !(fields[kOutcomeField] == "unknown" && !timed.answered)) {
+      return wrong("has the outcome \"" + std::string(fields[kOutcomeField]) +
                    "\": get is held or no, all else is done, and unknown goes with ANSWERED ?");
     }
-    History& history = history_of(fields[lock], plain);
+    History& history = history_of(fields[kLockField], plain);
     if (history.plain_register != plain) {
       return wrong("treats " + history.lock + " as a lock and others as a plain register");
     }
-    const bool nothing_told = said_no || (fields[outcome] == "unknown" && fields[argument] == "-");
+    const bool nothing_told =
+        said_no || (fields[kOutcomeField] == "unknown" && fields[kArgumentField] == "-");
     if (nothing_told) {
       return {};  // says nothing of the register: who does not know that it holds does not hold
     }
@@ -101,15 +110,15 @@ class Parser {
   }
 
   Result<void> read_times(const HistoryFields& fields, TimedOperation& timed) const {
-    const auto from = parse_number(fields[invoked], kLargest);
+    const auto from = parse_number(fields[kInvokedField], kLargest);
     if (!from) {
       return wrong("has no number of nanoseconds as INVOKED");
     }
     timed.invoked = Nanoseconds(static_cast<std::int64_t>(*from));
-    if (fields[answered] == "?") {
+    if (fields[kAnsweredField] == "?") {
       return {};
     }
-    const auto to = parse_number(fields[answered], kLargest);
+    const auto to = parse_number(fields[kAnsweredField], kLargest);
     if (!to || *to < *from) {
       return wrong("has neither ? nor a number of nanoseconds after INVOKED as ANSWERED");
     }
@@ -119,33 +128,36 @@ class Parser {
 
   Result<RegisterOperation> read_lock_operation(const HistoryFields& fields) {
     using Kind = RegisterOperation::Kind;
-    const bool get = fields[what] == "get";
-    if (!get && fields[what] != "release" && fields[what] != "lost") {
-      return wrong("has the operation \"" + std::string(fields[what]) +
+    const bool get = fields[kWhatField] == "get";
+    if (!get && fields[kWhatField] != "release" && fields[kWhatField] != "lost") {
+      return wrong("has the operation \"" + std::string(fields[kWhatField]) +
                    "\"; there are get, release, lost, change and read");
     }
-    const auto token = parse_number(fields[argument], kLargest);
+    const auto token = parse_number(fields[kArgumentField], kLargest);
     if (!token || *token == 0) {
       return wrong("has no token");
     }
     return RegisterOperation{.kind = get ? Kind::get : Kind::end,
                              .writes = *token,
-                             .client = clients_.number(fields[client])};
+                             .client = clients_.number(fields[kClientField])};
   }
 
   Result<RegisterOperation> read_change(const HistoryFields& fields) {
     const auto value = [&](std::string_view name) {
       return name == "nil" ? 0 : values_.number(name);
     };
-    const auto arrow = fields[argument].find('>');
-    if (fields[what] == "read") {
-      return RegisterOperation{.reads = value(fields[argument]), .writes = value(fields[argument])};
+    const auto arrow = fields[kArgumentField].find('>');
+    if (fields[kWhatField] == "read") {
+      return RegisterOperation{.reads = value(fields[kArgumentField]),
+                               .writes = value(fields[kArgumentField])};
     }
-    if (arrow == std::string_view::npos || arrow == 0 || arrow + 1 == fields[argument].size()) {
+    if (arrow == std::string_view::npos || arrow == 0 ||
+        arrow + 1 == fields[kArgumentField].size()) {
       return wrong("has no BASE>NEXT");
     }
-    const std::uint64_t base = value(fields[argument].substr(0, arrow));
-    return RegisterOperation{.reads = base, .writes = value(fields[argument].substr(arrow + 1))};
+    const std::uint64_t base = value(fields[kArgumentField].substr(0, arrow));
+    return RegisterOperation{.reads = base,
+                             .writes = value(fields[kArgumentField].substr(arrow + 1))};
   }
 
   History& history_of(std::string_view name, bool plain) {

@@ -109,9 +109,12 @@ std::string user_name() {
 class Sshd {
  public:
   static Sshd& instance() {
-    static Sshd sshd;
-    return sshd;
+    if (!running) {
+      running.reset(new Sshd());
+    }
+    return *running;
   }
+  static std::unique_ptr<Sshd> running;
   Sshd(const Sshd&) = delete;
   Sshd& operator=(const Sshd&) = delete;
   ~Sshd() {
@@ -196,8 +199,13 @@ class Sshd {
   std::unique_ptr<LineProcess> process_;
 };
 
+std::unique_ptr<Sshd> Sshd::running;
+
 class SshErrors : public ::testing::Test {
  protected:
+  // Other tests in this program wait for all child processes.
+  static void TearDownTestSuite() { Sshd::running.reset(); }
+
   void SetUp() override {
     if (::access(kSshd, X_OK) != 0) {
       GTEST_SKIP() << kSshd << " is not installed (package openssh-server)";
