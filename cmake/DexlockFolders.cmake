@@ -27,6 +27,8 @@ if(DEXLOCK_SANITIZE)
   target_link_options(dexlock_settings INTERFACE -fsanitize=${DEXLOCK_SANITIZE})
   if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
     target_compile_options(dexlock_settings INTERFACE -fno-sanitize=vptr)  # a false alarm inside Boost.Asio
+    target_compile_options(dexlock_settings INTERFACE
+      -fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/cmake/sanitizer-ignorelist.txt)
   endif()
 endif()
 
@@ -48,6 +50,9 @@ set(DEXLOCK_WORLD_HEADERS
   <boost/asio/steady_timer.hpp>)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(dexlock_settings INTERFACE -fpch-preprocess)  # lets ccache work with it
+  if(CMAKE_UNITY_BUILD AND PROJECT_IS_TOP_LEVEL)  # The largest units need this gigabyte anyway.
+    target_compile_options(dexlock_settings INTERFACE -pipe --param=ggc-min-heapsize=1048576)
+  endif()
 else()
   target_compile_options(dexlock_settings INTERFACE "SHELL:-Xclang -fno-pch-timestamp")  # so does this
 endif()
