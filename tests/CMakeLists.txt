@@ -212,6 +212,12 @@ set_tests_properties(lint.tidy PROPERTIES LABELS tidy TIMEOUT 900 PROCESSORS 2 S
 # CTest several slots for each processor, and a test that computes all the time takes two of them.
 set_tests_properties(cli.library package.library model.lease sim.run sim.run_etcd sim.planted sim.exhaust
   failover.systemd_hosts e2e.keeper PROPERTIES PROCESSORS 2)
+# These tests allocate all the time, and run faster if the C library caches more blocks and uses huge pages.
+set_tests_properties(sim.run sim.planted sim.exhaust model.lease lint.tidy PROPERTIES
+  ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000)
+if(TEST unit.client)
+  set_tests_properties(unit.client unit.store lint.shell PROPERTIES COST 2000)
+endif()
 # A new build tree has no record of how long each test takes. The longest must start first, or the run ends with one
 # test on an idle machine. They alternate between tests that wait and tests that compute.
 set(cost 1000)

@@ -4,6 +4,9 @@
 # 500 ms: who looks all the time keeps the machine from doing what is waited for.  Must be sourced by bash.
 # COMMAND may be a function of the test and sees the variables here: they have names of their own.
 
+# shellcheck source=bats-tracing.bash
+source "${BASH_SOURCE[0]%/*}/bats-tracing.bash"
+
 wait_for() {
   local _wait_deadline=$((SECONDS + $1)) _wait_first=${EPOCHREALTIME//[!0-9]/} _wait_began _wait_now _wait_rest
   shift
@@ -16,6 +19,7 @@ wait_for() {
     _wait_rest=$((3 * (_wait_now - _wait_began)))
     _wait_rest=$((_wait_rest > (_wait_now - _wait_first) / 8 ? _wait_rest : (_wait_now - _wait_first) / 8))
     _wait_rest=$((_wait_rest < 20000 ? 20000 : _wait_rest > 500000 ? 500000 : _wait_rest))
-    sleep "0.$(printf %06d "$_wait_rest")"
+    printf -v _wait_rest 0.%06d "$_wait_rest"
+    sleep "$_wait_rest"
   done
 }

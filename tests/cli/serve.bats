@@ -5,6 +5,8 @@ load place.bash
 load served.bash
 
 setup() {
+  # shellcheck disable=SC2034  # served.bash reads it.
+  NEW_KEY=(-newkey rsa:2048)
   place_setup
 }
 

@@ -8,18 +8,21 @@
 #
 # Must be sourced by a bats file (bash), after place.bash.
 
+# RSA keys are slow to generate, so only serve.bats uses them.
+NEW_KEY=(-newkey ec -pkeyopt ec_paramgen_curve:P-256)
+
 free_port() {
   python3 -S -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'
 }
 
 certificate() {
-  openssl req -newkey rsa:2048 -nodes -subj "/CN=$1" -keyout "$PLACE/$1.key" -out "$PLACE/$1.csr" 2>/dev/null
+  openssl req "${NEW_KEY[@]}" -nodes -subj "/CN=$1" -keyout "$PLACE/$1.key" -out "$PLACE/$1.csr" 2>/dev/null
   openssl x509 -req -in "$PLACE/$1.csr" -CA "$PLACE/$2.pem" -CAkey "$PLACE/$2.key" -CAcreateserial \
     -days "${DAYS-365}" -out "$PLACE/$1.pem" -extfile <(echo "subjectAltName=${3-DNS:$1}") 2>/dev/null
 }
 
 authority() {
-  openssl req -x509 -newkey rsa:2048 -nodes -days "${AUTHORITY_DAYS-365}" -subj "/CN=$1" -keyout "$PLACE/$1.key" \
+  openssl req -x509 "${NEW_KEY[@]}" -nodes -days "${AUTHORITY_DAYS-365}" -subj "/CN=$1" -keyout "$PLACE/$1.key" \
     -out "$PLACE/$1.pem" 2>/dev/null
 }
 

@@ -44,7 +44,7 @@ sshd_setup() {
   mkdir -m 700 "$SSHD_DIR"
   # sshd insists on this one if it is root.
   [ "$EUID" -ne 0 ] || mkdir -p /run/sshd
-  ssh-keygen -q -t ed25519 -N '' -C fixture -f "$SSHD_DIR/client_key"
+  ssh-keygen -q -t ecdsa -N '' -C fixture -f "$SSHD_DIR/client_key"
   : >"$SSHD_DIR/known_hosts"
   : >"$SSHD_DIR/ssh_config"
   _sshd_watch $$ "$count"
@@ -78,9 +78,7 @@ sshd_start() {
 }
 
 sshd_stop() {
-  _sshd_signal TERM "$1"
-  _sshd_signal CONT "$1"
-  wait_for "$SSHD_PATIENCE" _sshd_is_gone "$1"
+  wait_for "$SSHD_PATIENCE" _sshd_stop_round "$1"
   rm -f "$SSHD_DIR/$1/listener" "$SSHD_DIR/$1/orphans"
 }
 
@@ -191,6 +189,13 @@ _sshd_is_gone() {
   [ -z "$(sshd_pids "$@")" ]
 }
 
+# A session that starts while the processes are being listed gets its signal in the next round.
+_sshd_stop_round() {
+  _sshd_signal TERM "$1"
+  _sshd_signal CONT "$1"
+  _sshd_is_gone "$1"
+}
+
 _sshd_kill_round() {
   _sshd_signal KILL "$@"
   _sshd_is_gone "$@"
@@ -207,7 +212,7 @@ _sshd_address() {
 _sshd_create() {
   local folder=$SSHD_DIR/$1 pam=no
   mkdir -p "$folder/home"
-  ssh-keygen -q -t ed25519 -N '' -C "s$1" -f "$folder/host_key"
+  ssh-keygen -q -t ecdsa -N '' -C "s$1" -f "$folder/host_key"
   # Only PAM lets a key open an account whose password is locked, and only root's sshd can see that.
   if [ "$EUID" -eq 0 ] && grep -q "^$SSHD_USER:!" /etc/shadow; then
     pam=yes
@@ -228,8 +233,8 @@ PermitRootLogin yes
 StrictModes no
 UsePAM $pam
 UseDNS no
-# The default one costs each login a tenth of a second of a processor.
-KexAlgorithms curve25519-sha256
+# This key exchange and ECDSA keys take the least processor time.
+KexAlgorithms ecdh-sha2-nistp256
 PermitUserRC no
 PrintMotd no
 MaxStartups 200

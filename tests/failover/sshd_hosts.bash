@@ -13,7 +13,7 @@ lock_servers() {
   [ -n "$SSHD_PROGRAM" ] || skip "no sshd: packaging/install-packages test"
   SSHD_DIR=$PLACE/sshd
   mkdir -m 700 "$SSHD_DIR"
-  ssh-keygen -q -t ed25519 -N '' -C fixture -f "$SSHD_DIR/client_key"
+  ssh-keygen -q -t ecdsa -N '' -C fixture -f "$SSHD_DIR/client_key"
   for i in 1 2 3; do
     _sshd_create "$i"
     echo 22 >"$SSHD_DIR/$i/port"

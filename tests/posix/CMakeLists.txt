@@ -63,3 +63,4 @@ foreach(file ${node_tests})
   get_filename_component(name ${file} NAME_WE)
   posix_test(node_${name} --lenient node --test ${PROJECT_SOURCE_DIR}/bindings/node/${file})
 endforeach()
+set_tests_properties(posix.cli.run_tree PROPERTIES COST 900)  # It mostly waits, so it must not be the last to start.
