@@ -208,7 +208,7 @@ add_test(NAME lint.tidy
          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/tidy ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
 set_tests_properties(lint.tidy PROPERTIES LABELS tidy TIMEOUT 900 PROCESSORS 2 SKIP_RETURN_CODE 77)
 
-# Scheduling. A typical test of the commands mostly waits, and uses a third of a processor. ./test therefore gives
+# Scheduling. A typical test of the commands mostly waits, and uses a quarter of a processor. ./test therefore gives
 # CTest several slots for each processor, and a test that computes all the time takes two of them.
 set_tests_properties(cli.library package.library model.lease sim.run sim.run_etcd sim.planted sim.exhaust
   failover.systemd_hosts e2e.keeper PROPERTIES PROCESSORS 2)
