@@ -6,6 +6,7 @@ dexlock_folder(os EXCEPT platform USES dexlock_platform ${DEXLOCK_FMT} ${CMAKE_D
 dexlock_folder(tls IN net/tls USES ${DEXLOCK_FMT} OpenSSL::SSL)
 dexlock_folder(net EXCEPT tls USES dexlock_os)
 dexlock_folder(store USES dexlock_os dexlock_protocol ${LMDB_LIBRARY})
+# Ninja compiles targets in the order of their definition. The large ones come first, so no processor idles at the end.
 dexlock_folder(client USES dexlock_store dexlock_net)
 
 # embed_text(FOLDER FILE FUNCTION HEADER [WHOLE]): a file as a function; cmake/EmbedText.cmake.
@@ -45,6 +46,20 @@ if(NOT PROJECT_IS_TOP_LEVEL)  # the library has all that it needs
   set_directory_properties(PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()
+target_compile_definitions(dexlock_client PRIVATE $<$<BOOL:${DEXLOCK_STATIC}>:DEXLOCK_STATIC>)
+
+dexlock_folder(cli EXCEPT back_to_work USES dexlock_failover dexlock_server CLI11::CLI11)
+embed_text(cli dashboard/dashboard.css dashboard_style dashboard/dashboard_html.hpp WHOLE)
+embed_text(cli dashboard/dashboard.js dashboard_script dashboard/dashboard_html.hpp WHOLE)
+target_compile_definitions(dexlock_cli PRIVATE
+  DEXLOCK_VERSION="${PROJECT_VERSION}" DEXLOCK_DATE="${DEXLOCK_DATE}")
+dexlock_folder(server USES dexlock_store dexlock_net)
+dexlock_folder(failover USES dexlock_client)
+
+dexlock_folder(compat IN cli/back_to_work USES dexlock_cli)
+file(RELATIVE_PATH main_program ${CMAKE_INSTALL_FULL_LIBEXECDIR}/dex-lock/compat ${CMAKE_INSTALL_FULL_BINDIR}/dex-lock)
+target_compile_definitions(dexlock_compat PRIVATE DEXLOCK_MAIN_PROGRAM="${main_program}")
+
 include(DexlockAdapters)
 file(GLOB backend_plugins CONFIGURE_DEPENDS client/backends/*/plugin/plugin.cmake)
 foreach(plugin ${backend_plugins})
@@ -56,16 +71,3 @@ set(DEXLOCK_PLUGIN_TARGETS ${plugin_targets} PARENT_SCOPE)
 if(DEXLOCK_SANITIZE)  # The checks are the same without optimization, and the build is much faster.
   set_property(TARGET ${plugin_targets} APPEND PROPERTY COMPILE_OPTIONS -O0 ${DEXLOCK_UNFUZZED})
 endif()
-target_compile_definitions(dexlock_client PRIVATE $<$<BOOL:${DEXLOCK_STATIC}>:DEXLOCK_STATIC>)
-
-dexlock_folder(server USES dexlock_store dexlock_net)
-dexlock_folder(failover USES dexlock_client)
-dexlock_folder(cli EXCEPT back_to_work USES dexlock_failover dexlock_server CLI11::CLI11)
-embed_text(cli dashboard/dashboard.css dashboard_style dashboard/dashboard_html.hpp WHOLE)
-embed_text(cli dashboard/dashboard.js dashboard_script dashboard/dashboard_html.hpp WHOLE)
-target_compile_definitions(dexlock_cli PRIVATE
-  DEXLOCK_VERSION="${PROJECT_VERSION}" DEXLOCK_DATE="${DEXLOCK_DATE}")
-
-dexlock_folder(compat IN cli/back_to_work USES dexlock_cli)
-file(RELATIVE_PATH main_program ${CMAKE_INSTALL_FULL_LIBEXECDIR}/dex-lock/compat ${CMAKE_INSTALL_FULL_BINDIR}/dex-lock)
-target_compile_definitions(dexlock_compat PRIVATE DEXLOCK_MAIN_PROGRAM="${main_program}")
