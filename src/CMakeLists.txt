@@ -18,6 +18,9 @@ function(embed_text folder file function header)
     COMMAND ${CMAKE_COMMAND} -DINPUT=${text} -DOUTPUT=${made} -DFUNCTION=${function} -DHEADER=${folder}/${header}
             -DWHOLE=$<STREQUAL:${ARGN},WHOLE> -P ${PROJECT_SOURCE_DIR}/cmake/EmbedText.cmake)
   target_sources(dexlock_${folder} PRIVATE ${made})
+  # Without a target of its own, the text and the whole folder would wait for the libraries of lower layers.
+  add_custom_target(dexlock_${function} DEPENDS ${made})
+  add_dependencies(dexlock_${folder} dexlock_${function})
 endfunction()
 foreach(script store tools inspect create group prune)
   embed_text(client backends/ssh/shell/${script}.sh ${script}_program backends/ssh/shell/store_text.hpp)
