@@ -96,7 +96,7 @@ void AddressSearch::on_timer() {
     } else if (one.wanted && !one.running && one.due <= now) {
       one.running = true;
       one.started = now;
-      one.due = now + kProbeLimit;
+      one.due = now + kProbeLimit + kFirstProbePause * (1U << std::min(one.tries, kProbeDoublings));
       one.link->open();
     }
   }

@@ -17,9 +17,6 @@ constexpr std::uint32_t kRetryDoublings = 7;
 // Connecting to a native server is cheap, and in a rolling restart it is needed again very soon.
 constexpr std::chrono::milliseconds kLongestSocketRetry{1000};
 
-// A connection that has not answered so many requests in a row in time is given up for a fresh one.
-constexpr std::uint32_t kSilentMax = 2;
-
 }  // namespace
 
 ClusterOptions cluster_options(const ClientContext& context) {
@@ -60,26 +57,43 @@ Cluster::Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers)
 }
 
 void Cluster::make_links() {
-  for (const Server& server : servers_) {
+  for (Server& server : servers_) {
     server.link->close();
+    close_overdue(server);
   }
   servers_ = std::vector<Server>(options_.config.servers.size());
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     servers_[index].shown = options_.config.servers[index].shown;
+    servers_[index].call_delay = std::make_shared<ReplyDelay>(options_.assumed_delay);
     servers_[index].link = make_link(index);
     size_windows(index);
   }
   add_known_addresses(options_.config.servers);
 }
 
+// The caller makes the new link the server's current one.
 std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
-  return runtime_.make_link(
-      options_.config, index,
-      {.on_greeting = [this, index](const LinkGreeting& greeting) { on_greeting(index, greeting); },
-       .on_down = [this, index](Error why) { on_link_down(index, std::move(why)); }},
-      {.pool = options_.pool != nullptr ? &pool_ : nullptr,
-       .link_state = options_.link_state,
-       .looks = !options_.forms_group});
+  const std::uint64_t id = servers_[index].link_id = ++links_made_;
+  Link::Handlers handlers{.call_delay = servers_[index].call_delay};
+  handlers.on_greeting = [this, index, id](const LinkGreeting& greeting) {
+    servers_[index].link_id == id ? on_greeting(index, greeting)
+                                  : on_overdue_greeting(index, id, greeting);
+  };
+  handlers.on_down = [this, index, id](Error why) {
+    servers_[index].link_id == id ? on_link_down(index, std::move(why))
+                                  : on_overdue_down(index, id, std::move(why));
+  };
+  if (!options_.passive) {
+    handlers.on_silent = [this, index, id](Error why) {
+      if (servers_[index].link_id == id) {
+        on_silence(index, std::move(why));
+      }
+    };
+  }
+  return runtime_.make_link(options_.config, index, std::move(handlers),
+                            {.pool = options_.pool != nullptr ? &pool_ : nullptr,
+                             .link_state = options_.link_state,
+                             .looks = !options_.forms_group});
 }
 
 void Cluster::open() {
@@ -98,7 +112,7 @@ void Cluster::open(Server& server) {
   server.greeted_after.reset();
   server.opening = true;
   server.opened = runtime_.steady_now();
-  server.greet_by = server.opened + options_.greeting_limit;
+  server.greet_by = server.opened + server.call_delay->limit(options_.greeting_limit);
   pool_.taken = false;
   server.link->open();
   // A passive cluster's link checks an old greeting before it reports it.
@@ -111,6 +125,8 @@ void Cluster::disconnect(std::size_t index) {
   server.opening = false;
   server.announced = false;
   server.group_steps = 0;
+  ++server.disconnects;
+  std::erase_if(server.late, [&](const auto& one) { return one.second.link_id == server.link_id; });
   server.link->close();
   for (auto& [_, watched] : watched_) {
     watched.asked[index] = false;
@@ -208,6 +224,13 @@ void Cluster::on_greeting(std::size_t index, const LinkGreeting& greeting) {
     on_down(index, Error{Errc::no_quorum,
                          server.shown + ": this is the same server as another entry in the list"});
     return;
+  }
+  if (greeting.identity.active) {  // Otherwise, it may be waiting for a write that forms the group.
+    close_overdue(server, server.overdue_attempt.id);
+  }
+  if (server.greeting && (server.greeting->boot != greeting.boot ||
+                          server.greeting->identity.incarnation != greeting.identity.incarnation)) {
+    close_overdue(server);
   }
   server.replacement.reset();
   server.connected = true;
@@ -307,20 +330,22 @@ void Cluster::take_steps(std::vector<GroupStep> steps) {
   for (const GroupStep& step : steps) {
     formed_ = formed_ || step.kind == GroupStep::Kind::propose;
     ++servers_[step.server].group_steps;
-    servers_[step.server].link->change_group(step, [this, step](const Result<Group>& stands) {
-      Server& server = servers_[step.server];
-      if (!server.connected) {
-        return;
-      }
-      --server.group_steps;
-      if (!stands) {
-        on_down(step.server, stands.error());
-      } else if (step.kind == GroupStep::Kind::propose) {
-        take_steps(assembly_.on_proposed(step.server, *stands));
-      } else if (step.kind == GroupStep::Kind::activate) {
-        take_steps(assembly_.on_activated(step.server));
-      }
-    });
+    const std::uint64_t disconnects = servers_[step.server].disconnects;
+    servers_[step.server].link->change_group(
+        step, [this, step, disconnects](const Result<Group>& stands) {
+          Server& server = servers_[step.server];
+          if (!server.connected || server.disconnects != disconnects) {
+            return;
+          }
+          --server.group_steps;
+          if (!stands) {
+            on_down(step.server, stands.error());
+          } else if (step.kind == GroupStep::Kind::propose) {
+            take_steps(assembly_.on_proposed(step.server, *stands));
+          } else if (step.kind == GroupStep::Kind::activate) {
+            take_steps(assembly_.on_activated(step.server));
+          }
+        });
     if (options_.passive) {
       servers_[step.server].opening = true;
       handlers_.on_change(step.server);
@@ -346,7 +371,10 @@ void Cluster::check_address(std::vector<GroupStep> proposals) {
   ++servers_.front().group_steps;
   address_check_ = std::make_unique<SingleAddressCheck>(
       runtime_, options_.config, servers_.front().greeting->identity.incarnation,
-      options_.greeting_limit,
+      std::max(
+          options_.greeting_limit,
+          std::chrono::ceil<std::chrono::milliseconds>(
+              ReplyDelay::kTolerance * servers_.front().greeted_after.value_or(Clock::duration()))),
       [this, proposals = std::move(proposals),
        opened = servers_.front().opened](const Result<void>& same) {
         Server& server = servers_.front();
@@ -388,8 +416,8 @@ void Cluster::schedule_timer() {
     if (server.opening && !is_missing(index)) {
       soonest = std::min(soonest, server.opened + kSlowConnection);
     }
-    if (!server.pending.empty()) {
-      soonest = std::min(soonest, server.pending.front().expires);
+    for (const Pending& pending : server.pending) {
+      soonest = std::min(soonest, deadline(server, pending));
     }
     if (is_left_behind(index)) {
       soonest = std::min(soonest, server.opened + kLongestRetry);
@@ -401,6 +429,7 @@ void Cluster::schedule_timer() {
 }
 
 void Cluster::on_timer() {
+  former_links_.clear();
   const auto now = runtime_.steady_now();
   if (complete_at_ && *complete_at_ <= now) {
     complete_change();
@@ -413,22 +442,12 @@ void Cluster::on_timer() {
     if (!server.connected && !server.opening && server.open_again <= now) {
       open(server);
     } else if (server.opening && server.greet_by <= now) {
-      on_down(index,
-              Error{Errc::no_quorum,
-                    server.shown + ": connected, but received no response from a lock server" +
-                        server.link->instead_of_greeting()});
+      on_silence(index,
+                 Error{Errc::no_quorum,
+                       server.shown + ": connected, but received no response from a lock server" +
+                           server.link->instead_of_greeting()});
     }
-    // A server that has answered a later renewal first is overloaded, and not silent.
-    const auto expired = static_cast<std::uint32_t>(
-        std::ranges::count_if(server.pending, [&](const Pending& pending) {
-          return pending.sent && pending.expires <= now && pending.id > server.newest_renewed;
-        }));
-    fail_pending(index, true, server.shown + ": no answer in time");
-    server.silent += expired;
-    if (server.connected && server.silent >= kSilentMax) {
-      server.silent = 0;
-      on_down(index, Error{Errc::no_quorum, server.shown + ": not responding; reconnecting"});
-    }
+    expire_requests(index);
     fill_windows(index);
   }
   if (std::ranges::any_of(servers_, &Server::opening)) {

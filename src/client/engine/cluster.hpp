@@ -5,7 +5,8 @@
 // Invariants:  a server that is down, dark or hung delays nobody: each has its own queue and
 //              deadlines;
 //              only answers of active members of the group reach a reply handler as Answer;
-//              a request gets exactly one reply;
+//              a request gets exactly one reply, but a renewal that has timed out may still get its
+//              answer afterward;
 //              each server has one window for renewals and one for all other traffic. What does not
 //              fit waits here, in order, so a renewal never waits behind more than one window.
 // Threads:     the event loop's.
@@ -48,6 +49,7 @@ struct ClusterOptions {
   ConnectionPool* pool = nullptr;        // of connections over ssh; must outlive the cluster
   bool forms_group = true;               // else it makes no stores either
   ChangeCompleter complete_change = {};  // Without it, other clients have to complete a change.
+  // These are the limits for a fast server. cluster_timeouts.cpp deals with slow ones.
   std::chrono::milliseconds request_limit{5000};    // then the reply is Fault: unreachable
   std::chrono::milliseconds greeting_limit{15000};  // from opening a link to its greeting
   // What may wait for one server: a dark one must not cost memory without bound.
@@ -59,6 +61,8 @@ struct ClusterOptions {
   // never reconnects, searches for addresses or changes its list by itself. Its owner does that
   // with connect(), give_up() and move_to(), and uses the links directly instead of request().
   bool passive = false;
+  // All limits are set as if replies and handshakes were known to take at least this long.
+  std::chrono::milliseconds assumed_delay{};
 };
 
 // Returns the options that lead to the group which this host remembers for its configured list.
@@ -134,6 +138,7 @@ class Cluster {
   struct Asker {
     std::string name;
     std::function<void(std::size_t index, AttemptId, const Reply&)> on_reply;
+    std::chrono::nanoseconds lease{};  // If this is set, a silent server is noticed within it.
     // The cluster keeps these two, to decide whether a change is needed to keep a lease.
     mutable bool renewal_refused = false;
     mutable std::uint64_t latest_post = 0;
@@ -150,6 +155,14 @@ class Cluster {
                std::shared_ptr<const ManyBeats> beats);
   // All servers are native ones, and none has refused such a request.
   [[nodiscard]] bool takes_many_beats() const;
+
+  // Returns the time that the fastest majority has recently needed to answer a request.
+  [[nodiscard]] std::chrono::nanoseconds reply_delay() const;
+  // Returns the time after which a request to that majority is overdue. It is at least the
+  // configured request_limit.
+  [[nodiscard]] std::chrono::nanoseconds request_limit() const;
+  // Returns true if a majority has open connections or attempts, including overdue ones.
+  [[nodiscard]] bool may_still_answer() const;
 
   // These tell Admission when more work can start. Each is about a majority of the servers.
   [[nodiscard]] bool has_room() const;
@@ -238,8 +251,10 @@ class Cluster {
     std::unique_ptr<WatchChange> watch;      // This is only set in a backlog, and has no asker.
     Traffic traffic = Traffic::ordinary;
     std::size_t cost = 1;  // It takes up this much of its window.
-    std::uint64_t id = 0;  // The ID and the deadline are set again when it enters the window.
-    Clock::time_point expires;
+    std::uint64_t id = 0;  // The ID and `since` are set again when it enters the window.
+    Clock::time_point since;
+    Clock::time_point sent_at;
+    std::uint64_t link_id = 0;  // This link has sent it.
     bool sent = false;
     // Set if the connection that carried the request has ended. The fault is held back until it is
     // known whether the group has changed, because the caller then retries instead of giving up.
@@ -249,12 +264,22 @@ class Cluster {
     std::size_t window = 0;
     std::size_t used = 0;  // This is the total cost of the lane's entries in `pending`.
     std::deque<Pending> backlog;
+    ReplyDelay delay;
     [[nodiscard]] bool has_room() const { return backlog.empty() && used < window; }
   };
   struct Watched {
     std::shared_ptr<const NewsHandler> handler;  // A link keeps only a weak reference.
     std::vector<bool> asked;                     // of each server, on its present connection
   };
+  // This link was too slow and has been replaced. It stays open, because it may still answer.
+  struct OverdueLink {
+    std::unique_ptr<Link> link;
+    std::uint64_t id = 0;
+    Clock::time_point opened{};
+    Clock::time_point keep_until{};  // After this time, a newer link may take its place.
+    std::uint32_t predecessors = 0;  // This many have been in this place without an answer.
+  };
+
   struct Server : Connection {
     [[nodiscard]] Lane& lane(Traffic traffic) { return lanes[std::to_underlying(traffic)]; }
     [[nodiscard]] const Lane& lane(Traffic traffic) const {
@@ -266,7 +291,7 @@ class Cluster {
     std::uint64_t newest_renewed = 0;  // This is the highest ID of a renewal that it has answered.
     bool refuses_many_beats = false;   // an older version
     std::map<std::string, Fault> faults;  // by lock: why it could not do the latest change
-    std::deque<Pending> pending;          // by id, which is the order in which they expire
+    std::deque<Pending> pending;          // by id
     std::uint32_t failures = 0;           // in a row
     std::uint32_t silent = 0;             // requests in a row that got no answer in time
     Clock::time_point failed_at{};
@@ -278,6 +303,13 @@ class Cluster {
     bool reconnected = false;     // It has been reconnected because it refused the epoch.
     std::string member;           // The store that has this number in the current epoch, if known.
     std::optional<ServerEntry> replacement;  // Used if the current attempt to connect fails.
+
+    std::uint64_t link_id = 0;
+    std::uint64_t disconnects = 0;
+    OverdueLink overdue_connection;
+    OverdueLink overdue_attempt;            // It has not taken any requests yet.
+    std::map<std::uint64_t, Pending> late;  // These requests were sent and have timed out.
+    std::shared_ptr<ReplyDelay> call_delay;
   };
   // Shows whether a link has taken its connection from the pool.
   struct WatchedPool final : ConnectionPool {
@@ -342,6 +374,23 @@ class Cluster {
   void on_timer();
   void check();
 
+  // These are in cluster_timeouts.cpp.
+  [[nodiscard]] Clock::duration limit_of(const Server& server, Traffic traffic) const;
+  [[nodiscard]] Clock::time_point deadline(const Server& server, const Pending& pending) const;
+  template <class Measure>
+  [[nodiscard]] Clock::duration of_fastest_majority(Measure measure) const;
+  void measure(Server& server, const Pending& answered);
+  void expire_requests(std::size_t index);
+  static void await_late_reply(Server& server, Pending&& pending);
+  [[nodiscard]] std::optional<Pending> take_answered(std::size_t index, std::uint64_t id,
+                                                     const Fault* fault);
+  void on_silence(std::size_t index, Error why);
+  void stop_watching(std::size_t index);
+  void on_overdue_greeting(std::size_t index, std::uint64_t link_id, const LinkGreeting& greeting);
+  void on_overdue_down(std::size_t index, std::uint64_t link_id, Error why);
+  void close_overdue(Server& server, std::uint64_t link_id);
+  void close_overdue(Server& server);
+
   // These are in cluster_windows.cpp.
   void size_windows(std::size_t index);
   [[nodiscard]] Traffic traffic_of(const Asker& asker, const Send& send) const;
@@ -361,7 +410,9 @@ class Cluster {
   std::vector<Server> servers_;
   std::vector<ServerEntry> known_addresses_;  // Includes those of servers_.
   AddressSearch search_;
-  std::unique_ptr<Link> former_link_;
+  std::vector<std::unique_ptr<Link>> former_links_;  // These are closed, but may be in a handler.
+  std::uint64_t links_made_ = 0;
+  Clock::duration longest_lease_{};
   std::unique_ptr<SingleAddressCheck> address_check_;
   bool address_checked_ = false;
   bool has_replaced_addresses_ = false;

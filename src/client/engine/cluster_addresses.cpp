@@ -194,8 +194,8 @@ void Cluster::replace_address(std::size_t index, ServerEntry entry) {
   options_.config.servers[index] = std::move(entry);
   has_moved_ = true;
   has_replaced_addresses_ = true;
-  // The old link may be in its handler.
-  former_link_ = std::exchange(server.link, make_link(index));
+  close_overdue(server);
+  former_links_.push_back(std::exchange(server.link, make_link(index)));
   size_windows(index);
   open(server);
   search_addresses();

@@ -19,6 +19,7 @@ constexpr std::uint32_t kChangeDoublings = 3;  // The pause doubles after each f
 void Cluster::greet_anew(std::size_t index, std::chrono::milliseconds pause) {
   Server& server = servers_[index];
   disconnect(index);
+  close_overdue(server);
   server.open_again = runtime_.steady_now() + pause;
   hold_back_sent(index, server.shown + ": its group is being reconfigured");
   schedule_timer();

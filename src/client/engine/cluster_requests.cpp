@@ -74,6 +74,8 @@ Where Cluster::place(std::size_t index) const {
 void Cluster::send(std::size_t index, Pending& pending, const Request* request) {
   const std::uint64_t id = pending.id;
   pending.sent = true;
+  pending.sent_at = runtime_.steady_now();
+  pending.link_id = servers_[index].link_id;
   if (request == nullptr && !pending.beats) {
     servers_[index].link->ask(
         Ping{}, [this, index, id](const Told&) { static_cast<void>(take_pending(index, id)); });
@@ -191,12 +193,12 @@ void Cluster::fail_held_back(std::size_t index) {
 
 void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) {
   Server& server = servers_[index];
-  server.silent = 0;
-  if (const auto* fault = std::get_if<Fault>(&reply);
-      fault != nullptr && holds_back(index, id, *fault)) {
+  const auto* fault = std::get_if<Fault>(&reply);
+  if (fault != nullptr && holds_back(index, id, *fault)) {
+    server.silent = 0;
     return;
   }
-  const auto taken = take_pending(index, id);
+  const auto taken = take_answered(index, id, fault);
   if (!taken) {
     return;
   }
@@ -215,7 +217,7 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
   const bool only_read =
       pending.reads || (answer != nullptr && answer->verdict == Verdict::promise &&
                         !capabilities(index).writes_promises);
-  if (const auto* fault = std::get_if<Fault>(&reply)) {
+  if (fault != nullptr) {
     if (server.faults.size() >= kFaultsMax && !server.faults.contains(name)) {
       server.faults.erase(server.faults.begin());
     }
@@ -232,16 +234,21 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
       (answer->verdict == Verdict::fenced || answer->verdict == Verdict::behind)) {
     pending.asker->renewal_refused = true;
   }
+  if (answer != nullptr && !only_read && pending.link_id == server.link_id) {
+    close_overdue(server);
+  }
   tell(index, pending.attempt, reply);
 }
 
 // What a fault means for a lock, the answer to its own heartbeat tells.
 void Cluster::on_noted(std::size_t index, std::uint64_t id, const Told& told) {
   Server& server = servers_[index];
-  server.silent = 0;
   const auto* fault = std::get_if<Fault>(&told);
   server.refuses_many_beats |= fault != nullptr && fault->kind == FaultKind::refused;
-  if (const auto taken = take_pending(index, id)) {
+  if (const auto taken = take_answered(index, id, fault)) {
+    if (fault == nullptr && taken->link_id == server.link_id) {
+      close_overdue(server);
+    }
     const auto* noted = std::get_if<BeatsNoted>(&told);
     taken->beats->on_noted(index, noted != nullptr ? *noted : BeatsNoted{});
   }
@@ -254,15 +261,19 @@ void Cluster::fail_later(std::size_t index, const Pending& pending, Fault fault)
 }
 
 void Cluster::fail_pending(std::size_t index, bool only_expired, const std::string& why) {
-  auto& pending = servers_[index].pending;
+  Server& server = servers_[index];
   const auto now = runtime_.steady_now();
-  const std::size_t before = pending.size();
-  while (!pending.empty() && (!only_expired || pending.front().expires <= now)) {
-    fail_later(index, pending.front(), {FaultKind::unreachable, why});
-    servers_[index].lane(pending.front().traffic).used -= pending.front().cost;
-    pending.pop_front();
+  const std::size_t before = server.pending.size();
+  for (Pending& pending : std::exchange(server.pending, {})) {
+    if (only_expired && deadline(server, pending) > now) {
+      server.pending.push_back(std::move(pending));
+      continue;
+    }
+    fail_later(index, pending, {FaultKind::unreachable, why});
+    server.lane(pending.traffic).used -= pending.cost;
+    await_late_reply(server, std::move(pending));
   }
-  if (!only_expired || (pending.size() < before && !takes_requests(index))) {
+  if (!only_expired || (server.pending.size() < before && !takes_requests(index))) {
     fail_backlog(index, only_expired, why);
   }
 }

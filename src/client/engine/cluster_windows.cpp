@@ -55,6 +55,7 @@ void Cluster::request(std::shared_ptr<const Asker> asker, const Send& send) {
   } else if (std::holds_alternative<Post>(send.request)) {
     asker->latest_post = next_id_;
   }
+  longest_lease_ = std::max(longest_lease_, asker->lease);
   const Traffic traffic = traffic_of(*asker, send);
   enqueue(send.server,
           {.asker = std::move(asker),
@@ -80,6 +81,10 @@ void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request
   // Nobody retries the removal of a ticket, and a connected ticket does not expire.
   const auto* post = std::get_if<Post>(request);
   const bool may_refuse = !asked.watch && (post == nullptr || !post->remove);
+  if (post != nullptr && post->remove && !server.connected && server.overdue_connection.link) {
+    server.overdue_connection.link->request(place(index), asked.asker->name, *request,
+                                            [](const Reply&) {});
+  }
   if (may_refuse && lane.used + lane.backlog.size() >= options_.pending_max) {
     fail_later(index, asked,
                {FaultKind::busy, server.shown + ": too many requests are pending for this server"});
@@ -87,7 +92,7 @@ void Cluster::enqueue(std::size_t index, Pending&& asked, const Request* request
     enter_window(index, std::move(asked), request);
   } else {
     asked.id = next_id_++ * kServersMax + index;
-    asked.expires = runtime_.steady_now() + options_.request_limit;
+    asked.since = runtime_.steady_now();
     asked.request = request != nullptr ? std::make_unique<Request>(*request) : nullptr;
     lane.backlog.push_back(std::move(asked));
   }
@@ -111,16 +116,15 @@ void Cluster::enter_window(std::size_t index, Pending&& asked, const Request* re
   server.lane(asked.traffic).used += asked.cost;
   // The id tells the server too: then the handler for the link needs no memory of its own.
   asked.id = next_id_++ * kServersMax + index;
-  asked.expires = runtime_.steady_now() + options_.request_limit;
-  const bool first = server.pending.empty();  // else one that expires sooner has set the timer
+  asked.since = runtime_.steady_now();
   Pending& pending = server.pending.emplace_back(std::move(asked));
   if (takes_requests(index)) {
     send(index, pending, request);
   } else if (request != nullptr && !pending.request) {
     pending.request = std::make_unique<Request>(*request);
   }
-  if (first) {
-    schedule_timer();
+  if (const auto due = deadline(server, pending); due < timer_.expiry()) {
+    timer_.set(due);
   }
 }
 
@@ -162,7 +166,7 @@ void Cluster::fill_windows(std::size_t index) {
       lane.backlog.pop_front();
       const Request* request = next.request.get();
       if (next.watch || (request != nullptr && std::holds_alternative<Post>(*request)) ||
-          runtime_.steady_now() < next.expires) {
+          runtime_.steady_now() < deadline(server, next)) {
         enter_window(index, std::move(next), request);
       } else {
         fail_later(index, next,
@@ -180,7 +184,8 @@ void Cluster::fail_backlog(std::size_t index, bool only_expired, const std::stri
   const auto now = runtime_.steady_now();
   for (Lane& lane : servers_[index].lanes) {
     std::erase_if(lane.backlog, [&](const Pending& waiting) {
-      const bool fails = !waiting.watch && (!only_expired || waiting.expires <= now);
+      const bool fails =
+          !waiting.watch && (!only_expired || deadline(servers_[index], waiting) <= now);
       if (fails) {
         fail_later(index, waiting, {FaultKind::unreachable, why});
       }
@@ -194,6 +199,8 @@ void Cluster::fail_backlog(std::size_t index, bool only_expired, const std::stri
 void Cluster::drop_requests(std::size_t index) {
   Server& server = servers_[index];
   server.pending.clear();
+  server.late.clear();
+  close_overdue(server);
   for (Lane& lane : server.lanes) {
     lane.used = 0;
     std::erase_if(lane.backlog, [](const Pending& waiting) { return !waiting.watch; });

@@ -1,5 +1,6 @@
 // A link to one lock server, whatever its kind: connect, greet, ask, answer. It neither retries nor
-// remembers: who owns it decides when to open it again.
+// remembers: who owns it decides when to open it again. The owner also decides how long to wait, so a
+// link does not abandon a connection or a request only because it is slow.
 //
 // Threads:     all calls and all handlers on the thread that runs the event loop.
 // Invariants:  every request gets exactly one reply, at the latest when the link goes down;
@@ -11,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -18,6 +20,7 @@
 
 #include "client/backends/capabilities.hpp"
 #include "client/backends/connection_pool.hpp"
+#include "client/engine/reply_delay.hpp"
 #include "dexlock/error.hpp"
 #include "dexlock/examination.hpp"
 #include "protocol/paxos/assembly.hpp"
@@ -88,6 +91,9 @@ class Link {
   struct Handlers {
     std::function<void(const LinkGreeting&)> on_greeting;
     std::function<void(Error)> on_down;
+    // These two are for a link that makes several calls for one request. See CallWatch.
+    std::function<void(Error)> on_silent = {};
+    std::shared_ptr<ReplyDelay> call_delay = std::make_shared<ReplyDelay>();
   };
   using ReplyHandler = std::function<void(Reply&&)>;
   using AnswerHandler = std::function<void(const Answer&)>;

@@ -58,6 +58,7 @@ LockDriver::LockDriver(Cluster& cluster, const LockDriverOptions& options, Handl
     : cluster_(cluster),
       name_(options.name),
       client_(options.setup.claim.client),
+      lease_(options.setup.terms.lease),
       remembered_(options.seen),
       listens_(options.setup.listens),
       handlers_(std::move(handlers)),
@@ -97,6 +98,9 @@ WallTime wall_time_of(const Runtime& runtime) {
 
 Instant LockDriver::input_time() {
   session_.set_wall_time(wall_time_of(cluster_.runtime()));
+  if (session_.in_line()) {
+    session_.set_reply_delay(cluster_.reply_delay());
+  }
   return now_();
 }
 
@@ -104,7 +108,8 @@ void LockDriver::ask_anew() {
   asker_ = std::make_shared<const Cluster::Asker>(
       name_, alive_.only([this](std::size_t server, AttemptId attempt, const Reply& reply) {
         carry_out(session_.on_reply(server, attempt, reply, input_time()));
-      }));
+      }),
+      lease_);
 }
 
 void LockDriver::on_new_members() {
@@ -274,6 +279,8 @@ void LockDriver::schedule_timer() {
 }
 
 void LockDriver::on_timer() {
+  // An attempt has up to three round trips, and any one of them may need its whole limit.
+  session_.set_attempt_limit(cluster_.request_limit() + 2 * cluster_.reply_delay());
   watch();
   carry_out(session_.on_wake(input_time()));
 }

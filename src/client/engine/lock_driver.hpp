@@ -72,7 +72,8 @@ class LockDriver final : private Cluster::Follower {
   void on_new_members() override;
   void on_connected(std::size_t server) override;
   [[nodiscard]] Instant now_() const { return cluster_.runtime().now(); }
-  // Returns the time for an input of the session, and passes the wall clock on to it.
+  // Returns the time for an input of the session, and passes the wall clock and the servers' delay
+  // on to it.
   [[nodiscard]] Instant input_time();
   void carry_out(const SessionOutput& output);
   void watch();
@@ -82,6 +83,7 @@ class LockDriver final : private Cluster::Follower {
   Cluster& cluster_;
   std::string name_;
   ClientId client_;
+  Nanoseconds lease_;
   std::optional<SeenLock> remembered_;
   bool set_back_ = false;    // the servers know less than was remembered
   bool wants_news_ = false;  // as soon as it has to wait

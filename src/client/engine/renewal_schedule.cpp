@@ -52,6 +52,7 @@ class JointRenewal {
 
   Cluster& cluster_;
   Instant start_;
+  Nanoseconds lease_{};  // The locks of a cohort have the same one.
   std::string list_;
   Members members_;
 };
@@ -59,6 +60,7 @@ class JointRenewal {
 void JointRenewal::add(LockDriver& driver) {
   if (members_.empty()) {
     start_ = cluster_.runtime().now();
+    lease_ = driver.lease_;
   }
   const auto renewal = driver.session_.renew_briefly(start_);
   if (!renewal) {
@@ -83,13 +85,15 @@ void JointRenewal::send() {
         on_noted(runtime, *members, server, noted);
       });
   const auto asker = std::make_shared<const Cluster::Asker>(
-      "", [members](std::size_t server, AttemptId, const Reply& fault) {
+      "",
+      [members](std::size_t server, AttemptId, const Reply& fault) {
         for (const auto& [driver, alive, attempt] : *members) {
           if (*alive) {
             driver->carry_out(driver->session_.on_reply(server, attempt, fault, driver->now_()));
           }
         }
-      });
+      },
+      lease_);
   for (std::size_t server = 0; server < cluster_.size(); ++server) {
     cluster_.request(asker, server, beats);
   }

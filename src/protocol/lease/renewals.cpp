@@ -1,6 +1,7 @@
 #include "protocol/lease/renewals.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/fields.hpp"
 #include "base/invariant.hpp"
@@ -59,6 +60,7 @@ Renewals::Progress Renewals::heard(Beat& beat, std::size_t server, Sign sign) {
   switch (sign) {
     case Sign::acknowledged:
       poll.answered[server] = true;
+      poll.failed[server] = false;
       break;
     case Sign::blocked:
     case Sign::missed:
@@ -78,8 +80,7 @@ Renewals::Progress Renewals::heard(Beat& beat, std::size_t server, Sign sign) {
     return Progress::renewed;
   }
   if (poll.is_hopeless()) {
-    beat.settled = true;
-    return Progress::failed;
+    return std::exchange(beat.has_failed, true) ? Progress::none : Progress::failed;
   }
   const std::size_t would_do = poll.answered.count() + beat.blocked.count();
   return would_do >= majority(servers_) ? Progress::blocked : Progress::none;

@@ -24,6 +24,7 @@ class Renewals {
     Instant start;
     ServerSet blocked;  // these need the record written anew first
     bool settled = false;
+    bool has_failed = false;  // Late acknowledgments can still make it succeed.
   };
   // What a server made of a heartbeat. `missed`: it has to be sent the grant first.
   enum class Sign { acknowledged, blocked, missed, failed };
@@ -48,7 +49,7 @@ class Renewals {
   [[nodiscard]] Beat* find(std::uint32_t attempt);
   // The newest heartbeat, if `server` has not acknowledged it.
   [[nodiscard]] const Beat* missed_by(std::size_t server) const;
-  // Tells `renewed` or `failed` once for a heartbeat.
+  // Returns `renewed` and `failed` at most once each for a heartbeat.
   [[nodiscard]] Progress heard(Beat& beat, std::size_t server, Sign sign);
 
  private:

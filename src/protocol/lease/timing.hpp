@@ -79,6 +79,14 @@ inline constexpr std::int64_t kMillion = 1'000'000;
   return std::max(claim_lease(lease), std::min(lease, 2 * step + kCall));
 }
 
+// A handover counts from a refresh of the ticket, which is up to a quarter of Tc old. The holder's
+// release, the notification and the first renewal then take about five round trips.
+[[nodiscard]] constexpr std::chrono::milliseconds claim_with_delay(const Terms& terms,
+                                                                   Nanoseconds delay) {
+  return std::max(terms.claim,
+                  std::min(terms.lease, std::chrono::floor<std::chrono::milliseconds>(8 * delay)));
+}
+
 // How often a waiter asks where the server cannot push.
 [[nodiscard]] constexpr Nanoseconds poll_period(const Terms& terms) {
   constexpr Nanoseconds kLongest = std::chrono::milliseconds(500);

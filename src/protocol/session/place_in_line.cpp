@@ -84,7 +84,7 @@ void PlaceInLine::take(std::uint32_t number, std::uint32_t refresh) {
 }
 
 std::optional<Post> PlaceInLine::keep_ticket(Instant now) {
-  const Nanoseconds period = refresh_period(asker_.terms);
+  const Nanoseconds period = refresh_period(ticket_ ? ticket_->terms : asker_.terms);
   if (period <= Nanoseconds(0)) {
     return std::nullopt;
   }
@@ -106,6 +106,10 @@ std::optional<Post> PlaceInLine::renew(Instant now) {
   }
   refresh_ = static_cast<std::uint32_t>(number);
   ticket_->refresh = refresh_;
+  if (!saved_) {
+    ticket_->terms = asker_.terms;
+    ticket_->ttl = ticket_life(asker_.terms);
+  }
   std::erase_if(sent_, [&](const auto& sent) {
     return elapsed_for_holder(sent.second, now) >= Nanoseconds(asker_.terms.claim);
   });

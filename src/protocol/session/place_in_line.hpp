@@ -98,6 +98,9 @@ class PlaceInLine {
   // For a question that leaves now.
   [[nodiscard]] DepartedWaiters departed(Instant now) const;
 
+  // Each refresh keeps the claim time that it was sent with.
+  void set_claim(std::chrono::milliseconds claim) { asker_.terms.claim = claim; }
+
  private:
   void take(std::uint32_t number, std::uint32_t refresh);
   [[nodiscard]] std::optional<Post> renew(Instant now);

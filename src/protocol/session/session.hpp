@@ -20,6 +20,7 @@
 
 #include "base/random.hpp"
 #include "protocol/lease/renewals.hpp"
+#include "protocol/lease/timing.hpp"
 #include "protocol/paxos/proposer.hpp"
 #include "protocol/session/lock_view.hpp"
 #include "protocol/session/place_in_line.hpp"
@@ -255,6 +256,13 @@ class Session {
   void start_above(std::uint32_t round) { proposer_.start_above(round); }
   // The new limit applies from the next time the lock is found to be held.
   void set_waiting_max(std::optional<std::size_t> limit) { setup_.waiting_max = limit; }
+  void set_attempt_limit(Nanoseconds limit) { setup_.attempt_limit = limit; }
+  // Returns true if this client waits for the lock in the queue.
+  [[nodiscard]] bool in_line() const;
+  // From the next refresh of its ticket, a waiter on slow servers has longer to claim a handover.
+  void set_reply_delay(Nanoseconds delay) {
+    place_.set_claim(claim_with_delay(setup_.terms, delay));
+  }
 
  private:
   // What is under way; the proposer works for that alone.
@@ -337,7 +345,6 @@ class Session {
   [[nodiscard]] bool has_reservation() const;
 
   // session_queue.cpp: waiting in line, inheriting the lock, passing it on
-  [[nodiscard]] bool in_line() const;
   void post(SessionOutput& output, const std::optional<Post>& post);
   [[nodiscard]] bool is_far_back() const;
   [[nodiscard]] Nanoseconds time_to_next_look(const Record& record) const;

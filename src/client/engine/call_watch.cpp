@@ -1,0 +1,53 @@
+#include "client/engine/call_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/engine/runtime.hpp"
+
+namespace dexlock {
+
+CallWatch::CallWatch(Runtime& runtime, const Link::Handlers& handlers,
+                     std::chrono::milliseconds usual_limit, Error silence)
+    : runtime_(runtime),
+      handlers_(handlers),
+      usual_limit_(usual_limit),
+      silence_(std::move(silence)),
+      timer_(runtime, [this] { check(); }) {}
+
+CallWatch::Id CallWatch::begin() {
+  const SteadyTime now = runtime_.steady_now();
+  started_.emplace(++next_, now);
+  if (handlers_.on_silent && now + usual_limit_ < timer_.expiry()) {
+    timer_.set(now + usual_limit_);
+  }
+  return next_;
+}
+
+void CallWatch::end(Id call, bool answered) {
+  if (const auto entry = started_.extract(call); entry && answered) {
+    const SteadyTime now = runtime_.steady_now();
+    ++answers_;
+    handlers_.call_delay->observe(now - entry.mapped(), now);
+  }
+}
+
+void CallWatch::clear() {
+  started_.clear();
+  timer_.cancel();
+}
+
+// The report is repeated, because the owner may return to this link while the call is still open.
+void CallWatch::check() {
+  if (started_.empty()) {
+    return;
+  }
+  const SteadyTime now = runtime_.steady_now();
+  const SteadyTime due = started_.begin()->second + handlers_.call_delay->limit(usual_limit_);
+  timer_.set(due > now ? due : now + usual_limit_);
+  if (due <= now) {
+    handlers_.on_silent(silence_);
+  }
+}
+
+}  // namespace dexlock

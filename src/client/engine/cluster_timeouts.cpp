@@ -1,0 +1,216 @@
+// How a cluster distinguishes a slow server from a dead one.
+//
+// An overdue request is reported as unanswered, and a silent connection is replaced. The old
+// connection stays open, though. If its reply arrives after all, the cluster uses that reply, and
+// its limits for this server grow with the delay.
+#include <algorithm>
+#include <array>
+#include <span>
+#include <utility>
+
+#include "client/engine/cluster.hpp"
+
+namespace dexlock {
+namespace {
+
+// A connection is replaced when this many requests in a row have timed out.
+constexpr std::uint32_t kSilentMax = 2;
+// The first grant of a lock in a compare-and-swap store takes the most calls.
+constexpr int kCallsPerRequestMax = 12;
+constexpr std::size_t kLateRepliesMax = 32768;
+// An overdue link gets at least this long. The time doubles whenever it was not enough.
+constexpr std::chrono::seconds kOverdueWait{60};
+constexpr std::uint32_t kOverdueDoublings = 6;
+
+}  // namespace
+
+Cluster::Clock::duration Cluster::limit_of(const Server& server, Traffic traffic) const {
+  return std::max(server.lane(traffic).delay.limit(options_.request_limit),
+                  kCallsPerRequestMax * server.call_delay->value());
+}
+
+// However slow a server has been, a holder must notice its silence in time to reconnect.
+Cluster::Clock::time_point Cluster::deadline(const Server& server, const Pending& pending) const {
+  Clock::duration limit = limit_of(server, pending.traffic);
+  if (pending.traffic == Traffic::renewal && pending.asker->lease.count() > 0) {
+    limit = std::min(limit,
+                     std::max<Clock::duration>(options_.request_limit, pending.asker->lease / 3));
+  }
+  return pending.since + limit;
+}
+
+// If no majority is answering, the slowest server counts.
+template <class Measure>
+Cluster::Clock::duration Cluster::of_fastest_majority(Measure measure) const {
+  std::array<Clock::duration, kServersMax> values{};
+  std::size_t answering = 0;
+  Clock::duration slowest{};
+  for (std::size_t index = 0; index < size(); ++index) {
+    const Clock::duration value = measure(servers_[index]);
+    slowest = std::max(slowest, value);
+    if (takes_requests(index) && servers_[index].silent == 0) {
+      values.at(answering++) = value;
+    }
+  }
+  std::ranges::sort(std::span(values).first(answering));
+  return answering < majority(size()) ? slowest : values.at(majority(size()) - 1);
+}
+
+std::chrono::nanoseconds Cluster::reply_delay() const {
+  return of_fastest_majority([](const Server& server) {
+    return std::max(server.lane(Traffic::ordinary).delay.value(), server.call_delay->value());
+  });
+}
+
+std::chrono::nanoseconds Cluster::request_limit() const {
+  return of_fastest_majority(
+      [this](const Server& server) { return limit_of(server, Traffic::ordinary); });
+}
+
+bool Cluster::may_still_answer() const {
+  const auto open = std::ranges::count_if(servers_, [](const Server& server) {
+    return server.connected || (server.opening && !server.down) || server.overdue_connection.link ||
+           server.overdue_attempt.link;
+  });
+  return static_cast<std::size_t>(open) >= majority(size());
+}
+
+// All renewals cost the same, so one fast renewal restores their usual limit.
+void Cluster::measure(Server& server, const Pending& answered) {
+  const auto now = runtime_.steady_now();
+  const auto took = now - answered.sent_at;
+  server.lane(Traffic::ordinary).delay.observe(took, now);
+  ReplyDelay& renewals = server.lane(Traffic::renewal).delay;
+  answered.traffic == Traffic::renewal ? renewals.replace(took, now) : renewals.observe(took, now);
+}
+
+void Cluster::expire_requests(std::size_t index) {
+  Server& server = servers_[index];
+  const auto now = runtime_.steady_now();
+  // A server that has answered a later renewal first is overloaded, and not silent.
+  server.silent +=
+      static_cast<std::uint32_t>(std::ranges::count_if(server.pending, [&](const Pending& pending) {
+        return pending.sent && deadline(server, pending) <= now &&
+               pending.id > server.newest_renewed;
+      }));
+  fail_pending(index, true, server.shown + ": no answer in time");
+  if (server.connected && server.silent >= kSilentMax) {
+    server.silent = 0;
+    on_silence(index, Error{Errc::no_quorum, server.shown + ": not responding; reconnecting"});
+  }
+}
+
+void Cluster::await_late_reply(Server& server, Pending&& pending) {
+  const bool is_open =
+      pending.link_id == (server.connected ? server.link_id : server.overdue_connection.id);
+  if (pending.sent && is_open && server.late.size() < kLateRepliesMax) {
+    const std::uint64_t id = pending.id;
+    server.late.emplace(id, std::move(pending));
+  }
+}
+
+// Returns the request if its sender still needs the reply. After a timeout, that is only true of a
+// renewal, because the session has already repeated any other request.
+std::optional<Cluster::Pending> Cluster::take_answered(std::size_t index, std::uint64_t id,
+                                                       const Fault* fault) {
+  Server& server = servers_[index];
+  const bool is_from_server = fault == nullptr || fault->kind != FaultKind::unreachable;
+  auto late = server.late.extract(id);
+  auto taken = late ? std::optional(std::move(late.mapped())) : take_pending(index, id);
+  if (!taken || taken->link_id == server.link_id) {
+    server.silent = 0;
+  }
+  if (taken && is_from_server) {
+    measure(server, *taken);
+  }
+  if (!late) {
+    return taken;
+  }
+  if (is_from_server && !server.connected && assembly_.votes(index)) {
+    LinkGreeting greeting = *server.greeting;  // It may be older than the group.
+    greeting.identity.proposed = group();
+    greeting.identity.active = group()->id;
+    on_overdue_greeting(index, taken->link_id, greeting);
+  }
+  return fault == nullptr && taken->traffic == Traffic::renewal ? std::move(taken) : std::nullopt;
+}
+
+// The oldest overdue link is kept, because it is the first that a slow server will answer.
+void Cluster::on_silence(std::size_t index, Error why) {
+  Server& server = servers_[index];
+  const auto now = runtime_.steady_now();
+  const bool was_connected = server.connected;
+  OverdueLink& place = takes_requests(index) ? server.overdue_connection : server.overdue_attempt;
+  if (!capabilities(index).is_local && !server.replacement &&
+      (!place.link || now >= place.keep_until)) {
+    const std::uint32_t predecessors = place.link ? place.predecessors + 1 : 0;
+    const auto wait = std::max<Clock::duration>(
+        kOverdueWait * (1U << std::min(predecessors, kOverdueDoublings)), longest_lease_ / 3);
+    close_overdue(server, place.id);
+    stop_watching(index);
+    place = {std::move(server.link), server.link_id, server.opened, now + wait, predecessors};
+    server.link = make_link(index);
+  }
+  on_down(index, std::move(why));
+  if (was_connected) {
+    reconnect_now();
+  }
+}
+
+void Cluster::stop_watching(std::size_t index) {
+  Server& server = servers_[index];
+  for (const auto& [key, watched] : watched_) {
+    if (watched.asked[index]) {
+      server.link->unwatch(key.first, key.second);
+    }
+  }
+  for (const Pending& waiting : server.lane(Traffic::ordinary).backlog) {
+    if (waiting.watch && !waiting.watch->starts) {
+      send(index, *waiting.watch);
+    }
+  }
+}
+
+// An overdue link that answers before its replacement becomes the current link again.
+void Cluster::on_overdue_greeting(std::size_t index, std::uint64_t link_id,
+                                  const LinkGreeting& greeting) {
+  Server& server = servers_[index];
+  OverdueLink& place =
+      server.overdue_attempt.id == link_id ? server.overdue_attempt : server.overdue_connection;
+  if (place.id != link_id || server.connected || moves_) {
+    close_overdue(server, link_id);
+    return;
+  }
+  disconnect(index);
+  former_links_.push_back(std::exchange(server.link, std::move(place.link)));
+  server.link_id = link_id;
+  server.opened = place.opened;
+  server.kept = false;
+  place = {};
+  on_greeting(index, greeting);
+}
+
+// A slow server also refuses slowly, so only the overdue attempt ever learns the reason.
+void Cluster::on_overdue_down(std::size_t index, std::uint64_t link_id, Error why) {
+  close_overdue(servers_[index], link_id);
+  if (!servers_[index].connected && must_correct(why.code)) {
+    on_down(index, std::move(why));
+  }
+}
+
+void Cluster::close_overdue(Server& server, std::uint64_t link_id) {
+  for (OverdueLink* place : {&server.overdue_connection, &server.overdue_attempt}) {
+    if (place->link && place->id == link_id) {
+      place->link->close();
+      former_links_.push_back(std::exchange(*place, {}).link);
+      std::erase_if(server.late, [&](const auto& one) { return one.second.link_id == link_id; });
+    }
+  }
+}
+
+void Cluster::close_overdue(Server& server) {
+  close_overdue(server, server.overdue_connection.id);
+  close_overdue(server, server.overdue_attempt.id);
+}
+
+}  // namespace dexlock
