@@ -170,6 +170,7 @@ struct MixLimits {
   bool only_reservations = false;  // Every seed has pipelines that reserve locks.
   bool only_recovery = false;      // Every seed loses a majority and recovers from a minority.
   bool only_migration = false;     // Every seed moves its locks to another group.
+  bool only_slow = false;          // Every seed has slow replies or slow connections.
   std::string only_judge;
   Plant plant = Plant::none;
 

@@ -20,7 +20,9 @@ class ForwardingLink : public Link {
       : handlers_(std::move(handlers)),
         inner_(make_inner(
             {.on_greeting = [this](const LinkGreeting& greeting) { on_greeting(greeting); },
-             .on_down = [this](Error why) { on_down(std::move(why)); }})) {}
+             .on_down = [this](Error why) { on_down(std::move(why)); },
+             .on_silent = handlers_.on_silent,
+             .call_delay = handlers_.call_delay})) {}
 
   void open() override { inner_->open(); }
   void close() override { inner_->close(); }

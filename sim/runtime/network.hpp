@@ -49,6 +49,9 @@ class Network {
   void unblock();
 
   std::map<std::string, std::vector<Server*>> addresses;
+  // These two are not faults, so they continue after the run has healed.
+  Nanoseconds added_round_trip{};
+  Nanoseconds time_to_connect{};
 
  private:
   struct Route {
