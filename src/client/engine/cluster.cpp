@@ -83,6 +83,7 @@ std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
     servers_[index].link_id == id ? on_link_down(index, std::move(why))
                                   : on_overdue_down(index, id, std::move(why));
   };
+  handlers.longest_wait = [this] { return longest_lease_ / 4; };
   if (!options_.passive) {
     handlers.on_silent = [this, index, id](Error why) {
       if (servers_[index].link_id == id) {

@@ -12,6 +12,7 @@
 // Threads:     the event loop's.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <deque>
@@ -156,6 +157,10 @@ class Cluster {
   // All servers are native ones, and none has refused such a request.
   [[nodiscard]] bool takes_many_beats() const;
 
+  // Call this before open(), so that the first connections tolerate the delays that `lease` allows.
+  void expect_lease(std::chrono::nanoseconds lease) {
+    longest_lease_ = std::max(longest_lease_, lease);
+  }
   // Returns the time that the fastest majority has recently needed to answer a request.
   [[nodiscard]] std::chrono::nanoseconds reply_delay() const;
   // Returns the time after which a request to that majority is overdue. It is at least the

@@ -55,7 +55,7 @@ void Cluster::request(std::shared_ptr<const Asker> asker, const Send& send) {
   } else if (std::holds_alternative<Post>(send.request)) {
     asker->latest_post = next_id_;
   }
-  longest_lease_ = std::max(longest_lease_, asker->lease);
+  expect_lease(asker->lease);
   const Traffic traffic = traffic_of(*asker, send);
   enqueue(send.server,
           {.asker = std::move(asker),

@@ -94,6 +94,8 @@ class Link {
     // These two are for a link that makes several calls for one request. See CallWatch.
     std::function<void(Error)> on_silent = {};
     std::shared_ptr<ReplyDelay> call_delay = std::make_shared<ReplyDelay>();
+    // A link whose transport needs a fixed limit asks how late a reply can still be of use.
+    std::function<std::chrono::nanoseconds()> longest_wait = {};
   };
   using ReplyHandler = std::function<void(Reply&&)>;
   using AnswerHandler = std::function<void(const Answer&)>;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <csignal>
+#include <cstdint>
 #include <cstdlib>
 #include <cstring>
 #include <utility>
@@ -269,7 +270,8 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
 Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
                                           const std::vector<std::string>& sshopt,
                                           std::string_view remote_command,
-                                          std::chrono::seconds connect_timeout) {
+                                          std::chrono::seconds connect_timeout,
+                                          std::chrono::seconds silence_limit) {
   if (auto checked = check_target(target); !checked) {
     return std::unexpected(std::move(checked.error()));
   }
@@ -295,7 +297,9 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
   const auto timeout = std::clamp(connect_timeout, std::chrono::seconds{1}, kConnectTimeoutMax);
   option(fmt::format("ConnectTimeout={}", timeout.count()));
   option("ServerAliveInterval=5");
-  option("ServerAliveCountMax=3");
+  option(fmt::format(
+      "ServerAliveCountMax={}",
+      std::max<std::int64_t>(3, std::min(silence_limit, kConnectTimeoutMax).count() / 5)));
   option("LogLevel=ERROR");
   option("ControlMaster=no");
   for (const char* const word : {"-T", "-a", "-x", "--"}) {
@@ -346,6 +350,10 @@ Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end, std::strin
   return {Errc::no_quorum,
           fmt::format("{}: the remote command exited with status {}{}; check the output of {}",
                       server, end.exit_status, said, by_hand)};
+}
+
+bool is_ssh_timeout(std::string_view error_text) {
+  return error_text.contains("timed out") || error_text.contains("Timeout, server");
 }
 
 LoginRefusal login_refusal(std::string_view error_text) {

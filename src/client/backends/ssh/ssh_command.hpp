@@ -44,13 +44,19 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt);
 // ControlMaster=no: a running master is used, but this connection, which may be killed any time,
 // never becomes the master of the user's other sessions.
 //
+// ssh ends a connection that is silent for `silence_limit`, or for 15 s if that is longer.
+//
 // Errors: bad_config for a host that ssh could take for an option or that has blanks or control
 // bytes, for a port out of range, and for what check_sshopt refuses; bad_argument for an empty
 // remote command.
 Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
                                           const std::vector<std::string>& sshopt,
                                           std::string_view remote_command,
-                                          std::chrono::seconds connect_timeout);
+                                          std::chrono::seconds connect_timeout,
+                                          std::chrono::seconds silence_limit = {});
+
+// Returns true if ssh's error output says that one of its time limits has passed.
+[[nodiscard]] bool is_ssh_timeout(std::string_view error_text);
 
 // One line that names the server, the reason and the remedy. bad_config: somebody has to change
 // something first (host key, login, name, options, no shell). no_quorum: this server cannot be

@@ -43,7 +43,10 @@
 namespace dexlock {
 namespace {
 
+// After this time, ssh tries the server's next address. If the whole login times out, the next one
+// gets the long limit, and the link's owner decides how long to wait for it.
 constexpr std::chrono::seconds kConnectTimeout{10};
+constexpr std::chrono::seconds kSlowLoginTimeout{600};
 constexpr std::size_t kUniqueBytes = 12;
 constexpr std::size_t kWriterBytes = 6;
 
@@ -167,8 +170,7 @@ class SshLink final : public ConversationLink {
   void open() override {
     close();
     finder_.emplace(options_.target.shown);
-    auto argv =
-        ssh_argv(options_.target, options_.ssh_options, bootstrap_command(), kConnectTimeout);
+    const auto argv = command(kConnectTimeout, {});
     if (!argv) {
       report_down(argv.error());
       return;
@@ -176,9 +178,17 @@ class SshLink final : public ConversationLink {
     if (!backoff_) {
       backoff_.emplace(login_file(*argv));
     }
-    if (!take_kept(*argv)) {
-      log_in_when_allowed(*std::move(argv), kOtherLoginPollsMax);
+    using std::chrono::seconds;
+    const auto silence =
+        handlers_.longest_wait ? std::chrono::ceil<seconds>(handlers_.longest_wait()) : seconds();
+    if (take_kept(*command(kConnectTimeout, silence))) {
+      return;
     }
+    const seconds connect =
+        std::exchange(login_timed_out_, false)
+            ? kSlowLoginTimeout
+            : std::chrono::ceil<seconds>(handlers_.call_delay->limit(kConnectTimeout));
+    log_in_when_allowed(*command(connect, std::max(silence, connect)), kOtherLoginPollsMax);
   }
 
   void close() override {
@@ -214,6 +224,12 @@ class SshLink final : public ConversationLink {
   }
 
  private:
+  // The limits never cause an error.
+  [[nodiscard]] Result<std::vector<std::string>> command(std::chrono::seconds connect,
+                                                         std::chrono::seconds silence) const {
+    return ssh_argv(options_.target, options_.ssh_options, bootstrap_command(), connect, silence);
+  }
+
   void log_in_when_allowed(std::vector<std::string> argv, int polls_left) {
     using Kind = LoginBackoff::Decision::Kind;
     const auto decision = backoff_->decide();
@@ -470,6 +486,7 @@ class SshLink final : public ConversationLink {
     const bool has_output = !std::exchange(logging_in_, false);
     if (!has_output) {
       backoff_->failed(end.error_text);
+      login_timed_out_ = is_ssh_timeout(end.error_text);
     }
     Error why = explain_ssh_end(options_.target, end,
                                 conversation_ ? "" : std::string_view(finder_->last_noise()));
@@ -494,6 +511,7 @@ class SshLink final : public ConversationLink {
   std::unique_ptr<LineProcess> rival_;  // of process_, until one of them has greeted
   std::optional<LoginBackoff> backoff_;
   bool logging_in_ = false;  // ssh is running, and no line has come from the server yet.
+  bool login_timed_out_ = false;
   boost::asio::steady_timer other_login_;
   Alive awaits_turn_;
 };
