@@ -64,6 +64,13 @@ class Observer {
   // known to have been under that boot id when it did not list the victim yet.
   void saw(std::size_t server, std::uint32_t beat, const BootId& boot, bool whole, Instant now);
 
+  // The server has had `boot` since before the victim's grant.
+  void mark_whole(std::size_t server, const BootId& boot) {
+    if (auto& seen = seen_[server]; seen && seen->boot == boot) {
+      seen->whole = true;
+    }
+  }
+
   // The basis for an eviction, once a majority has shown no change for as long as is needed.
   [[nodiscard]] std::optional<EvictionBasis> ready(ObservationTimes times, Instant now) const;
 

@@ -91,6 +91,11 @@ class Proposer {
 
   // Learns of ballots in use; call it for every state received.
   void saw(const State& state);
+  // A handover names the latest boot ID of each server (protocol/record/handover_boots.hpp).
+  void saw_boot(std::size_t server, const BootId& boot) {
+    boots_.resize(servers_);
+    boots_[server] = boot;
+  }
 
   // Requires: idle. `sticky`: used up by this call, whatever comes of it.
   [[nodiscard]] ProposerOutput start(Operation operation, std::optional<Sticky> sticky,
@@ -145,6 +150,7 @@ class Proposer {
   std::uint32_t round_seen_ = 0;
   std::uint32_t round_used_ = 0;
   AttemptId attempt_ = 0;
+  std::vector<BootId> boots_;  // The ID of a server that has not replied is empty.
 
   Phase phase_ = Phase::idle;
   Operation operation_;

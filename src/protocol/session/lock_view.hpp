@@ -52,6 +52,7 @@ class LockView {
                                                          Instant now) const;
 
  private:
+  void learn_handover_boots();
   [[nodiscard]] bool is_older(const State& state, const State& than) const;
   [[nodiscard]] bool may_be_overruled(std::size_t server, const State& state,
                                       const GrantId& grant) const;
