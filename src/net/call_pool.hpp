@@ -66,12 +66,28 @@ class CallPool {
     });
   }
 
+  void resume() {
+    if (pause_) {
+      pause({});
+    }
+  }
+  [[nodiscard]] bool is_paused() const { return pause_ != nullptr; }
+  [[nodiscard]] bool is_idle() const {
+    return waiting_.empty() &&
+           std::ranges::none_of(slots_, [](const Slot& slot) { return slot.job != nullptr; });
+  }
+
+  // This does not close any connection.
+  void limit_connections(std::size_t most) { limits_.connections = most; }
+
   // Closes each connection once its call has ended.
   void renew_connections() {
     for (auto slot = slots_.begin(); slot != slots_.end();) {
       slot->is_outdated = true;
       slot = slot->job ? std::next(slot) : remove(slot);
     }
+    // Calls may have been waiting for a connection that was not ready yet.
+    restart_ = loop_.after({}, [this] { dispatch(true); });
   }
 
  private:
@@ -175,12 +191,13 @@ class CallPool {
   }
 
   PluginLoop& loop_;
-  const Limits limits_;
+  Limits limits_;
   const Connect connect_;
   std::list<std::shared_ptr<Job>> waiting_;
   std::list<Slot> slots_;
   std::list<std::shared_ptr<Connection>> closed_;
   PluginLoop::Timer pause_;
+  PluginLoop::Timer restart_;
   PluginLoop::Timer cleanup_;
 };
 

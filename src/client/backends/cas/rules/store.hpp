@@ -2,7 +2,8 @@
 // calls, and knows nothing about locks. docs/internals/cas.md explains what is built on them.
 //
 // A write that ends with an error may have happened, or may still happen. Error texts start without
-// the server's name, and never contain a password or a token.
+// the server's name, and never contain a password or a token. An adapter never ends a call because
+// it is slow: the link times the calls, and its owner destroys the store when it has waited enough.
 //
 // Threads: the event loop's. No handler is called from inside a call, or after the destructor. A
 //          handler must not destroy the store.
@@ -96,6 +97,18 @@ class CasStore {
   virtual void await_standbys(const Handler<Replication>& handler) {
     handler(Replication::complete);
   }
+
+  // The write check calls this if the root is absent. The result is false if keys cannot be written
+  // yet, but this user could create their table. It creates nothing, and may call `handler` at once.
+  virtual void check_table(const Handler<bool>& handler) { handler(true); }
+
+  // A `holder` has at least one lock to renew. A `waiter` has none, and is waiting for one.
+  enum class Role { other, waiter, holder };
+  // This is called before the first call, and whenever the role changes, even from a handler.
+  virtual void set_role(Role /*role*/) {}
+
+  // Returns the cause and the remedy if the adapter knows why a call is still open.
+  [[nodiscard]] virtual std::string why_waiting() const { return {}; }
 };
 
 struct CasStoreOptions {
