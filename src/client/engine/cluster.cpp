@@ -94,7 +94,8 @@ std::unique_ptr<Link> Cluster::make_link(std::size_t index) {
   return runtime_.make_link(options_.config, index, std::move(handlers),
                             {.pool = options_.pool != nullptr ? &pool_ : nullptr,
                              .link_state = options_.link_state,
-                             .looks = !options_.forms_group});
+                             .looks = !options_.forms_group,
+                             .shared = &shared_by_links_});
 }
 
 void Cluster::open() {

@@ -416,6 +416,7 @@ class Cluster {
   std::vector<ServerEntry> known_addresses_;  // Includes those of servers_.
   AddressSearch search_;
   std::vector<std::unique_ptr<Link>> former_links_;  // These are closed, but may be in a handler.
+  std::any shared_by_links_;
   std::uint64_t links_made_ = 0;
   Clock::duration longest_lease_{};
   std::unique_ptr<SingleAddressCheck> address_check_;

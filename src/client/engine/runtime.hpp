@@ -5,6 +5,7 @@
 //          clocks, random_bytes(), post(), is_running() and host_state() are thread-safe.
 #pragma once
 
+#include <any>
 #include <atomic>
 #include <boost/intrusive/set.hpp>
 #include <chrono>
@@ -29,6 +30,8 @@ struct ServerLinkUse {
   ConnectionPool* pool = nullptr;  // Holds SSH connections. It must outlive the link.
   StatePath link_state = {};       // See HostMemory::link_state().
   bool looks = false;              // The link does not create a store.
+  // A backend may keep state here that the owner's links share. It is accessed only in make_link().
+  std::any* shared = nullptr;
 };
 
 class Runtime {
