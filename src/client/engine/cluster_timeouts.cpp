@@ -110,7 +110,8 @@ void Cluster::await_late_reply(Server& server, Pending&& pending) {
 }
 
 // Returns the request if its sender still needs the reply. After a timeout, that is only true of a
-// renewal, because the session has already repeated any other request.
+// renewal, because the session has already repeated any other request. A late promise must
+// never count, because a single server remembers it only for its own connection.
 std::optional<Cluster::Pending> Cluster::take_answered(std::size_t index, std::uint64_t id,
                                                        const Fault* fault) {
   Server& server = servers_[index];
@@ -123,8 +124,11 @@ std::optional<Cluster::Pending> Cluster::take_answered(std::size_t index, std::u
   if (taken && is_from_server) {
     measure(server, *taken);
   }
-  if (!late) {
+  if (!taken || (!late && !taken->held_back)) {
     return taken;
+  }
+  if (!late) {
+    fail_later(index, *taken, *taken->held_back);
   }
   if (is_from_server && !server.connected && assembly_.votes(index)) {
     LinkGreeting greeting = *server.greeting;  // It may be older than the group.
