@@ -58,6 +58,7 @@ struct Waiting {
   bool reserved = false;     // The lock has a reservation, which `why` describes.
   bool reserved_for_caller = false;  // The lock has a reservation with this client's key.
   bool kept_out = false;             // The client has to wait until a reservation ends.
+  bool outage = false;               // Too few lock servers work, even if they are answering.
 };
 
 struct LeaseOptions {
@@ -121,7 +122,7 @@ class DEXLOCK_API Lease {
   // left, and nobody makes one.
   static bool wait_for_background(std::chrono::milliseconds limit);
 
-  // Releases it if it is held, and waits a second for that at most.
+  // Releases the lock if it is held. It waits a second for dead servers, and longer for slow ones.
   virtual ~Lease() = default;
 
   [[nodiscard]] virtual std::uint64_t token() const = 0;

@@ -168,6 +168,9 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
   ServerView view{server.shown, server.greeting, server.down, assembly_.votes(index), "",
                   "",           server.failed_at};
   view.is_silent = server.silent > 0;
+  if (!server.pending.empty()) {
+    view.unanswered_for = runtime_.steady_now() - server.pending.front().since;
+  }
   if (may_be_replaced(index)) {
     view.down.reset();  // The member may answer at another address in a moment.
   }

@@ -91,6 +91,7 @@ class Cluster {
     std::string instead_of_greeting;  // as Link
     SteadyTime failed_at{};           // The time at which `down` was last confirmed.
     bool is_silent = false;           // It is connected, but its latest request has timed out.
+    std::chrono::nanoseconds unanswered_for{};  // This is the age of its oldest pending request.
   };
 
   struct Connection {
@@ -161,6 +162,8 @@ class Cluster {
   void expect_lease(std::chrono::nanoseconds lease) {
     longest_lease_ = std::max(longest_lease_, lease);
   }
+  // Sets ClusterOptions::assumed_delay. Call it before open().
+  void assume_delay(std::chrono::milliseconds delay);
   // Returns the time that the fastest majority has recently needed to answer a request.
   [[nodiscard]] std::chrono::nanoseconds reply_delay() const;
   // Returns the time after which a request to that majority is overdue. It is at least the

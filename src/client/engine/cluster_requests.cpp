@@ -11,6 +11,12 @@ namespace {
 // Of so many locks it is kept why a server could not do the latest change.
 constexpr std::size_t kFaultsMax = 1024;
 
+// A full store still takes promises and tickets, because it keeps them in memory.
+bool may_still_be_full(const Fault& known, const Answer& answer) {
+  return known.kind == FaultKind::full && answer.verdict != Verdict::accepted &&
+         (answer.verdict == Verdict::promise || record_of(answer.state).is_free());
+}
+
 }  // namespace
 
 bool Cluster::takes_many_beats() const {
@@ -226,7 +232,7 @@ void Cluster::on_reply(std::size_t index, std::uint64_t id, const Reply& reply) 
       server.failed_at = runtime_.steady_now();
     }
   } else if (const auto known = server.faults.find(name);
-             known != server.faults.end() &&
+             known != server.faults.end() && !may_still_be_full(known->second, *answer) &&
              (!only_read || known->second.kind == FaultKind::denied)) {
     server.faults.erase(known);
   }

@@ -56,6 +56,13 @@ Cluster::Clock::duration Cluster::of_fastest_majority(Measure measure) const {
   return answering < majority(size()) ? slowest : values.at(majority(size()) - 1);
 }
 
+void Cluster::assume_delay(std::chrono::milliseconds delay) {
+  options_.assumed_delay = delay;
+  for (Server& server : servers_) {
+    *server.call_delay = ReplyDelay(delay);
+  }
+}
+
 std::chrono::nanoseconds Cluster::reply_delay() const {
   return of_fastest_majority([](const Server& server) {
     return std::max(server.lane(Traffic::ordinary).delay.value(), server.call_delay->value());

@@ -107,7 +107,11 @@ Instant LockDriver::input_time() {
 void LockDriver::ask_anew() {
   asker_ = std::make_shared<const Cluster::Asker>(
       name_, alive_.only([this](std::size_t server, AttemptId attempt, const Reply& reply) {
+        const auto alive = alive_.watch();
         carry_out(session_.on_reply(server, attempt, reply, input_time()));
+        if (*alive && handlers_.on_fault && std::holds_alternative<Fault>(reply)) {
+          handlers_.on_fault();
+        }
       }),
       lease_);
 }

@@ -30,6 +30,8 @@ class LockDriver final : private Cluster::Follower {
   struct Handlers {
     std::function<void(const Event&)> on_event;
     std::function<bool(const Saved&)> save;  // It may be empty, and returns false if it fails.
+    // A request has failed or timed out. The session may retry it without reporting an event.
+    std::function<void()> on_fault = {};
   };
 
   // Requires: the cluster's group is known.
@@ -99,7 +101,7 @@ class LockDriver final : private Cluster::Follower {
 
 // The shortest lease that anybody may ask for.
 inline constexpr std::chrono::milliseconds kShortestLease{100};
-// How long a release is waited for that nobody asks the outcome of.
+// Fast servers get this long for a release whose outcome is not reported.
 inline constexpr std::chrono::milliseconds kTidyLimit{1'000};
 
 }  // namespace dexlock
