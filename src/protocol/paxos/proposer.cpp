@@ -8,6 +8,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/paxos/choose.hpp"
+#include "protocol/record/handover_boots.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/record/ticket_lists.hpp"
 
@@ -341,6 +342,7 @@ ProposerOutput Proposer::propose(const Record& base, const std::vector<Ticket>& 
   if (!change.next) {
     return finish(DeclinedBy{change.declined, base});
   }
+  note_handover_boots(base, *change.next, boots_);
   proposed_ = std::move(*change.next);
   next_ = std::nullopt;
   if ((operation_.want_sticky || change.heir) && ballot_.round < kRoundMax) {

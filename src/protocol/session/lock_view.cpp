@@ -7,6 +7,7 @@
 #include "protocol/lease/timing.hpp"
 #include "protocol/paxos/acceptor.hpp"
 #include "protocol/paxos/choose.hpp"
+#include "protocol/record/handover_boots.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/record/record.hpp"
 
@@ -60,6 +61,24 @@ void LockView::saw(std::size_t server, const State& state, Instant now) {
   }
   if (auto& known = states_[server]; !known || !is_older(state, *known)) {
     known = state;
+  }
+  learn_handover_boots();
+}
+
+// A proposal that was not chosen may repeat a grant after its claim, and name later boot IDs.
+void LockView::learn_handover_boots() {
+  const State* chosen = observers_.empty() ? nullptr : surely_chosen(states_);
+  if (chosen == nullptr) {
+    return;
+  }
+  for (const Holder& holder : record_of(*chosen).holders) {
+    const auto at = observers_.find(GrantId{holder.token, holder.op});
+    for (std::size_t server = 0; at != observers_.end() && server < states_.size(); ++server) {
+      const auto& seen = at->second.sightings()[server];
+      if (seen && !seen->whole && names_handover_boot(holder, seen->boot)) {
+        at->second.mark_whole(server, seen->boot);
+      }
+    }
   }
 }
 

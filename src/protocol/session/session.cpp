@@ -106,6 +106,7 @@ SessionOutput Session::on_reply(std::size_t server, AttemptId attempt, const Rep
     place_.saw(server, answer->state, view_, now);
     view_.saw(server, answer->state, now);
     proposer_.saw(answer->state);
+    proposer_.saw_boot(server, answer->state.boot);
     if (ReleaseEvidence* evidence = release_evidence()) {
       evidence->on_reply(server, attempt, *answer);
     }
