@@ -97,11 +97,17 @@ void Session::on_beat_reply(SessionOutput& output, Renewals::Beat& beat, std::si
     if (is_undisturbed()) {
       undisturbed_ = record_->op;
     }
-    if (verdict == Verdict::beating) {
+    // A server that lists a successor only in an unchosen value may later appear never to have
+    // listed it. Observers would then overlook that it has lost this heartbeat in a reboot.
+    const Holder* mine = record_->find(token_);
+    const bool may_lack_handover =
+        setup_.servers > 1 && state.accepted < granted_at_ && mine != nullptr && mine->ticket;
+    if (verdict == Verdict::behind || (verdict == Verdict::beating && may_lack_handover)) {
+      sign = takes_grant ? Renewals::Sign::missed : Renewals::Sign::blocked;
+    } else if (verdict == Verdict::beating) {
       sign = Renewals::Sign::acknowledged;
-    } else if (verdict == Verdict::fenced || verdict == Verdict::behind) {
-      const bool missed = verdict == Verdict::behind && takes_grant;
-      sign = missed ? Renewals::Sign::missed : Renewals::Sign::blocked;
+    } else if (verdict == Verdict::fenced) {
+      sign = Renewals::Sign::blocked;
     }
   }
   on_sign(output, beat, server, sign, now);
