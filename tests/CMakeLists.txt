@@ -174,6 +174,11 @@ add_test(NAME chaos.soak
 set_tests_properties(chaos.soak_small chaos.soak PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
 set_tests_properties(chaos.soak PROPERTIES TIMEOUT 3600 RUN_SERIAL ON)
 
+# Every mishap on every kind of server. It needs root, and takes much longer with DEXLOCK_LONG.
+add_test(NAME mishaps.table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
+set_tests_properties(mishaps.table PROPERTIES
+  LABELS mishaps TIMEOUT 1500 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
+
 add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run)
 set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)
 
@@ -221,7 +226,7 @@ endif()
 # A new build tree has no record of how long each test takes. The longest must start first, or the run ends with one
 # test on an idle machine. They alternate between tests that wait and tests that compute.
 set(cost 1000)
-foreach(test failover.faults sim.exhaust e2e.etcd_troubles e2e.postgresql_troubles
+foreach(test mishaps.table failover.faults sim.exhaust e2e.etcd_troubles e2e.postgresql_troubles
         compat.calls e2e.reconfigure sim.planted compat.monitors
         failover.agents failover.sshd_hosts cli.library cli.run_tree e2e.etcd failover.dashboard cli.run_lost
         model.lease e2e.job_table chaos.short failover.failover package.library failover.systemd_hosts chaos.packages

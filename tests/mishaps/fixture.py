@@ -1,0 +1,161 @@
+"""What a kind of lock server must supply to join the table, and helpers for running servers."""
+
+import asyncio
+import contextlib
+import enum
+import os
+import signal
+import socket
+import subprocess
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+
+SOURCES = Path(__file__).resolve().parents[2]
+PROGRAMS = Path(os.environ.get("DEXLOCK_BIN", SOURCES / "build/dev/bin")).resolve()
+LONG = bool(os.environ.get("DEXLOCK_LONG"))
+# This many seconds are allowed for a step that normally takes a moment.
+PATIENCE = 60
+
+
+class Failed(Exception):
+    """The message says what went wrong in a cell."""
+
+
+class Need(enum.Enum):
+    NETWORK = enum.auto()
+    RESTART = enum.auto()
+    CREDENTIALS = enum.auto()
+    READ_ONLY_USER = enum.auto()
+    READS_WITHOUT_WRITING = enum.auto()
+    QUEUE = enum.auto()
+
+
+class Fixture(ABC):
+    """An instance is the store of one cell. The class holds whatever the cells share."""
+
+    name: str
+    backend: str  # This is its name in src/client/backends/registry.cpp.
+    lacks: dict[Need, str] = {}  # A row with one of these needs is skipped for the given reason.
+    shares_server = False  # If true, restart() and block_writes() affect all cells.
+    has_spare_room = False  # If true, some writes still succeed after block_writes().
+    try_limit = 10  # `run --try` gives up on a silent server after this many seconds.
+    # Messages must match these patterns after revoke() and block_writes().
+    revoked_cause: str
+    blocked_cause: str
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.id = directory.name
+        self.ports: list[int] = []
+        self.environment: dict[str, str] = {}
+        self.command_prefix: list[str] = []
+
+    @classmethod
+    def missing(cls) -> str | None:
+        """Returns the reason if this machine cannot run the server."""
+        return None
+
+    @classmethod
+    async def prepare(cls, directory: Path) -> None:
+        """Starts what the cells share. It ends with the test's namespaces."""
+
+    @abstractmethod
+    async def create(self) -> None:
+        """Creates an empty store and a user for it, and sets `ports`."""
+
+    @abstractmethod
+    def configuration(self, addresses: list[str]) -> dict[str, str]:
+        """Returns the client's configuration files, given a HOST:PORT for each of `ports`."""
+
+    @abstractmethod
+    async def contents(self) -> list[str]:
+        """Lists the files or keys of the store without using dex-lock."""
+
+    @abstractmethod
+    async def replace(self) -> None:
+        """Replaces the store with an empty one. This may change `ports`."""
+
+    @abstractmethod
+    async def block_writes(self) -> None:
+        """Makes the store run out of space, or fail to commit in another typical way."""
+
+    async def restart(self) -> None:
+        """Kills all servers and starts them again."""
+        raise NotImplementedError
+
+    async def revoke(self) -> None:
+        """Withdraws the user's access."""
+        raise NotImplementedError
+
+    async def spoil_credentials(self) -> None:
+        """Makes the next configuration() contain credentials that the server does not know."""
+        raise NotImplementedError
+
+    async def make_read_only(self) -> None:
+        """Leaves the user only the permission to read."""
+        raise NotImplementedError
+
+    async def close(self) -> None:
+        """Stops the servers that belong to this cell alone."""
+
+
+def missing_plugin(name: str) -> str | None:
+    return None if (PROGRAMS / f"../lib/dex-lock/libdexlock_{name}.so").exists() else f"The {name} plugin is not built."
+
+
+async def call(*command: object) -> str:
+    process = await asyncio.create_subprocess_exec(*map(str, command), stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    output, errors = await process.communicate()
+    if process.returncode != 0:
+        raise Failed(f"{command[0]} failed: {errors.decode()}")
+    return output.decode()
+
+
+async def eventually(what: str, condition: Callable[[], Awaitable[object]], interval: float = 0.05) -> None:
+    deadline = time.monotonic() + PATIENCE
+    while not await condition():
+        if time.monotonic() > deadline:
+            raise Failed(f"waited {PATIENCE} s for {what}")
+        await asyncio.sleep(interval)
+
+
+def kill_tree(pid: int) -> None:
+    with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+        os.kill(pid, signal.SIGSTOP)
+        for children in Path(f"/proc/{pid}/task").glob("*/children"):
+            for child in children.read_text().split():
+                kill_tree(int(child))
+    with contextlib.suppress(ProcessLookupError):
+        os.kill(pid, signal.SIGKILL)
+
+
+class Daemon:
+    def __init__(self, directory: Path, port: int, *command: object) -> None:
+        self.log = directory / f"{port}.log"
+        self.port = port
+        self.command = [str(word) for word in command]
+
+    async def start(self) -> "Daemon":
+        with self.log.open("a") as log:
+            self.process = await asyncio.create_subprocess_exec(*self.command, stdout=log, stderr=log)
+
+        async def is_ready() -> bool:
+            if self.process.returncode is not None:
+                raise Failed(f"{self.command[0]} exited: {self.log.read_text()}")
+            return not await self._is_port_closed()
+
+        await eventually(f"{self.command[0]} to listen", is_ready, 0.02)
+        return self
+
+    async def kill(self) -> None:
+        if self.process.returncode is None:
+            kill_tree(self.process.pid)
+        await self.process.wait()
+        # With io_uring, a listener can outlive its process for a moment.
+        await eventually("the port to close", self._is_port_closed)
+
+    async def _is_port_closed(self) -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) != 0
