@@ -10,6 +10,7 @@
 #include "sim/world/membership_world.hpp"
 #include "sim/world/recovery_world.hpp"
 #include "sim/world/reservation_runs.hpp"
+#include "sim/world/slow_runs.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {
@@ -20,6 +21,9 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 }  // namespace
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (limits.only_slow) {
+    return run_slow(seed, limits, tracing);
+  }
   if (is_recovery_seed(seed, limits)) {
     return RecoveryWorld(draw_recovery_mix(seed, limits), seed, limits.plant, tracing).run();
   }
@@ -50,6 +54,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (limits.only_slow) {
+    return slow_text(seed, limits);
+  }
   if (is_recovery_seed(seed, limits)) {
     return "feature=recovery " + mix_text(draw_recovery_mix(seed, limits));
   }

@@ -82,6 +82,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_jobs ? " --jobs" : "";
   command += limits.only_membership ? " --membership" : "";
   command += limits.only_pruning ? " --pruning" : "";
+  command += limits.only_slow ? " --slow" : "";
   command += limits.only_reservations ? " --reservations" : "";
   command += limits.only_recovery ? " --recovery" : "";
   command += limits.only_migration ? " --migration" : "";
@@ -311,6 +312,9 @@ int main_or_throw(int argc, char** argv) {
                  "Use reservations, outcomes and --latest in every run")
       ->excludes("--unbounded-clocks", "--forming", "--absences", "--brief", "--membership",
                  "--jobs", "--pruning");
+  run_app->add_flag("--slow", options.limits.only_slow, "Delay replies or connections in every run")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations");
   run_app->add_flag("--calm", options.limits.calm, "Without faults");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");

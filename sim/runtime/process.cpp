@@ -8,6 +8,7 @@
 #include "sim/runtime/planted_link.hpp"
 #include "sim/runtime/simulated_link.hpp"
 #include "sim/runtime/simulation.hpp"
+#include "sim/runtime/slow_opening_link.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -107,8 +108,12 @@ std::unique_ptr<Link> Process::make_link(const Config& config, std::size_t serve
   const LinkFactory planted = [&](Link::Handlers own) {
     return make_planted_link(*this, config, plain, std::move(own));
   };
-  return make_checked_link(*this, sim().plant == Plant::none ? plain : planted,
-                           std::move(handlers));
+  const LinkFactory checked = [&](Link::Handlers own) {
+    return make_checked_link(*this, sim().plant == Plant::none ? plain : planted, std::move(own));
+  };
+  return sim().network.time_to_connect.count() == 0
+             ? checked(std::move(handlers))
+             : std::make_unique<SlowOpeningLink>(*this, checked, std::move(handlers));
 }
 
 void Process::post(Task task) {

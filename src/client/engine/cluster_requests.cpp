@@ -4,6 +4,7 @@
 
 #include "client/engine/cluster.hpp"
 #include "protocol/record/quorum.hpp"
+#include "protocol/record/record.hpp"
 
 namespace dexlock {
 namespace {

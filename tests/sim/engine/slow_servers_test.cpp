@@ -1,0 +1,78 @@
+// How the engine treats servers that are slow, and how quickly it still leaves silent ones.
+#include "engine_fixture.hpp"
+
+namespace dexlock::sim {
+namespace {
+
+class SlowServers : public EngineTest {
+ protected:
+  std::uint64_t connections() { return sim.counts.of(Seen::connections); }
+};
+
+TEST_F(SlowServers, ALateRenewalCountsFromTheTimeAtWhichItWasSent) {
+  LeaseRequest& job = hold({.name = "job", .timeout = 120s});
+  sim.network.added_round_trip = 20s;
+  advance(25s);
+  for (int second = 0; second < 300; ++second) {
+    ASSERT_THAT(job.lease->elapsed(), IsBetween(20s, 45s)) << second;
+    advance(1s);
+  }
+}
+
+TEST_F(SlowServers, AReplyAfterTheEndOfTheLeaseDoesNotBringItBack) {
+  LeaseRequest& job = hold({.name = "job", .timeout = 30s});
+  sim.network.added_round_trip = 26s;
+  advance(2min);
+  ASSERT_EQ(job.losses.size(), 1U);
+  EXPECT_THAT(job.losses[0] - job.began, IsBetween(29s, 30100ms));
+  EXPECT_FALSE(job.lease->holds());
+}
+
+TEST_F(SlowServers, ManyLocksSurviveOnTheOldConnectionsIfNewOnesCannotBeOpened) {
+  Process& process = new_client();
+  std::vector<LeaseRequest*> jobs;
+  for (int number = 0; number < 100; ++number) {
+    jobs.push_back(
+        &await(request(process, {.name = "job" + std::to_string(number), .timeout = 120s})));
+  }
+  sim.network.added_round_trip = 20s;
+  sim.network.time_to_connect = 1h;
+  advance(10min);
+  for (const LeaseRequest* job : jobs) {
+    ASSERT_TRUE(job->lease->holds());
+  }
+}
+
+TEST_F(SlowServers, AConnectionAttemptOutlivesItsLimit) {
+  sim.network.time_to_connect = 40s;
+  EXPECT_THAT(hold({.name = "job"}).took.value(), IsBetween(40s, 41s));
+}
+
+TEST_F(SlowServers, TheUsualLimitsReturnWhenRepliesAreFastAgain) {
+  LeaseRequest& job = hold({.name = "job", .timeout = 60s});
+  sim.network.added_round_trip = 10s;
+  advance(2min);
+  const std::uint64_t before = connections();
+  advance(2min);
+  EXPECT_EQ(connections(), before);
+  sim.network.added_round_trip = {};
+  advance(2min);
+  hang(3);
+  const LeaseRequest& other = await(request(job.process, {.name = "other", .try_once = true}));
+  EXPECT_EQ(other.error, Errc::no_quorum);
+  EXPECT_LE(other.took, 7s);
+}
+
+TEST_F(SlowServers, AWaiterHasTimeToClaimAHandover) {
+  sim.network.added_round_trip = 4s;
+  LeaseRequest& first = hold({.name = "job", .timeout = 120s});
+  const std::uint64_t token = first.lease->token();
+  LeaseRequest& second = request(new_client(), {.name = "job", .timeout = 120s, .fifo = true});
+  advance(1min);
+  ASSERT_TRUE(first.lease->release(1min));
+  ASSERT_TRUE(await(second).lease);
+  EXPECT_EQ(second.lease->token(), token + 1);  // A missed handover would have used up a token.
+}
+
+}  // namespace
+}  // namespace dexlock::sim
