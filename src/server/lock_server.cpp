@@ -370,6 +370,9 @@ class Server final : public LockServer {
       refuse_line(connection, {parsed->id, Fault{FaultKind::denied, denied}});
       return;
     }
+    if (std::holds_alternative<AskFacts>(parsed->line)) {
+      store_.note_denial(id, denial_of_every_lock(connection));
+    }
     gathered_.add({id, std::move(*parsed)});
     ++connection.waiting;
     ++waiting_;
@@ -412,6 +415,17 @@ class Server final : public LockServer {
                          connection.client);
     }
     return {};
+  }
+
+  [[nodiscard]] std::string denial_of_every_lock(const Connection& connection) const {
+    if (!options_.permissions || connection.kind != SocketAddress::Kind::tls ||
+        options_.permissions->may_use_any(connection.client)) {
+      return {};
+    }
+    return fmt::format(
+        "the certificate of {} does not grant access to any lock; add its common name to the "
+        "server's permissions file",
+        connection.client.empty() ? "an unnamed client" : connection.client);
   }
 
   void take_turn(std::vector<StoreJob> jobs) {

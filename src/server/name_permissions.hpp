@@ -27,6 +27,9 @@ class NamePermissions {
                                        const std::filesystem::path& file = "permissions");
 
   [[nodiscard]] bool may_use(const std::string& client, std::string_view lock) const;
+  [[nodiscard]] bool may_use_any(const std::string& client) const {
+    return prefixes_.contains(client);
+  }
   // May use all of them, and so see their names.
   [[nodiscard]] bool may_list(const std::string& client) const;
   // Returns true if `other` gives this client the same prefixes.

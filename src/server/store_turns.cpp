@@ -92,6 +92,7 @@ Done StoreTurns::take(std::vector<StoreJob> jobs) {
     if (queues_.has_tickets(id)) {
       done.said[id].must_reconnect = true;  // It is still open if its permissions have changed.
     }
+    denials_.erase(id);
     watches_.remove_all(id);
     queues_.disconnect(id);
   });
@@ -108,6 +109,9 @@ void StoreTurns::answer_requests(Done& done, const std::vector<NumberedRequest>&
   for (std::size_t i = 0; i < lines.size(); ++i) {
     Said& said = done.said[from[i]];
     said.text += lines[i];
+    if (std::holds_alternative<AskFacts>(requests[i].line) && denials_.contains(from[i])) {
+      said.text.insert(said.text.size() - 1, ' ' + denial_field(denials_.at(from[i])));
+    }
     if (auto listing = server_.take_listing(requests[i])) {
       said.listings.push_back(std::move(*listing));
     } else {
@@ -131,6 +135,14 @@ void StoreTurns::answer_requests(Done& done, const std::vector<NumberedRequest>&
                           std::back_inserter(done.log));
       }
     }
+  }
+}
+
+void StoreTurns::note_denial(ConnectionId connection, std::string why) {
+  if (why.empty()) {
+    denials_.erase(connection);
+  } else {
+    denials_[connection] = std::move(why);
   }
 }
 

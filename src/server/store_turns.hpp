@@ -94,6 +94,8 @@ class StoreTurns {
   // Returns where the store votes, if it does.
   [[nodiscard]] const std::optional<Where>& place() const { return place_; }
   void note_expected(const Where& where) { server_.note_expected(where); }
+  // Replies to `facts` on this connection will say why its client may not use any lock. `why` is empty if it may.
+  void note_denial(ConnectionId connection, std::string why);
 
  private:
   void continue_listing(Said& said, NameListing listing);
@@ -111,6 +113,7 @@ class StoreTurns {
   WaitQueues queues_;
   LineServer server_;
   Watches watches_;
+  std::map<ConnectionId, std::string> denials_;
   std::optional<Where> place_;  // as of the latest turn
   std::optional<Where> watched_in_;
   std::vector<EmbeddedAcceptor::Transaction> transactions_;  // of this turn

@@ -1,5 +1,5 @@
-// Finds out whether a store can still commit. A recent commit is proof enough. Otherwise the check
-// makes a commit of its own, so that a full or failing disk is noticed on an idle server too.
+// Finds out whether a store has room for a new lock, with at most one successful test commit per
+// second. The commits of clients prove nothing, because existing locks keep working on a full disk.
 //
 // Threads: one.
 #pragma once
@@ -16,8 +16,6 @@ class WriteCheck {
   void note(const EmbeddedAcceptor::Transaction& transaction) {
     if (transaction.failed) {
       committed_.reset();
-    } else if (transaction.changes > 0) {  // A heartbeat succeeds on a full disk too.
-      committed_ = Clock::now();
     }
   }
 

@@ -423,14 +423,29 @@ Result<std::string> EmbeddedStore::put_meta(std::string_view name, std::string_v
   return once ? standing->value_or(std::string(text)) : std::string(text);
 }
 
+// This takes the same path as a new lock, because the log or either table can be the first to fail.
 Result<void> EmbeddedStore::try_commit() {
-  auto writing = begin();
-  if (!writing) {
-    return std::unexpected(writing.error());
+  const auto put = [filler = std::string(kTriedBytes, '.')](Writing& writing) {
+    return sequence([&] { return writing.records.put_own(kTriedName, filler); },
+                    [&] { return writing.soft.put_own(kTriedName, filler); });
+  };
+  if (keeps_lock_) {
+    TRY(begin_batch());
   }
-  return sequence(
-      [&] { return writing->records.put_own(kTriedName, std::string(kTriedBytes, '.')); },
-      [&] { return writing->records.commit(); }, [&] { return still_there(); });
+  if (batch_) {
+    const auto logged = change_kept([&](WriteBatch& batch, Changed& changed) {
+      changed.durable = true;
+      changed.soft = true;
+      ++changed.texts;
+      return put(batch.writing);
+    });
+    TRY(logged);
+    TRY(let_go());
+    return still_there();
+  }
+  TRY_ASSIGN(auto writing, begin());
+  TRY(put(writing));
+  return finish(writing, true, true);
 }
 
 Result<void> EmbeddedStore::check() {

@@ -111,7 +111,10 @@ Result<std::unique_ptr<WriteLock>> WriteLock::open(const std::filesystem::path& 
   if (fd.get() < 0) {
     const int error = errno;
     if (error != ENOENT) {
-      return std::unexpected(os_error(path, "cannot open it", error));
+      return std::unexpected(os_error(
+          path,
+          error == EACCES ? "cannot open it, so this user cannot take locks" : "cannot open it",
+          error));
     }
     return fail(Errc::store_damaged, fmt::format("{} is missing; stop all processes that use this "
                                                  "store, then create it as an empty file",

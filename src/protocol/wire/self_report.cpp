@@ -10,6 +10,8 @@ namespace {
 
 constexpr std::string_view kProblemField = "problem=";
 constexpr std::string_view kWarningField = "warning=";
+constexpr std::string_view kDeniedField = "denied=";
+constexpr std::size_t kDenialBytesMax = 300;
 constexpr std::size_t kReportBytesMax = 2000;  // Both texts must fit into one line when escaped.
 
 std::optional<std::string> reported_text(const ServerFacts& facts, std::string_view key) {
@@ -40,6 +42,14 @@ std::optional<SelfReport> self_report_of(const ServerFacts& facts) {
     return std::nullopt;
   }
   return SelfReport{*problem, reported_text(facts, kWarningField).value_or("")};
+}
+
+std::string denial_field(std::string_view why) {
+  return std::string(kDeniedField) + escape_text(why.substr(0, kDenialBytesMax));
+}
+
+std::optional<std::string> denial_of(const ServerFacts& facts) {
+  return reported_text(facts, kDeniedField);
 }
 
 }  // namespace dexlock
