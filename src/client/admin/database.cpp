@@ -1,5 +1,6 @@
 #include "client/admin/database.hpp"
 
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -7,6 +8,9 @@
 
 namespace dexlock {
 namespace {
+
+// Each call gets this long, or longer once the database has proved to be slow.
+constexpr std::chrono::milliseconds kDatabaseCallLimit{10'000};
 
 Result<void> database_outcome(const Told& told) {
   const auto* fault = std::get_if<Fault>(&told);
@@ -27,7 +31,6 @@ bool is_wrong_table(const Question& change, const std::optional<std::string>& gr
 
 }  // namespace
 
-// Every call to the database has a time limit of its own.
 Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
                               const std::string& command, const Question& change) {
   if (context.config.servers.front().capabilities.restore != Restore::waits_out_leases) {
@@ -48,7 +51,13 @@ Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
     link->ask(change, [&outcome](const Told& told) { outcome = database_outcome(told); });
   };
   const auto give_up = [&outcome](Error why) { outcome = std::unexpected(std::move(why)); };
-  link = runtime.make_link(context.config, 0, {.on_greeting = send, .on_down = give_up}, {});
+  link = runtime.make_link(
+      context.config, 0,
+      {.on_greeting = send,
+       .on_down = give_up,
+       .on_silent = give_up,
+       .call_delay = std::make_shared<ReplyDelay>(kDatabaseCallLimit / ReplyDelay::kTolerance)},
+      {});
   link->open();
   runtime.run_until([&outcome] { return outcome.has_value(); });
   return outcome.value_or(fail(Errc::no_quorum, "the command was interrupted; run it again"));

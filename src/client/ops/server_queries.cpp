@@ -24,8 +24,15 @@ constexpr milliseconds kLateCheck{150};
 // are therefore sampled a few times within the limit.
 constexpr int kSamplesPerLimit = 8;
 constexpr milliseconds kLongestSampleGap{1'000};
+// A handshake of several calls may take this many times the limit, as long as it makes progress.
+constexpr int kHandshakeCallsMax = 8;
 
-ClusterOptions as_passive(ClusterOptions options) {
+ClusterOptions as_passive(ClusterOptions options, const QueryLimits& limits) {
+  // ssh must not give up before the limit. An external store keeps its short estimate, so that it
+  // can pass over a dead endpoint within the limit.
+  if (!is_external(options.config)) {
+    options.assumed_delay = std::max(limits.answer, limits.login) / ReplyDelay::kTolerance;
+  }
   options.forms_group = false;
   options.passive = true;
   return options;
@@ -35,7 +42,7 @@ ClusterOptions as_passive(ClusterOptions options) {
 
 ServerQueries::ServerQueries(Runtime& runtime, ClusterOptions options, const QueryLimits& limits)
     : limits_(limits),
-      cluster_(runtime, as_passive(std::move(options)),
+      cluster_(runtime, as_passive(std::move(options), limits),
                {.on_ready = [] {},
                 .on_fatal = [](const Error&) {},
                 .on_change = [this](std::size_t index) { on_change(index); }}),
@@ -194,8 +201,9 @@ ServerQueries::Condition ServerQueries::all_connected(bool follows_group) {
       grace = grace_since(start);
     }
     for (std::size_t index = 0; index < size(); ++index) {
-      if (server(index).opening && (!grace || !is_unresponsive_for(index, *grace))) {
-        return has_reached(start + limits_.connect);
+      if (server(index).opening && (!grace || !is_unresponsive_for(index, *grace)) &&
+          !has_reached(std::max(start, queues_[index].heard) + limits_.connect)) {
+        return has_reached(start + kHandshakeCallsMax * limits_.connect);
       }
     }
     return true;
@@ -287,6 +295,7 @@ void ServerQueries::enforce_limit(std::size_t index) {
   }
   const milliseconds limit = one.opening ? std::max(limits_.answer, limits_.login) : limits_.answer;
   if (is_unresponsive_for(index, limit) && has_reached(wait_started_ + kCatchUpTime)) {
+    queues_[index].timed_out = true;
     drop(index, fmt::format("{} within {:g} s{}",
                             one.opening ? "no handshake from a lock server" : "no answer",
                             std::chrono::duration<double>(limit).count(),

@@ -27,7 +27,7 @@ inline constexpr std::size_t kAskedAtOnce = 64;
 
 struct QueryLimits {
   std::chrono::milliseconds answer;   // This applies to a handshake, and to the next answer.
-  std::chrono::milliseconds connect;  // A wait for the connections ends after this long.
+  std::chrono::milliseconds connect;  // A wait for a silent connection ends after this long.
   std::chrono::milliseconds login{};  // This applies to a handshake if it is longer than `answer`.
   // If this is set, a majority is enough: once a majority of voters has responded, no wait lasts
   // for a server that has been unresponsive for this long, or for twice as long as the majority
@@ -86,6 +86,8 @@ class ServerQueries {
     return cluster_.connection(index);
   }
   [[nodiscard]] bool awaits_answer(std::size_t index) const { return queues_.at(index).asked > 0; }
+  // Returns true if the latest connection was given up because it exceeded its limit.
+  [[nodiscard]] bool has_timed_out(std::size_t index) const { return queues_.at(index).timed_out; }
   // Returns true if the server is connected and an active member of the group.
   [[nodiscard]] bool voter(std::size_t index) const;
   [[nodiscard]] std::vector<std::size_t> voters() const;
@@ -99,7 +101,8 @@ class ServerQueries {
     SteadyTime heard = {};  // This is the latest sign of life, or the start of the wait for one.
     std::uint64_t progress = 0;  // This is the link's progress at the previous check.
     bool outdated = false;       // The server has refused the epoch that its handshake named.
-    bool answered = false;       // These two are reset when all_answered() holds.
+    bool timed_out = false;
+    bool answered = false;  // These two are reset when all_answered() holds.
     bool faulted = false;
   };
 
