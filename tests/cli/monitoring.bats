@@ -246,6 +246,20 @@ signal.pause()'
   [ "$(grep -c '^warn .*certificate.* expires on' <<<"$output")" -eq 2 ]
 }
 
+@test "a client that may use no lock sees an outage, and one that may use some does not" {
+  make_certificates
+  echo "web2 *" >permissions
+  start_tls --permissions permissions
+  clients_see_outage "this user cannot take locks: the certificate of web1"
+  healthy a
+  echo "web1 web/" >permissions
+  kill -HUP "${PID[a]}"
+  eventually logged 1 reloaded
+  get-lock --owner me web/job 30
+  dex-lock status
+  dex-lock doctor --clock-time 0
+}
+
 denied_more_than() {
   [ "$(grep -c 'denied.*lock=db/job' a.err)" -gt "$1" ]
 }

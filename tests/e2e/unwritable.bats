@@ -32,3 +32,16 @@ teardown() {
   rm "${MOUNTED[1]}/filler"
   run -0 dex-lock status
 }
+
+@test "an empty store directory that cannot be written is an outage before the first lock" {
+  mkdir "${MOUNTED[0]}/empty"
+  write_conf "$DEXLOCK_CONF" s1
+  echo empty >"$DEXLOCK_CONF/remote_path"
+  export DEXLOCK_STATE=$BATS_TEST_TMPDIR/fresh
+  dex-lock status
+  [ -z "$(ls -A "${MOUNTED[0]}/empty")" ]
+  wait_for 180 mount -o remount,ro "${MOUNTED[0]}"
+  run -1 dex-lock status
+  [[ $output == *"this user cannot take locks"* ]]
+  dex-lock list
+}

@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,7 +25,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::size_t kClockSamples = 10;  // at the begin, and at the end
+constexpr std::size_t kClockSamples = 10;           // at the begin, and at the end
+constexpr milliseconds kClockSamplingLimit{2'000};  // A slow server gets fewer samples.
 constexpr milliseconds kSlowCommit{50};
 constexpr milliseconds kSlowAnswer{500};
 
@@ -36,8 +38,12 @@ class ServersExamination {
   void run() {
     queries_.connect();
     rates_.resize(queries_.size());  // The group may have grown since the list was written.
-    ServerChecks checks = check_servers(queries_);
+    WriteProbe write_probe;
+    ServerChecks checks = check_servers(queries_, write_probe);
     sight_ = std::move(checks.status);
+    if (is_external(queries_.config()) && sight_.reachable() > 0 && queries_.has_timed_out(0)) {
+      queries_.connect();  // The store's own checks may explain why the write has hung.
+    }
     const auto began = queries_.runtime().now().boot;
     sample_clocks(&ClockRate::add_first);
     tell_servers();
@@ -45,7 +51,7 @@ class ServersExamination {
     tell_group();
     report_store_findings();
     tell_disks();
-    tell_syncs();
+    tell_syncs(checks.writes);
     tell_locks();
     const auto passed =
         std::chrono::duration_cast<milliseconds>(queries_.runtime().now().boot - began);
@@ -191,41 +197,30 @@ class ServersExamination {
     }
   }
 
-  void tell_syncs() {
-    std::vector<std::optional<Told>> tried(queries_.size());
+  void tell_syncs(const std::map<std::size_t, WriteResult>& writes) const {
     for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (is_local(server)) {
-        queries_.ask(server, TryCommit{},
-                     [&tried, server](const Told& told) { tried[server] = told; });
-      }
-    }
-    queries_.settle();
-    for (std::size_t server = 0; server < queries_.size(); ++server) {
-      if (!sight_.servers[server].reachable ||
-          queries_.cluster().capabilities(server).examines_sync) {
+      const ServerStatus& one = sight_.servers[server];
+      if (!one.reachable || queries_.cluster().capabilities(server).examines_sync) {
         continue;
       }
-      tell_about(server, is_local(server) ? judged_commit(tried[server])
-                                          : judged_sync(sight_.servers[server].sync));
+      if (!is_local(server)) {
+        tell_about(server, judged_sync(one.sync));
+      } else if (one.incarnation.empty()) {
+        tell_about(server, {.check = "sync", .text = "the store does not exist"});
+      } else if (writes.contains(server)) {
+        tell_about(server, judged_commit(writes.at(server)));
+      }
     }
   }
 
-  static Diagnosis judged_commit(const std::optional<Told>& told) {
-    const auto* took = told ? std::get_if<CommitTook>(&*told) : nullptr;
-    if (took == nullptr) {
-      const auto* fault = told ? std::get_if<Fault>(&*told) : nullptr;
-      if (fault != nullptr && fault->kind == FaultKind::refused) {
-        return {.check = "sync", .text = fault->text};
-      }
-      return {.grade = Grade::fail,
-              .check = "sync",
-              .text = fault != nullptr ? fault->text : "a test commit did not finish in time",
-              .remedy = fault != nullptr ? "" : "check the disk and the kernel log"};
+  static Diagnosis judged_commit(const WriteResult& took) {
+    if (!took) {
+      return {.grade = Grade::fail, .check = "sync", .text = took.error()};
     }
-    const bool slow = took->time > kSlowCommit;
+    const bool slow = *took > kSlowCommit;
     return {.grade = slow ? Grade::warn : Grade::ok,
             .check = "sync",
-            .text = fmt::format("a commit takes {} ms", in_ms(took->time)),
+            .text = fmt::format("a commit takes {} ms", in_ms(*took)),
             .remedy =
                 slow ? "check the load on the disk, because every lock operation waits for a commit"
                      : ""};
@@ -300,7 +295,8 @@ class ServersExamination {
 
   // One after the other, so that each tells as much as it can.
   void sample_clocks(void (ClockRate::*add)(const ClockSample&)) {
-    for (std::size_t sample = 0; sample < kClockSamples; ++sample) {
+    const SteadyTime end = queries_.steady_now() + kClockSamplingLimit;
+    for (std::size_t sample = 0; sample < kClockSamples && queries_.steady_now() < end; ++sample) {
       for (std::size_t server = 0; server < queries_.size(); ++server) {
         if (is_local(server) || is_external(queries_.config())) {
           continue;

@@ -23,6 +23,7 @@ namespace {
 constexpr std::chrono::milliseconds kMoment{200};
 constexpr std::chrono::milliseconds kLogin{10'000};  // while a live look goes on without it
 constexpr std::chrono::milliseconds kStragglerGrace{600};
+constexpr std::chrono::seconds kLiveWriteInterval{10};
 constexpr std::size_t kRememberedMax = 256;  // a small file each
 
 class ClusterInspector final : public Inspector {
@@ -32,6 +33,7 @@ class ClusterInspector final : public Inspector {
       : resources_(std::move(resources)),
         memory_(context.memory),
         live_(options.live),
+        write_probe_(options.live ? kLiveWriteInterval : std::chrono::seconds(0)),
         queries_(
             runtime, context.present_config(), context.memory,
             {.answer = options.patience,
@@ -42,7 +44,7 @@ class ClusterInspector final : public Inspector {
 
   ServersStatus servers() override {
     queries_.connect();
-    auto [status, reports] = check_servers(queries_);
+    auto [status, reports, writes] = check_servers(queries_, write_probe_);
     for (std::size_t server = 0; server < reports.size(); ++server) {
       if (!reports[server].warning.empty()) {
         status.problems.push_back(status.servers[server].name + ": " + reports[server].warning);
@@ -204,6 +206,7 @@ class ClusterInspector final : public Inspector {
   const bool live_;
   std::size_t remembered_ = 0;            // files that were written
   std::map<std::string, SeenLock> seen_;  // by name, of locks that are held
+  WriteProbe write_probe_;
   BlockingQueries queries_;
 };
 

@@ -7,7 +7,6 @@
 #include <utility>
 #include <variant>
 
-#include "client/admin/disk_room.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/engine/exclusion_notice.hpp"
 #include "protocol/record/quorum.hpp"
@@ -89,23 +88,32 @@ void request_facts(BlockingQueries& queries, std::size_t index, ServerProbe& pro
   });
 }
 
-void check_writing(BlockingQueries& queries, std::size_t index, ServerProbe& probe) {
-  const Capabilities& server = queries.cluster().capabilities(index);
-  const LinkGreeting& greeting = *queries.server(index).greeting;
-  if (self_report_of(probe.facts)) {
-    return;  // The server has checked it.
+// A server that already has a problem is not tested.
+void check_writing(BlockingQueries& queries, WriteProbe& write_probe,
+                   std::vector<ServerProbe>& probes, ServerChecks& checks) {
+  std::vector<std::size_t> candidates;
+  for (std::size_t index = 0; index < queries.size(); ++index) {
+    if (queries.server(index).connected && probes[index].report.problem.empty()) {
+      candidates.push_back(index);
+    }
   }
-  // A read-only directory on this machine cannot even be opened, so only space is in doubt there.
-  const bool worth_trying =
-      server.is_local
-          ? judged_room(probe.facts.free_bytes, probe.facts.free_inodes).grade != Grade::ok
-          : greeting.store.tests_writes;
-  const bool exists = server.is_external || !greeting.identity.incarnation.empty();
-  // A test that outlasts the limit would make the server count as down.
-  if (worth_trying && exists && queries.limits().answer >= server.write_check) {
-    queries.ask(index, TryCommit{}, [&probe](const Told& told) { probe.note_fault(told); });
-  } else if (probe.facts.free_bytes == 0U) {
-    probe.report.problem = "its disk is full; free up some space";
+  checks.writes = write_probe.run(queries, candidates);
+  for (const std::size_t index : candidates) {
+    ServerStatus& status = checks.status.servers[index];
+    ServerProbe& probe = probes[index];
+    const auto write = checks.writes.find(index);
+    if (write == checks.writes.end()) {
+      const auto& down = queries.server(index).down;
+      status.reachable = false;
+      status.votes = false;
+      status.trouble = down ? down->text : status.name + ": no answer yet";
+    } else if (!write->second) {
+      probe.report.problem = write->second.error();
+    } else if (status.incarnation.empty() &&
+               (probe.facts.free_bytes == 0U || probe.facts.free_inodes == 0U)) {
+      // The test creates no store, so it has only checked the permission to create one.
+      probe.report.problem = "its disk is full; free up some space";
+    }
   }
 }
 
@@ -171,9 +179,9 @@ ServersStatus servers_sight(const BlockingQueries& queries) {
   return sight;
 }
 
-ServerChecks check_servers(BlockingQueries& queries) {
+ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe) {
   std::vector<ServerProbe> probes(queries.size());
-  for (const auto step : {ping_server, request_facts, check_writing}) {
+  for (const auto step : {ping_server, request_facts}) {
     for (std::size_t index = 0; index < queries.size(); ++index) {
       if (queries.server(index).connected) {
         step(queries, index, probes[index]);
@@ -181,7 +189,9 @@ ServerChecks check_servers(BlockingQueries& queries) {
     }
     queries.settle();
   }
+  // This snapshot comes first, so that a server that connects during the test does not count.
   ServerChecks checks{.status = servers_sight(queries)};
+  check_writing(queries, write_probe, probes, checks);
   for (std::size_t index = 0; index < queries.size(); ++index) {
     ServerProbe& probe = probes[index];
     ServerStatus& one = checks.status.servers[index];

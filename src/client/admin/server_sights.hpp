@@ -3,9 +3,12 @@
 // Threads: as BlockingQueries.
 #pragma once
 
+#include <cstddef>
+#include <map>
 #include <vector>
 
 #include "client/admin/blocking_queries.hpp"
+#include "client/admin/write_probe.hpp"
 #include "dexlock/inspection.hpp"
 #include "net/certificate_expiry.hpp"
 #include "protocol/wire/self_report.hpp"
@@ -18,9 +21,10 @@ namespace dexlock {
 struct ServerChecks {
   ServersStatus status;             // A server with a problem has no vote here.
   std::vector<SelfReport> reports;  // by server
+  std::map<std::size_t, WriteResult> writes = {};
 };
-// Measures each connected server, and checks that it can store a vote.
-[[nodiscard]] ServerChecks check_servers(BlockingQueries& queries);
+// Measures each connected server, and checks that this client can write a new lock to it.
+[[nodiscard]] ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe);
 
 // Checks the dates of this client's TLS files, if it is connected with them.
 [[nodiscard]] CertificateFinding check_own_certificate(const BlockingQueries& queries);

@@ -120,6 +120,10 @@ class LocalLink final : public Link {
   static Told answer_without_store(const std::filesystem::path& path, const AskFacts&) {
     return facts_at(path);
   }
+  static Told answer_without_store(const std::filesystem::path& path, const TryCommit&) {
+    const auto creatable = StoreDirectory::is_missing(path);
+    return creatable ? Told(CommitTook{}) : failed(creatable.error());
+  }
   template <class Asked>
   static Told answer_without_store(const std::filesystem::path&, const Asked&) {
     return Fault{FaultKind::refused, "the store does not exist"};

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "protocol/wire/reply_line.hpp"
+#include "protocol/wire/self_report.hpp"
 
 namespace dexlock {
 namespace {
@@ -55,6 +56,12 @@ class NativeSession final : public Conversation {
   void ask(const Question& question, Link::ToldHandler handler) override {
     if (const auto* load = std::get_if<LoadRecords>(&question)) {
       load_records(*load, std::move(handler));
+      return;
+    }
+    if (std::holds_alternative<TryCommit>(question)) {
+      send(AskFacts{}, [this, handler = std::move(handler)](const ServerReply& reply) {
+        handler(test_write_in(reply));
+      });
       return;
     }
     if (const auto* holds = std::get_if<ListHolds>(&question);
@@ -206,6 +213,25 @@ class NativeSession final : public Conversation {
     const auto* fault = std::get_if<Fault>(&reply);
     return fault != nullptr ? Fault{fault->kind, server_ + ": " + fault->text}
                             : Fault{FaultKind::refused, server_ + ": " + otherwise};
+  }
+
+  // A server makes a test write before it reports its facts, and does not say how long that took.
+  // Versions 0.1 and 0.2 make none, so their free space is the only evidence.
+  [[nodiscard]] Told test_write_in(const ServerReply& reply) const {
+    const auto* facts = std::get_if<ServerFacts>(&reply);
+    if (facts == nullptr) {
+      return fault_in(reply, "sent a response that does not match the request");
+    }
+    if (const auto denial = denial_of(*facts)) {
+      return Fault{FaultKind::denied, server_ + ": " + *denial};
+    }
+    const auto report = self_report_of(*facts);
+    const std::string problem = report                    ? report->problem
+                                : facts->free_bytes == 0U ? "its disk is full; free up some space"
+                                                          : "";
+    // The problem may be a missing vote, and `full` would keep reconfigure from restoring it.
+    return problem.empty() ? Told(CommitTook{})
+                           : Fault{FaultKind::refused, server_ + ": " + problem};
   }
 
   // Servers of versions 0.1 and 0.2 keep no outcomes, and refuse the request for them.

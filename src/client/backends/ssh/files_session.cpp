@@ -11,6 +11,7 @@
 
 #include "base/escape.hpp"
 #include "base/fields.hpp"
+#include "base/quoted_text.hpp"
 #include "client/backends/ssh/files_pruning.hpp"
 #include "client/backends/ssh/rules/content_checksum.hpp"
 #include "client/backends/ssh/rules/refused_tools.hpp"
@@ -260,10 +261,13 @@ class FilesSession final : public Conversation {
         handler(Fault{FaultKind::full, options_.server + ": " + *refusal});
       } else if (result.starts_with("! write")) {
         handler(Fault{FaultKind::full, options_.server +
-                                           ": cannot write its store; check whether its disk is "
+                                           ": cannot write its store, so this user cannot take "
+                                           "locks there; check whether its disk is "
                                            "full or read-only, and the directory's permissions"});
       } else {
-        handler(cannot_tell());
+        handler(Fault{FaultKind::corrupt, options_.server + ": a test write failed with " +
+                                              quoted_text(result) +
+                                              "; check the store's directory on the server"});
       }
     });
   }

@@ -15,10 +15,14 @@ tell_facts() {
   if test -n "${incarnation-}" && closed; then is_word "$line" || line=elsewhere; facts="$facts $line"; fi;
   answer=$facts; };
 
+# Takes the steps of a new lock in a temporary directory.  Where there is no store, it only checks the permission to create
+# one, because another client would refuse a directory that has a stray file.
 try_write() {
-  new_scratch; answer='! write';
-  test ! -d "$dir/$active" || test -w "$dir/$active" || return;
-  mkdir "$temp" && echo test > "$temp/c" && { test "$sync_by" = all || flush "$temp/c"; } && answer=ok; rm -rf "$temp"; };
+  if test -z "${incarnation-}"; then answer=ok; test -w "$dir" || answer='! write'; return; fi;
+  find_floor || return; new_scratch; answer='! write';
+  for file in "$dir/$active" "$staging"; do test ! -d "$file" || test -w "$file" || return; done;
+  mkdir "$temp" && echo test > "$temp/c" && true > "$temp/p" && { test "$sync_by" = all || flush "$temp/c"; } &&
+    mv -f "$temp/p" "$temp/q" && answer=ok; rm -rf "$temp"; };
 
 # Reports the seconds since the last heartbeat or grant.  Both rename the pointer, but so do refused clients.  The empty
 # file q.GRANTS.BEATS therefore records when this state was first reported, and the older of the two files counts.

@@ -48,7 +48,7 @@ serve_nothing() {                             # to those who only look
   test_system 2> /dev/null || die unsafe "$tested"
   printf '%s\n' "dex-lock 1 files inc=- boot=- sync=$sync_by proposed=- active=- dir=$root"; exec 2> /dev/null
   while read -r id verb rest; do
-    case $verb in N) answer=ok;; P) eval "$rest"; answer=ok;; S) tell_facts;; *) answer='! gone';; esac; echo "$id $answer"; done; exit; }
+    case $verb in N) answer=ok;; P) eval "$rest"; answer=ok;; S) tell_facts;; W) try_write;; *) answer='! gone';; esac; echo "$id $answer"; done; exit; }
 nothing=; test "$looks" != 1 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
 if test -n "$older_root"; then
   refuse_store_in "$older_root"; file=$place; fi
