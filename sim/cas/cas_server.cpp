@@ -21,7 +21,8 @@ CasWritten CasServer::write(const CasWrite& change) {
     return std::nullopt;
   }
   sim_.counts.add(Seen::cas_writes);
-  sim_.counts.add(Seen::records_pruned, change.text ? 0 : 1);
+  sim_.counts.add(Seen::records_pruned,
+                  !change.text && change.key.starts_with(kCasLockPrefix) ? 1 : 0);
   put(change.key, change.text);
   std::string version = read(change.key).version;
   notify(change);
@@ -56,16 +57,17 @@ CasStore::Page CasServer::list(const std::string& cursor) const {
   return page;
 }
 
-void CasServer::listen(const std::string& name, Mailbox mailbox) {
+std::uint64_t CasServer::listen(Mailbox mailbox) {
+  const std::uint64_t id = ++listeners_;
   if (sim_.scenario.notifies) {
-    sim_.after(4 * sim_.network.delay(mailbox.host, 0),
-               [this, name] { set_listening(name, true); });
-    mailboxes_.emplace(name, std::move(mailbox));
+    sim_.after(4 * sim_.network.delay(mailbox.host, 0), [this, id] { set_listening(id, true); });
+    mailboxes_.emplace(id, std::move(mailbox));
   }
+  return id;
 }
 
-void CasServer::set_listening(const std::string& name, bool is_listening) {
-  const auto found = mailboxes_.find(name);
+void CasServer::set_listening(std::uint64_t id, bool is_listening) {
+  const auto found = mailboxes_.find(id);
   if (found != mailboxes_.end() &&
       std::exchange(found->second.is_listening, is_listening) != is_listening) {
     sim_.after({}, [on_listening = found->second.listener.on_listening, is_listening] {
@@ -75,12 +77,11 @@ void CasServer::set_listening(const std::string& name, bool is_listening) {
 }
 
 void CasServer::notify(const CasWrite& change) {
-  for (const std::string& name : change.mailboxes) {
-    const auto found = mailboxes_.find(name);
-    if (!change.is_news || found == mailboxes_.end() || !found->second.is_listening) {
+  for (const auto& [id, mailbox] : mailboxes_) {
+    if (!change.is_news || !mailbox.is_listening ||
+        std::ranges::count(change.mailboxes, mailbox.name) == 0) {
       continue;
     }
-    const Mailbox& mailbox = found->second;
     if (sim_.network.fate(mailbox.host, 0, Direction::to_client) == Fate::arrives) {
       sim_.counts.add(Seen::pushes);
       sim_.after(sim_.network.delay(mailbox.host, 0),
@@ -96,7 +97,7 @@ void CasServer::disconnect_listeners() {
   for (const auto& mailbox : mailboxes_) {
     set_listening(mailbox.first, false);
     sim_.repair_later(sim_.scenario.down_max,
-                      [this, name = mailbox.first] { set_listening(name, true); });
+                      [this, id = mailbox.first] { set_listening(id, true); });
   }
 }
 

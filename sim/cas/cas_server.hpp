@@ -22,6 +22,7 @@ namespace dexlock::sim {
 class CasServer {
  public:
   struct Mailbox {
+    std::string name;  // All links of one client use the same name.
     std::size_t host = 0;
     CasStore::Listener listener;
     bool is_listening = false;
@@ -33,8 +34,8 @@ class CasServer {
   [[nodiscard]] CasRead read(const std::string& key) const;
   [[nodiscard]] CasWritten write(const CasWrite& change);
   [[nodiscard]] CasStore::Page list(const std::string& cursor) const;
-  void listen(const std::string& name, Mailbox mailbox);
-  void stop_listening(const std::string& name) { mailboxes_.erase(name); }
+  [[nodiscard]] std::uint64_t listen(Mailbox mailbox);
+  void stop_listening(std::uint64_t id) { mailboxes_.erase(id); }
 
   // Calls fail during an outage, and wait while the server hangs.
   void begin_outage();
@@ -65,6 +66,9 @@ class CasServer {
   CasStore::Replication replication = CasStore::Replication::complete;
   // Writes take effect but end with an error, as they do while the synchronous standby is missing.
   bool cancels_commits = false;
+  // A call that is sent now takes this much longer to take effect.
+  Nanoseconds read_delay{};
+  Nanoseconds write_delay{};
 
  private:
   struct Row {
@@ -75,14 +79,15 @@ class CasServer {
   void put(const std::string& key, const std::optional<std::string>& text);
   void lose_writes();
   void notify(const CasWrite& change);
-  void set_listening(const std::string& name, bool is_listening);
+  void set_listening(std::uint64_t id, bool is_listening);
 
   Simulation& sim_;
   CasEffects effects_;
   std::map<std::string, Row> rows_;
   // These are the keys of the writes that may still be lost, and their earlier rows.
   std::vector<std::pair<std::string, Row>> undo_;
-  std::map<std::string, Mailbox> mailboxes_;
+  std::map<std::uint64_t, Mailbox> mailboxes_;
+  std::uint64_t listeners_ = 0;
   std::uint32_t timeline_;
   std::uint32_t outages_ = 0;
   std::uint32_t hangs_ = 0;

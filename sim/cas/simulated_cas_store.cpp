@@ -16,9 +16,6 @@
 namespace dexlock::sim {
 namespace {
 
-// The real adapters give up on a call after the same time.
-constexpr std::chrono::seconds kCasCallLimit{4};
-
 CasRead with_planted_error(Plant plant, CasRead seen) {
   if (auto shard = parse_shard(seen.text)) {
     shard->floor = plant == Plant::cas_floor_ignored ? 0 : shard->floor;
@@ -42,7 +39,10 @@ struct CasCall : std::enable_shared_from_this<CasCall<T>> {
   void send() {
     const Fate fate = sim.network.fate(host, 0, Direction::to_server);
     if (fate == Fate::arrives) {
-      sim.after(sim.network.delay(host, 0), [self = this->shared_from_this()] { self->arrive(); });
+      const Nanoseconds added =
+          std::is_same_v<T, CasWritten> ? server.write_delay : server.read_delay;
+      sim.after(sim.network.delay(host, 0) + added,
+                [self = this->shared_from_this()] { self->arrive(); });
     } else if (fate == Fate::noticed) {
       reply(broken());
     }
@@ -83,7 +83,7 @@ class SimulatedCasStore final : public CasStore {
  public:
   SimulatedCasStore(Process& process, CasServer& server)
       : process_(process), sim_(process.sim()), server_(server) {}
-  ~SimulatedCasStore() override { server_.stop_listening(mailbox_); }
+  ~SimulatedCasStore() override { server_.stop_listening(listener_); }
 
   void read(const std::string& key, Handler<CasRead> handler) override {
     call<CasRead>(std::move(handler), [&server = server_, plant = sim_.plant, key] {
@@ -116,10 +116,10 @@ class SimulatedCasStore final : public CasStore {
   }
 
   void listen(const std::string& mailbox, Listener listener) override {
-    mailbox_ = mailbox;
-    server_.listen(mailbox, {.host = process_.host().index(),
-                             .listener = {delivered(std::move(listener.on_news)),
-                                          delivered(std::move(listener.on_listening))}});
+    listener_ = server_.listen({.name = mailbox,
+                                .host = process_.host().index(),
+                                .listener = {delivered(std::move(listener.on_news)),
+                                             delivered(std::move(listener.on_listening))}});
   }
 
   void examine(Handler<std::vector<StoreFinding>> handler) override {
@@ -139,21 +139,20 @@ class SimulatedCasStore final : public CasStore {
     });
   }
 
-  // The handler receives either the reply or a timeout. A call may still execute after that.
+  // The handler never runs if a message is lost. A call may execute after this store is gone.
   template <class T>
   void call(Handler<T> handler, std::function<T()> execute) {
     const std::uint64_t id = ++last_call_;
-    // The timer owns the handler, so a call in flight does not keep it alive.
+    // The store owns the handler, so a call in flight does not keep it alive.
     const auto owned = std::make_shared<Handler<T>>(std::move(handler));
     const std::weak_ptr pending = owned;
     const auto finish = [this, id, pending](const Result<T>& result) {
       if (const auto waiting = pending.lock()) {
-        timeouts_.erase(id);
+        open_.erase(id);
         (*waiting)(result);
       }
     };
-    const auto time_out = [finish, owned] { finish(fail(Errc::no_quorum, "no answer in time")); };
-    timeouts_.try_emplace(id, process_, time_out).first->second.set_after(kCasCallLimit);
+    open_.emplace(id, owned);
     if (!process_.survives_output()) {
       return;
     }
@@ -169,9 +168,9 @@ class SimulatedCasStore final : public CasStore {
   Process& process_;
   Simulation& sim_;
   CasServer& server_;
-  std::string mailbox_;
+  std::uint64_t listener_ = 0;
   std::uint64_t last_call_ = 0;
-  std::map<std::uint64_t, Timer> timeouts_;
+  std::map<std::uint64_t, std::shared_ptr<void>> open_;
   Alive alive_;
 };
 
@@ -190,7 +189,8 @@ void route_cas_links(Simulation& sim, CasServer& server) {
          .format = entry.backend == find_backend("postgresql") ? "postgresql" : "kubernetes",
          .max_timeout = entry.max_timeout,
          .looks = use.looks,
-         .make_store = make_store},
+         .make_store = make_store,
+         .shared = use.shared},
         std::move(handlers));
   };
   sim.link_makers[find_backend("postgresql")] = make;

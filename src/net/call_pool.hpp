@@ -1,8 +1,10 @@
 // Sends calls over a few connections to one server. Each connection carries one call at a time.
+// A call has no time limit. Its owner destroys the pool when it has waited long enough.
 //
 // A Connection is constructed with ConnectionEvents, and starts to connect. It has the types
 // Request and Response, and `send(Request, std::function<void(Response)>)`. It reports every
-// failure with on_end, and calls no handler from inside a call.
+// failure with on_end, and calls no handler from inside a call. A Response may have a member
+// `closes`, which means that its connection takes no further call.
 //
 // Threads: the event loop's. A handler may make calls, but must not destroy the pool.
 #pragma once
@@ -51,11 +53,8 @@ class CallPool {
       : loop_(loop), limits_(limits), connect_(std::move(connect)) {}
 
   void call(Request request, Handler handler) {
-    const auto job = std::make_shared<Job>(std::move(request), std::move(handler));
-    waiting_.push_back(job);
+    waiting_.push_back(std::make_shared<Job>(std::move(request), std::move(handler)));
     dispatch(true);
-    job->deadline =
-        loop_.after(kCallLimit, [this, late = std::weak_ptr(job)] { expire(late.lock()); });
   }
 
   // Sends nothing for this long.
@@ -95,12 +94,10 @@ class CallPool {
     Job(Request asked, Handler reply) : request(std::move(asked)), handler(std::move(reply)) {}
     Request request;
     Handler handler;
-    PluginLoop::Timer deadline;
   };
   struct Slot {
     std::shared_ptr<Connection> connection;
     std::shared_ptr<Job> job;
-    PluginLoop::Timer setup_limit;
     bool is_ready = false;
     bool is_outdated = false;
     Alive alive;
@@ -129,23 +126,21 @@ class CallPool {
       slot->connection =
           connect_({slot->alive.only([this, slot] {
                       slot->is_ready = true;
-                      slot->setup_limit.reset();
                       dispatch(true);
                     }),
                     slot->alive.only([this, slot](const Error& why) { on_end(slot, why); })});
-      if (limits_.setup.count() > 0) {
-        slot->setup_limit =
-            loop_.after(limits_.setup, [this, slot] { on_end(slot, no_answer_error()); });
-      }
     }
   }
 
   void on_response(SlotAt slot, Response response) {
     const auto job = std::exchange(slot->job, nullptr);
+    if constexpr (requires { response.closes; }) {
+      slot->is_outdated |= response.closes;
+    }
     if (slot->is_outdated) {
       remove(slot);
     }
-    finish(job, std::move(response));
+    job->handler(std::move(response));
     dispatch(true);
   }
 
@@ -158,29 +153,9 @@ class CallPool {
     }
     remove(slot);
     for (const auto& job : failed) {
-      finish(job, std::unexpected(why));
+      job->handler(std::unexpected(why));
     }
     dispatch(false);
-  }
-
-  void expire(const std::shared_ptr<Job>& job) {
-    Error why = no_answer_error();
-    if (const auto slot = std::ranges::find(slots_, job, &Slot::job); slot != slots_.end()) {
-      remove(slot);
-      // The idle ones have probably died as well, and trying each could outlast a lease.
-      for (auto other = slots_.begin(); other != slots_.end();) {
-        other = other->is_ready && !other->job ? remove(other) : std::next(other);
-      }
-    } else if (waiting_.remove(job); pause_) {
-      why = {Errc::store_busy, "the server is overloaded and has asked this client to wait"};
-    }
-    finish(job, std::unexpected(why));
-    dispatch(false);
-  }
-
-  static void finish(const std::shared_ptr<Job>& job, Result<Response> result) {
-    job->deadline.reset();
-    job->handler(std::move(result));
   }
 
   // The connection may be the caller, so it is destroyed later.

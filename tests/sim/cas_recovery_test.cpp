@@ -1,8 +1,11 @@
 // What operators do to a PostgreSQL database, with the shipped client in virtual time.
 #include <gtest/gtest.h>
 
+#include <any>
 #include <chrono>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -101,14 +104,21 @@ TEST_F(CasRecovery, ALockDoesNotLeaveItsOldServersWhileAStandbyIsBehind) {
   EXPECT_TRUE(take(native));
 }
 
-TEST_F(CasRecovery, InspectionWritesNothingEvenAfterAFailover) {
+TEST_F(CasRecovery, InspectionChangesNothingEvenAfterAFailover) {
   server.fail_over();
   const auto writes = sim.counts.of(Seen::cas_writes);
   Host& admin = host("5m");
   const auto inspector = make_inspector(start_process(admin), admin.context(), {});
   EXPECT_TRUE(inspector->lock("a").value().lock.is_held());
-  examine_servers(start_process(admin), admin.context().config, {}, {}, [](const auto&) {});
   EXPECT_EQ(sim.counts.of(Seen::cas_writes), writes);
+  const auto versions = [this] {
+    return std::pair(server.read("root").version, server.read("lock/a").version);
+  };
+  const auto before = versions();
+  examine_servers(start_process(admin), admin.context().config, {}, {}, [](const auto&) {});
+  EXPECT_EQ(versions(), before);
+  EXPECT_LE(sim.counts.of(Seen::cas_writes), writes + 3) << "only the write check may write";
+  EXPECT_EQ(server.read("check").version, "");
 }
 
 TEST_F(CasRecovery, AHolderSurvivesADeclaredFailoverUntilTheDeclarationIsWithdrawn) {
@@ -144,6 +154,48 @@ TEST_F(CasRecovery, WithTheDeclarationAHandoverCountsOnlyWhenItIsReplicated) {
   EXPECT_FALSE(next);
   server.cancels_commits = false;
   EXPECT_TRUE(advance_until([&next] { return next != nullptr; }));
+}
+
+TEST_F(CasRecovery, ASecondLinkAlsoReplicatesAHandoverBeforeItReportsIt) {
+  ASSERT_TRUE(change({.lossless_failover = true}));
+  const auto held = take(host());
+  ASSERT_TRUE(held);
+  Process& waiter = start_process(host());
+  std::any shared;
+  const auto ask_on_new_link = [&](const Request& request) {
+    std::optional<Reply> reply;
+    std::unique_ptr<Link> link;
+    const auto send = [&](const LinkGreeting&) {
+      link->request({root().group, root().incarnation, Epoch{1}}, "a", request,
+                    [&](const Reply& got) { reply = got; });
+    };
+    link = waiter.make_link(waiter.host().context().config, 0, {send, [](const Error&) {}},
+                            {.shared = &shared});
+    link->open();
+    EXPECT_TRUE(advance_until([&] { return reply.has_value(); }));
+    return reply && std::holds_alternative<Answer>(*reply);
+  };
+  ASSERT_TRUE(
+      ask_on_new_link(Post{{.number = 1, .claim = {{"next"}}, .terms = {9s, 0s, 3s}, .ttl = 60s}}));
+  advance(2s);
+  ASSERT_TRUE((*held)->release(2s));
+  ASSERT_NE(lock().durable.value->find(ClientId{"next"}), nullptr);
+  server.cancels_commits = true;
+  EXPECT_FALSE(ask_on_new_link(Read{}));
+}
+
+TEST_F(CasRecovery, AGrantThatOutlastsALoweringRaisesTheWaitAgain) {
+  const LeaseSource source = start_process(host("10m")).lease_source();
+  server.write_delay = 20s;
+  ASSERT_TRUE(source.acquire({.name = "a", .timeout = 500s}, {}, {}).value()->release(200s));
+  LeasePointer late;
+  source.start_acquire({.name = "a", .timeout = 500s}, {}, {},
+                       [&late](auto granted) { late = std::move(granted.value()); });
+  advance(1s);
+  server.write_delay = {};
+  ASSERT_TRUE(change({.failover_wait = 20s}));
+  ASSERT_TRUE(advance_until([&late] { return late != nullptr; }));
+  EXPECT_EQ(root().longest, 10min);
 }
 
 TEST_F(CasRecovery, TheWaitIsLoweredOnlyAfterLongerLeasesAndCachedRoots) {

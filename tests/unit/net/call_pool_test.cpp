@@ -63,37 +63,38 @@ class CallPoolTest : public testing::Test {
   std::vector<std::shared_ptr<FakeConnection>> connections_;
   std::vector<int> results_;
   CallPool<FakeConnection> pool_{
-      loop_,
-      {.connections = 2, .backlog = 0, .setup = kCallLimit},
-      [this](ConnectionEvents events) {
+      loop_, {.connections = 2, .backlog = 0}, [this](ConnectionEvents events) {
         return connections_.emplace_back(
             std::make_shared<FakeConnection>(std::move(events), nullptr));
       }};
 };
 
-TEST_F(CallPoolTest, ReplacesAConnectionThatNeverBecomesReady) {
+TEST_F(CallPoolTest, WaitsForASlowConnectionAndASlowReply) {
   call();
-  loop_.advance(kCallLimit);
-  call();
-  ASSERT_EQ(connections_.size(), 2U);
-  connections_[1]->events.on_ready();
-  connections_[1]->respond(7);
-  EXPECT_EQ(results_, (std::vector{-1, 7}));
-  loop_.advance(10 * kCallLimit);
-  call();
-  EXPECT_EQ(connections_.size(), 2U) << "a connection that is ready must be kept";
+  loop_.advance(std::chrono::hours(1));
+  connections_.at(0)->events.on_ready();
+  loop_.advance(std::chrono::hours(1));
+  connections_[0]->respond(7);
+  EXPECT_EQ(results_, std::vector{7});
+  EXPECT_EQ(connections_.size(), 1U);
 }
 
-TEST_F(CallPoolTest, ClosesIdleConnectionsWhenACallTimesOut) {
+TEST_F(CallPoolTest, ACallSurvivesTheRenewalOfTheConnectionThatItWaitsFor) {
   call();
-  call();
-  connections_.at(0)->events.on_ready();
+  pool_.renew_connections();
+  loop_.advance({});
   connections_.at(1)->events.on_ready();
   connections_[1]->respond(7);
-  loop_.advance(kCallLimit);
-  EXPECT_EQ(results_, (std::vector{7, -1}));
+  EXPECT_EQ(results_, std::vector{7});
+}
+
+TEST_F(CallPoolTest, APauseCanBeEndedEarly) {
+  pool_.pause(std::chrono::seconds(32));
   call();
-  EXPECT_EQ(connections_.size(), 3U);
+  EXPECT_TRUE(connections_.empty());
+  pool_.resume();
+  loop_.advance({});
+  EXPECT_EQ(connections_.size(), 1U);
 }
 
 }  // namespace

@@ -29,7 +29,8 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                         .format = std::move(format),
                         .max_timeout = entry.max_timeout,
                         .looks = setup.use.looks,
-                        .make_store = std::move(make_store)},
+                        .make_store = std::move(make_store),
+                        .shared = setup.use.shared},
                        std::move(setup.handlers));
 }
 

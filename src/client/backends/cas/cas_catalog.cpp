@@ -8,7 +8,13 @@ namespace {
 // Every read and write checks the timeline, so safety after a failover does not depend on these.
 constexpr std::chrono::seconds kRootTrusted{10};
 constexpr std::chrono::seconds kUnsettledRootTrusted{1};
-static_assert(kRootTrusted + kCasRetryLimit < kCachedRootsExpire);
+// A lease may be written this long after its root has expired, without another read of the root.
+constexpr std::chrono::seconds kLeaseWriteMargin{4};
+static_assert(kRootTrusted + kLeaseWriteMargin < kCachedRootsExpire);
+
+// Lost races are retried for this long, or for the time of this many calls if that is longer.
+constexpr std::chrono::seconds kCasRetryLimit{4};
+constexpr int kSomeCasCalls = 10;
 
 std::unexpected<Error> foreign_key(std::string_view key) {
   return fail(Errc::store_damaged,
@@ -25,26 +31,43 @@ Error contended_error() {
           "native servers"};
 }
 
+Error full_registry_error() {
+  return {Errc::store_full,
+          "it has too many lock names; remove the unused ones with dex-lock prune"};
+}
+
 Error lagging_standby_error() {
   return {Errc::no_quorum,
           "a standby is behind, so a failover could undo this change; let the standby catch up, "
           "then run the command again"};
 }
 
-void CasCatalog::refresh(Use use, Handler<void> handler) {
-  if (runtime_.steady_now() < trusted_until_ && (use == Use::read || is_stored_) &&
+SteadyTime CasCatalog::some_calls_ago() const {
+  return runtime_.steady_now() - kSomeCasCalls * delay_.value();
+}
+
+bool CasCatalog::may_retry(SteadyTime began) const {
+  return runtime_.steady_now() < began + kCasRetryLimit || began > some_calls_ago();
+}
+
+void CasCatalog::cover_lease(Handler<void> handler) {
+  refresh(Use::hold, runtime_.steady_now() - kLeaseWriteMargin, std::move(handler));
+}
+
+void CasCatalog::refresh(Use use, SteadyTime as_of, Handler<void> handler) {
+  if (as_of < trusted_until_ && (use == Use::read || is_stored_) &&
       (use != Use::hold || covers(*root_, options_.max_timeout))) {
     handler({});
     return;
   }
-  refreshing_.emplace_back(use, std::move(handler));
+  refreshing_.push_back({use, as_of, std::move(handler)});
   if (refreshing_.size() == 1) {
     refresh_for_waiting();
   }
 }
 
 void CasCatalog::refresh_for_waiting() {
-  const Use served = refreshing_.front().first;
+  const Use served = refreshing_.front().use;
   Change change;
   if (served != Use::read) {
     change = [this, served](CasRoot& root) {
@@ -53,19 +76,21 @@ void CasCatalog::refresh_for_waiting() {
       }
     };
   }
-  change_root(std::move(change), [this, served](const Result<void>& done) {
-    for (auto& [use, handler] : std::exchange(refreshing_, {})) {
-      done&& use > served ? refresh(use, std::move(handler)) : handler(done);
+  const SteadyTime expiry = runtime_.steady_now() + kRootTrusted;
+  change_root(std::move(change), [this, served, expiry](const Result<void>& done) {
+    for (auto& [use, as_of, handler] : std::exchange(refreshing_, {})) {
+      const bool needs_more = done && (use > served || as_of >= expiry);
+      needs_more ? refresh(use, as_of, std::move(handler)) : handler(done);
     }
   });
 }
 
 void CasCatalog::change_root(Change change, Handler<void> handler) {
-  update_root(std::move(change), runtime_.steady_now() + kCasRetryLimit, std::move(handler));
+  update_root(std::move(change), runtime_.steady_now(), std::move(handler));
 }
 
 void CasCatalog::rewrite_root(Change change, Handler<void> handler) {
-  update_root(std::move(change), runtime_.steady_now() + kCasRetryLimit, std::move(handler), true);
+  update_root(std::move(change), runtime_.steady_now(), std::move(handler), true);
 }
 
 Result<std::optional<CasRoot>> CasCatalog::root_in(const CasRead& seen) const {
@@ -79,14 +104,15 @@ Result<std::optional<CasRoot>> CasCatalog::root_in(const CasRead& seen) const {
   return found;
 }
 
-void CasCatalog::keep(CasRoot root, bool is_stored) {
+void CasCatalog::keep(CasRoot root, bool is_stored, SteadyTime read_at) {
   is_stored_ = is_stored;
-  trusted_until_ = runtime_.steady_now() + (root.settled ? kRootTrusted : kUnsettledRootTrusted);
+  trusted_until_ = read_at + (root.settled ? kRootTrusted : kUnsettledRootTrusted);
   root_ = std::move(root);
 }
 
-void CasCatalog::update_root(Change change, SteadyTime until, Handler<void> handler,
+void CasCatalog::update_root(Change change, SteadyTime began, Handler<void> handler,
                              bool always_writes) {
+  const SteadyTime read_at = runtime_.steady_now();
   store_.read(std::string(kCasRootKey), [=, this](const Result<CasRead>& seen) {
     const auto found = seen ? root_in(*seen) : std::unexpected(seen.error());
     if (!found || (!*found && !options_.may_create)) {
@@ -104,7 +130,7 @@ void CasCatalog::update_root(Change change, SteadyTime until, Handler<void> hand
     }
     if (const bool is_stored = next == *found;
         (is_stored && !always_writes) || (*found && !change)) {
-      keep(std::move(next), is_stored);
+      keep(std::move(next), is_stored, read_at);
       handler({});
       return;
     }
@@ -113,10 +139,10 @@ void CasCatalog::update_root(Change change, SteadyTime until, Handler<void> hand
                    if (!written) {
                      handler(std::unexpected(written.error()));
                    } else if (*written) {
-                     keep(next, true);
+                     keep(next, true, read_at);
                      handler({});
-                   } else if (runtime_.steady_now() < until) {
-                     update_root(change, until, handler, always_writes);
+                   } else if (may_retry(began)) {
+                     update_root(change, began, handler, always_writes);
                    } else {
                      handler(std::unexpected(contended_error()));
                    }
@@ -174,8 +200,7 @@ void CasCatalog::read_shard(const CasRoot& root, const std::string& key,
 void CasCatalog::write_shard(const CasRoot& root, const std::string& key, Shard shard,
                              Handler<CasWritten> handler) {
   if (shard.content.entries.size() > kShardEntriesMax) {
-    handler(fail(Errc::store_full,
-                 "it has too many lock names; remove the unused ones with dex-lock prune"));
+    handler(std::unexpected(full_registry_error()));
     return;
   }
   ++shard.content.serial;

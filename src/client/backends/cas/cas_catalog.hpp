@@ -14,17 +14,16 @@
 
 #include "client/backends/cas/rules/registry.hpp"
 #include "client/backends/cas/rules/store.hpp"
+#include "client/engine/reply_delay.hpp"
 #include "client/engine/runtime.hpp"
 
 namespace dexlock {
 
-// A client retries a write that has lost a race until this much time has passed.
-inline constexpr std::chrono::milliseconds kCasRetryLimit{4000};
-
-// After this long, no running client acts on a root that it had cached.
+// A request that starts this long after a change of the root grants nothing on the old root.
 inline constexpr std::chrono::seconds kCachedRootsExpire{15};
 
 [[nodiscard]] Error contended_error();
+[[nodiscard]] Error full_registry_error();
 [[nodiscard]] Error lagging_standby_error();
 
 class CasCatalog {
@@ -43,14 +42,22 @@ class CasCatalog {
   template <class T>
   using Handler = CasStore::Handler<T>;
 
-  CasCatalog(Runtime& runtime, CasStore& store, Options options)
-      : runtime_(runtime), store_(store), options_(options) {}
+  CasCatalog(Runtime& runtime, CasStore& store, const ReplyDelay& delay, Options options)
+      : runtime_(runtime), store_(store), delay_(delay), options_(options) {}
 
   // This is empty until the root has been read, and if the store has none.
   [[nodiscard]] const std::optional<CasRoot>& root() const { return root_; }
-  // Reads the root unless it was read recently, and stores what `use` requires.
-  void refresh(Use use, Handler<void> handler);
-  void distrust_root() { trusted_until_ = {}; }
+  // Reads the root unless a read began shortly before `as_of` or later. It then stores what `use`
+  // requires.
+  void refresh(Use use, SteadyTime as_of, Handler<void> handler);
+  // Makes sure that the wait after a failover covers a lease that has just been written.
+  void cover_lease(Handler<void> handler);
+  void distrust_root() { trusted_until_ = SteadyTime::min(); }
+  // Returns the `as_of` for a request that grants nothing. On a slow store, such requests would
+  // otherwise spend half of their time on the root.
+  [[nodiscard]] SteadyTime some_calls_ago() const;
+  // Returns true if a request that has lost a race still has time for another attempt.
+  [[nodiscard]] bool may_retry(SteadyTime began) const;
   // Reads the root after a key has shown a later generation. Fails if the root is still older.
   void catch_up(std::uint64_t generation, Handler<void> handler);
   // Applies `change` to the stored root. It is called again if another client has changed the root.
@@ -70,20 +77,27 @@ class CasCatalog {
 
  private:
   using Change = std::function<void(CasRoot&)>;
+  struct Refresh {
+    Use use;
+    SteadyTime as_of;
+    Handler<void> handler;
+  };
+
   void refresh_for_waiting();
   // Without a change, this only creates a missing root.
-  void update_root(Change change, SteadyTime until, Handler<void> handler,
+  void update_root(Change change, SteadyTime began, Handler<void> handler,
                    bool always_writes = false);
   [[nodiscard]] Result<std::optional<CasRoot>> root_in(const CasRead& seen) const;
-  void keep(CasRoot root, bool is_stored);
+  void keep(CasRoot root, bool is_stored, SteadyTime read_at);
 
   Runtime& runtime_;
   CasStore& store_;
+  const ReplyDelay& delay_;
   Options options_;
   std::optional<CasRoot> root_;
-  SteadyTime trusted_until_;
+  SteadyTime trusted_until_ = SteadyTime::min();
   bool is_stored_ = false;  // Otherwise root_ is only derived for a new timeline.
-  std::vector<std::pair<Use, Handler<void>>> refreshing_;
+  std::vector<Refresh> refreshing_;
 };
 
 }  // namespace dexlock

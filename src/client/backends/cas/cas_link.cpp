@@ -7,11 +7,16 @@
 #include "client/backends/cas/cas_locks.hpp"
 #include "client/backends/cas/cas_pruning.hpp"
 #include "client/backends/cas/cas_root_changes.hpp"
+#include "client/backends/cas/cas_write_check.hpp"
 #include "client/backends/cas/failover_wait.hpp"
+#include "client/backends/cas/timed_store.hpp"
 #include "os/alive.hpp"
 
 namespace dexlock {
 namespace {
+
+// A new link that is waiting for its credentials does not count as silent for this long.
+constexpr std::chrono::seconds kFirstCasLogin{9};
 
 // Every handler of the link's owner is posted, so the owner cannot close the link in mid-call.
 class CasLink final : public Link {
@@ -20,7 +25,11 @@ class CasLink final : public Link {
       : runtime_(runtime),
         options_(std::move(options)),
         handlers_(std::move(handlers)),
-        mailbox_(runtime.new_client_id().text) {}
+        client_(CasClient::of(options_.shared)) {
+    if (client_->mailbox.empty()) {
+      client_->mailbox = std::string(runtime.new_client_id().text);
+    }
+  }
   ~CasLink() override { close(); }
 
   void open() override {
@@ -30,12 +39,13 @@ class CasLink final : public Link {
       go_down(store.error());
       return;
     }
-    store_ = std::move(*store);
-    catalog_.emplace(runtime_, *store_, CasCatalog::Options{options_.max_timeout, !options_.looks});
-    place_.emplace(runtime_, *store_, *catalog_, options_.shown, mailbox_, options_.max_timeout);
-    place_->has_waited = has_waited_;
+    store_ = std::make_unique<TimedCasStore>(runtime_, std::move(*store), timing_handlers());
+    store_->set_role(client_->role());
+    catalog_.emplace(runtime_, *store_, *handlers_.call_delay,
+                     CasCatalog::Options{options_.max_timeout, !options_.looks});
+    place_.emplace(runtime_, *store_, *catalog_, *client_, options_.shown, options_.max_timeout);
     locks_.emplace(*place_);
-    scan_.emplace(*store_, progress_);
+    scan_.emplace(*store_);
     changes_.emplace(*place_, *scan_);
     wait_.emplace(*place_);
     read_root([this](const Result<void>& done) { done ? greet() : go_down(done.error()); });
@@ -43,6 +53,7 @@ class CasLink final : public Link {
 
   void close() override {
     alive_.forget();
+    earlier_answers_ = progress();
     store_.reset();
     wait_.reset();
     changes_.reset();
@@ -55,8 +66,7 @@ class CasLink final : public Link {
   void request(const Where& where, const std::string& name, const Request& request,
                ReplyHandler handler) override {
     if (is_member(where)) {
-      has_waited_ |= std::holds_alternative<Post>(request);
-      place_->has_waited = has_waited_;
+      client_->has_waited |= std::holds_alternative<Post>(request);
       locks_->ask(name, request, posted<Reply>(std::move(handler)));
       if (asks_for_lease(request)) {
         wait_->join();
@@ -87,7 +97,14 @@ class CasLink final : public Link {
         });
   }
 
-  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
+  [[nodiscard]] std::uint64_t progress() const override {
+    return earlier_answers_ + (store_ ? store_->answers() : 0);
+  }
+
+  [[nodiscard]] std::string instead_of_greeting() const override {
+    const std::string why = store_ ? store_->why_waiting() : "";
+    return why.empty() ? why : ": " + why;
+  }
 
   [[nodiscard]] std::string why_blocked() const override {
     const std::string why = wait_ ? wait_->text() : "";
@@ -126,6 +143,19 @@ class CasLink final : public Link {
   [[nodiscard]] Error named(const Error& error) const {
     return {error.code, options_.shown + ": " + error.text};
   }
+  [[nodiscard]] Handlers timing_handlers() {
+    Handlers timing{.call_delay = handlers_.call_delay};
+    if (handlers_.on_silent) {
+      timing.on_silent = [this, opened = runtime_.steady_now()](const Error& silence) {
+        if (store_->awaits_credentials() && runtime_.steady_now() < opened + kFirstCasLogin) {
+          return;
+        }
+        const std::string why = store_->why_waiting();
+        posted<Error>(handlers_.on_silent)(named({silence.code, why.empty() ? silence.text : why}));
+      };
+    }
+    return timing;
+  }
   void go_down(const Error& why) { posted<Error>(handlers_.on_down)(named(why)); }
   [[nodiscard]] Fault not_member() const {
     return {FaultKind::not_member, options_.shown + ": belongs to another group"};
@@ -146,7 +176,7 @@ class CasLink final : public Link {
   }
 
   void read_root(const CasStore::Handler<void>& handler) {
-    catalog_->refresh(CasCatalog::Use::read,
+    catalog_->refresh(CasCatalog::Use::read, runtime_.steady_now(),
                       on_success(handler, [this, handler](const Result<void>&) {
                         options_.looks ? wait_->read([handler] { handler({}); }) : handler({});
                       }));
@@ -193,14 +223,17 @@ class CasLink final : public Link {
     return std::max(place_->wall_time() - lock.active_at, std::chrono::milliseconds(0));
   }
 
-  void answer(const OneOf<AskFacts, TryCommit, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats,
-                          ReadFloor, RaiseFloor, CompactStore, DropSealed> auto& /*refused*/,
+  void answer(const OneOf<AskFacts, CloseToNewNames, ReadSealed, LoadRecords, BriefBeats, ReadFloor,
+                          RaiseFloor, CompactStore, DropSealed> auto& /*refused*/,
               const ToldHandler& reply) {
     reply(Fault{FaultKind::refused, options_.shown + ": this server does not support the query"});
   }
   void answer(const Ping& /*asked*/, const ToldHandler& reply) {
     catalog_->distrust_root();
     read_root(confirming(reply));
+  }
+  void answer(const TryCommit& /*asked*/, const ToldHandler& reply) {
+    check_cas_writing(*place_, replying(reply, [](const auto& took) { return *took; }));
   }
   void answer(const ExamineStore& /*asked*/, const ToldHandler& reply) {
     examine_cas_store(*place_, *scan_, replying(reply, [this](const auto& found) {
@@ -274,16 +307,15 @@ class CasLink final : public Link {
   Runtime& runtime_;
   const CasLinkOptions options_;
   const Handlers handlers_;
-  const std::string mailbox_;
-  std::unique_ptr<CasStore> store_;
+  const std::shared_ptr<CasClient> client_;
+  std::unique_ptr<TimedCasStore> store_;
   std::optional<CasCatalog> catalog_;
   std::optional<CasPlace> place_;
   std::optional<CasLocks> locks_;
   std::optional<CasScan> scan_;
   std::optional<CasRootChanges> changes_;
   std::optional<FailoverWait> wait_;
-  std::uint64_t progress_ = 0;
-  bool has_waited_ = false;
+  std::uint64_t earlier_answers_ = 0;
   Alive alive_;
 };
 

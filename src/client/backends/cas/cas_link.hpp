@@ -3,6 +3,7 @@
 // Threads: as Link.
 #pragma once
 
+#include <any>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -20,6 +21,7 @@ struct CasLinkOptions {
   std::chrono::milliseconds max_timeout{};  // Zero means that there is no limit.
   bool looks = false;                       // The link does not create a group.
   std::function<Result<std::unique_ptr<CasStore>>()> make_store;
+  std::any* shared = nullptr;  // This is ServerLinkUse::shared.
 };
 
 [[nodiscard]] std::unique_ptr<Link> make_cas_link(Runtime& runtime, CasLinkOptions options,

@@ -66,11 +66,28 @@ CasLock::CasLock(const CasPlace& place, const std::string& name, std::function<v
 void CasLock::ask(Request request, Link::ReplyHandler handler) {
   const bool was_idle = is_idle();
   const bool renews = std::holds_alternative<Heartbeat>(request);
-  waiting_.push_back({std::move(request), std::move(handler)});
+  const SteadyTime as_of = root_time_of(request);
+  place_.store.set_role(place_.client.role());
+  waiting_.push_back({std::move(request), std::move(handler), as_of});
   if (was_idle || (renews && next_attempt_.expiry() != SteadyTime::max())) {
     next_attempt_.cancel();
     attempt();
   }
+}
+
+// An operation that may start a lease needs a root that was recent when the operation began.
+SteadyTime CasLock::root_time_of(const Request& request) {
+  const SteadyTime now = place_.runtime.steady_now();
+  bool may_grant = asks_for_lease(request);
+  if (const auto* beat = std::get_if<Heartbeat>(&request)) {
+    may_grant = !place_.client.note_hold(key_, beat->token);
+  } else if (const auto* prepare = std::get_if<Prepare>(&request)) {
+    prepared_ = {prepare->ballot, now};
+  } else if (const auto* accept = std::get_if<Accept>(&request);
+             accept != nullptr && !accept->value->holders.empty()) {
+    return prepared_ && prepared_->first == accept->ballot ? prepared_->second : now;
+  }
+  return may_grant ? now : place_.catalog.some_calls_ago();
 }
 
 // The waiter may have left since, and its removal may be on its way already.
@@ -93,15 +110,17 @@ void CasLock::attempt() {
   if (batch_.empty()) {
     conflicts_ = 0;
     use_ = CasCatalog::Use::read;
-    until_ = place_.runtime.steady_now() + kCasRetryLimit;
+    batch_began_ = place_.runtime.steady_now();
   }
   has_priority_ = false;
   attempt_began_ = place_.runtime.steady_now();
   std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
+  SteadyTime as_of = SteadyTime::min();
   for (const Asked& asked : batch_) {
+    as_of = std::max(as_of, asked.as_of);
     use_ = std::max(use_, use_of(asked.request));
   }
-  place_.catalog.refresh(use_, [this](const Result<void>& done) {
+  place_.catalog.refresh(use_, as_of, [this](const Result<void>& done) {
     if (!done) {
       give_up(done.error());
       return;
@@ -165,7 +184,7 @@ void CasLock::load() {
     } else if (lock && !stands_in_for_mark(*lock)) {
       known_ = {seen->version, lock_in(root_, std::move(*lock)), true};
       if (root_.lossless) {
-        proof_.on_read(known_->lock, place_.mailbox);
+        proof_.on_read(known_->lock, place_.client.mailbox);
       }
       if (conflicts_ > 0 && !needs_proof()) {
         on_served_();  // A successor must learn of its handover even if its own write keeps losing.
@@ -201,18 +220,21 @@ void CasLock::resolve(const std::string& version) {
 }
 
 bool CasLock::needs_proof() const {
-  return root_.lossless && place_.has_waited && proof_.is_needed_for(known_->lock);
+  return root_.lossless && place_.client.has_waited && proof_.is_needed_for(known_->lock);
 }
 
 void CasLock::evaluate(bool is_fresh) {
-  const CasAcceptor::Context context{place_.wall_time(), place_.mailbox, place_.max_timeout,
+  const CasAcceptor::Context context{place_.wall_time(), place_.client.mailbox, place_.max_timeout,
                                      tickets_.is_paused()};
   Plan plan{.next = known_->lock};
-  const bool is_denied = place_.runtime.steady_now() < denied_until_;
+  const bool is_denied = attempt_began_ < denied_until_;
   for (const Asked& asked : batch_) {
     if (const auto* post = std::get_if<Post>(&asked.request)) {
       context.defers_tickets && !post->remove ? tickets_.defer(*post)
                                               : tickets_.forget(post->ticket.claim.client);
+    }
+    if (const auto* beat = std::get_if<Heartbeat>(&asked.request)) {
+      plan.held.push_back(beat->token);
     }
     plan.replies.push_back(is_denied && !std::holds_alternative<Heartbeat>(asked.request)
                                ? Reply(denial_)
@@ -230,7 +252,7 @@ void CasLock::evaluate(bool is_fresh) {
   plan.effects.changed |=
       needs_proof() || (root_.lossless && std::ranges::any_of(plan.replies, confirms_write));
   if (!plan.effects.changed) {
-    is_fresh ? conclude(std::move(plan.replies)) : load();
+    is_fresh ? cover(std::move(plan)) : load();
   } else if (use_ == CasCatalog::Use::read ||
              (plan.effects.starts_lease && !covers(root_, place_.max_timeout))) {
     use_ = CasCatalog::Use::hold;
@@ -309,7 +331,8 @@ void CasLock::write(Plan plan) {
   const bool news = is_news(known_->lock, plan.next);
   // All waiters depend on a change of the record, and on the ticket of the first waiter.
   has_priority_ = known_->lock.durable != plan.next.durable;
-  has_priority_ |= !plan.next.queue.empty() && plan.next.queue.front().mailbox == place_.mailbox;
+  has_priority_ |=
+      !plan.next.queue.empty() && plan.next.queue.front().mailbox == place_.client.mailbox;
   ++plan.next.serial;
   plan.next.news += news ? 1 : 0;
   CasWrite change{.key = key_,
@@ -341,11 +364,17 @@ void CasLock::write(Plan plan) {
 void CasLock::on_written(const std::string& version, Plan plan) {
   tickets_.on_written();
   if (root_.lossless) {
-    proof_.on_written(plan.next, place_.mailbox);
+    proof_.on_written(plan.next, place_.client.mailbox);
+  }
+  for (const Holder& holder : plan.next.durable.value->holders) {
+    if (plan.effects.starts_lease && !holder.ticket &&
+        known_->lock.durable.value->find(holder.token) == nullptr) {
+      plan.held.push_back(holder.token);
+    }
   }
   known_ = {version, std::move(plan.next), true};
   if (!plan.effects.evicted || !outlasts_earlier_generations(root_, *plan.effects.evicted)) {
-    conclude(std::move(plan.replies));
+    cover(std::move(plan));
     return;
   }
   // If this fails, the next lock is only waited for needlessly.
@@ -353,21 +382,37 @@ void CasLock::on_written(const std::string& version, Plan plan) {
       [victim = *plan.effects.evicted](CasRoot& root) {
         root.settled = root.settled || outlasts_earlier_generations(root, victim);
       },
-      [this, replies = std::move(plan.replies)](const Result<void>&) { conclude(replies); });
+      [this, plan](const Result<void>&) { cover(plan); });
+}
+
+// The wait after a failover may have been lowered while the write was on its way.
+void CasLock::cover(Plan plan) {
+  if (!plan.effects.starts_lease || place_.max_timeout.count() == 0) {
+    conclude(std::move(plan));
+    return;
+  }
+  place_.catalog.cover_lease([this, plan = std::move(plan)](const Result<void>& done) mutable {
+    done ? conclude(std::move(plan)) : give_up(done.error());
+  });
 }
 
 // migrate acts on the other group after each step, so a step must survive a deletion or a failover.
-void CasLock::conclude(std::vector<Reply> replies) {
+void CasLock::conclude(Plan plan) {
+  for (const FencingToken token : plan.held) {
+    place_.client.confirm_hold(key_, token);
+  }
+  place_.client.forget_ended_holds(key_, known_->lock.durable.value);
+  place_.store.set_role(place_.client.role());
   const auto is_accept = [](const Asked& asked) {
     return std::holds_alternative<Accept>(asked.request);
   };
   if (!known_->is_stored || !keeps_moved_mark(known_->lock.durable.value->gate) ||
       std::ranges::none_of(batch_, is_accept)) {
-    finish(std::move(replies));
+    finish(std::move(plan.replies));
     return;
   }
   secure_moving_lock(place_, {root_, key_, registry_, known_->version, known_->lock},
-                     [this, replies = std::move(replies)](const Result<void>& done) {
+                     [this, replies = std::move(plan.replies)](const Result<void>& done) {
                        done ? finish(replies) : give_up(done.error());
                      });
 }
@@ -377,7 +422,7 @@ void CasLock::retry() {
   const auto renews = [](const Asked& asked) {
     return std::holds_alternative<Heartbeat>(asked.request);
   };
-  if (place_.runtime.steady_now() >= until_) {
+  if (!place_.catalog.may_retry(batch_began_)) {
     give_up(contended_error());
   } else if (++conflicts_ <= kImmediateRetries || has_priority_ ||
              std::ranges::any_of(batch_, renews) || std::ranges::any_of(waiting_, renews)) {

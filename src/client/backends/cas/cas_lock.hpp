@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "client/backends/cas/cas_catalog.hpp"
+#include "client/backends/cas/cas_client.hpp"
 #include "client/backends/cas/rules/cas_acceptor.hpp"
 #include "client/backends/cas/rules/replication_proof.hpp"
 #include "client/backends/cas/ticket_backoff.hpp"
@@ -24,11 +25,10 @@ struct CasPlace {
   Runtime& runtime;
   CasStore& store;
   CasCatalog& catalog;
+  CasClient& client;
   std::string shown;
-  std::string mailbox;
   std::chrono::milliseconds max_timeout{};
-  Epoch epoch{1};           // The link serves only the epoch that it has reported to its owner.
-  bool has_waited = false;  // The link has sent a ticket, on this connection or an earlier one.
+  Epoch epoch{1};  // The link serves only the epoch that it has reported to its owner.
 
   [[nodiscard]] std::chrono::milliseconds wall_time() const;
   [[nodiscard]] Fault fault_of(const Error& error) const;
@@ -52,6 +52,7 @@ class CasLock {
   struct Asked {
     Request request;
     Link::ReplyHandler handler;
+    SteadyTime as_of;  // The root must have been recent at this time.
   };
   struct Known {
     std::string version;  // This is empty if the key is absent.
@@ -67,8 +68,10 @@ class CasLock {
     StoredLock next;
     std::vector<Reply> replies;
     CasAcceptor::Effects effects;
+    std::vector<FencingToken> held;  // The replies grant or renew these tokens.
   };
 
+  [[nodiscard]] SteadyTime root_time_of(const Request& request);
   void write_deferred(Post post);
   void attempt();
   void load();
@@ -80,7 +83,8 @@ class CasLock {
   void register_bounds(Plan plan, const LockBounds& bounds);
   void write(Plan plan);
   void on_written(const std::string& version, Plan plan);
-  void conclude(std::vector<Reply> replies);
+  void cover(Plan plan);
+  void conclude(Plan plan);
   void retry();
   void finish(std::vector<Reply> replies);
   void give_up(const Error& error);
@@ -102,7 +106,8 @@ class CasLock {
   std::optional<Registration> registration_;
   std::uint32_t conflicts_ = 0;
   bool has_priority_ = false;  // If the current write loses a race, it is retried without a pause.
-  SteadyTime until_;
+  std::optional<std::pair<Ballot, SteadyTime>> prepared_;  // This is the latest Prepare.
+  SteadyTime batch_began_;
   SteadyTime attempt_began_;
   std::chrono::nanoseconds delay_{};
   TicketBackoff tickets_;

@@ -15,6 +15,7 @@ constexpr std::chrono::milliseconds kWatchPoll{1000};
 // Without notifications, a waiter polls this often for each two positions ahead of it, unless
 // the store is slow.
 constexpr std::chrono::milliseconds kWaiterPoll{40};
+constexpr std::chrono::milliseconds kWaiterPollWithLogin{500};
 
 void read_again(CasLock& lock) {
   lock.ask(Read{}, [](const Reply&) {});
@@ -96,7 +97,7 @@ void CasLocks::listen() {
       }
     }
   };
-  place_.store.listen(place_.mailbox, {on_news, on_listening});
+  place_.store.listen(place_.client.mailbox, {on_news, on_listening});
 }
 
 bool CasLocks::Entry::is_own(const QueuedTicket& queued) const {
@@ -138,8 +139,8 @@ std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& e
   const auto first = std::ranges::find_if(known->queue, is_own);
   if (first != known->queue.end() && !is_listening_) {
     const auto delay = std::chrono::ceil<std::chrono::milliseconds>(entry.lock.delay());
-    return std::clamp(2 * delay, kWaiterPoll, kWatchPoll) *
-           (1 + (first - known->queue.begin()) / 2);
+    const auto least = place_.store.is_short_of_connections() ? kWaiterPollWithLogin : kWaiterPoll;
+    return std::clamp(2 * delay, least, kWatchPoll) * (1 + (first - known->queue.begin()) / 2);
   }
   const bool all_have_tickets =
       std::cmp_equal(std::ranges::count_if(known->queue, is_own), entry.watchers.size());

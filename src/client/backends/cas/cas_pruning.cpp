@@ -118,7 +118,7 @@ class CasRemoval : public std::enable_shared_from_this<CasRemoval> {
 
 void remove_cas_locks(const CasPlace& place, RemoveRecords step, Link::ToldHandler handler) {
   place.catalog.refresh(
-      CasCatalog::Use::write,
+      CasCatalog::Use::write, place.runtime.steady_now(),
       [&place, step = std::move(step), handler = std::move(handler)](const Result<void>& done) {
         if (done) {
           std::make_shared<CasRemoval>(place, step, handler)->next();

@@ -15,7 +15,6 @@ void CasScan::list(const CasStore::Handler<Names>& handler) {
 void CasScan::list_from(const std::string& cursor, const std::shared_ptr<Names>& names,
                         const CasStore::Handler<Names>& handler) {
   store_.list(cursor, on_success(handler, [=, this](const Result<CasStore::Page>& page) {
-                ++progress_;
                 for (const std::string& key : page->keys) {
                   if (key.starts_with(kCasLockPrefix) &&
                       LockName::parse(key.substr(kCasLockPrefix.size()))) {
@@ -41,7 +40,6 @@ void CasScan::read_each(const std::shared_ptr<Names>& keys, const TextVisitor& v
     return;
   }
   store_.read(keys->back(), on_success(done, [=, this](const Result<CasRead>& seen) {
-                ++progress_;
                 visit(keys->back(), seen->text);
                 keys->pop_back();
                 read_each(keys, visit, done);

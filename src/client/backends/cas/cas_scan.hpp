@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -35,8 +34,7 @@ class CasScan {
   using LockVisitor = std::function<void(const std::string& name, const StoredLock&)>;
   using ShardVisitor = std::function<void(const std::string& key, const RegistryShard&)>;
 
-  // `progress` increases with every reply of the store.
-  CasScan(CasStore& store, std::uint64_t& progress) : store_(store), progress_(progress) {}
+  explicit CasScan(CasStore& store) : store_(store) {}
 
   // The names are sorted.
   void list(const CasStore::Handler<Names>& handler);
@@ -52,7 +50,6 @@ class CasScan {
   void read_each(const std::shared_ptr<Names>& keys, const TextVisitor& visit, const Done& done);
 
   CasStore& store_;
-  std::uint64_t& progress_;
 };
 
 }  // namespace dexlock

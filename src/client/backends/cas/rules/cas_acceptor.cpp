@@ -83,6 +83,8 @@ bool needs_no_write(const StoredLock& lock, const QueuedTicket& old, const Post&
   Ticket same = post.ticket;
   if (std::cmp_greater_equal(&old - lock.queue.data(), kQueueHead)) {
     same.refresh = old.ticket.refresh;
+    same.terms.claim = old.ticket.terms.claim;
+    same.ttl = old.ticket.ttl;
   }
   return !post.remove && old.mailbox == mailbox && ticket_text(same) == ticket_text(old.ticket);
 }

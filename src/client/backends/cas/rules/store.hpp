@@ -102,13 +102,17 @@ class CasStore {
   // yet, but this user could create their table. It creates nothing, and may call `handler` at once.
   virtual void check_table(const Handler<bool>& handler) { handler(true); }
 
-  // A `holder` has at least one lock to renew. A `waiter` has none, and is waiting for one.
+  // A `holder` has at least one lock to renew. A `waiter` has none, and has had to wait for one.
   enum class Role { other, waiter, holder };
   // This is called before the first call, and whenever the role changes, even from a handler.
   virtual void set_role(Role /*role*/) {}
 
   // Returns the cause and the remedy if the adapter knows why a call is still open.
   [[nodiscard]] virtual std::string why_waiting() const { return {}; }
+  // Returns true while the calls wait for credentials, which a second link would not get sooner.
+  [[nodiscard]] virtual bool awaits_credentials() const { return false; }
+  // Returns true if a waiter closes its connection between calls, so that each poll costs a login.
+  [[nodiscard]] virtual bool is_short_of_connections() const { return false; }
 };
 
 struct CasStoreOptions {

@@ -1,0 +1,50 @@
+// What all links of one client to a compare-and-swap store share. A link that replaces a silent one
+// must recognize the tickets and the locks of its predecessor.
+//
+// Threads: the event loop's.
+#pragma once
+
+#include <any>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/backends/cas/rules/store.hpp"
+#include "protocol/record/record.hpp"
+
+namespace dexlock {
+
+class CasClient {
+ public:
+  // `shared` is ServerLinkUse::shared. Without it, the link is a client of its own.
+  [[nodiscard]] static std::shared_ptr<CasClient> of(std::any* shared) {
+    if (shared == nullptr) {
+      return std::make_shared<CasClient>();
+    }
+    const auto* known = std::any_cast<std::shared_ptr<CasClient>>(shared);
+    return known != nullptr ? *known : shared->emplace<std::shared_ptr<CasClient>>(of(nullptr));
+  }
+
+  // Notes that the client holds this token. Returns true if a link has already confirmed that.
+  bool note_hold(const std::string& key, FencingToken token) { return holds_[{key, token}]; }
+  void confirm_hold(const std::string& key, FencingToken token) { holds_[{key, token}] = true; }
+  void forget_ended_holds(const std::string& key, const Record& record) {
+    for (auto at = holds_.lower_bound({key, {}}); at != holds_.end() && at->first.first == key;) {
+      at = record.find(at->first.second) == nullptr ? holds_.erase(at) : std::next(at);
+    }
+  }
+
+  [[nodiscard]] CasStore::Role role() const {
+    using enum CasStore::Role;
+    return !holds_.empty() ? holder : has_waited ? waiter : other;
+  }
+
+  std::string mailbox;
+  bool has_waited = false;  // The client has sent a ticket.
+
+ private:
+  std::map<std::pair<std::string, FencingToken>, bool> holds_;
+};
+
+}  // namespace dexlock

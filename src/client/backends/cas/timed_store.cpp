@@ -1,0 +1,81 @@
+#include "client/backends/cas/timed_store.hpp"
+
+#include <type_traits>
+#include <utility>
+
+#include "client/engine/runtime.hpp"
+
+namespace dexlock {
+namespace {
+
+// This is below the engine's limit for a request, so the engine learns the cause.
+constexpr std::chrono::seconds kUsualCasCallLimit{4};
+// The delay of the latest write counts for this many times its length.
+constexpr int kCasWriteMemory = 60;
+
+}  // namespace
+
+TimedCasStore::TimedCasStore(Runtime& runtime, std::unique_ptr<CasStore> adapter,
+                             Link::Handlers handlers)
+    : runtime_(runtime),
+      handlers_(std::move(handlers)),
+      watch_(runtime, handlers_, kUsualCasCallLimit,
+             {Errc::no_quorum, "no answer in time; check the server and the network"}),
+      adapter_(std::move(adapter)) {}
+
+template <class T>
+CasStore::Handler<T> TimedCasStore::timed(Handler<T> handler) {
+  return [this, call = watch_.begin(), began = runtime_.steady_now(),
+          handler = std::move(handler)](Result<T> result) {
+    watch_.end(call, result || result.error().code != Errc::no_quorum);
+    if (std::is_same_v<T, CasWritten> && result) {
+      written_at_ = runtime_.steady_now();
+      write_took_ = written_at_ - began;
+    }
+    recall_write_delay();
+    handler(std::move(result));
+  };
+}
+
+// If only writes are slow, a fast read between two renewals must not make the second one overdue.
+void TimedCasStore::recall_write_delay() {
+  if (runtime_.steady_now() - written_at_ < kCasWriteMemory * write_took_) {
+    handlers_.call_delay->observe(write_took_, written_at_);
+  }
+}
+
+void TimedCasStore::read(const std::string& key, Handler<CasRead> handler) {
+  adapter_->read(key, timed(std::move(handler)));
+}
+
+void TimedCasStore::write(CasWrite change, Handler<CasWritten> handler) {
+  adapter_->write(std::move(change), timed(std::move(handler)));
+}
+
+void TimedCasStore::list(const std::string& cursor, Handler<Page> handler) {
+  adapter_->list(cursor, timed(std::move(handler)));
+}
+
+void TimedCasStore::listen(const std::string& mailbox, Listener listener) {
+  adapter_->listen(mailbox, std::move(listener));
+}
+
+void TimedCasStore::examine(Handler<std::vector<StoreFinding>> handler) {
+  adapter_->examine(timed(std::move(handler)));
+}
+
+void TimedCasStore::await_standbys(const Handler<Replication>& handler) {
+  adapter_->await_standbys(timed(handler));
+}
+
+void TimedCasStore::check_table(const Handler<bool>& handler) {
+  adapter_->check_table(timed(handler));
+}
+
+void TimedCasStore::set_role(Role role) {
+  if (std::exchange(role_, role) != role) {
+    adapter_->set_role(role);
+  }
+}
+
+}  // namespace dexlock

@@ -1,0 +1,53 @@
+// Times every call of an adapter, and reports the delay and any silence to the link's owner.
+//
+// Threads: as CasStore.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/backends/cas/rules/store.hpp"
+#include "client/engine/call_watch.hpp"
+
+namespace dexlock {
+
+class TimedCasStore final : public CasStore {
+ public:
+  // `handlers.on_silent` receives a text without the server's name.
+  TimedCasStore(Runtime& runtime, std::unique_ptr<CasStore> adapter, Link::Handlers handlers);
+
+  void read(const std::string& key, Handler<CasRead> handler) override;
+  void write(CasWrite change, Handler<CasWritten> handler) override;
+  void list(const std::string& cursor, Handler<Page> handler) override;
+  void listen(const std::string& mailbox, Listener listener) override;
+  void examine(Handler<std::vector<StoreFinding>> handler) override;
+  void await_standbys(const Handler<Replication>& handler) override;
+  void check_table(const Handler<bool>& handler) override;
+  void set_role(Role role) override;
+  [[nodiscard]] std::string why_waiting() const override { return adapter_->why_waiting(); }
+  [[nodiscard]] bool awaits_credentials() const override { return adapter_->awaits_credentials(); }
+  [[nodiscard]] bool is_short_of_connections() const override {
+    return adapter_->is_short_of_connections();
+  }
+
+  [[nodiscard]] std::uint64_t answers() const { return watch_.answers(); }
+
+ private:
+  template <class T>
+  Handler<T> timed(Handler<T> handler);
+  void recall_write_delay();
+
+  Runtime& runtime_;
+  const Link::Handlers handlers_;
+  CallWatch watch_;
+  std::optional<Role> role_;
+  SteadyTime written_at_;
+  std::chrono::nanoseconds write_took_{};
+  const std::unique_ptr<CasStore> adapter_;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,152 @@
+// A compare-and-swap store whose calls are slow or never end, and its write check.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <variant>
+#include <vector>
+
+#include "client/admin/database.hpp"
+#include "scripted.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
+
+namespace dexlock::sim::cas_slow_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class CasCalls : public Scripted {
+ protected:
+  void SetUp() override { route_cas_links(sim, server); }
+
+  Result<LeasePointer> take(const std::string& name, std::chrono::seconds timeout) {
+    return start_process(host).lease_source().acquire(
+        {.name = name, .timeout = timeout, .wait = 10 * timeout}, {}, {});
+  }
+
+  // Adds the result to `checked`.
+  void start_check() {
+    const auto ask = [this, index = links.size()](const LinkGreeting&) {
+      links[index]->ask(TryCommit{}, [this](const Told& told) {
+        checked.push_back(std::holds_alternative<CommitTook>(told));
+      });
+    };
+    links.push_back(start_process(host).make_link(host.context().config, 0,
+                                                  {ask, [](const Error&) {}}, {.looks = true}));
+    links.back()->open();
+  }
+  bool passes_check() {
+    checked.clear();
+    start_check();
+    EXPECT_TRUE(advance_until([this] { return !checked.empty(); }));
+    return checked == std::vector{true};
+  }
+
+  CasServer server{sim};
+  Host& host = sim.add_host({"postgresql://app@db/app?max_timeout=1h"});
+  std::vector<std::unique_ptr<Link>> links;
+  std::vector<bool> checked;
+};
+
+TEST_F(CasCalls, ACommandForTheDatabaseEndsIfTheServerIsSilent) {
+  server.write_delay = 1h;
+  EXPECT_FALSE(send_to_database(start_process(host), host.context(), "database", ChangeDatabase{}));
+  EXPECT_LT(sim.now(), 2min);
+}
+
+TEST_F(CasCalls, AHolderReplacesASilentConnectionWithinSeconds) {
+  const auto held = take("a", 100s).value();
+  const std::string granted = server.read("lock/a").version;
+  server.write_delay = 1h;
+  advance(21s);
+  server.write_delay = {};
+  EXPECT_TRUE(advance_until([&] { return server.read("lock/a").version != granted; }, 4s));
+}
+
+TEST_F(CasCalls, ManyChecksPassTogetherAndLeaveNothing) {
+  for (int started = 0; started < 50; ++started) {
+    start_check();
+  }
+  advance(10s);
+  EXPECT_EQ(checked, std::vector(50, true));
+  EXPECT_EQ(server.read("check").version, "");
+  EXPECT_EQ(server.read("root").version, "");
+}
+
+TEST_F(CasCalls, TheNextCheckRemovesTheKeyOfOneThatFailed) {
+  server.cancels_commits = true;
+  EXPECT_FALSE(passes_check());
+  EXPECT_FALSE(passes_check());
+  EXPECT_TRUE(server.list({}).keys.empty());
+  server.cancels_commits = false;
+  EXPECT_TRUE(passes_check());
+  EXPECT_EQ(server.read("check").version, "");
+}
+
+TEST_F(CasCalls, TheCheckFailsIfTheRegistryHasNoRoomForANewName) {
+  ASSERT_TRUE(take("a", 9s).value()->release(9s));
+  RegistryShard shard;
+  while (shard.entries.size() < kShardEntriesMax - 1) {
+    shard.entries[std::to_string(shard.entries.size())];
+  }
+  ASSERT_TRUE(server.write({"registry/0", "", 0, shard_text(shard)}));
+  EXPECT_TRUE(passes_check());
+  shard.entries["last"];
+  ASSERT_TRUE(server.write({"registry/1", "", 0, shard_text(shard)}));
+  EXPECT_FALSE(passes_check());
+}
+
+// The parameters are the timeout in seconds, the number of calls that fit into it, and whether
+// reads are slow too.
+class SlowCasCalls : public CasCalls,
+                     public testing::WithParamInterface<std::tuple<int, int, bool>> {
+ protected:
+  void slow_down() {
+    server.write_delay = Nanoseconds(timeout) / std::get<1>(GetParam());
+    server.read_delay = std::get<2>(GetParam()) ? server.write_delay : 0s;
+  }
+
+  // `run` stops its command when a tenth of the lease is left.
+  void keep_and_release(const LeasePointer& lease) {
+    for (int step = 0; step < 500; ++step) {
+      ASSERT_GT(lease->remaining(), Nanoseconds(timeout) / 10) << "at step " << step;
+      advance(Nanoseconds(timeout) / 100);
+    }
+    EXPECT_TRUE(lease->release(timeout));
+  }
+
+  const std::chrono::seconds timeout{std::get<0>(GetParam())};
+};
+
+TEST_P(SlowCasCalls, ALockIsKeptWhenTheyBegin) {
+  const auto held = take("a", timeout).value();
+  slow_down();
+  keep_and_release(held);
+}
+
+TEST_P(SlowCasCalls, ALockIsReleasedWhenTheyBegin) {
+  const auto held = take("a", timeout).value();
+  advance(timeout / 5 - 1s);
+  slow_down();
+  advance(2s);
+  EXPECT_TRUE(held->release(timeout));
+}
+
+TEST_P(SlowCasCalls, ANewNameAndAKnownOneAreAcquired) {
+  slow_down();
+  for (const char* name : {"a", "b", "b"}) {
+    const auto held = take(name, timeout);
+    ASSERT_TRUE(held) << name << ": " << held.error().text;
+    keep_and_release(*held);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, SlowCasCalls,
+                         testing::Combine(testing::Values(30, 120, 900), testing::Values(6, 11),
+                                          testing::Bool()));
+
+}  // namespace
+}  // namespace dexlock::sim::cas_slow_test
