@@ -7,7 +7,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
@@ -16,6 +15,7 @@
 #include <utility>
 
 #include "net/socket_stream.hpp"
+#include "net/tcp_connector.hpp"
 #include "os/platform/descriptors.hpp"
 
 namespace dexlock {
@@ -40,8 +40,7 @@ class LineSocket::Impl final : public SocketStream::User {
         shown_(std::move(shown)),
         tls_(std::move(tls)),
         handlers_(std::make_shared<Handlers>(std::move(handlers))),
-        resolver_(io),
-        connecting_(io),
+        connector_(io),
         handshake_limit_(io) {}
 
   void connect(const SocketAddress& address) {
@@ -50,35 +49,11 @@ class LineSocket::Impl final : public SocketStream::User {
       connect_unix(address.path);
       return;
     }
-    const auto connected = [self = self()](const error_code& ec) {
-      if (!self->ended_) {
-        self->on_connected(ec);
-      }
-    };
-    error_code is_name;  // for which a thread begins that asks for it
-    if (const auto number = asio::ip::make_address(address.host, is_name); !is_name) {
-      connecting_.async_connect({number, static_cast<asio::ip::port_type>(address.port)},
-                                connected);
-      return;
-    }
-    try {
-      resolver_.async_resolve(
-          address.host, std::to_string(address.port), asio::ip::resolver_base::numeric_service,
-          [self = self(), connected](const error_code& ec, const auto& found) {
-            if (self->ended_) {
-              return;
-            }
-            if (ec) {
-              self->end(Error{Errc::io, "cannot resolve the host name: " + ec.message()});
-              return;
-            }
-            asio::async_connect(
-                self->connecting_, found,
-                [connected](const error_code& refused, const auto&) { connected(refused); });
-          });
-    } catch (const boost::system::system_error& error) {  // no thread to be had for it
-      end_later(Error{Errc::io, "cannot resolve the host name: " + error.code().message()});
-    }
+    connector_.connect(address.host, static_cast<asio::ip::port_type>(address.port),
+                       [self = self()](Result<TcpConnector::Socket> socket) {
+                         socket ? self->start(Plain(std::move(*socket)))
+                                : self->end(socket.error());
+                       });
   }
 
   void adopt(Plain socket) {
@@ -150,14 +125,6 @@ class LineSocket::Impl final : public SocketStream::User {
     });
   }
 
-  void on_connected(const error_code& ec) {
-    if (ec) {
-      end(Error{Errc::io, "cannot be reached: " + ec.message()});
-      return;
-    }
-    start(Plain(std::move(connecting_)));
-  }
-
   void start(Plain socket) {
     error_code ignored;
     ::fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
@@ -173,13 +140,20 @@ class LineSocket::Impl final : public SocketStream::User {
       end_later(Error{Errc::io, "cannot start TLS: out of memory"});
       return;
     }
-    handshake_limit_.expires_after(kHandshakeLimit);
+    limit_handshake(kFirstBytesLimit);
+    asio::post(io_, [self = self()] { self->shake_hands(); });
+  }
+
+  void limit_handshake(std::chrono::seconds limit) {
+    if (!is_adopted_) {
+      return;
+    }
+    handshake_limit_.expires_after(limit);
     handshake_limit_.async_wait([self = self()](const error_code& ec) {
       if (!ec && !self->open_) {
         self->end(Error{Errc::io, "the TLS handshake timed out"});
       }
     });
-    asio::post(io_, [self = self()] { self->shake_hands(); });
   }
 
   void shake_hands() {
@@ -230,6 +204,7 @@ class LineSocket::Impl final : public SocketStream::User {
       tell_lines();  // there may be some that were held
       return;
     }
+    connector_.note_answer();
     if (!secure_) {
       buffer_ += bytes;
       tell_lines();
@@ -239,6 +214,9 @@ class LineSocket::Impl final : public SocketStream::User {
     if (open_) {
       take_text();
     } else {
+      if (!std::exchange(has_begun_handshake_, true)) {
+        limit_handshake(kHandshakeLimit);
+      }
       shake_hands();
     }
   }
@@ -373,10 +351,8 @@ class LineSocket::Impl final : public SocketStream::User {
     if (std::exchange(ended_, true)) {
       return;
     }
-    error_code ignored;
-    resolver_.cancel();
+    connector_.cancel();
     handshake_limit_.cancel();
-    connecting_.close(ignored);
     if (stream_) {
       stream_->close(to_send());
     }
@@ -387,13 +363,13 @@ class LineSocket::Impl final : public SocketStream::User {
   std::string host_;
   TlsContext tls_;
   std::shared_ptr<Handlers> handlers_;  // held by whoever calls one: it may end the connection
-  asio::ip::tcp::resolver resolver_;
-  asio::ip::tcp::socket connecting_;
+  TcpConnector connector_;
   asio::steady_timer handshake_limit_;
   std::unique_ptr<SocketStream> stream_;  // once there is a connection
   std::unique_ptr<TlsSession> secure_;
   std::optional<Error> trouble_;  // of the peer, told after its last line
   bool is_adopted_ = false;
+  bool has_begun_handshake_ = false;
   bool read_all_ = false;
   bool open_ = false;
   bool ended_ = false;

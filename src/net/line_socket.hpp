@@ -5,8 +5,8 @@
 // Threads:     every call on the thread that runs the io_context; callbacks come from its run(),
 //              never from inside a call to this class. A callback may call anything here, and may
 //              destroy it.
-// Never does:  block, raise SIGPIPE, interpret a line, connect again, wait for a handshake longer
-//              than kHandshakeLimit or for a peer that has vanished longer than about a minute.
+// Never does:  block, raise SIGPIPE, interpret a line, connect again, or wait longer than about a
+//              minute for a peer that has vanished.
 #pragma once
 
 #include <boost/asio/generic/stream_protocol.hpp>
@@ -33,8 +33,10 @@ constexpr std::size_t kSocketLineMax = 32 * 1024;
 // A client gives up a server that leaves this many bytes unread.
 constexpr std::size_t kSocketQueueMax = std::size_t{8} * 1024 * 1024;
 
-// From the connection to both sides having shown their certificates.
-constexpr std::chrono::seconds kHandshakeLimit{10};
+// A server waits this long for a client to begin the TLS handshake, and then to complete it. A
+// client has no such limits, because the owner of its link decides how long to wait.
+constexpr std::chrono::seconds kFirstBytesLimit{10};
+constexpr std::chrono::seconds kHandshakeLimit{120};
 
 class LineSocket {
  public:

@@ -1,10 +1,7 @@
 #include "net/plugin_loop.hpp"
 
-#include <fcntl.h>
-
 #include <array>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/connect.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
@@ -15,7 +12,9 @@
 #include <utility>
 
 #include "net/side_thread.hpp"
+#include "net/tcp_connector.hpp"
 #include "os/alive.hpp"
+#include "os/platform/descriptors.hpp"
 
 namespace dexlock {
 namespace {
@@ -30,33 +29,14 @@ constexpr std::size_t kWireChunk = std::size_t{16} << 10U;
 class WireConnection : public std::enable_shared_from_this<WireConnection> {
  public:
   WireConnection(asio::io_context& loop, PluginWire::Handlers handlers)
-      : loop_(loop), handlers_(std::move(handlers)), resolver_(loop), socket_(loop) {}
+      : handlers_(std::move(handlers)), connector_(loop), socket_(loop) {}
 
   void connect(const std::string& host, const std::string& port) {
-    error_code named;
-    if (const auto address = asio::ip::make_address(host, named); !named) {
-      const tcp::endpoint one(address, static_cast<std::uint16_t>(std::stoul(port)));
-      socket_.async_connect(
-          one, [self = shared_from_this()](const error_code& ec) { self->on_connected(ec); });
-      return;
-    }
-    try {
-      resolver_.async_resolve(host, port, asio::ip::resolver_base::numeric_service,
-                              [self = shared_from_this()](const error_code& ec, const auto& found) {
-                                if (ec || self->ended_) {
-                                  self->end("cannot resolve the host name: " + ec.message());
-                                  return;
-                                }
-                                asio::async_connect(self->socket_, found,
-                                                    [self](const error_code& refused, const auto&) {
-                                                      self->on_connected(refused);
-                                                    });
-                              });
-    } catch (const boost::system::system_error& error) {  // no thread to be had for it
-      asio::post(loop_, [self = shared_from_this(), why = error.code().message()] {
-        self->end("cannot resolve the host name: " + why);
-      });
-    }
+    connector_.connect(host, static_cast<asio::ip::port_type>(std::stoul(port)),
+                       [self = shared_from_this()](Result<tcp::socket> socket) {
+                         socket ? self->on_connected(std::move(*socket))
+                                : self->end(socket.error().text);
+                       });
   }
 
   void send(std::string bytes) {
@@ -78,23 +58,17 @@ class WireConnection : public std::enable_shared_from_this<WireConnection> {
   void close() {
     ended_ = true;
     error_code ignored;
-    resolver_.cancel();
+    connector_.cancel();
     socket_.close(ignored);
   }
 
  private:
-  void on_connected(const error_code& ec) {
-    if (ended_) {
-      return;
-    }
-    if (ec) {
-      end("cannot be reached: " + ec.message());
-      return;
-    }
+  void on_connected(tcp::socket socket) {
+    socket_ = std::move(socket);
     error_code ignored;
     socket_.set_option(tcp::no_delay(true), ignored);
     socket_.non_blocking(true, ignored);
-    ::fcntl(socket_.native_handle(), F_SETFD, FD_CLOEXEC);
+    end_when_peer_vanishes(socket_.native_handle());
     handlers_.on_open();
     read();
   }
@@ -112,6 +86,7 @@ class WireConnection : public std::enable_shared_from_this<WireConnection> {
                                 self->end("the connection was closed: " + ec.message());
                                 return;
                               }
+                              self->connector_.note_answer();
                               self->handlers_.on_bytes({self->chunk_.data(), got});
                               self->read();
                             });
@@ -136,9 +111,8 @@ class WireConnection : public std::enable_shared_from_this<WireConnection> {
     }
   }
 
-  asio::io_context& loop_;
   PluginWire::Handlers handlers_;
-  tcp::resolver resolver_;
+  TcpConnector connector_;
   tcp::socket socket_;
   bool ended_ = false;
   std::array<char, kWireChunk> chunk_{};

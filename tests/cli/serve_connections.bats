@@ -118,7 +118,7 @@ END
   ((after - before <= 20)) # two hundred changes
 }
 
-@test "who connects to a TLS port and says nothing is cut off" {
+@test "a TLS port closes a connection that sends nothing, but waits for a slow handshake" {
   local port
   authority ca
   certificate server ca IP:127.0.0.1
@@ -126,9 +126,11 @@ END
   serve a --listen "tls://127.0.0.1:$port" --tls-certificate "$PLACE/server.pem" \
     --tls-key "$PLACE/server.key" --tls-authority "$PLACE/ca.pem"
   python3 - "$port" <<'END'
-import socket, sys
+import select, socket, sys
+slow = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); slow.sendall(b"\x16")
 s = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); s.settimeout(60)
 assert s.recv(1) == b""
+assert not select.select([slow], [], [], 0.1)[0]
 END
   grep -q 'handshake timed out' a.err
 }
