@@ -24,11 +24,11 @@ namespace dexlock {
 namespace {
 
 // The status of a child that has ended, reaping it; nothing while it runs.
-std::optional<ChildStatus> reap_now(pid_t pid, const UniqueFd& exit_fd) {
+std::optional<ChildStatus> reap_now(pid_t pid, const UniqueFd& exit_fd, int options = 0) {
   siginfo_t info{};
   bool is_known = false;
   do {
-    is_known = wait_for_child(pid, exit_fd.get(), info, WEXITED | WNOHANG);
+    is_known = wait_for_child(pid, exit_fd.get(), info, WEXITED | WNOHANG | options);
   } while (!is_known && errno == EINTR);
   if (!is_known) {
     return ChildStatus{};  // ECHILD: the program ignores SIGCHLD, or reaps every child itself
@@ -168,10 +168,14 @@ Result<ChildProcess::Started> ChildProcess::start(const std::vector<std::string>
   };
 }
 
+ChildProcess::ChildProcess(pid_t pid, UniqueFd pidfd)
+    : pid_(pid), pidfd_(std::move(pidfd)), tether_(pid > 0 ? GroupTether::make(pid) : nullptr) {}
+
 ChildProcess::ChildProcess(ChildProcess&& other) noexcept
     : pid_(std::exchange(other.pid_, -1)),
       pidfd_(std::move(other.pidfd_)),
-      status_(std::exchange(other.status_, std::nullopt)) {}
+      status_(std::exchange(other.status_, std::nullopt)),
+      tether_(std::move(other.tether_)) {}
 
 ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
   if (this != &other) {
@@ -179,6 +183,7 @@ ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
     pid_ = std::exchange(other.pid_, -1);
     pidfd_ = std::move(other.pidfd_);
     status_ = std::exchange(other.status_, std::nullopt);
+    tether_ = std::move(other.tether_);
   }
   return *this;
 }
@@ -186,6 +191,7 @@ ChildProcess& ChildProcess::operator=(ChildProcess&& other) noexcept {
 ChildProcess::~ChildProcess() { abandon(); }
 
 UniqueFd ChildProcess::let_go() {
+  untether();
   OwnHelpers::instance().remove(pid_);
   pid_ = -1;
   return std::move(pidfd_);
@@ -223,10 +229,15 @@ void ChildProcess::kill_group() {
   }
 }
 
+std::optional<ChildStatus> ChildProcess::peek() const {
+  return status_ ? status_ : reap_now(pid_, pidfd_, WNOWAIT);
+}
+
 std::optional<ChildStatus> ChildProcess::reap() {
   if (!status_ && pidfd_.get() >= 0) {
     status_ = reap_now(pid_, pidfd_);
     if (status_) {
+      untether();
       OwnHelpers::instance().remove(pid_);
     }
   }

@@ -10,12 +10,14 @@
 
 #include <sys/types.h>
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "dexlock/error.hpp"
+#include "os/platform/group_tether.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
@@ -60,6 +62,12 @@ class ChildProcess {
   void kill_group();
   // The status once the child has ended; reaps it. Nothing while it runs. Repeats its answer.
   std::optional<ChildStatus> reap();
+  // Returns the same without reaping the child, so that kill_group() still works afterward.
+  [[nodiscard]] std::optional<ChildStatus> peek() const;
+
+  // Where the system supports it, the group of an unreaped child is killed when this process ends.
+  [[nodiscard]] bool is_tethered() const { return tether_ != nullptr; }
+  void untether() { tether_.reset(); }
 
   // Leaves the process alone from here on.
   UniqueFd let_go();
@@ -69,12 +77,13 @@ class ChildProcess {
   [[nodiscard]] int pidfd() const { return pidfd_.get(); }
 
  private:
-  ChildProcess(pid_t pid, UniqueFd pidfd) : pid_(pid), pidfd_(std::move(pidfd)) {}
+  ChildProcess(pid_t pid, UniqueFd pidfd);
   void abandon();
 
   pid_t pid_ = -1;  // 0: adopted
   UniqueFd pidfd_;
   std::optional<ChildStatus> status_;
+  std::unique_ptr<GroupTether> tether_;
 };
 
 struct ChildProcess::Started {

@@ -300,6 +300,7 @@ void LineProcess::Impl::take_lines(std::string_view bytes) {
 }
 
 void LineProcess::Impl::deliver(std::string_view line) {
+  child_.untether();  // After its login, ssh exits by itself when its input ends.
   if (line.ends_with('\r')) {
     line.remove_suffix(1);
   }

@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <utility>
 
 #include "net/child_process.hpp"
 #include "net/printable_line.hpp"
@@ -15,6 +17,7 @@ namespace dexlock {
 namespace {
 
 constexpr std::chrono::seconds kProgramLimit{60};
+constexpr int kProgramLimitFactorMax = 5;
 constexpr std::size_t kProgramOutputMax = 1 << 20;
 constexpr std::size_t kComplaintBytesMax = 400;
 
@@ -31,6 +34,23 @@ void collect_output(pollfd& stream, std::string& text) {
   }
 }
 
+// Where the kernel cannot end the program together with this process, a shell does it. The shell
+// waits for the end of its input, so its process must be destroyed before that socket.
+struct ProgramWatcher {
+  UniqueFd input;
+  ChildProcess shell;
+};
+
+ProgramWatcher watch_program(const ChildProcess& program) {
+  if (!program.is_tethered()) {
+    const std::string script = "read -r line; kill -KILL -" + std::to_string(program.pid());
+    if (auto shell = ChildProcess::start({"/bin/sh", "-c", script})) {
+      return {std::move(shell->streams.stdin_socket), std::move(shell->child)};
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::string> program_output(const std::vector<std::string>& words,
@@ -40,24 +60,27 @@ Result<std::string> program_output(const std::vector<std::string>& words,
     return std::unexpected(result.error());
   }
   ChildProcess::Started& started = *result;
+  const ProgramWatcher watcher = watch_program(started.child);
   started.streams.stdin_socket = {};
   std::array<pollfd, 3> waits{{{started.streams.stdout_pipe.get(), POLLIN, 0},
                                {started.streams.stderr_pipe.get(), POLLIN, 0},
                                {started.child.pidfd(), POLLIN, 0}}};
   std::string output;
   std::string complaint;
-  const auto failure = [&](const std::string& what) {
+  const auto failure = [&](const std::string& what, Errc code = Errc::bad_config) {
     std::ranges::replace(complaint, '\n', ' ');
     complaint.erase(complaint.find_last_not_of(' ') + 1);
     return fail(
-        Errc::bad_config,
+        code,
         printable_line(words.front(), kComplaintBytesMax) + ' ' + what +
             (complaint.empty() ? "" : " (" + printable_line(complaint, kComplaintBytesMax) + ')'));
   };
-  const auto until = std::chrono::steady_clock::now() + kProgramLimit;
+  static std::atomic<int> timeouts = 0;
+  const auto limit = kProgramLimit * std::min(timeouts + 1, kProgramLimitFactorMax);
+  const auto until = std::chrono::steady_clock::now() + limit;
   while (std::chrono::steady_clock::now() < until) {
     ::poll(waits.data(), waits.size(), 1000);
-    const auto status = started.child.reap();
+    const auto status = started.child.peek();
     collect_output(waits[0], output);
     collect_output(waits[1], complaint);
     if (std::max(output.size(), complaint.size()) > kProgramOutputMax) {
@@ -70,10 +93,13 @@ Result<std::string> program_output(const std::vector<std::string>& words,
       return failure("failed with exit status " + std::to_string(status->exit_status));
     }
     if (status) {
+      started.child.reap();
       return output;
     }
   }
-  return failure("did not finish within a minute");
+  ++timeouts;
+  return failure("did not finish within " + std::to_string(limit.count()) + " seconds",
+                 Errc::no_quorum);
 }
 
 }  // namespace dexlock

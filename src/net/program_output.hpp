@@ -1,6 +1,12 @@
 // Runs a helper program, such as a credential plugin, and collects its output.
 //
-// Threads: any; the call blocks for at most a minute.
+// The program's process group is killed if the program fails, or if this process ends first. A
+// program that has succeeded keeps its children.
+//
+// A program that hangs is killed after a minute, with the error no_quorum. In case it was only
+// slow, each such timeout gives later programs another minute, up to five.
+//
+// Threads: any. The call blocks.
 #pragma once
 
 #include <string>

@@ -197,6 +197,18 @@ lost
 EOF
 }
 
+@test "the children of a running hook end when run is killed" {
+  [ "$(uname)" = Linux ] || skip "only Linux ends a process group together with dex-lock"
+  # shellcheck disable=SC2016
+  beside killed dex-lock run --before 'sleep 1000 & echo $PPID $! >pids; wait' job -- true
+  eventually test -s pids
+  local parent child
+  read -r parent child <pids
+  eventually grep -q '^State:.S' "/proc/$parent/status"
+  kill -KILL "$parent"
+  eventually ended "$child"
+}
+
 @test "no hook is told of a job that went well" {
   run -0 dex-lock run --on-degraded 'touch told' --on-lost 'touch told' job -- true
   [ ! -e told ]

@@ -39,6 +39,7 @@ Hook::Hook(std::string option, const std::string& command, const std::vector<std
   }
   pid_ = *started;
   handle_ = open_exit_fd(pid_);
+  tether_ = GroupTether::make(pid_);
 }
 
 Hook::~Hook() { end(); }
@@ -65,6 +66,7 @@ std::optional<int> Hook::ended() {
   int status = 0;
   if (!status_ && ::waitpid(pid_, &status, WNOHANG) == pid_) {
     status_ = WIFSIGNALED(status) ? kSignalExit + WTERMSIG(status) : WEXITSTATUS(status);
+    tether_.reset();
   }
   if (!status_ && time_left().count() == 0) {
     complain_at_once("the " + option_ + " hook took too long and was killed; see --hook-timeout");

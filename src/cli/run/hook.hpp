@@ -8,11 +8,13 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "cli/run/caught_signals.hpp"
+#include "os/platform/group_tether.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
@@ -40,6 +42,7 @@ class Hook {
   std::string option_;
   std::chrono::nanoseconds deadline_;
   UniqueFd handle_;
+  std::unique_ptr<GroupTether> tether_;
   pid_t pid_ = -1;
   std::optional<int> status_;
 };
