@@ -9,10 +9,12 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdlib>
 #include <ctime>
 #include <functional>
 #include <limits>
 
+#include "net/tls/system_authorities.hpp"
 #include "net/tls/tls_trouble.hpp"
 
 namespace dexlock {
@@ -61,9 +63,10 @@ class OpensslSession final : public TlsSession {
     if (SSL_get_error(ssl_.get(), done) == SSL_ERROR_WANT_READ && !lost_) {
       return false;
     }
+    error_ = ERR_get_error();
     const long verdict = SSL_get_verify_result(ssl_.get());
     return fail(Errc::not_permitted, verdict != X509_V_OK ? why_not_believed(side_, verdict)
-                                                          : why_refused(side_, ERR_get_error()));
+                                                          : why_refused(side_, error_));
   }
 
   Result<bool> open(std::string& text) override {
@@ -84,7 +87,8 @@ class OpensslSession final : public TlsSession {
         case SSL_ERROR_ZERO_RETURN:
           return false;
         default:
-          return fail(Errc::not_permitted, why_refused(side_, ERR_get_error()));
+          error_ = ERR_get_error();
+          return fail(Errc::not_permitted, why_refused(side_, error_));
       }
     }
   }
@@ -113,6 +117,26 @@ class OpensslSession final : public TlsSession {
     return length > 0 ? std::string(name.data(), static_cast<std::size_t>(length)) : std::string();
   }
 
+  [[nodiscard]] TlsFailure failure() const {
+    if (const long verdict = SSL_get_verify_result(ssl_.get()); verdict != X509_V_OK) {
+      return verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID
+                 ? TlsFailure::peer_dates
+                 : TlsFailure::peer_untrusted;
+    }
+    switch (ERR_GET_REASON(error_)) {
+      case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+      case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+      case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+      case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+      case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+      case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
+      case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+        return TlsFailure::own_certificate;
+      default:
+        return TlsFailure::other;
+    }
+  }
+
  private:
   static int at_once(std::string_view bytes) {
     constexpr std::size_t kMost = std::numeric_limits<int>::max();
@@ -124,6 +148,7 @@ class OpensslSession final : public TlsSession {
   BIO* out_;
   TlsSide side_;
   bool lost_ = false;
+  unsigned long error_ = 0;
 };
 
 class OpensslSessions final : public TlsSessions {
@@ -155,14 +180,18 @@ class OpensslSessions final : public TlsSessions {
   }
 
  private:
-  static bool expect(SSL* ssl, const std::string& host) {
+  static bool expect(SSL* ssl, std::string host) {
+    // A final dot matters only to DNS. An empty name would turn the check of the name off.
+    if (host.size() > 1 && host.ends_with('.')) {
+      host.pop_back();
+    }
     SSL_set_connect_state(ssl);
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1) {
       return true;
     }
     // SSL_set_tlsext_host_name, without the cast of its macro
-    return SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
-                    const_cast<char*>(host.c_str())) == 1 &&
+    return SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, host.data()) ==
+               1 &&
            SSL_set1_host(ssl, host.c_str()) == 1;
   }
 
@@ -241,6 +270,15 @@ Result<void> show(SSL_CTX* context, const Pem& certificate, const Pem& key,
   return {};
 }
 
+// OpenSSL's variables can restrict the authorities, so nothing is added if one of them is set.
+void trust_system_authorities(SSL_CTX* context) {
+  SSL_CTX_set_default_verify_paths(context);
+  if (std::getenv("SSL_CERT_FILE") == nullptr && std::getenv("SSL_CERT_DIR") == nullptr &&
+      sk_X509_OBJECT_num(X509_STORE_get0_objects(SSL_CTX_get_cert_store(context))) == 0) {
+    SSL_CTX_load_verify_file(context, system_authorities("/").c_str());
+  }
+}
+
 // A server of another project may be limited to TLS 1.2, and may want no certificate.
 enum class TlsPeer { dex_lock, http2, https };
 
@@ -263,7 +301,7 @@ Result<TlsContext> make(TlsSide side, TlsPeer peer, const Pem& certificate, cons
     }
   }
   if (peer == TlsPeer::https && !authority.open) {
-    SSL_CTX_set_default_verify_paths(raw);
+    trust_system_authorities(raw);
   } else if (!use_each_certificate(authority, [raw, &dates](X509* one, std::size_t) {
                dates.authority_expires =
                    std::max(dates.authority_expires, certificate_time(X509_get0_notAfter(one)));
@@ -307,6 +345,10 @@ Result<TlsContext> make_openssl_https(const std::string& certificate, const std:
   return make(TlsSide::client, TlsPeer::https, pem_in_memory("the client certificate", certificate),
               pem_in_memory("the client key", key),
               pem_in_memory("the certificate authority", authority));
+}
+
+TlsFailure openssl_failure(const TlsSession& session) {
+  return static_cast<const OpensslSession&>(session).failure();
 }
 
 }  // namespace dexlock

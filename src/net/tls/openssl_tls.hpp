@@ -21,4 +21,8 @@ namespace dexlock {
                                                     const std::string& key,
                                                     const std::string& authority);
 
+enum class TlsFailure { other, peer_untrusted, peer_dates, own_certificate };
+// Classifies the last error of a session whose context came from one of these functions.
+[[nodiscard]] TlsFailure openssl_failure(const TlsSession& session);
+
 }  // namespace dexlock

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 
+#include "net/tls/system_authorities.hpp"
 #include "unit/scratch_directory.hpp"
 
 namespace dexlock::openssl_tls_test {
@@ -152,6 +153,27 @@ TEST_F(OpensslTlsTest, AServerOfAnotherNameIsNotBelievedAndIsTold) {
   ASSERT_FALSE(client_done_);
   EXPECT_NE(client_done_.error().text.find("it was issued for a different name"),
             std::string::npos);
+}
+
+TEST_F(OpensslTlsTest, AServerNameMayEndWithADot) {
+  begin("locks.example.");
+  shake_hands();
+  EXPECT_TRUE(client_done_.value_or(false));
+  for (const char* wrong : {"elsewhere.example.", "."}) {
+    begin(wrong);
+    shake_hands();
+    EXPECT_FALSE(client_done_) << wrong;
+    EXPECT_EQ(openssl_failure(*client_), TlsFailure::peer_untrusted);
+  }
+}
+
+TEST(SystemAuthorities, SkipsMissingBundlesAndBrokenLinks) {
+  const ScratchDirectory root;
+  std::filesystem::create_directories(root.path() / "etc/ssl/certs");
+  std::filesystem::create_symlink("gone", root.path() / "etc/ssl/certs/ca-certificates.crt");
+  EXPECT_TRUE(system_authorities(root.path()).empty());
+  std::ofstream(root.path() / "etc/ssl/ca-bundle.pem") << "text";
+  EXPECT_EQ(system_authorities(root.path()), root.path() / "etc/ssl/ca-bundle.pem");
 }
 
 TEST_F(OpensslTlsTest, AnAuthorityThatAnotherOneHasSignedIsEnough) {
