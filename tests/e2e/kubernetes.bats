@@ -192,6 +192,42 @@ is_forbidden() { # VERB
   [[ $output == *overloaded* ]]
 }
 
+@test "a holder does not wait for a long Retry-After" {
+  use_proxy
+  start_holder holder --timeout 10 job
+  add_rule busy '{"match": "^PUT", "status": 429, "headers": {"Retry-After": "30"}}'
+  eventually test ! -e proxy/busy.rule
+  end_holder holder
+  [ ! -s holder.err ]
+  [ "$(next_token --try job)" -eq 2 ]
+}
+
+@test "after the credentials have worked, a 401 is retried on new connections" {
+  next_token job
+  use_proxy
+  add_rule rejected '{"match": "^PUT", "keep": true, "status": 401}'
+  beside client dex-lock run job -- true
+  eventually has_requests 5 PUT
+  rm proxy/rejected.rule
+  ends_with 0 client
+  [ "$(grep -m 5 PUT proxy/log | cut -d' ' -f2 | sort -u | wc -l)" -eq 5 ]
+}
+
+@test "a response may end with its connection, and is requested again if it was cut short" {
+  use_proxy
+  add_rule a '{"match": "^GET.*dex-lock-job", "close": "middle"}'
+  add_rule b '{"match": "", "keep": true, "close": "end"}'
+  [ "$(next_token job)" -eq 1 ]
+  [ ! -e proxy/a.rule ]
+}
+
+@test "a namespace that is being deleted is reported" {
+  kube delete namespace "$namespace" --wait=false
+  eventually not kube create --dry-run=server -f - <<<'{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: x}}'
+  run -125 next_token job
+  [[ $output == *"its locks are being deleted"* ]]
+}
+
 @test "a write whose response is lost, or fails late, grants one token" {
   next_token job
   use_proxy

@@ -162,6 +162,8 @@ END
   is_refused 77 "cannot get credentials: *plugin*check that kubectl works*Install it with apt."
   write_script plugin <<<'echo s3cret; echo "please log in" >&2; exit 2'
   is_refused 77 "plugin failed with exit status 2 (please log in)"
+  write_script plugin <<<'echo "cannot reach http://me:s3cret@proxy" >&2; exit 2'
+  is_refused 77 "cannot reach http://me:???@proxy"
   write_script plugin <<<'echo s3cret'
   is_refused 77 "plugin printed no ExecCredential"
 }
@@ -182,6 +184,9 @@ END
   is_refused 78 "its key is missing"
   write_kubeconfig config "$SERVER" "client-certificate: x.crt, client-key: $cluster/server.key"
   is_refused 78 "does not match"
+  openssl x509 -in x.crt -CA "$cluster/ca.crt" -CAkey "$cluster/ca.key" -days -1 -out expired.crt
+  write_kubeconfig config "$SERVER" "client-certificate: expired.crt, client-key: x.key"
+  is_refused 77 "client certificate has expired; renew it"
 }
 
 @test "a missing, damaged or unsupported configuration is refused with its cause" {
@@ -199,8 +204,8 @@ END
   done
   write_kubeconfig config "$SERVER" "exec: {command: plugin, interactiveMode: Always}"
   is_refused 78 "without a terminal"
-  write_kubeconfig config "$SERVER, proxy-url: 'http://me:s3cret@127.0.0.1:1'" ""
-  is_refused 78 "uses proxy-url"
+  write_kubeconfig config "$SERVER, proxy-url: 'ftp://me:s3cret@127.0.0.1:1'" ""
+  is_refused 78 "http, https or socks5; check proxy-url"
   write_kubeconfig config "$ADDRESS, insecure-skip-tls-verify: true" ""
   is_refused 78 "always verifies the server"
   write_kubeconfig config "$ADDRESS, certificate-authority-data: '#s3cret'" ""
@@ -214,6 +219,42 @@ END
   become_pod
   rm "$DEXLOCK_SERVICE_ACCOUNT_DIR/token"
   is_refused 78 "token: No such file*automountServiceAccountToken"
+}
+
+start_tunnel() {
+  beside tunnel "$BATS_TEST_DIRNAME/kubernetes-tunnel" "$cluster" me:s3cret/@
+  eventually test -s tunnel.out
+  TUNNEL=127.0.0.1:$(head -n 1 tunnel.out)
+}
+
+@test "proxy-url may name an HTTP, HTTPS or SOCKS5 proxy" {
+  local scheme
+  start_tunnel
+  for scheme in http https socks5; do
+    write_kubeconfig config "$SERVER, proxy-url: '$scheme://me:s3cret%2F%40@$TUNNEL'" "token: $TOKEN"
+    NO_PROXY='*' next_token job
+    [ "$(tail -n 1 tunnel.out)" = "$scheme 127.0.0.1:$(<"$cluster/port")" ]
+    write_kubeconfig config "$SERVER, proxy-url: '$scheme://me:s3cret/wrong@$TUNNEL'" "token: $TOKEN"
+    is_refused 77 "through the proxy $scheme://$TUNNEL: the proxy needs a valid user and password; check proxy-url"
+  done
+}
+
+@test "HTTPS_PROXY applies to a kubeconfig unless NO_PROXY matches, and never to a service account" {
+  local port
+  port=$(<"$cluster/port")
+  start_tunnel
+  unset no_proxy NO_PROXY
+  # 127.1 counts as a name and not as loopback, but it resolves without DNS.
+  write_kubeconfig config "${SERVER/127.0.0.1/127.1}, tls-server-name: kubernetes.test." "token: $TOKEN"
+  HTTPS_PROXY='' https_proxy=socks5://me:s3cret%2F%40@$TUNNEL next_token job
+  [ "$(tail -n 1 tunnel.out)" = "socks5 127.1:$port" ]
+  HTTPS_PROXY=me:s3cret%2F%40@$TUNNEL run -0 dex-lock doctor
+  [[ $output == *"through the proxy http://$TUNNEL"* && $output != *s3cret* ]]
+  export HTTPS_PROXY=http://$TUNNEL
+  is_refused 77 "check HTTPS_PROXY, or add 127.1 to NO_PROXY"
+  NO_PROXY=127.1 next_token job
+  become_pod
+  KUBERNETES_SERVICE_HOST=127.1 is_refused 77 "https://127.1:$port: its certificate is not trusted"
 }
 
 # The contexts a and b have different locks. `use-context NAME` selects one.

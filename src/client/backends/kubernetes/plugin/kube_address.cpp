@@ -6,9 +6,8 @@
 #include <cstdint>
 
 namespace dexlock {
-namespace {
 
-std::string percent_decoded(std::string_view text) {
+std::string kube_percent_decoded(std::string_view text) {
   std::string plain;
   for (std::size_t at = 0; at < text.size(); ++at) {
     unsigned char byte = 0;
@@ -20,6 +19,8 @@ std::string percent_decoded(std::string_view text) {
   }
   return plain;
 }
+
+namespace {
 
 std::string percent_encoded(std::string_view text) {
   constexpr std::string_view kDigits = "0123456789ABCDEF";
@@ -44,7 +45,7 @@ KubeAddress split_kube_address(std::string_view text) {
   KubeAddress address{.name_space = std::string(take_until('?'))};
   while (!text.empty()) {
     const std::string_view name = take_until('=');
-    const std::string value = percent_decoded(take_until('&'));
+    const std::string value = kube_percent_decoded(take_until('&'));
     if (name == "context") {
       address.context = value;
     } else if (name == "credentials") {

@@ -31,6 +31,7 @@ struct KubeAddress {
 [[nodiscard]] KubeAddress split_kube_address(std::string_view text);
 [[nodiscard]] std::string pinned_address_text(const KubeAddress& address);
 
+[[nodiscard]] std::string kube_percent_decoded(std::string_view text);
 [[nodiscard]] bool is_namespace_name(std::string_view name);
 [[nodiscard]] bool is_visible_ascii(std::string_view text);
 

@@ -25,6 +25,7 @@ struct KubeRequest {
 struct KubeReply {
   unsigned status = 0;
   nlohmann::json body;
+  bool may_pass = false;  // The status is 401, but the credentials have worked recently.
 };
 
 class KubeApi {
@@ -34,6 +35,10 @@ class KubeApi {
   KubeApi(const CasStoreOptions& options, PluginLoop& loop);
 
   void call(KubeRequest request, Handler handler);
+  // A holder waits only briefly after status 429, because it has to renew its locks.
+  void set_holding(bool is_holding);
+  [[nodiscard]] std::string why_waiting() const;
+  [[nodiscard]] bool awaits_credentials() const { return !waiting_.empty(); }
   // Describes a reply that the caller has no use for.
   [[nodiscard]] Error error_of(const Result<KubeReply>& reply) const;
 
@@ -47,7 +52,8 @@ class KubeApi {
   struct Call {
     KubeRequest request;
     Handler handler;
-    Clock::time_point until;
+    Clock::time_point until;  // It does not wait for a pause that ends later than this.
+    bool has_reconnected = false;
     bool has_reloaded = false;
     bool has_probed = false;
   };
@@ -55,6 +61,9 @@ class KubeApi {
   void send(const std::shared_ptr<Call>& call);
   void on_response(const std::shared_ptr<Call>& call, const KubeAccessPtr& used,
                    const KubeResponse& response);
+  void hold_back(const std::shared_ptr<Call>& call);
+  void release_paused();
+  void on_rejected(const std::shared_ptr<Call>& call, const KubeAccessPtr& used);
   void confirm_refusal(const std::shared_ptr<Call>& call, const KubeReply& refusal);
   void reload();
   void on_loaded(const Result<KubeAccessPtr>& loaded);
@@ -68,7 +77,10 @@ class KubeApi {
   bool is_usable_ = false;  // The server has not rejected access_.
   bool is_loading_ = false;
   std::vector<std::function<void(const Result<void>&)>> waiting_;
-  PluginLoop::Timer waiting_limit_;
+  bool is_holding_ = false;
+  Clock::time_point paused_until_;
+  std::vector<std::shared_ptr<Call>> paused_;
+  PluginLoop::Timer pause_check_;
   CallPool<KubeConnection> pool_;
   Alive alive_;
 };

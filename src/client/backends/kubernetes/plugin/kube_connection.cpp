@@ -8,6 +8,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "client/backends/kubernetes/plugin/json_path.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -17,22 +19,23 @@ constexpr std::uint64_t kKubeBodyBytesMax = std::uint64_t{128} << 20U;
 constexpr std::uint32_t kKubeHeaderBytesMax = 64 * 1024;
 constexpr int kRetryAfterSecondsMax = 30;
 
+// A broken connection looks like the end of a response that has no length, so the body decides.
+bool is_cut_short(unsigned status, const std::string& body) {
+  return body.empty() ? status / 100 == 2 || status == 404
+                      : body.starts_with('{') && !nlohmann::json::accept(body);
+}
+
 }  // namespace
 
 struct KubeConnection::Parser : http::response_parser<http::string_body> {};
 
 KubeConnection::KubeConnection(PluginLoop& loop, KubeAccessPtr access, ConnectionEvents events)
-    : loop_(loop), access_(std::move(access)), events_(std::move(events)) {
-  wire_ =
-      loop_.connect(access_->host, access_->port,
-                    {.on_open = [this] { on_open(); },
-                     .on_bytes = [this](std::string_view bytes) { on_bytes(bytes); },
-                     .on_end =
-                         [this](const std::string& why) {
-                           end(Errc::no_quorum, why + "; check the network, and the address in " +
-                                                    access_->origin());
-                         }});
-}
+    : access_(std::move(access)),
+      events_(std::move(events)),
+      stream_(loop, access_,
+              {.on_open = events_.on_ready,
+               .on_bytes = [this](std::string_view bytes) { parse(bytes); },
+               .on_end = [this](const Error& why) { on_end(why); }}) {}
 
 KubeConnection::~KubeConnection() = default;
 
@@ -44,66 +47,11 @@ void KubeConnection::send(const std::string& request, std::function<void(KubeRes
   parser_->eager(true);
   parser_->body_limit(kKubeBodyBytesMax);
   parser_->header_limit(kKubeHeaderBytesMax);
-  if (!tls_) {
-    wire_->send(request);
-  } else if (const auto sealed = tls_->seal(request)) {
-    flush_tls();
-  } else {
-    loop_.soon(alive_.only([this, why = sealed.error().text] { end(Errc::no_quorum, why); }));
-  }
+  stream_.send(request);
 }
 
-void KubeConnection::on_open() {
-  if (!access_->tls) {
-    events_.on_ready();
-    return;
-  }
-  const std::string& name = access_->context.server_name;
-  tls_ = access_->tls->begin(name.empty() ? access_->host : name);
-  tls_ ? shake_hands() : end(Errc::bad_config, "cannot start TLS; check tls-server-name");
-}
-
-void KubeConnection::shake_hands() {
-  const auto done = tls_->shake_hands();
-  flush_tls();
-  if (!done) {
-    end_tls(done.error());
-  } else if (*done) {
-    is_ready_ = true;
-    events_.on_ready();
-  }
-}
-
-void KubeConnection::flush_tls() {
-  std::string bytes;
-  tls_->take_to_send(bytes);
-  if (!bytes.empty()) {
-    wire_->send(std::move(bytes));
-  }
-}
-
-void KubeConnection::on_bytes(std::string_view bytes) {
-  if (!tls_) {
-    input_ += bytes;
-    parse();
-    return;
-  }
-  tls_->received(bytes);
-  if (!is_ready_) {
-    shake_hands();
-  }
-  if (is_ready_) {
-    const auto is_open = tls_->open(input_);
-    parse();
-    if (!is_open) {
-      end_tls(is_open.error());
-    } else if (!*is_open) {
-      end(Errc::no_quorum, "it closed the connection; check whether it is restarting");
-    }
-  }
-}
-
-void KubeConnection::parse() {
+void KubeConnection::parse(std::string_view bytes) {
+  input_ += bytes;
   boost::system::error_code error;
   while (parser_ && !parser_->is_done() && !input_.empty() && !error) {
     input_.erase(0, parser_->put(boost::asio::buffer(input_), error));
@@ -111,8 +59,9 @@ void KubeConnection::parse() {
   // Surplus bytes would be taken for the response to the next request.
   const bool has_surplus = !input_.empty() && (!parser_ || parser_->is_done());
   if (has_surplus || (error && error != http::error::need_more)) {
-    end(Errc::no_quorum,
-        "its response is not valid HTTP; check the address in " + access_->origin());
+    parser_.reset();
+    stream_.end(Errc::no_quorum,
+                "its response is not valid HTTP; check the address in " + access_->origin());
     return;
   }
   if (parser_ && on_part_ && parser_->is_header_done() && parser_->get().result_int() == 200) {
@@ -135,22 +84,12 @@ void KubeConnection::finish() {
        .closes = !parser->keep_alive()});
 }
 
-// The advice after the semicolon is for dex-lock's own servers, so it is replaced.
-void KubeConnection::end_tls(const Error& error) {
-  const std::string why = error.text.substr(0, error.text.find(';'));
-  const bool is_untrusted = why.contains("not trusted");
-  end(why.contains("certificate") ? Errc::not_permitted : Errc::no_quorum,
-      why + "; check the address and " +
-          (is_untrusted ? "the certificate authority of " : "the client certificate of ") +
-          access_->origin());
-}
-
-void KubeConnection::end(Errc code, const std::string& why) {
-  if (wire_) {
-    wire_.reset();
-    parser_.reset();
-    events_.on_end({code, "API server " + access_->context.server + ": " + why});
+void KubeConnection::on_end(const Error& why) {
+  if (parser_ && parser_->is_header_done() && parser_->need_eof() &&
+      (on_part_ || !is_cut_short(parser_->get().result_int(), parser_->get().body()))) {
+    finish();
   }
+  events_.on_end(why);
 }
 
 }  // namespace dexlock

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/backends/kubernetes/plugin/kube_login.hpp"
+#include "client/backends/kubernetes/plugin/kube_stream.hpp"
 #include "net/call_pool.hpp"
 
 namespace dexlock {
@@ -38,26 +38,17 @@ class KubeConnection {
  private:
   struct Parser;
 
-  void on_open();
-  void on_bytes(std::string_view bytes);
-  void shake_hands();
-  void flush_tls();
-  void parse();
+  void parse(std::string_view bytes);
   void finish();
-  void end(Errc code, const std::string& why);
-  void end_tls(const Error& error);
+  void on_end(const Error& why);
 
-  PluginLoop& loop_;
   const KubeAccessPtr access_;
   const ConnectionEvents events_;
-  std::unique_ptr<PluginWire> wire_;  // This is null after the end.
-  std::unique_ptr<TlsSession> tls_;
-  bool is_ready_ = false;
   std::string input_;
   std::unique_ptr<Parser> parser_;  // This exists while a response is expected.
   std::function<void(KubeResponse)> handler_;
   std::function<void(std::string_view)> on_part_;
-  Alive alive_;
+  KubeStream stream_;
 };
 
 }  // namespace dexlock

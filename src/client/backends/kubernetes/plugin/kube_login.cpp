@@ -18,6 +18,7 @@ namespace {
 constexpr std::chrono::seconds kKubeFilesTrusted{30};
 constexpr std::chrono::seconds kPluginHeadStart{60};
 constexpr std::chrono::seconds kPluginPause{10};
+constexpr std::chrono::seconds kRejectionTolerated{30};
 
 // The time is only used to refresh the credentials early, so an unusual zone does no harm.
 std::chrono::steady_clock::time_point plugin_refresh_time(const std::string& expiry) {
@@ -37,7 +38,9 @@ std::string plugin_input(const KubeContext& context) {
   if (context.exec.wants_cluster) {
     text += R"(,"cluster":{"server":)" + json_literal(context.server) + R"(,"tls-server-name":)" +
             json_literal(context.server_name) + R"(,"certificate-authority-data":")" +
-            to_base64(context.authority) + "\"}";
+            to_base64(context.authority) + '"';
+    text += context.proxy_url.empty() ? "}"
+                                      : R"(,"proxy-url":)" + json_literal(context.proxy_url) + '}';
   }
   return text + "}}";
 }
@@ -71,9 +74,10 @@ Result<void> run_credential_plugin(KubeAccess& access, KubeLogin::RunProgram run
   if (!output) {
     std::string hint = context.exec.install_hint;
     std::ranges::replace(hint, '\n', ' ');
-    return fail(Errc::not_permitted, "cannot get credentials: " + output.error().text +
-                                         "; check that kubectl works with " + access.origin() +
-                                         (hint.empty() ? "" : " | " + hint));
+    return fail(must_correct(output.error().code) ? Errc::not_permitted : Errc::no_quorum,
+                "cannot get credentials: " + without_url_credentials(output.error().text) +
+                    "; check that kubectl works with " + access.origin() +
+                    (hint.empty() ? "" : " | " + hint));
   }
   const auto credential = nlohmann::json::parse(*output, nullptr, false);
   context.token = json_text_at(credential, {"status", "token"});
@@ -129,11 +133,47 @@ Result<KubeContext> KubeLogin::read_context() {
   return read_kube_context(kubeconfig, pinned.context);
 }
 
-Result<KubeAccessPtr> KubeLogin::access(const KubeAccessPtr& outdated, RunProgram run_program) {
+void KubeLogin::note_accepted() {
   const std::scoped_lock guard(mutex_);
-  if (current_ && current_ != outdated) {
-    return current_;
+  tolerates_until_ = Clock::time_point::max();
+}
+
+bool KubeLogin::note_rejected() {
+  const std::scoped_lock guard(mutex_);
+  tolerates_until_ = std::min(tolerates_until_, Clock::now() + kRejectionTolerated);
+  return Clock::now() < tolerates_until_;
+}
+
+KubeAccessPtr KubeLogin::successor_of(const KubeAccessPtr& outdated) {
+  const std::scoped_lock guard(mutex_);
+  return current_ == outdated ? nullptr : current_;
+}
+
+// A new connection does not wait for a refresh. Callers that wait for the same load share its result.
+Result<KubeAccessPtr> KubeLogin::access(const KubeAccessPtr& outdated, RunProgram run_program) {
+  if (auto known = successor_of(outdated)) {
+    return known;
   }
+  const auto asked_at = Clock::now();
+  const std::scoped_lock loading(loading_);
+  if (auto known = successor_of(outdated)) {
+    return known;
+  }
+  if (failure_ && failed_at_ > asked_at) {
+    return std::unexpected(*failure_);
+  }
+  auto loaded = load(run_program);
+  if (loaded) {
+    const std::scoped_lock guard(mutex_);
+    current_ = *loaded;
+  } else {
+    failure_ = loaded.error();
+    failed_at_ = Clock::now();
+  }
+  return loaded;
+}
+
+Result<KubeAccessPtr> KubeLogin::load(RunProgram run_program) {
   TRY_ASSIGN(KubeContext context, read_context());
   const auto server = parse_kube_server(context.server);
   if (!server || server->url != choice_.pinned.server) {
@@ -147,15 +187,15 @@ Result<KubeAccessPtr> KubeLogin::access(const KubeAccessPtr& outdated, RunProgra
   }
   context.name_space = choice_.pinned.name_space;
   KubeAccess next{
-      *server, std::move(context), {}, std::chrono::steady_clock::now() + kKubeFilesTrusted};
+      *server, std::move(context), {}, std::chrono::steady_clock::now() + kKubeFilesTrusted, {}};
+  TRY_ASSIGN(next.proxy, choose_kube_proxy(next.context, next));
   if (!next.context.server.starts_with("http://")) {
     if (!next.context.exec.command.empty()) {
       TRY(run_credential_plugin(next, run_program));
     }
     TRY(prepare_tls(next, current_.get()));
   }
-  current_ = std::make_shared<const KubeAccess>(std::move(next));
-  return current_;
+  return std::make_shared<const KubeAccess>(std::move(next));
 }
 
 }  // namespace dexlock

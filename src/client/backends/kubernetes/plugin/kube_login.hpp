@@ -9,10 +9,12 @@
 #include <chrono>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include "client/backends/cas/rules/store.hpp"
 #include "client/backends/kubernetes/plugin/kube_choice.hpp"
+#include "client/backends/kubernetes/plugin/kube_proxy.hpp"
 #include "net/tls_context.hpp"
 
 namespace dexlock {
@@ -21,8 +23,12 @@ struct KubeAccess : KubeServer {
   KubeContext context;
   TlsContext tls;  // This is null for an http:// server, which gets no credentials.
   std::chrono::steady_clock::time_point refresh_at;
+  std::optional<KubeProxy> proxy;
 
   [[nodiscard]] std::string origin() const { return context.origin(); }
+  [[nodiscard]] std::string route() const {
+    return context.server + (proxy ? " through the proxy " + proxy->shown : "");
+  }
 };
 using KubeAccessPtr = std::shared_ptr<const KubeAccess>;
 
@@ -40,12 +46,27 @@ class KubeLogin {
   // Returns other credentials than `outdated`, which may be null. It blocks.
   [[nodiscard]] Result<KubeAccessPtr> access(const KubeAccessPtr& outdated, RunProgram run_program);
 
- private:
-  [[nodiscard]] Result<KubeContext> read_context();
+  // A server that is starting or stopping can reject good credentials. If they have worked in this
+  // process, rejections therefore count as temporary for a while after the first one.
+  void note_accepted();
+  // Returns true if this rejection counts as temporary.
+  [[nodiscard]] bool note_rejected();
 
-  std::mutex mutex_;
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  [[nodiscard]] Result<KubeContext> read_context();
+  [[nodiscard]] Result<KubeAccessPtr> load(RunProgram run_program);
+  [[nodiscard]] KubeAccessPtr successor_of(const KubeAccessPtr& outdated);
+
+  std::mutex loading_;  // This is held while a credential plugin runs.
   KubeChoice choice_;
-  KubeAccessPtr current_;
+  std::optional<Error> failure_;
+  Clock::time_point failed_at_;
+
+  std::mutex mutex_;       // This is held only briefly.
+  KubeAccessPtr current_;  // It is changed under both mutexes.
+  Clock::time_point tolerates_until_ = Clock::time_point::min();
 };
 
 }  // namespace dexlock

@@ -88,7 +88,7 @@ Error no_current_context(const Kubeconfig& roots) {
                                 " has no current context; add ?context=NAME to the address"};
 }
 
-// Ignoring one of these settings would mean another route or another identity than kubectl uses.
+// Ignoring one of these settings would mean another identity than kubectl uses.
 Result<void> refuse_settings(const YamlNode& entry, std::initializer_list<const char*> keys) {
   for (const char* key : keys) {
     const YamlNode value = entry[key];
@@ -138,7 +138,11 @@ Result<KubeExec> exec_setting(const YamlNode& exec) {
 }
 
 Result<void> add_cluster(KubeContext& context, const YamlNode& cluster) {
-  TRY(refuse_settings(cluster, {"proxy-url"}));
+  if (cluster["proxy-url"].has_children()) {
+    return fail(Errc::bad_config,
+                cluster.file() + ": proxy-url is a list or a mapping; replace it with a URL");
+  }
+  context.proxy_url = cluster["proxy-url"].text();
   if (cluster["insecure-skip-tls-verify"].is_true()) {
     return fail(Errc::bad_config,
                 cluster.file() +

@@ -26,6 +26,7 @@ struct KubeContext {
   std::string name;  // This is empty for a service account.
   std::string name_space;
   std::string server;
+  std::string proxy_url;    // This can contain a password.
   std::string server_name;  // The certificate must have this name instead of the server's.
   std::string authority;    // This and the next two are in PEM.
   std::string certificate;

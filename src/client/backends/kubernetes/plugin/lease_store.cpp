@@ -167,6 +167,10 @@ class LeaseStore final : public CasStore {
     watch_.emplace(*loop_, api_, mailbox, std::move(listener));
   }
 
+  void set_role(Role role) override { api_.set_holding(role == Role::holder); }
+  [[nodiscard]] std::string why_waiting() const override { return api_.why_waiting(); }
+  [[nodiscard]] bool awaits_credentials() const override { return api_.awaits_credentials(); }
+
   void examine(Handler<std::vector<StoreFinding>> handler) override {
     api_.call({"GET", "/version", {}, false}, [this, handler](const Result<KubeReply>& reply) {
       if (!reply) {
@@ -175,12 +179,11 @@ class LeaseStore final : public CasStore {
       }
       const KubeAccess& access = *api_.access();
       const std::string version = json_text_at(reply->body, {"gitVersion"});
-      review(
-          0,
-          {{Grade::ok, "server",
-            "Kubernetes " + (version.empty() ? "" : version + " ") + "at " + access.context.server +
-                ", namespace " + access.context.name_space + ", using " + access.origin()}},
-          handler);
+      review(0,
+             {{Grade::ok, "server",
+               "Kubernetes " + (version.empty() ? "" : version + " ") + "at " + access.route() +
+                   ", namespace " + access.context.name_space + ", using " + access.origin()}},
+             handler);
     });
   }
 

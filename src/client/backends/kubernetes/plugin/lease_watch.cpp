@@ -1,5 +1,6 @@
 #include "client/backends/kubernetes/plugin/lease_watch.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
@@ -15,6 +16,7 @@ constexpr std::chrono::seconds kLeaseWatchLength{60};
 constexpr std::chrono::milliseconds kLeaseWatchRenewal{100};
 constexpr std::chrono::seconds kLeaseWatchRetry{1};
 constexpr std::chrono::seconds kLeaseWatchRefusedRetry{5};
+constexpr std::chrono::seconds kLeaseWatchStartMax{128};
 
 }  // namespace
 
@@ -27,7 +29,10 @@ LeaseWatch::LeaseWatch(PluginLoop& loop, KubeApi& api, const std::string& mailbo
 void LeaseWatch::connect() {
   connection_.reset();
   input_.clear();
-  timer_ = loop_.after(kCallLimit, [this] { restart_after(kLeaseWatchRetry); });
+  timer_ = loop_.after(start_limit_, [this] {
+    start_limit_ = std::min(2 * start_limit_, kLeaseWatchStartMax);
+    restart_after(kLeaseWatchRetry);
+  });
   api_.with_access(attempt_.only([this](const Result<void>& ready) {
     if (!ready) {
       restart_after(kLeaseWatchRefusedRetry);
@@ -57,7 +62,7 @@ void LeaseWatch::request() {
 
 void LeaseWatch::on_part(std::string_view part) {
   if (!std::exchange(is_listening_, true)) {
-    timer_ = loop_.after(kLeaseWatchLength + kCallLimit, [this] { restart_after({}); });
+    timer_ = loop_.after(kLeaseWatchLength + start_limit_, [this] { restart_after({}); });
     listener_.on_listening(true);
   }
   input_ += part;

@@ -34,6 +34,7 @@ class LeaseWatch {
   std::unique_ptr<KubeConnection> connection_;
   std::string input_;
   bool is_listening_ = false;
+  std::chrono::seconds start_limit_{4};  // This doubles whenever it was not enough.
   PluginLoop::Timer timer_;
   Alive attempt_;
 };
