@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/backends/etcd/etcd_calls.hpp"
 #include "os/alive.hpp"
 
 namespace dexlock::sim {
@@ -73,7 +74,6 @@ class SimulatedEtcdStream final : public EtcdStream {
 
 class SimulatedEtcdService final : public EtcdService {
  public:
-  using Limit = std::chrono::milliseconds;
   using Outcome = std::expected<EtcdOutcome, EtcdTrouble>;
 
   SimulatedEtcdService(Process& process, EtcdCluster& cluster, const Options& options,
@@ -87,32 +87,37 @@ class SimulatedEtcdService final : public EtcdService {
     }
   }
 
-  void transact(std::size_t endpoint, const EtcdTxn& original, Limit limit,
+  void transact(std::size_t endpoint, const EtcdTxn& original,
                 EtcdHandler<EtcdOutcome> handler) override {
     EtcdTxn txn = original;
     if (sim_.plant != Plant::none) {
       remove_planted_compares(sim_.plant, txn);
-      handler = with_planted_retry(endpoint, txn, limit, std::move(handler));
+      handler = with_planted_retry(endpoint, txn, std::move(handler));
     }
-    send(endpoint, std::move(txn), limit, std::move(handler));
+    send(endpoint, std::move(txn), std::move(handler));
   }
 
-  void grant(std::size_t endpoint, std::int64_t id, std::int64_t seconds, Limit limit,
+  void grant(std::size_t endpoint, std::int64_t id, std::int64_t seconds,
              EtcdHandler<std::int64_t> handler) override {
     call<std::int64_t>(
-        endpoint, limit, true, std::move(handler),
+        endpoint, true, std::move(handler),
         [&store = cluster_.store(), id, seconds] { return store.grant(id, seconds); });
   }
 
   // The simulated cluster has no users, and the plugin reports success for such a cluster.
-  void sign_in(std::size_t endpoint, const std::string&, const std::string&, Limit limit,
+  void sign_in(std::size_t endpoint, const std::string&, const std::string&,
                EtcdHandler<bool> handler) override {
-    call<bool>(endpoint, limit, true, std::move(handler), [] { return true; });
+    call<bool>(endpoint, true, std::move(handler), [] { return true; });
   }
 
-  void status(std::size_t endpoint, Limit limit, EtcdHandler<EtcdStatus> handler) override {
-    call<EtcdStatus>(endpoint, limit, false, std::move(handler),
+  void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) override {
+    call<EtcdStatus>(endpoint, false, std::move(handler),
                      [] { return EtcdStatus{.version = "3.5.0", .cluster = kEtcdClusterId}; });
+  }
+
+  // The simulated network decides the fate of each call separately, so it has no connections.
+  void replace_connection(std::size_t, Reason) override {
+    sim_.counts.add(Seen::etcd_unanswered, process_.alive() ? 1 : 0);
   }
 
   std::unique_ptr<EtcdStream> open_stream(std::size_t endpoint,
@@ -122,7 +127,7 @@ class SimulatedEtcdService final : public EtcdService {
   }
 
  private:
-  void send(std::size_t endpoint, EtcdTxn txn, Limit limit, EtcdHandler<EtcdOutcome> handler) {
+  void send(std::size_t endpoint, EtcdTxn txn, EtcdHandler<EtcdOutcome> handler) {
     auto receive = [this, is_linearizable = txn.serializable_from == 0,
                     handler = std::move(handler)](Outcome outcome) {
       const std::int64_t revision = outcome && is_linearizable ? outcome->revision : 0;
@@ -134,14 +139,14 @@ class SimulatedEtcdService final : public EtcdService {
       process_.post(alive_.only([this, revision] { on_revision_(revision); }));
     };
     call<EtcdOutcome>(
-        endpoint, limit, true, std::move(receive),
+        endpoint, true, std::move(receive),
         [&cluster = cluster_, host = process_.host().index(), member = members_.at(endpoint),
          txn = std::move(txn)] { return cluster.transact(host, member, txn); });
   }
 
   // If a change gets no reply, one injected bug sends it again without its comparisons. Another one
   // only reads, and reports that the change has succeeded.
-  EtcdHandler<EtcdOutcome> with_planted_retry(std::size_t endpoint, EtcdTxn txn, Limit limit,
+  EtcdHandler<EtcdOutcome> with_planted_retry(std::size_t endpoint, EtcdTxn txn,
                                               EtcdHandler<EtcdOutcome> handler) {
     const bool only_reads = sim_.planted(Plant::etcd_lost_taken_for_done);
     if ((!only_reads && !sim_.planted(Plant::etcd_sent_again)) || txn.reads() ||
@@ -153,36 +158,30 @@ class SimulatedEtcdService final : public EtcdService {
       txn.puts.clear();
       txn.deletes.clear();
     }
-    return [this, endpoint, txn, limit, handler](Outcome outcome) {
+    return [this, endpoint, txn, handler](Outcome outcome) {
       if (outcome || outcome.error().kind != EtcdTrouble::Kind::unknown) {
         handler(std::move(outcome));
       } else {
-        send((endpoint + 1) % members_.size(), txn, limit, handler);
+        send((endpoint + 1) % members_.size(), txn, handler);
       }
     };
   }
 
-  // The handler receives either the reply or a timeout. A call that has timed out may still
-  // execute.
+  // The handler of a lost call is never called.
   template <class T, class Execute>
-  void call(std::size_t endpoint, Limit limit, bool needs_leader, EtcdHandler<T> handler,
-            Execute execute) {
+  void call(std::size_t endpoint, bool needs_leader, EtcdHandler<T> handler, Execute execute) {
     using Got = std::expected<T, EtcdTrouble>;
     const std::uint64_t id = ++last_call_;
-    // The timer owns the handler, so messages in flight do not keep it alive.
+    // The service owns the handler, so messages in flight do not keep it alive.
     const auto owned = std::make_shared<EtcdHandler<T>>(std::move(handler));
     const std::weak_ptr pending = owned;
     const auto finish = [this, id, pending](Got got) {
       if (const auto waiting = pending.lock()) {
-        timeouts_.erase(id);
+        handlers_.erase(id);
         (*waiting)(std::move(got));
       }
     };
-    const auto time_out = [this, finish, owned] {
-      sim_.counts.add(Seen::etcd_unanswered, process_.alive() ? 1 : 0);
-      finish(std::unexpected(EtcdTrouble{EtcdTrouble::Kind::unknown, "deadline exceeded"}));
-    };
-    timeouts_.try_emplace(id, process_, time_out).first->second.set_after(limit);
+    handlers_.emplace(id, owned);
     if (!process_.survives_output()) {
       return;
     }
@@ -195,9 +194,9 @@ class SimulatedEtcdService final : public EtcdService {
     cluster_.send({.host = process_.host().index(),
                    .member = members_.at(endpoint),
                    .needs_leader = needs_leader,
-                   .execute = [&counts = sim_.counts, pending, deliver,
+                   .execute = [&sim = sim_, due = sim_.now() + kEtcdCallLimit, deliver,
                                execute = std::move(execute)]() -> Action {
-                     counts.add(Seen::etcd_late, pending.expired() ? 1 : 0);
+                     sim.counts.add(Seen::etcd_late, sim.now() > due ? 1 : 0);
                      return [deliver, got = Got(execute())]() mutable { deliver(std::move(got)); };
                    },
                    .fail =
@@ -212,7 +211,7 @@ class SimulatedEtcdService final : public EtcdService {
   std::function<void(std::int64_t)> on_revision_;
   std::vector<std::size_t> members_;  // These are in the order of the host's endpoints.
   std::uint64_t last_call_ = 0;
-  std::map<std::uint64_t, Timer> timeouts_;
+  std::map<std::uint64_t, std::shared_ptr<void>> handlers_;
   Alive alive_;
 };
 

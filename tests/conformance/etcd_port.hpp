@@ -122,11 +122,11 @@ inline std::optional<EtcdOutcome> transact(const std::string& endpoint, const Et
   std::optional<EtcdOutcome> done;
   const auto service = make_etcd_service(loop, {.endpoints = {endpoint}}).value();
   bool over = false;
-  service->transact(0, txn, std::chrono::seconds(5), [&](const auto& outcome) {
+  service->transact(0, txn, [&](const auto& outcome) {
     done = outcome ? std::optional(*outcome) : std::nullopt;
     over = true;
   });
-  while (!over && loop.run_one() != 0) {
+  while (!over && loop.run_one_for(std::chrono::seconds(5)) != 0) {
   }
   return done;
 }

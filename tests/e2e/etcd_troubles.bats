@@ -179,16 +179,21 @@ restore_snapshot() {
 inspection_writes_nothing() {
   local before command
   before=$(ctl get -w fields none | grep Revision)
-  for command in status doctor list 'show-lock x' 'show-lock new' 'history x' 'value x' 'check --succeeded-within 1h x'; do
+  for command in list 'show-lock x' 'show-lock new' 'history x' 'value x' 'check --succeeded-within 1h x'; do
     read -ra words <<<"$command"
     run within 60 dex-lock "${words[@]}"
     echo "$command: $status $output"
     [ "$status" -ne 64 ]
     [ "$(ctl get -w fields none | grep Revision)" = "$before" ]
   done
+  before=$(ctl get --prefix '')
+  for command in status doctor; do
+    run within 60 dex-lock "$command"
+    [ "$(ctl get --prefix '')" = "$before" ]
+  done
 }
 
-@test "inspection commands do not write to etcd" {
+@test "inspection commands do not write to etcd, and the write check leaves no key" {
   inspection_writes_nothing
   dex-lock run x -- true
   inspection_writes_nothing
@@ -294,9 +299,13 @@ with_tls() {
   [[ $stderr == *"check the client and server certificates"* ]]
   [ "${#stderr_lines[@]}" -eq 2 ]
   printf '%s\n' "tls_authority authority.pem" "tls_certificate stranger.pem" "tls_key stranger.key" >options
-  run -1 --separate-stderr within 60 get-lock y
-  [[ $stderr == *"or none accepts this client's certificate"* ]]
+  run -77 --separate-stderr within 60 get-lock y
+  [[ $stderr == *"certificate verification failed (TLS was refused"* ]]
   [ "${#stderr_lines[@]}" -eq 2 ]
+  openssl x509 -req -in client.csr -CA authority.pem -CAkey authority.key -days -1 -out expired.pem 2>/dev/null
+  printf '%s\n' "tls_authority authority.pem" "tls_certificate expired.pem" "tls_key client.key" >options
+  run -125 --separate-stderr within 60 dex-lock run y -- true
+  [[ $stderr == *"the local certificate has expired"* ]]
 }
 
 @test "with TLS: an authority that another one has signed is enough, and a key with a passphrase is explained" {

@@ -40,13 +40,15 @@ class EtcdLinkTest : public ::testing::Test {
                                 [this](const EtcdService::Options& options) {
                                   certificate_ = options.certificate;
                                   return Result<std::unique_ptr<EtcdService>>(etcd_.service());
-                                }},
+                                },
+                            .looks = looks_},
                            {.on_greeting = [this](const auto& got) { greeting_ = got; },
                             .on_down =
                                 [this](Error why) {
                                   down_ = std::move(why);
                                   link_->close();
-                                }});
+                                },
+                            .on_silent = [this](const Error&) { ++silences_; }});
   }
 
   void run_until(const std::function<bool()>& done) { ASSERT_TRUE(runtime_.run_until(done)); }
@@ -105,6 +107,8 @@ class EtcdLinkTest : public ::testing::Test {
   VirtualRuntime runtime_;
   std::optional<LinkGreeting> greeting_;
   std::optional<Error> down_;
+  int silences_ = 0;
+  bool looks_ = false;
   Where where_;
   std::unique_ptr<Link> link_;  // the first to go
 };

@@ -48,6 +48,9 @@ class FakeEtcd {
   std::size_t grants = 0;
   bool holds = false;  // answers are kept
   std::deque<std::function<void()>> held;
+  // If this is set, it decides when each reply is delivered.
+  std::function<void(std::size_t endpoint, bool writes, std::function<void()> deliver)> carry;
+  std::size_t replaced_connections = 0;
   std::vector<Stream*> streams;  // open ones
   std::size_t streams_opened = 0;
 
@@ -173,13 +176,15 @@ class FakeEtcdService final : public EtcdService {
  public:
   explicit FakeEtcdService(FakeEtcd& etcd) : etcd_(etcd) {}
 
-  void transact(std::size_t endpoint, const EtcdTxn& txn, std::chrono::milliseconds,
+  void transact(std::size_t endpoint, const EtcdTxn& txn,
                 EtcdHandler<EtcdOutcome> handler) override {
+    handler = carried(endpoint, !txn.reads(), std::move(handler));
     hand_out(
         [handler = std::move(handler), outcome = etcd_.run(endpoint, txn)] { handler(outcome); });
   }
-  void grant(std::size_t endpoint, std::int64_t id, std::int64_t, std::chrono::milliseconds,
+  void grant(std::size_t endpoint, std::int64_t id, std::int64_t,
              EtcdHandler<std::int64_t> handler) override {
+    handler = carried(endpoint, true, std::move(handler));
     ++etcd_.grants;
     if (const auto at = etcd_.troubles.find(endpoint); at != etcd_.troubles.end()) {
       handler(std::unexpected(EtcdTrouble{at->second, "told so"}));
@@ -189,13 +194,14 @@ class FakeEtcdService final : public EtcdService {
     etcd_.leases.insert(lease);
     handler(lease);
   }
-  void sign_in(std::size_t, const std::string&, const std::string&, std::chrono::milliseconds,
+  void sign_in(std::size_t endpoint, const std::string&, const std::string&,
                EtcdHandler<bool> handler) override {
+    handler = carried(endpoint, true, std::move(handler));
     ++etcd_.sign_ins;
     handler(true);
   }
-  void status(std::size_t endpoint, std::chrono::milliseconds,
-              EtcdHandler<EtcdStatus> handler) override {
+  void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) override {
+    handler = carried(endpoint, false, std::move(handler));
     if (const auto at = etcd_.troubles.find(endpoint); at != etcd_.troubles.end()) {
       handler(std::unexpected(EtcdTrouble{at->second, "told so"}));
     } else if (etcd_.tells_root_only) {
@@ -207,12 +213,23 @@ class FakeEtcdService final : public EtcdService {
                          .cluster = etcd_.cluster_at(endpoint)});
     }
   }
+  void replace_connection(std::size_t, Reason) override { ++etcd_.replaced_connections; }
   std::unique_ptr<EtcdStream> open_stream(std::size_t endpoint,
                                           std::function<void(EtcdNews)> handler) override {
     return std::make_unique<FakeEtcd::Stream>(etcd_, endpoint, std::move(handler));
   }
 
  private:
+  template <class T>
+  EtcdHandler<T> carried(std::size_t endpoint, bool writes, EtcdHandler<T> handler) {
+    if (!etcd_.carry) {
+      return handler;
+    }
+    return [carry = etcd_.carry, endpoint, writes, handler](const auto& reply) {
+      carry(endpoint, writes, [handler, reply] { handler(reply); });
+    };
+  }
+
   void hand_out(std::function<void()> what) {
     if (etcd_.holds) {
       etcd_.held.push_back(std::move(what));

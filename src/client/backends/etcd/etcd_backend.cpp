@@ -23,7 +23,6 @@ constexpr Capabilities kEtcdCapabilities{
     .restore = Restore::raises_epoch,
     .renewal_window = 1024,  // One transaction carries 60 heartbeats.
     .ordinary_window = 128,
-    .write_check = std::chrono::seconds(3),  // An unreachable endpoint delays the answer.
 };
 
 class EtcdBackend final : public Backend {

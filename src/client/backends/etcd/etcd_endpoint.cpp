@@ -51,9 +51,4 @@ Diagnosis judged_endpoint(const EtcdEndpoint& endpoint) {
           .remedy = old ? "upgrade to etcd 3.4 or later" : ""};
 }
 
-bool is_out_of_space(const EtcdEndpoint& endpoint) {
-  return std::ranges::any_of(endpoint.alarms,
-                             [](const std::string& alarm) { return alarm.contains("NOSPACE"); });
-}
-
 }  // namespace dexlock

@@ -21,6 +21,5 @@ struct EtcdEndpoint {
 };
 
 [[nodiscard]] Diagnosis judged_endpoint(const EtcdEndpoint& endpoint);
-[[nodiscard]] bool is_out_of_space(const EtcdEndpoint& endpoint);
 
 }  // namespace dexlock

@@ -18,6 +18,7 @@ namespace {
 
 // This many records of the largest size stay below etcd's limits of 128 operations and 1.5 MiB.
 constexpr std::int64_t kEtcdRecordsPerRewrite = 64;
+constexpr int kEtcdRewriteFailuresMax = 20;
 
 // Each write is conditional and is followed by another read, so an unknown outcome does no harm.
 class EtcdEpochChange : public std::enable_shared_from_this<EtcdEpochChange> {
@@ -98,7 +99,6 @@ class EtcdEpochChange : public std::enable_shared_from_this<EtcdEpochChange> {
       handler_(Pong{});
     } else {
       unread_.key = records.back().key + '\0';
-      raise_.on_progress();
       read();
     }
   }
@@ -107,9 +107,11 @@ class EtcdEpochChange : public std::enable_shared_from_this<EtcdEpochChange> {
     calls_.transact(std::move(txn), deadline(),
                     [self = shared_from_this()](const EtcdCalls::Outcome& outcome) {
                       if (outcome) {
+                        self->failures_ = 0;
                         self->read();
-                      } else if (outcome.error().kind == EtcdTrouble::Kind::unknown ||
-                                 outcome.error().kind == EtcdTrouble::Kind::no_lease) {
+                      } else if ((outcome.error().kind == EtcdTrouble::Kind::unknown ||
+                                  outcome.error().kind == EtcdTrouble::Kind::no_lease) &&
+                                 ++self->failures_ < kEtcdRewriteFailuresMax) {
                         self->calls_.later([self] { self->read(); });
                       } else {
                         self->give_up(outcome.error());
@@ -125,6 +127,7 @@ class EtcdEpochChange : public std::enable_shared_from_this<EtcdEpochChange> {
   EtcdRaise raise_;
   Link::ToldHandler handler_;
   EtcdRange unread_;
+  int failures_ = 0;
 };
 
 }  // namespace

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <string>
 
 #include "client/backends/etcd/etcd_calls.hpp"
@@ -21,7 +20,6 @@ struct EtcdRaise {
   std::string incarnation;  // The group's key must still have this one.
   Epoch least;
   std::chrono::seconds idle{};
-  std::function<void()> on_progress;
 };
 
 // `handler` receives a Pong or a Fault. Repeating the call completes one that was interrupted.

@@ -11,11 +11,14 @@
 #include "client/backends/etcd/etcd_epoch.hpp"
 #include "client/backends/etcd/etcd_pruning.hpp"
 #include "client/backends/etcd/etcd_requests.hpp"
+#include "client/backends/etcd/etcd_survey.hpp"
 #include "client/backends/etcd/etcd_trouble.hpp"
 #include "client/backends/etcd/etcd_watcher.hpp"
+#include "client/backends/etcd/etcd_write_check.hpp"
 #include "client/backends/etcd/rules/etcd_group.hpp"
 #include "client/backends/etcd/rules/etcd_sight.hpp"
 #include "client/backends/etcd/rules/etcd_version.hpp"
+#include "client/engine/call_watch.hpp"
 #include "os/alive.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/quorum.hpp"
@@ -28,6 +31,7 @@ using EtcdTroubleKind = EtcdTrouble::Kind;
 
 constexpr std::chrono::seconds kKnownNoted{10};  // by who lives longer than a moment
 constexpr std::chrono::seconds kAccessKept{1};
+constexpr int kEtcdGroupWritesMax = 10;
 constexpr std::int64_t kEtcdNamesAtOnce = 5000;  // far below what one message may carry
 
 class EtcdLink final : public Link {
@@ -59,13 +63,16 @@ class EtcdLink final : public Link {
       return;
     }
     calls_ = std::make_unique<EtcdCalls>(
-        runtime_, std::move(*service),
+        runtime_, watch_, std::move(*service),
         EtcdCalls::Options{.endpoints = access_.service.endpoints.size(),
                            .user = access_.user,
                            .password = access_.password,
                            .revision = known_.revision,
                            .cluster = known_.cluster,
-                           .endpoint = known_.endpoint});
+                           .endpoint = known_.endpoint,
+                           .probe_key = group_key(),
+                           .delay = handlers_.call_delay});
+    group_writes_ = 0;
     requests_ = std::make_unique<EtcdRequests>(
         runtime_, *calls_,
         EtcdRequests::Options{.said = said_of(), .prefix = options_.prefix, .idle = options_.idle},
@@ -75,7 +82,12 @@ class EtcdLink final : public Link {
     watcher_ = std::make_unique<EtcdWatcher>(runtime_, *calls_, *requests_, locks_prefix());
     requests_->on_failed = [this] { look_at_access(); };
     requests_->on_queued = [this](const std::string& name) { watcher_->look_now(name); };
-    calls_->on_left = [this](std::size_t endpoint) { watcher_->left(endpoint); };
+    calls_->on_left = [this](std::size_t endpoint) {
+      watcher_->left(endpoint);
+      if (calls_->revision() > known_.revision) {
+        note_known();  // A second link may be opened soon, and needs the revision to detect a restore.
+      }
+    };
     const auto greet_after_both = [this, left = std::make_shared<int>(2)] {
       if (--*left == 0) {
         greet();
@@ -91,6 +103,7 @@ class EtcdLink final : public Link {
     watcher_.reset();
     requests_.reset();
     calls_.reset();
+    watch_.clear();
   }
 
   void request(const Where& where, const std::string& name, const Request& request,
@@ -150,7 +163,7 @@ class EtcdLink final : public Link {
     });
   }
 
-  [[nodiscard]] std::uint64_t progress() const override { return progress_; }
+  [[nodiscard]] std::uint64_t progress() const override { return watch_.answers(); }
 
   void ask(const Question& question, ToldHandler handler) override {
     if (calls_) {
@@ -220,20 +233,16 @@ class EtcdLink final : public Link {
   }
 
   void answer(const ExamineStore& /*asked*/, const ToldHandler& handler) {
-    ask_endpoints([handler](const Endpoints& endpoints) {
+    ask_endpoints([handler](const Endpoints& endpoints, bool /*is_complete*/) {
       StoreFindings all;
       std::ranges::transform(endpoints, std::back_inserter(all.findings), judged_endpoint);
       handler(std::move(all));
+      return true;
     });
   }
 
   void answer(const TryCommit& /*asked*/, const ToldHandler& handler) {
-    ask_endpoints([this, handler](const Endpoints& endpoints) {
-      handler(std::ranges::any_of(endpoints, is_out_of_space)
-                  ? Fault{FaultKind::full,
-                          "etcd is out of space; compact and defragment it, then disarm the alarm"}
-                  : cannot_tell());
-    });
+    check_etcd_writing(runtime_, *calls_, said_of(), group_.active, handler);
   }
 
   // A restored snapshot may be older than the group's key.
@@ -243,8 +252,7 @@ class EtcdLink final : public Link {
                        {.said = said_of(),
                         .incarnation = group_.incarnation,
                         .least = least,
-                        .idle = options_.idle,
-                        .on_progress = [this] { ++progress_; }},
+                        .idle = options_.idle},
                        handler);
     };
     group_.incarnation.empty() ? make_group(start) : start();
@@ -332,12 +340,18 @@ class EtcdLink final : public Link {
 
   // Of the endpoint that is asked first. An old one would pass over what it does not know.
   void look_at_version(std::function<void()> then) {
-    calls_->status(calls_->endpoint(), [this, then = std::move(then)](const auto& status) {
+    const auto proceed = [once = std::make_shared<std::function<void()>>(std::move(then))] {
+      if (const auto next = std::exchange(*once, nullptr)) {
+        next();
+      }
+    };
+    calls_->later(proceed, kEtcdCallLimit);  // A later reply can still end the link.
+    calls_->status(calls_->endpoint(), [this, proceed](const auto& status) {
       if (status && is_too_old(status->version)) {
         down({Errc::bad_config, options_.shown + ": runs etcd " + printable(status->version) +
                                     "; etcd 3.4 or later is required"});
       } else {
-        then();
+        proceed();
       }
     });
   }
@@ -381,7 +395,7 @@ class EtcdLink final : public Link {
   // Of two clusters below one entry each would have locks of its own. Whoever is not there now
   // cannot have them either, as long as most are.
   void make_group(const std::function<void()>& then) {
-    ask_endpoints([this, then](const Endpoints& endpoints) {
+    ask_endpoints([this, then](const Endpoints& endpoints, bool is_complete) {
       std::size_t same = 0;
       for (const auto& endpoint : endpoints) {
         const bool known = endpoint.trouble.empty();
@@ -390,18 +404,21 @@ class EtcdLink final : public Link {
                                       " belongs to etcd cluster " + endpoint.cluster +
                                       ", but other endpoints belong to cluster " +
                                       cluster_text(cluster_) + "; correct lock_servers"});
-          return;
+          return true;
         }
         same += known ? 1 : 0;
       }
-      if (same < majority(endpoints.size())) {
-        down({Errc::no_quorum, options_.shown + ": cannot initialize the locks, because only " +
-                                   std::to_string(same) + " of " +
-                                   std::to_string(endpoints.size()) +
-                                   " endpoints respond; a majority is needed"});
-        return;
+      if (same >= majority(endpoints.size())) {
+        write_group(then);
+        return true;
       }
-      write_group(then);
+      const Error why{Errc::no_quorum,
+                      options_.shown + ": cannot initialize the locks, because only " +
+                          std::to_string(same) + " of " + std::to_string(endpoints.size()) +
+                          " endpoints respond; a majority is needed"};
+      const bool is_final = is_complete || !handlers_.on_silent;
+      is_final ? down(why) : handlers_.on_silent(why);
+      return is_final;
     });
   }
 
@@ -412,7 +429,8 @@ class EtcdLink final : public Link {
     txn.compares.push_back({.key = group_key(), .revision = 0});
     txn.puts.push_back({.key = group_key(), .value = etcd_group_text(made)});
     call(std::move(txn), [this, then](const EtcdCallOutcome& outcome) {
-      if (!outcome && outcome.error().kind != EtcdTroubleKind::unknown) {
+      if (!outcome && (outcome.error().kind != EtcdTroubleKind::unknown ||
+                       ++group_writes_ >= kEtcdGroupWritesMax)) {
         down(outcome.error());
       } else {
         look_at_group(then);
@@ -426,52 +444,15 @@ class EtcdLink final : public Link {
         .format = "etcd",
         .sync = "raft",
         .boot = "-",
-        .directory = options_.prefix,
-        .store = {.tests_writes = true}};
+        .directory = options_.prefix};
     if (group_.active) {
       greeting.identity.active = group_.group->id;
     }
     handlers_.on_greeting(greeting);
   }
 
-  void ask_endpoints(const std::function<void(const Endpoints&)>& handler) {
-    const auto told = std::make_shared<Endpoints>();
-    const auto left = std::make_shared<std::size_t>(access_.service.endpoints.size());
-    for (const std::string& name : access_.service.endpoints) {
-      told->push_back({.name = name});
-    }
-    const auto done = [told, left, handler] {
-      if (--*left == 0) {
-        handler(*told);
-      }
-    };
-    for (std::size_t at = 0; at < told->size(); ++at) {
-      ask_endpoint(at, std::shared_ptr<EtcdEndpoint>(told, &(*told)[at]), done);
-    }
-  }
-
-  // Some versions tell of themselves to users with the role root only.
-  void ask_endpoint(std::size_t at, const std::shared_ptr<EtcdEndpoint>& endpoint,
-                    const std::function<void()>& done) {
-    calls_->status(at, [this, at, endpoint, done](const auto& status) {
-      if (status) {
-        endpoint->version = printable(status->version);
-        endpoint->cluster = cluster_text(status->cluster);
-        endpoint->bytes = static_cast<std::uint64_t>(std::max<std::int64_t>(status->bytes, 0));
-        std::ranges::transform(status->alarms, std::back_inserter(endpoint->alarms), printable);
-        done();
-      } else if (status.error().kind == EtcdTroubleKind::denied ||
-                 status.error().kind == EtcdTroubleKind::signed_out) {
-        calls_->cluster_at(at, group_key(), [endpoint, done](const auto& cluster) {
-          endpoint->cluster = cluster ? cluster_text(*cluster) : "";
-          endpoint->trouble = cluster ? "" : printable(cluster.error().text);
-          done();
-        });
-      } else {
-        endpoint->trouble = printable(status.error().text);
-        done();
-      }
-    });
+  void ask_endpoints(EtcdSurveyHandler handler) {
+    survey_etcd_endpoints(*calls_, access_.service.endpoints, std::move(handler));
   }
 
   template <class Handle>
@@ -499,7 +480,6 @@ class EtcdLink final : public Link {
                      keys->names.push_back(std::move(name));
                    }
                  }
-                 progress_ += kvs.size();
                  if (keys->names.size() > kNamesToldMax) {
                    handler(too_many_names(options_.shown));
                  } else if (kvs.size() < kEtcdNamesAtOnce) {
@@ -513,11 +493,13 @@ class EtcdLink final : public Link {
   Runtime& runtime_;
   EtcdLinkOptions options_;
   Handlers handlers_;
+  CallWatch watch_{
+      runtime_, handlers_, kEtcdAskLimit,
+      Error{Errc::no_quorum, options_.shown + ": no endpoint responds (no answer in time)"}};
   EtcdAccess access_;                // in use
   std::optional<EtcdAccess> found_;  // the last time
   SteadyTime next_access_check_;
   EtcdRemembered known_;
-  std::uint64_t progress_ = 0;
   SteadyTime noted_ = runtime_.steady_now();
   Alive alive_;
   std::unique_ptr<EtcdCalls> calls_;  // the last of these three to go
@@ -526,6 +508,7 @@ class EtcdLink final : public Link {
   std::uint64_t cluster_ = 0;
   EtcdGroup group_;
   std::int64_t group_revision_ = 0;
+  int group_writes_ = 0;  // This counts those with an unknown outcome.
 };
 
 }  // namespace

@@ -191,7 +191,7 @@ void EtcdRequests::send(const WorkPtr& work, const EtcdAcceptor::Output& output)
 
 void EtcdRequests::on_trouble(const WorkPtr& work, const EtcdAcceptor::Output& output,
                               const IdleLease& idle, const EtcdTrouble& trouble) {
-  const bool over = runtime_.steady_now() >= work->until;
+  const bool over = calls_.is_past(work->until);
   if (trouble.kind == EtcdKind::no_lease && output.lease_seconds && !over) {
     TicketLease& shared = ticket_leases_[*output.lease_seconds];
     shared.id = shared.id == work->ticket_lease ? 0 : shared.id;
@@ -297,7 +297,7 @@ void EtcdRequests::on_beaten(const std::vector<WorkPtr>& works, const EtcdCalls:
     const WorkPtr& work = works[at];
     if (done) {
       finish(work, work->acceptor.on_beaten(outcome->revision, outcome->ranges[at]));
-    } else if (trouble.kind == EtcdKind::unknown && runtime_.steady_now() < work->until) {
+    } else if (trouble.kind == EtcdKind::unknown && !calls_.is_past(work->until)) {
       advance(work, work->acceptor.on_unknown());  // each by itself
     } else {
       fail(work, trouble);

@@ -28,8 +28,6 @@
 
 namespace dexlock {
 
-inline constexpr std::chrono::milliseconds kEtcdAskLimit{4500};  // below what a cluster waits
-
 // The lease of etcd by which records that nobody uses are removed: who frees a lock writes its
 // record with the present one, who takes it writes it without. It is never renewed. So that not
 // every release needs a lease of its own, many locks share one in one part of the time; and so that

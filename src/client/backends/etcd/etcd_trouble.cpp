@@ -20,8 +20,9 @@ std::string text_of(const EtcdTrouble& trouble, const EtcdSaid& of) {
     case EtcdTrouble::Kind::full:
       return "out of space (" + reason + "); compact and defragment etcd, then disarm its alarm";
     case EtcdTrouble::Kind::refused:
-    case EtcdTrouble::Kind::no_lease:
       return "rejected the request (" + reason + "); etcd 3.4 or later is required";
+    case EtcdTrouble::Kind::no_lease:
+      return "did not complete the request in time (" + reason + "); try again";
     case EtcdTrouble::Kind::went_back:
       return "was restored from a snapshot (" + reason + "); " + kEtcdRestoreAdvice;
     case EtcdTrouble::Kind::stranger:
@@ -45,11 +46,11 @@ std::pair<FaultKind, Errc> codes_of(const EtcdTrouble& trouble) {
     case EtcdTrouble::Kind::full:
       return {FaultKind::full, Errc::store_full};
     case EtcdTrouble::Kind::refused:
-    case EtcdTrouble::Kind::no_lease:
       return {FaultKind::refused, Errc::bad_config};
     case EtcdTrouble::Kind::went_back:
     case EtcdTrouble::Kind::stranger:
       return {FaultKind::not_member, Errc::bad_config};
+    case EtcdTrouble::Kind::no_lease:
     case EtcdTrouble::Kind::unknown:
       break;
   }

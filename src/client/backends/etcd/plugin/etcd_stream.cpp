@@ -84,10 +84,10 @@ std::unique_ptr<EtcdStream> open_etcd_stream(GrpcChannel& channel,
                                              std::function<void(EtcdNews)> handler) {
   auto core = std::make_shared<Core>();
   core->handler = std::move(handler);
-  core->started = channel.start(
-      {.method = "/etcdserverpb.Watch/Watch", .message = {}, .fields = fields, .limit_ms = 0},
-      {.on_message = [core](std::string_view message) { core->on_message(message); },
-       .on_end = [core](const GrpcStatus&) { core->over(); }});
+  core->started =
+      channel.start({.method = "/etcdserverpb.Watch/Watch", .message = {}, .fields = fields},
+                    {.on_message = [core](std::string_view message) { core->on_message(message); },
+                     .on_end = [core](const GrpcStatus&) { core->over(); }});
   return std::make_unique<GrpcStream>(core);
 }
 

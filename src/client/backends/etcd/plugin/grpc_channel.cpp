@@ -1,7 +1,8 @@
 #include "client/backends/etcd/plugin/grpc_channel.hpp"
 
+#include <algorithm>
 #include <chrono>
-#include <map>
+#include <cstddef>
 #include <utility>
 
 namespace dexlock {
@@ -13,8 +14,11 @@ using std::chrono::milliseconds;
 // etcd ends a connection with more than one ping in 5 s.
 constexpr std::chrono::seconds kPingPause{8};
 constexpr std::chrono::seconds kPingLimit{2};
-// A call with so much time that has not got a byte shows a connection that is dead.
+// A connection is silent if it has open calls and has received nothing for this long.
 constexpr milliseconds kSilence{1000};
+// A silent connection is closed once another one has received something this much later.
+constexpr std::chrono::seconds kSilenceMax{60};
+constexpr std::ptrdiff_t kConnectionsMax = 4;
 
 struct Endpoint {
   std::string host;  // an IPv6 address without brackets
@@ -42,6 +46,26 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
         session_(endpoint, tls_ != nullptr) {}
 
   [[nodiscard]] bool ended() const { return ended_; }
+  [[nodiscard]] bool is_finished() const { return ended_ && session_.is_idle(); }
+  [[nodiscard]] bool is_usable() const { return !ended_ && !silent_ && !retired_; }
+  [[nodiscard]] bool is_superseded_by(const Connection& other) const {
+    return calls_ == 0 || (other.came_ > 0 && other.active_at_ - active_at_ > kSilenceMax);
+  }
+
+  void check_silence() {
+    silent_ = silent_ || (calls_ > 0 && Clock::now() - active_at_ >= kSilence);
+  }
+  void retire() { retired_ = true; }
+
+  // Unlike end(), this calls no handler before it returns.
+  void abandon() {
+    close();
+    loop_->soon([self = shared_from_this()] {
+      if (!self->stopped_) {
+        self->session_.end({GrpcCode::unavailable, "no answer in time"});
+      }
+    });
+  }
 
   void connect() {
     ping_later();
@@ -53,7 +77,7 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   }
 
   GrpcSession::Stream start(const GrpcCall& call, const GrpcHandlers& handlers) {
-    const auto stream = session_.start(call, handlers);
+    const auto stream = session_.start(call, call.message ? counted(handlers) : handlers);
     if (stream < 0) {
       loop_->soon([self = shared_from_this(), on_end = handlers.on_end] {
         if (!self->stopped_) {
@@ -61,13 +85,6 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
           self->end("the connection accepts no further requests");
         }
       });
-    } else if (call.limit_ms > 0) {
-      const milliseconds limit(call.limit_ms);
-      const auto at = Clock::now() + limit;
-      limits_.emplace(at, Limit{stream, came_, limit >= kSilence});
-      if (!limit_timer_ || at < limit_at_) {
-        look_at_limits(at, limit);
-      }
     }
     send_soon();
     return stream;
@@ -94,56 +111,33 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   }
 
  private:
-  struct Limit {  // of a call, which may have ended
-    GrpcSession::Stream stream = 0;
-    std::size_t came_before = 0;
-    bool long_enough = false;
-  };
-
-  // One timer for all calls: one that is answered in time costs none.
-  void look_at_limits(Clock::time_point at, milliseconds delay) {
-    limit_at_ = at;
-    limit_timer_ = loop_->after(delay, [self = shared_from_this()] { self->on_limits(); });
-  }
-
-  void on_limits() {
-    limit_timer_.reset();
-    while (!ended_ && !limits_.empty()) {
-      const auto [at, limit] = *limits_.begin();
-      if (const auto left = std::chrono::ceil<milliseconds>(at - Clock::now()); left.count() > 0) {
-        look_at_limits(at, left);
-        return;
-      }
-      limits_.erase(limits_.begin());
-      on_limit(limit);
-    }
-  }
-
-  void on_limit(const Limit& limit) {
-    const bool silent = limit.long_enough && came_ == limit.came_before;
-    if (!session_.end(limit.stream,
-                      {GrpcCode::deadline_exceeded,
-                       open_ ? "no answer in time" : "the connection attempt timed out"})) {
-      return;
-    }
-    if (silent) {
-      end("the connection timed out");
-    } else {
-      send();
-    }
+  GrpcHandlers counted(GrpcHandlers handlers) {
+    ++calls_;
+    handlers.on_end = [this, started = Clock::now(),
+                       on_end = std::move(handlers.on_end)](const GrpcStatus& status) {
+      --calls_;
+      reply_time_ = std::chrono::ceil<milliseconds>(Clock::now() - started);
+      on_end(status);
+    };
+    return handlers;
   }
 
   // What has streams only would not find out that nobody is there any more.
   void ping_later() {
     ping_ = loop_->after(kPingPause, [self = shared_from_this()] {
-      if (self->session_.is_idle()) {
+      if (!self->open_ || self->session_.is_idle()) {
         self->ping_later();
         return;
       }
       self->session_.ping();
       self->send();
-      self->ping_ = self->loop_->after(kPingLimit, [self, came_before = self->came_] {
-        self->came_ == came_before ? self->end("no response to a ping") : self->ping_later();
+      if (self->ended_) {
+        return;
+      }
+      const milliseconds limit = kPingLimit + 2 * self->reply_time_;
+      self->ping_ = self->loop_->after(limit, [self, came_before = self->came_] {
+        const bool is_dead = self->came_ == came_before && self->calls_ == 0;
+        is_dead ? self->end("no response to a ping") : self->ping_later();
       });
     });
   }
@@ -163,7 +157,7 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
     secure_->take_to_send(hello);
     wire_->send(std::move(hello));
     if (!done) {
-      end("TLS handshake: " + done.error().text);
+      on_tls_error("TLS handshake: " + done.error().text);
     } else if (*done) {
       opened();
       on_text();  // the server may have been faster
@@ -176,7 +170,8 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   }
 
   void on_bytes(std::string_view bytes) {
-    came_ += open_ ? bytes.size() : 0;
+    active_at_ = Clock::now();
+    silent_ = false;
     if (!secure_) {
       take(bytes);
       return;
@@ -188,13 +183,27 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   void on_text() {
     std::string text;
     const auto more = secure_->open(text);
-    take(text);
+    if (more || !text.empty()) {  // Otherwise, sending would fail and hide the cause.
+      take(text);
+    }
     if (!more.value_or(false)) {
-      end(more ? "the server closed the connection" : more.error().text);
+      more ? end("the server closed the connection") : on_tls_error(more.error().text);
     }
   }
 
+  // In TLS 1.3, the server rejects a certificate after the client has completed its handshake. etcd
+  // does not say why, so the client checks the date itself.
+  void on_tls_error(std::string why) {
+    const bool is_certificate_error = came_ == 0 && why.contains("certificate");
+    const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+    if (is_certificate_error && tls_->dates().expires < now) {
+      why = "the local certificate has expired; renew tls_certificate in options";
+    }
+    end(why, is_certificate_error);
+  }
+
   void take(std::string_view text) {
+    came_ += text.size();
     if (!session_.receive(text)) {
       end("the server closed the connection");
     } else {
@@ -229,17 +238,16 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
     }
   }
 
-  void end(const std::string& why) {
+  void end(const std::string& why, bool is_certificate_error = false) {
     if (!ended_) {
       close();
-      session_.end({GrpcCode::unavailable, why});
+      session_.end({GrpcCode::unavailable, why, is_certificate_error});
     }
   }
 
   void close() {
     ended_ = true;
     ping_.reset();
-    limit_timer_.reset();
     wire_.reset();
   }
 
@@ -250,9 +258,11 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   std::unique_ptr<TlsSession> secure_;
   GrpcSession session_;
   PluginLoop::Timer ping_;
-  PluginLoop::Timer limit_timer_;
-  Clock::time_point limit_at_;  // when it goes off
-  std::multimap<Clock::time_point, Limit> limits_;
+  Clock::time_point active_at_ = Clock::now();
+  milliseconds reply_time_{};
+  std::size_t calls_ = 0;  // Streams do not count.
+  bool silent_ = false;
+  bool retired_ = false;
   bool open_ = false;
   bool ended_ = false;
   bool stopped_ = false;
@@ -264,18 +274,44 @@ GrpcChannel::GrpcChannel(std::shared_ptr<PluginLoop> loop, std::string endpoint,
     : loop_(std::move(loop)), endpoint_(std::move(endpoint)), tls_(std::move(tls)) {}
 
 GrpcChannel::~GrpcChannel() {
-  if (connection_) {
-    connection_->stop();
+  for (const auto& connection : connections_) {
+    connection->stop();
   }
 }
 
-GrpcChannel::Started GrpcChannel::start(const GrpcCall& call, const GrpcHandlers& handlers) {
-  if (!connection_ || connection_->ended()) {
-    connection_ = std::make_shared<Connection>(loop_, endpoint_, tls_);
-    connection_->connect();
+// At the limit, the newest connection makes room, because a slow server answers the oldest first.
+std::shared_ptr<GrpcChannel::Connection> GrpcChannel::choose_connection() {
+  std::erase_if(connections_, [](const auto& one) { return one->is_finished(); });
+  if (const auto usable = std::ranges::find_if(connections_, &Connection::is_usable);
+      usable != connections_.end()) {
+    return *usable;
   }
-  return {connection_, connection_->start(call, handlers)};
+  std::ptrdiff_t open = 0;
+  for (const auto& connection : connections_) {
+    if (!connection->ended() && ++open >= kConnectionsMax) {
+      connection->abandon();
+    }
+  }
+  connections_.push_back(std::make_shared<Connection>(loop_, endpoint_, tls_));
+  connections_.back()->connect();
+  return connections_.back();
 }
+
+GrpcChannel::Started GrpcChannel::start(const GrpcCall& call, const GrpcHandlers& handlers) {
+  const auto chosen = choose_connection();
+  for (const auto& other : connections_) {
+    if (other != chosen && !other->ended() && other->is_superseded_by(*chosen)) {
+      other->abandon();
+    }
+  }
+  return {chosen, chosen->start(call, handlers)};
+}
+
+void GrpcChannel::avoid_silent_connections() {
+  std::ranges::for_each(connections_, &Connection::check_silence);
+}
+
+void GrpcChannel::retire_connections() { std::ranges::for_each(connections_, &Connection::retire); }
 
 void GrpcChannel::send(const Started& started, const std::string& message) {
   if (const auto connection = started.connection.lock()) {

@@ -1,16 +1,16 @@
-// Calls to one endpoint, over one connection: it is made for the first call, and anew for the first
-// one after it has ended.
+// Calls to one endpoint. They normally share one connection, which the first call opens. A silent
+// connection stays open next to its replacement, because it may only be slow.
 //
 // Invariants:  each call ends exactly once, never from inside start(); none after the channel is
 //              destroyed;
 //              nothing is sent twice: what was under way on a connection that ends is unavailable;
-//              a connection on which nothing came for the whole time of a call, or after a ping
-//              while something is under way, is given up.
+//              a connection that carries only streams is closed if it does not answer a ping.
 // Threads:     the event loop's.
 #pragma once
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "client/backends/etcd/plugin/grpc_session.hpp"
 #include "net/plugin_loop.hpp"
@@ -38,11 +38,18 @@ class GrpcChannel {
   // No handler of it is called any more.
   static void cancel(const Started& started);
 
+  // New calls avoid the connections that are silent now, until those receive something.
+  void avoid_silent_connections();
+  // New calls never use the current connections.
+  void retire_connections();
+
  private:
+  [[nodiscard]] std::shared_ptr<Connection> choose_connection();
+
   std::shared_ptr<PluginLoop> loop_;
   std::string endpoint_;
   TlsContext tls_;
-  std::shared_ptr<Connection> connection_;
+  std::vector<std::shared_ptr<Connection>> connections_;  // The oldest is first.
 };
 
 }  // namespace dexlock

@@ -4,7 +4,6 @@
 // Threads: as EtcdService.
 #include <etcd.pb.h>
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -33,6 +32,9 @@ bool must_sign_in_again(const std::string& text) {
 }
 
 Kind kind_of(const GrpcStatus& status) {
+  if (status.is_certificate_error) {
+    return Kind::untrusted;
+  }
   if (must_sign_in_again(status.text)) {
     return Kind::signed_out;
   }
@@ -51,8 +53,6 @@ Kind kind_of(const GrpcStatus& status) {
     case GrpcCode::failed_precondition:
     case GrpcCode::out_of_range:
       return Kind::refused;
-    case GrpcCode::unavailable:
-      return says(status.text, "is not trusted") ? Kind::untrusted : Kind::unknown;
     default:
       return Kind::unknown;
   }
@@ -134,19 +134,19 @@ class GrpcService final : public EtcdService {
     }
   }
 
-  void transact(std::size_t endpoint, const EtcdTxn& txn, std::chrono::milliseconds limit,
+  void transact(std::size_t endpoint, const EtcdTxn& txn,
                 EtcdHandler<EtcdOutcome> handler) override {
-    call<pb::TxnResponse, EtcdOutcome>(endpoint, "/etcdserverpb.KV/Txn", request_of(txn), limit,
+    call<pb::TxnResponse, EtcdOutcome>(endpoint, "/etcdserverpb.KV/Txn", request_of(txn),
                                        std::move(handler), outcome_of);
   }
 
   void grant(std::size_t endpoint, std::int64_t id, std::int64_t seconds,
-             std::chrono::milliseconds limit, EtcdHandler<std::int64_t> handler) override {
+             EtcdHandler<std::int64_t> handler) override {
     pb::LeaseGrantRequest request;
     request.set_ttl(seconds);
     request.set_id(id);
     call<pb::LeaseGrantResponse, std::int64_t>(
-        endpoint, "/etcdserverpb.Lease/LeaseGrant", request, limit,
+        endpoint, "/etcdserverpb.Lease/LeaseGrant", request,
         [id, handler = std::move(handler)](std::expected<std::int64_t, EtcdTrouble> got) {
           const bool is_there = !got && id != 0 && says(got.error().text, "lease already exists");
           handler(is_there ? id : std::move(got));
@@ -160,13 +160,13 @@ class GrpcService final : public EtcdService {
   }
 
   void sign_in(std::size_t endpoint, const std::string& user, const std::string& password,
-               std::chrono::milliseconds limit, EtcdHandler<bool> handler) override {
+               EtcdHandler<bool> handler) override {
     pb::AuthenticateRequest request;
     request.set_name(user);
     request.set_password(password);
     fields_.erase("token");
     call<pb::AuthenticateResponse, bool>(
-        endpoint, "/etcdserverpb.Auth/Authenticate", request, limit,
+        endpoint, "/etcdserverpb.Auth/Authenticate", request,
         [handler = std::move(handler)](std::expected<bool, EtcdTrouble> got) {
           const bool open_to_all = !got && says(got.error().text, "authentication is not enabled");
           handler(open_to_all ? true : std::move(got));
@@ -181,16 +181,20 @@ class GrpcService final : public EtcdService {
         });
   }
 
-  void status(std::size_t endpoint, std::chrono::milliseconds limit,
-              EtcdHandler<EtcdStatus> handler) override {
+  void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) override {
     call<pb::StatusResponse, EtcdStatus>(
-        endpoint, "/etcdserverpb.Maintenance/Status", pb::StatusRequest(), limit,
-        std::move(handler), [](pb::StatusResponse& got) {
+        endpoint, "/etcdserverpb.Maintenance/Status", pb::StatusRequest(), std::move(handler),
+        [](pb::StatusResponse& got) {
           return EtcdStatus{.version = got.version(),
                             .bytes = got.dbsize(),
                             .alarms = {got.errors().begin(), got.errors().end()},
                             .cluster = got.header().cluster_id()};
         });
+  }
+
+  void replace_connection(std::size_t endpoint, Reason reason) override {
+    GrpcChannel& channel = *channels_.at(endpoint);
+    reason == Reason::silence ? channel.avoid_silent_connections() : channel.retire_connections();
   }
 
   std::unique_ptr<EtcdStream> open_stream(std::size_t endpoint,
@@ -201,7 +205,7 @@ class GrpcService final : public EtcdService {
  private:
   template <class Response, class T>
   void call(std::size_t endpoint, const char* method, const google::protobuf::MessageLite& request,
-            std::chrono::milliseconds limit, EtcdHandler<T> handler,
+            EtcdHandler<T> handler,
             std::function<std::expected<T, EtcdTrouble>(Response&)> result) {
     if (unusable_) {
       loop_->soon([alive = std::weak_ptr(unusable_), handler = std::move(handler)] {
@@ -213,10 +217,7 @@ class GrpcService final : public EtcdService {
     }
     const auto answer = std::make_shared<std::optional<Response>>();
     channels_.at(endpoint)->start(
-        {.method = method,
-         .message = request.SerializeAsString(),
-         .fields = fields_,
-         .limit_ms = std::max<std::int64_t>(limit.count(), 1)},
+        {.method = method, .message = request.SerializeAsString(), .fields = fields_},
         {.on_message =
              [answer](std::string_view message) {
                const auto size = static_cast<int>(message.size());

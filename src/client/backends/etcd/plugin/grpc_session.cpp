@@ -152,15 +152,11 @@ GrpcSession::~GrpcSession() {
 }
 
 GrpcSession::Stream GrpcSession::start(const GrpcCall& call, GrpcHandlers handlers) {
-  const std::string limit = std::to_string(call.limit_ms) + 'm';
   std::vector<nghttp2_nv> fields{
       field(":method", "POST"),       field(":scheme", tls_ ? "https" : "http"),
       field(":path", call.method),    field(":authority", authority_),
       field("te", "trailers"),        field("content-type", "application/grpc"),
       field("user-agent", "dex-lock")};
-  if (call.limit_ms > 0) {
-    fields.push_back(field("grpc-timeout", limit));
-  }
   for (const auto& [name, value] : call.fields) {
     fields.push_back(field(name, value));
   }
@@ -194,17 +190,6 @@ void GrpcSession::cancel(Stream stream) {
     open->handlers = {};
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
   }
-}
-
-bool GrpcSession::end(Stream stream, const GrpcStatus& status) {
-  const Open* open = find(stream);
-  if (open == nullptr || !open->handlers.on_end) {
-    return false;
-  }
-  const auto on_end = open->handlers.on_end;
-  cancel(stream);
-  on_end(status);
-  return true;
 }
 
 bool GrpcSession::receive(std::string_view bytes) {

@@ -42,13 +42,13 @@ enum class GrpcCode : std::uint8_t {
 struct GrpcStatus {
   GrpcCode code = GrpcCode::unknown;
   std::string text = {};
+  bool is_certificate_error = false;  // The TLS handshake failed, so the call had no effect.
 };
 
 struct GrpcCall {
   std::string method;                              // /PACKAGE.SERVICE/NAME
   std::optional<std::string> message;              // serialised; nothing: a stream of them follows
   std::map<std::string, std::string> fields = {};  // of its header
-  std::int64_t limit_ms = 0;                       // 0: none
 };
 
 struct GrpcHandlers {
@@ -72,8 +72,6 @@ class GrpcSession {
   void send(Stream stream, const std::string& message);
   // No handler is called any more.
   void cancel(Stream stream);
-  // The call ends so here and now. False: it has ended before.
-  bool end(Stream stream, const GrpcStatus& status);
 
   void ping();
   [[nodiscard]] bool is_idle() const { return open_.empty(); }

@@ -2,12 +2,11 @@
 // the plugin.
 //
 // One call is one try at one endpoint: nothing is sent twice. A call that failed as `unknown` may
-// have had its effect, or may have it later; only reading tells.
+// have had its effect, or may have it later; only reading tells. A call has no time limit.
 //
 // Threads: the event loop's. No handler is called from inside a call, nor after the service's end.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -150,17 +149,20 @@ class EtcdService {
   EtcdService& operator=(const EtcdService&) = delete;
   virtual ~EtcdService() = default;
 
-  virtual void transact(std::size_t endpoint, const EtcdTxn& txn, std::chrono::milliseconds limit,
+  virtual void transact(std::size_t endpoint, const EtcdTxn& txn,
                         EtcdHandler<EtcdOutcome> handler) = 0;
   // A lease that ends after `seconds`: the one of that id, which may be there already; 0: a new
   // one.
   virtual void grant(std::size_t endpoint, std::int64_t id, std::int64_t seconds,
-                     std::chrono::milliseconds limit, EtcdHandler<std::int64_t> handler) = 0;
+                     EtcdHandler<std::int64_t> handler) = 0;
   // From then on all calls are this user's; nobody's, where the cluster does not ask who it is.
   virtual void sign_in(std::size_t endpoint, const std::string& user, const std::string& password,
-                       std::chrono::milliseconds limit, EtcdHandler<bool> handler) = 0;
-  virtual void status(std::size_t endpoint, std::chrono::milliseconds limit,
-                      EtcdHandler<EtcdStatus> handler) = 0;
+                       EtcdHandler<bool> handler) = 0;
+  virtual void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) = 0;
+  // Later calls to the endpoint use a new connection, and open calls continue on the old one.
+  // `silence` only affects a connection that is receiving nothing, and only until it answers.
+  enum class Reason { silence, refusal };
+  virtual void replace_connection(std::size_t endpoint, Reason reason) = 0;
   // Requires: ends before the service does.
   [[nodiscard]] virtual std::unique_ptr<EtcdStream> open_stream(
       std::size_t endpoint, std::function<void(EtcdNews)> handler) = 0;

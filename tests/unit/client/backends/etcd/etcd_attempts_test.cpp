@@ -1,0 +1,139 @@
+// The etcd link with slow, silent and refusing endpoints, in virtual time.
+#include <array>
+#include <list>
+
+#include "unit/etcd_link_place.hpp"
+
+namespace dexlock::testing::etcd_attempts_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class EtcdAttempts : public EtcdLinkTest {
+ protected:
+  EtcdAttempts() {
+    etcd_.carry = [this](std::size_t endpoint, bool writes, std::function<void()> deliver) {
+      replies_.emplace_back(runtime_, std::move(deliver))
+          .set_after(delays_.at(endpoint) + (writes ? write_delay_ : 0ms));
+    };
+  }
+
+  void hold() {
+    open();
+    token_ = take("x");
+    etcd_.asked.clear();
+  }
+
+  // Returns how long the renewal took.
+  std::chrono::nanoseconds renew() {
+    const SteadyTime start = runtime_.steady_now();
+    EXPECT_EQ(std::get<Answer>(ask("x", Heartbeat{token_, ++beat_, Ballot{}})).verdict,
+              Verdict::beating);
+    return runtime_.steady_now() - start;
+  }
+
+  std::array<std::chrono::milliseconds, 3> delays_{};
+  std::chrono::milliseconds write_delay_{};
+  std::list<Timer> replies_;
+  FencingToken token_;
+  std::uint32_t beat_ = 0;
+};
+
+TEST_F(EtcdAttempts, SignsInFormsAGroupAndGrantsOnASlowCluster) {
+  delays_.fill(7s);
+  make("user");
+  hold();
+  EXPECT_FALSE(down_);
+  EXPECT_EQ(renew(), 7s);
+}
+
+TEST_F(EtcdAttempts, FormsAGroupIfOnlyAMinorityIsFast) {
+  delays_ = {0s, 7s, 1h};
+  open();
+  EXPECT_TRUE(greeting_);
+}
+
+TEST_F(EtcdAttempts, UsesTheFirstReplyAfterASuddenSlowdown) {
+  hold();
+  delays_.fill(20s);
+  EXPECT_EQ(renew(), 20s);
+  EXPECT_EQ(etcd_.puts("/p/beat/x#"), 1U);
+  EXPECT_GT(std::exchange(silences_, 0), 0);
+  etcd_.asked.clear();
+  EXPECT_EQ(renew(), 20s);
+  EXPECT_EQ(silences_, 0);
+  ASSERT_EQ(etcd_.asked.size(), 1U);
+  EXPECT_EQ(etcd_.asked[0].endpoint, 0U);
+}
+
+TEST_F(EtcdAttempts, WaitsForASlowEndpointWhileTheOthersFail) {
+  hold();
+  delays_[0] = 20s;
+  etcd_.troubles = {{1, Kind::unknown}, {2, Kind::untrusted}};
+  EXPECT_EQ(renew(), 20s);
+}
+
+TEST_F(EtcdAttempts, LeavesSilentEndpointsQuickly) {
+  hold();
+  delays_ = {1h, 1h, 0s};
+  EXPECT_EQ(renew(), 2400ms);
+  EXPECT_EQ(etcd_.puts("/p/beat/x#"), 1U);
+  EXPECT_EQ(renew(), 0s);
+  runtime_.run_for(2h);
+  EXPECT_EQ(silences_, 0);
+  delays_ = {0s, 0s, 1h};
+  EXPECT_EQ(renew(), 1200ms) << "Replies that were overtaken must not raise the limit.";
+}
+
+TEST_F(EtcdAttempts, OneFastReplyRestoresQuickFailover) {
+  hold();
+  delays_.fill(20s);
+  renew();
+  delays_.fill(0s);
+  renew();
+  delays_[0] = 1h;
+  EXPECT_EQ(renew(), 1200ms);
+}
+
+TEST_F(EtcdAttempts, LearnsThatOnlyWritesAreSlow) {
+  hold();
+  write_delay_ = 5s;
+  renew();
+  runtime_.run_for(5s);
+  etcd_.asked.clear();
+  EXPECT_EQ(renew(), 5s);
+  EXPECT_EQ(etcd_.asked.size(), 1U);
+}
+
+TEST_F(EtcdAttempts, ASlowRefusalKeepsItsCause) {
+  hold();
+  delays_.fill(10s);
+  etcd_.refuse = [](const EtcdTxn& txn) {
+    return txn.reads() ? std::nullopt : std::optional(Kind::full);
+  };
+  EXPECT_EQ(std::get<Fault>(ask("x", Heartbeat{token_, 1, Ballot{}})).kind, FaultKind::full);
+}
+
+TEST_F(EtcdAttempts, ReplacesAConnectionThatStartsToRefuseTheCredentials) {
+  make("user");
+  hold();
+  for (const Kind kind : {Kind::denied, Kind::signed_out}) {
+    etcd_.replaced_connections = 0;
+    etcd_.refuse = [this, kind](const EtcdTxn&) {
+      return etcd_.replaced_connections == 0 ? std::optional(kind) : std::nullopt;
+    };
+    EXPECT_LT(renew(), 1s);
+    runtime_.run_for(1s);
+  }
+}
+
+TEST_F(EtcdAttempts, DoesNotRetryCredentialsThatHaveNeverWorked) {
+  etcd_.refuse = [](const EtcdTxn&) { return std::optional(Kind::denied); };
+  open();
+  ASSERT_TRUE(down_);
+  EXPECT_EQ(down_->code, Errc::not_permitted);
+  EXPECT_EQ(etcd_.asked.size(), 1U);
+}
+
+}  // namespace
+}  // namespace dexlock::testing::etcd_attempts_test
