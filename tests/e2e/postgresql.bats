@@ -324,3 +324,82 @@ log_statements() {
   run -78 get-lock job
   [[ $output == *max_timeout* ]]
 }
+
+# Sets SILENT to a port that accepts connections and never answers.
+start_silent_host() {
+  beside silent python3 -S -c 'import signal, socket
+server = socket.create_server(("127.0.0.1", 0), backlog=100)
+print(server.getsockname()[1], flush=True)
+signal.pause()'
+  eventually test -s silent.out
+  SILENT=$(<silent.out)
+}
+
+@test "silent hosts hide neither the primary nor its refusal, also in a service file" {
+  start_silent_host
+  create_table_by_hand
+  printf '%s\n' '[locks]' host=one,two,db. hostaddr=127.0.0.1,127.0.0.1,127.0.0.1 "port=$SILENT,$SILENT,$PORT" \
+    user=guarded dbname=app connect_timeout=600 >"$HOME/.pg_service.conf"
+  (umask 077 && echo "db:$PORT:app:guarded:$PASSWORD" >"$HOME/.pgpass")
+  configured 'postgresql://?service=locks'
+  [ "$(next_token job)" -eq 1 ]
+  PGPASSWORD=wrong run -125 next_token job
+  [[ $output == *"password authentication failed"* && $output != *LOCATION* ]]
+}
+
+@test "connect_timeout ends an attempt" {
+  start_silent_host
+  configured "postgresql://app@127.0.0.1:$SILENT/app?connect_timeout=2"
+  beside waiter dex-lock run --verbose job -- true
+  eventually grep -q 'connect_timeout expired' waiter.err
+  configured "$URL?connect_timeout=soon"
+  run -125 next_token job
+  [[ $output == *connect_timeout*"whole number"* ]]
+}
+
+has_connections() { # COUNT
+  [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE usename = 'guarded'")" -eq "$1" ]
+}
+
+@test "when connections run short, waiters disconnect and keep their places" {
+  local name count=0
+  create_table_by_hand
+  sql -c 'ALTER ROLE guarded CONNECTION LIMIT 2'
+  export PGPASSWORD=$PASSWORD
+  DEXLOCK_SERVERS=$(guarded_url) start_holder holder --timeout 200 job
+  for name in a b; do
+    DEXLOCK_SERVERS=$(guarded_url) on_host "$name" beside "$name" dex-lock run --timeout 200 job -- true
+    eventually has_waiters job $((++count))
+  done
+  eventually has_connections 1
+  end_holder holder
+  for name in a b; do ends_with 0 "$name"; done
+}
+
+@test "without a table, status checks that this user could create one" {
+  DEXLOCK_SERVERS="$URL?lock_schema=new" dex-lock status
+  [ -z "$(sql -c "SELECT to_regnamespace('new')")" ]
+  configured "$(guarded_url "$PASSWORD")"
+  run ! dex-lock status
+  [[ $output == *"permission denied for schema public"* ]]
+  dex-lock list
+}
+
+@test "locks work without access to the server's statistics" {
+  sql -c 'REVOKE EXECUTE ON FUNCTION pg_stat_get_activity FROM PUBLIC'
+  run next_token job
+  sql -c 'GRANT EXECUTE ON FUNCTION pg_stat_get_activity TO PUBLIC'
+  [ "$output" = 1 ]
+}
+
+# bats test_tags=long
+@test "a job completes although each update takes five seconds, with and without a pooler" {
+  next_token --timeout 120 job
+  sql -c "CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(5); RETURN NEW; END'" \
+    -c 'CREATE TRIGGER slow AFTER UPDATE ON dex_lock FOR EACH ROW EXECUTE FUNCTION slow()'
+  next_token --timeout 120 --once direct job
+  dex-lock once job direct
+  start_pooler
+  next_token --timeout 120 --once pooled job
+  dex-lock once job pooled
+}

@@ -223,13 +223,18 @@ has_blocked_sessions() { # COUNT
 @test "with TLS, the certificate is verified, and a list of several pages arrives completely" {
   authority ca
   authority stranger
-  certificate server ca IP:127.0.0.1
+  certificate server ca IP:127.0.0.1,DNS:db.example
   install -m 600 -o "$(stat -c %u "$PRIMARY/files/data")" server.key "$PRIMARY/files/data/server.key"
   install -m 644 server.pem "$PRIMARY/files/data/server.crt"
   set_setting ssl on
   configured "$URL?sslmode=verify-full&sslrootcert=$PLACE/stranger.pem"
   run -78 get-lock job
   [[ $output == *"certificate verify failed"* ]]
+  configured "${URL/127.0.0.1/other.example.}?hostaddr=127.0.0.1&sslmode=verify-full&sslrootcert=$PLACE/ca.pem"
+  run -78 get-lock job
+  [[ $output == *"does not match host name"* ]]
+  configured "${URL/127.0.0.1/db.example.}?hostaddr=127.0.0.1&sslmode=verify-full&sslrootcert=$PLACE/ca.pem"
+  dex-lock list
   configured "$URL?sslmode=verify-full&sslrootcert=$PLACE/ca.pem"
   check_arrival_order
   sql -c "INSERT INTO dex_lock SELECT key || n, version, value FROM dex_lock, generate_series(1, 5100) AS n
@@ -290,4 +295,39 @@ has_standby() {
   set_setting fsync off
   run -1 dex-lock doctor
   [[ $output == *"fsync is off"*"set fsync = on"* && $output == *"unlogged"*"SET LOGGED"* ]]
+}
+
+@test "the errors of a server that speaks German are recognized" {
+  compgen -G '/usr/share/locale/de/LC_MESSAGES/postgres-*.mo' >/dev/null || skip "PostgreSQL has no translations"
+  next_token job
+  sql -c "CREATE ROLE guarded LOGIN PASSWORD 'right'" -c 'CREATE ROLE limited LOGIN CONNECTION LIMIT 0'
+  # Only the name of the locale selects the language.
+  cp -r /usr/lib/locale/C.utf8 "$PRIMARY/files/de_DE.UTF-8"
+  chmod -R a+rX "$PRIMARY/files/de_DE.UTF-8"
+  postgresql run "$PRIMARY" env LOCPATH=FILES pg_ctl -D FILES/data -t 180 -l FILES/log -o --lc_messages=de_DE.UTF-8 restart
+  DEXLOCK_SERVERS=${URL/app@/guarded:wrong@} run -125 next_token job
+  [[ $output == *fehlgeschlagen*"password authentication failed"*.pgpass* ]]
+  DEXLOCK_SERVERS=${URL/app@/guarded:right@} run -125 next_token job
+  [[ $output == *Berechtigung*"permission denied"* ]]
+  DEXLOCK_SERVERS=${URL/app@/stranger@} run -125 next_token job
+  DEXLOCK_SERVERS=${URL}lication run -125 next_token job
+  DEXLOCK_SERVERS=${URL/app@/limited@} run -124 next_token --try job
+  [[ $output == *"too many connections"* ]]
+}
+
+has_ended_commit() { # PID
+  [ -z "$(sql -c "SELECT 1 FROM pg_stat_activity WHERE pid = $1 AND wait_event = 'SyncRep'")" ]
+}
+
+@test "a missing standby is named, and the next client ends the commit of a killed one" {
+  local pid
+  next_token job
+  set_setting synchronous_standby_names missing
+  beside killed dex-lock run job -- true
+  eventually waits_for_standby
+  kill -KILL -- "-${PID[killed]}"
+  pid=$(sql -c "SELECT coalesce(min(pid), 0) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+  on_host next beside next dex-lock run --verbose other -- true
+  eventually grep -q 'a synchronous standby is missing' next.err
+  eventually has_ended_commit "$pid"
 }

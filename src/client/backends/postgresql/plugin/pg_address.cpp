@@ -4,19 +4,14 @@
 
 #include <algorithm>
 #include <cctype>
-#include <cstdlib>
 #include <map>
 #include <memory>
 
 namespace dexlock {
-namespace {
 
-using PgSettings = std::map<std::string, std::string>;
-
-// libpq's message about a malformed URL could quote the password, so it is not requested.
-std::optional<PgSettings> settings_in(const std::string& url) {
-  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(
-      PQconninfoParse(url.c_str(), nullptr), PQconninfoFree);
+std::optional<PgSettings> take_pg_settings(PQconninfoOption* options) {
+  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> parsed(options,
+                                                                              PQconninfoFree);
   if (!parsed) {
     return std::nullopt;
   }
@@ -29,7 +24,7 @@ std::optional<PgSettings> settings_in(const std::string& url) {
   return settings;
 }
 
-std::vector<std::string> split_at(char separator, std::string_view text) {
+std::vector<std::string> pg_split(char separator, std::string_view text) {
   std::vector<std::string> parts(text.empty() ? 0 : 1);
   for (const char c : text) {
     if (c == separator) {
@@ -39,6 +34,13 @@ std::vector<std::string> split_at(char separator, std::string_view text) {
     }
   }
   return parts;
+}
+
+namespace {
+
+// libpq's message about a malformed URL could quote the password, so it is not requested.
+std::optional<PgSettings> settings_in(const std::string& url) {
+  return take_pg_settings(PQconninfoParse(url.c_str(), nullptr));
 }
 
 // PostgreSQL ignores the case of a setting's name, and reads - as _.
@@ -78,26 +80,6 @@ Result<std::string> decoded_schema(const std::string& value) {
   return name;
 }
 
-// A list that depends on a service file or on hostaddr is left to libpq.
-std::vector<PgHost> hosts_in(const PgSettings& settings) {
-  const auto list = [&settings](const char* name, const char* variable) {
-    const char* value = settings.contains(name) ? settings.at(name).c_str() : std::getenv(variable);
-    return split_at(',', value == nullptr ? "" : value);
-  };
-  const auto names = list("host", "PGHOST");
-  const auto ports = list("port", "PGPORT");
-  if (names.size() < 2 || std::ranges::any_of(names, &std::string::empty) ||
-      (ports.size() > 1 && ports.size() != names.size()) || !list("service", "PGSERVICE").empty() ||
-      !list("hostaddr", "PGHOSTADDR").empty()) {
-    return {PgHost{}};
-  }
-  std::vector<PgHost> hosts;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    hosts.push_back({names[i], ports.size() < 2 ? "" : ports[i].empty() ? "5432" : ports[i]});
-  }
-  return hosts;
-}
-
 }  // namespace
 
 Result<PgAddress> parse_pg_address(std::string_view url) {
@@ -105,7 +87,7 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
   address.url = url.substr(0, url.find('?'));
   url.remove_prefix(std::min(address.url.size() + 1, url.size()));
   std::size_t after_secret = 0;
-  for (const std::string& parameter : split_at('&', url)) {
+  for (const std::string& parameter : pg_split('&', url)) {
     const std::string name = parameter.substr(0, parameter.find('='));
     if (parameter.starts_with("lock_schema=")) {
       const auto schema = decoded_schema(parameter.substr(name.size() + 1));
@@ -131,7 +113,6 @@ Result<PgAddress> parse_pg_address(std::string_view url) {
     return fail(Errc::bad_config,
                 "libpq cannot parse the URL; percent-encode special characters, such as % as %25");
   }
-  address.hosts = hosts_in(*settings);
   address.has_options = settings->contains("options");
   return address;
 }

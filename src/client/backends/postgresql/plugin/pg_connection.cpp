@@ -7,22 +7,11 @@
 #include <system_error>
 #include <utility>
 
-#include "client/backends/postgresql/plugin/pg_login.hpp"
+#include "client/backends/postgresql/plugin/pg_errors.hpp"
 #include "os/platform/quiet_thread.hpp"
 
 namespace dexlock {
 namespace {
-
-using Connected = std::shared_ptr<PGconn>;
-
-// A pooler invents the process ID that it reports at login. Only a session of our own is changed.
-// A null value selects the configured default of a setting, whatever another client has set.
-constexpr const char* kPgSetup =
-    "SELECT pg_is_in_recovery() OR set_config('default_transaction_read_only', NULL, true)::bool, "
-    "CASE WHEN pg_backend_pid()::text = $1 THEN "
-    "set_config('client_min_messages', 'warning', false) || "
-    "set_config('default_transaction_isolation', 'read committed', false) || "
-    "set_config('lock_timeout', '3s', false) END";
 
 // These start each pooled transaction, and their effect ends with it. They cannot be a part of the
 // statement, because the server already waits for a locked table while it parses the statement.
@@ -30,7 +19,7 @@ constexpr const char* kPgSetup =
 constexpr std::array<const char*, 3> kPgPreamble{
     "SET transaction_isolation = 'read committed'", "SET transaction_read_only = off",
     "SELECT set_config('role', NULL, true), set_config('search_path', NULL, true), "
-    "set_config('lock_timeout', '20ms', true), set_config('statement_timeout', '4s', true), "
+    "set_config('lock_timeout', '20ms', true), set_config('statement_timeout', NULL, true), "
     "set_config('transaction_read_only', set_config('default_transaction_read_only', NULL, true), "
     "true)"};
 
@@ -38,17 +27,8 @@ constexpr std::array<const char*, 3> kPgPreamble{
 constexpr std::chrono::milliseconds kPgBlockedLimit{2000};
 constexpr std::chrono::milliseconds kPgBlockedPauseMin{100};
 constexpr std::chrono::milliseconds kPgBlockedPauseMax{1000};
-constexpr std::string_view kPgLockTimeout = "55P03";
-constexpr std::chrono::milliseconds kPgHostLimit{3000};
-
-// No timeout ends a commit that waits for a standby, and a pooler replaces its session when the
-// client gives up. A cancel request through PgBouncer can hit another client or crash it in some
-// releases. Instead, each new connection cancels the commits that dex-lock has abandoned.
-constexpr const char* kPgPooledMark = "/* dex-lock */ ";
-constexpr const char* kPgCancelAbandoned =
-    "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND "
-    "usename = session_user AND datname = current_database() AND starts_with(query, $1) AND "
-    "query_start < now() - $2::interval";
+// While the standby is missing, a pooled commit keeps a session of the application for this long.
+constexpr std::chrono::milliseconds kPgPooledStandbyWait{3500};
 
 // PQcancel has no timeout, so it must not block the thread that makes the next connection.
 void cancel_statement(PGconn* connection) {
@@ -62,39 +42,15 @@ void cancel_statement(PGconn* connection) {
   }
 }
 
-Error statement_error(const PgOutcome& outcome) {
-  const std::string_view code = outcome.error_code();
-  const std::string why = outcome.error_text();
-  if (code == "42501") {
-    return {Errc::not_permitted, why +
-                                     "; have an administrator grant access, and create the table "
-                                     "if there is none, as in docs/postgresql.md"};
-  }
-  if (code == "42P01") {
-    return {Errc::store_gone, "the table dex_lock was dropped or moved"};
-  }
-  if (code == kPgLockTimeout) {
-    return {Errc::no_quorum,
-            "another transaction keeps dex_lock or one of its rows locked; check the synchronous "
-            "standby, "
-            "and look for open transactions in pg_stat_activity"};
-  }
-  if (code == "53100") {
-    return {Errc::store_full, why + "; free some space on the database's disk"};
-  }
-  const bool is_lasting =
-      code.starts_with("42") || code.starts_with("3F") || code.starts_with("0A");
-  return {is_lasting ? Errc::bad_config : Errc::no_quorum,
-          why + (is_lasting ? "; see the requirements in docs/postgresql.md" : "")};
-}
-
 }  // namespace
 
 std::optional<Error> pg_error_of(const Result<PgOutcome>& outcome) {
   if (!outcome) {
     return outcome.error();
   }
-  return outcome->error_code().empty() ? std::nullopt : std::optional(statement_error(*outcome));
+  return outcome->error_code().empty()
+             ? std::nullopt
+             : std::optional(pg_statement_error(outcome->error_code(), outcome->error_text()));
 }
 
 std::string_view PgOutcome::error_code() const {
@@ -121,26 +77,15 @@ bool PgOutcome::has_affected_rows() const {
   return !count.empty() && count != "0";
 }
 
-PgConnection::PgConnection(PluginLoop& loop, const Result<PgAddress>& address,
+PgConnection::PgConnection(PluginLoop& loop, const Result<PgAddress>& address, PgHealth& health,
                            ConnectionEvents events)
-    : loop_(loop), events_(std::move(events)), address_(address.value_or(PgAddress())) {
-  if (address) {
-    connect();
-  } else {
+    : loop_(loop), events_(std::move(events)), health_(health) {
+  if (!address) {
     loop_.soon(alive_.only([this, why = address.error()] { events_.on_end(why); }));
+    return;
   }
-}
-
-void PgConnection::connect() {
-  const auto then = alive_.only([this](const Result<Connected>& connected) {
-    connected ? start(*connected) : give_up(connected.error());
-  });
-  loop_.in_background([url = address_.url, host = address_.hosts[host_], then,
-                       wanted = std::weak_ptr(is_wanted_)]() -> std::function<void()> {
-    if (wanted.expired()) {
-      return {};
-    }
-    return [then = then, connected = pg_log_in(url, host)]() mutable { then(connected); };
+  connector_ = std::make_unique<PgConnector>(loop_, address->url, [this](Result<PgSession> made) {
+    made ? start(std::move(*made)) : give_up(made.error());
   });
 }
 
@@ -155,8 +100,9 @@ PgConnection::~PgConnection() {
   }
 }
 
-void PgConnection::start(std::shared_ptr<PGconn> connection) {
-  connection_ = std::move(connection);
+void PgConnection::start(PgSession session) {
+  connection_ = std::move(session.connection);
+  is_pooled_ = session.is_pooled;
   const PQnoticeReceiver note_warning = [](void* self, const PGresult* notice) {
     const char* severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
     if (severity != nullptr && std::string_view(severity) == "WARNING") {
@@ -168,70 +114,51 @@ void PgConnection::start(std::shared_ptr<PGconn> connection) {
   // libpq closes its own descriptor whenever the connection fails.
   socket_ = UniqueFd(::fcntl(PQsocket(connection_.get()), F_DUPFD_CLOEXEC, 3));
   watch_ = socket_.get() >= 0 ? loop_.watch(socket_.get()) : nullptr;
-  if (!watch_ || PQsetnonblocking(connection_.get(), 1) != 0) {
+  if (!watch_ || PQsetnonblocking(connection_.get(), 1) != 0 ||
+      PQenterPipelineMode(connection_.get()) != 1) {
     events_.on_end({Errc::io, "cannot watch the connection; check the limit on open files"});
     return;
   }
   watch_->when_readable([this] { receive(); });
-  const bool is_last = host_ + 1 == address_.hosts.size();
-  setup_limit_ =
-      loop_.after(is_last ? kCallLimit : kPgHostLimit, [this] { give_up(no_answer_error()); });
-  is_pooled_ = false;
-  result_.reset();
-  send({kPgSetup, {std::to_string(PQbackendPID(connection_.get()))}},
-       [this](const PgOutcome& outcome) { on_setup(outcome); });
-}
-
-void PgConnection::on_setup(const PgOutcome& outcome) {
-  is_pooled_ = outcome.at(0, 1).empty();
-  if (outcome.at(0, 0) == "t") {
-    give_up({Errc::no_quorum, "the session is read-only on " +
-                                  pg_one_line(PQhost(connection_.get())) + ", port " +
-                                  pg_one_line(PQport(connection_.get())) + kPgCheckPrimary});
-  } else if (!is_pooled_) {
-    become_ready();
-  } else if (PQenterPipelineMode(connection_.get()) == 1) {
-    send({kPgCancelAbandoned, {kPgPooledMark, std::to_string(kCallLimit.count()) + " ms"}},
-         [this](const PgOutcome&) { become_ready(); });
-  } else {
-    end();
-  }
-}
-
-void PgConnection::become_ready() {
-  setup_limit_.reset();
-  is_ready_ = true;
+  health_.on_login();
   events_.on_ready();
 }
 
 void PgConnection::send(PgStatement statement, std::function<void(PgOutcome)> handler) {
   statement_ = std::move(statement);
   handler_ = std::move(handler);
-  if (is_pooled_) {
-    statement_.text.insert(0, kPgPooledMark);
-    sent_at_ = std::chrono::steady_clock::now();
-  }
-  if (statement_.on_notification) {
+  sent_at_ = std::chrono::steady_clock::now();
+  if (statement_.on_notification && is_pooled_) {
+    statement_.text = "SELECT";
+  } else if (statement_.on_notification) {
     on_notification_ = statement_.on_notification;
   }
+  statement_.text.insert(0, kPgMark);
   transmit();
 }
 
-bool PgConnection::send_preamble() {
-  const auto queue = [this](const char* text) {
-    return PQsendQueryParams(connection_.get(), text, 0, nullptr, nullptr, nullptr, nullptr, 0) ==
-           1;
-  };
-  return std::ranges::all_of(kPgPreamble, queue) &&
-         (statement_.before.empty() || queue(statement_.before.c_str()));
+// A null text adds no step.
+bool PgConnection::queue(Step step, const char* text) {
+  if (text == nullptr) {
+    return true;
+  }
+  steps_.push_back(step);
+  return PQsendQueryParams(connection_.get(), text, 0, nullptr, nullptr, nullptr, nullptr, 0) == 1;
 }
 
-// Everything up to the end of a pipeline is one transaction, and takes one round trip.
-void PgConnection::transmit() {
-  if (is_pooled_ && !send_preamble()) {
-    loop_.soon(alive_.only([this] { end(); }));
-    return;
+bool PgConnection::queue_preamble() {
+  const auto set = [this](const char* text) { return queue(Step::setting, text); };
+  if (is_pooled_ && !(std::ranges::all_of(kPgPreamble, set) &&
+                      (statement_.before.empty() || set(statement_.before.c_str())))) {
+    return false;
   }
+  // The server must send its health early, because the commit may never end.
+  const char* query = health_.take_query();
+  return queue(Step::cleanup, health_.take_cleanup()) && queue(Step::health, query) &&
+         (query == nullptr || PQsendFlushRequest(connection_.get()) == 1);
+}
+
+bool PgConnection::queue_statement() {
   std::vector<const char*> values;
   values.reserve(statement_.parameters.size());
   for (const std::string& value : statement_.parameters) {
@@ -240,15 +167,26 @@ void PgConnection::transmit() {
   const int count = static_cast<int>(values.size());
   PGconn* raw = connection_.get();
   const bool is_named = statement_.name != nullptr && !is_pooled_;
-  is_preparing_ = is_named && !prepared_.contains(statement_.name);
-  const int sent =
-      is_preparing_ ? PQsendPrepare(raw, statement_.name, statement_.text.c_str(), 0, nullptr)
-      : is_named
-          ? PQsendQueryPrepared(raw, statement_.name, count, values.data(), nullptr, nullptr, 0)
-          : PQsendQueryParams(raw, statement_.text.c_str(), count, nullptr, values.data(), nullptr,
-                              nullptr, 0);
+  if (is_named && !prepared_.contains(statement_.name)) {
+    steps_.push_back(Step::prepare);
+    if (PQsendPrepare(raw, statement_.name, statement_.text.c_str(), 0, nullptr) != 1) {
+      return false;
+    }
+  }
+  const int sent = is_named ? PQsendQueryPrepared(raw, statement_.name, count, values.data(),
+                                                  nullptr, nullptr, 0)
+                            : PQsendQueryParams(raw, statement_.text.c_str(), count, nullptr,
+                                                values.data(), nullptr, nullptr, 0);
+  return sent == 1;
+}
+
+// Everything up to the end of a pipeline is one transaction, and takes one round trip.
+void PgConnection::transmit() {
   warning_.clear();
-  const bool is_sent = sent == 1 && (!is_pooled_ || PQpipelineSync(raw) == 1);
+  steps_.clear();
+  limit_pooled_wait();
+  const bool is_sent =
+      queue_preamble() && queue_statement() && PQpipelineSync(connection_.get()) == 1;
   is_sent ? flush() : loop_.soon(alive_.only([this] { end(); }));
 }
 
@@ -276,12 +214,12 @@ void PgConnection::receive() {
   for (int nulls = 0; handler_ && nulls < 2 && PQisBusy(raw) == 0;) {
     std::shared_ptr<PGresult> next(PQgetResult(raw), PQclear);
     nulls = next ? 0 : nulls + 1;
-    if (is_pooled_ ? PQresultStatus(next.get()) == PGRES_PIPELINE_SYNC : !next) {
+    if (PQresultStatus(next.get()) == PGRES_PIPELINE_SYNC) {
       on_result(std::exchange(result_, nullptr));
       break;
     }
     if (next && PQresultStatus(next.get()) != PGRES_PIPELINE_ABORTED) {
-      result_ = std::move(next);  // An error at the commit follows the statement's own result.
+      on_step(std::move(next));
     }
   }
   while (PGnotify* notification = PQnotifies(raw)) {
@@ -292,7 +230,39 @@ void PgConnection::receive() {
   }
 }
 
+void PgConnection::on_step(std::shared_ptr<PGresult> result) {
+  result_ = std::move(result);  // An error at the commit follows the statement's own result.
+  if (steps_.empty()) {
+    return;
+  }
+  const Step step = steps_.front();
+  steps_.pop_front();
+  const PgOutcome outcome{result_, "", is_pooled_, ""};
+  if (step == Step::health || step == Step::cleanup) {
+    step == Step::health ? health_.on_query(outcome) : health_.on_cleanup(outcome);
+    must_repeat_ = !outcome.error_code().empty();
+    limit_pooled_wait();
+  } else if (step == Step::prepare && outcome.error_code().empty()) {
+    prepared_.insert(statement_.name);
+  }
+}
+
+// A pooler replaces its session when the client disconnects.
+void PgConnection::limit_pooled_wait() {
+  standby_limit_.reset();
+  if (is_pooled_ && health_.lacks_standby()) {
+    standby_limit_ = loop_.after(kPgPooledStandbyWait, [this] {
+      give_up({Errc::no_quorum, kPgMissingStandby});
+    });
+  }
+}
+
 void PgConnection::on_result(std::shared_ptr<PGresult> result) {
+  standby_limit_.reset();
+  if (std::exchange(must_repeat_, false)) {
+    transmit();
+    return;
+  }
   const char* options = PQoptions(connection_.get());
   PgOutcome outcome{std::move(result), warning_, is_pooled_, options == nullptr ? "" : options};
   // A standby refuses the preamble's SET in this function. Its name is never translated.
@@ -309,36 +279,23 @@ void PgConnection::on_result(std::shared_ptr<PGresult> result) {
                                    "); see the requirements in docs/postgresql.md"});
   } else if (refuses_preamble ||
              std::ranges::count(kNeedsNewConnection, outcome.error_code()) > 0) {
-    give_up({Errc::no_quorum, outcome.error_text() + kPgCheckPrimary});
+    give_up(pg_statement_error(refuses_preamble ? "25006" : outcome.error_code(),
+                               outcome.error_text()));
   } else if (is_pooled_ && outcome.error_code() == kPgLockTimeout && waited < kPgBlockedLimit) {
     retry_ = loop_.after(std::clamp(waited, kPgBlockedPauseMin, kPgBlockedPauseMax),
                          [this] { transmit(); });
-  } else if (is_preparing_ && outcome.error_code().empty()) {
-    prepared_.insert(statement_.name);
-    transmit();
   } else {
     std::exchange(handler_, nullptr)(std::move(outcome));
   }
 }
 
-void PgConnection::end() {
-  give_up({Errc::no_quorum,
-           "the connection was lost (" + pg_one_line(PQerrorMessage(connection_.get())) + ")"});
-}
+void PgConnection::end() { give_up(pg_lost_connection(connection_.get())); }
 
-// Until the connection is ready, the next host of the URL gets its turn.
-void PgConnection::give_up(Error why) {
+void PgConnection::give_up(const Error& why) {
   watch_.reset();
-  setup_limit_.reset();
+  standby_limit_.reset();
   retry_.reset();
   alive_.forget();
-  if (!is_ready_ && why.code == Errc::no_quorum && host_ + 1 < address_.hosts.size()) {
-    earlier_failures_ += why.text.substr(0, why.text.rfind(';')) + "; ";
-    ++host_;
-    connect();
-    return;
-  }
-  why.text.insert(0, is_ready_ ? "" : earlier_failures_);
   events_.on_end(why);
 }
 

@@ -1,5 +1,4 @@
-// One connection to PostgreSQL on the event loop. libpq connects on another thread, because it
-// looks up names and reads files.
+// One connection to PostgreSQL on the event loop. Each statement takes one round trip.
 //
 // Behind a pooler, other clients use the same sessions. Each transaction there starts by overriding
 // their settings, and leaves none of its own behind.
@@ -10,6 +9,7 @@
 #include <libpq-fe.h>
 
 #include <chrono>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -19,6 +19,8 @@
 #include <vector>
 
 #include "client/backends/postgresql/plugin/pg_address.hpp"
+#include "client/backends/postgresql/plugin/pg_connector.hpp"
+#include "client/backends/postgresql/plugin/pg_health.hpp"
 #include "net/call_pool.hpp"
 #include "os/platform/unique_fd.hpp"
 
@@ -30,6 +32,7 @@ struct PgStatement {
   std::vector<std::string> parameters = {};
   const char* name = nullptr;  // A statement with a name is prepared, except behind a pooler.
   // If this is set, the connection reports notifications, and then its own end as an empty text.
+  // Behind a pooler, the statement is skipped, because other clients would get its session.
   std::function<void(std::string_view)> on_notification = {};
   std::string before = {};  // Behind a pooler, this runs first, in the same transaction.
 };
@@ -55,43 +58,50 @@ class PgConnection {
   using Request = PgStatement;
   using Response = PgOutcome;
 
-  PgConnection(PluginLoop& loop, const Result<PgAddress>& address, ConnectionEvents events);
+  PgConnection(PluginLoop& loop, const Result<PgAddress>& address, PgHealth& health,
+               ConnectionEvents events);
   PgConnection(const PgConnection&) = delete;
   PgConnection& operator=(const PgConnection&) = delete;
   ~PgConnection();
 
   void send(PgStatement statement, std::function<void(PgOutcome)> handler);
+  // While the connection is being made, this describes the attempts if one of them has failed.
+  [[nodiscard]] std::string login_failures() const {
+    return connector_ ? connector_->failures() : "";
+  }
 
  private:
-  void connect();
-  void start(std::shared_ptr<PGconn> connection);
-  void on_setup(const PgOutcome& outcome);
-  void become_ready();
-  [[nodiscard]] bool send_preamble();
+  // These steps can precede the statement in its pipeline. Each one has a result.
+  enum class Step { setting, health, cleanup, prepare };
+
+  void start(PgSession session);
+  [[nodiscard]] bool queue(Step step, const char* text);
+  [[nodiscard]] bool queue_preamble();
+  [[nodiscard]] bool queue_statement();
   void transmit();
   void flush();
   void receive();
+  void on_step(std::shared_ptr<PGresult> result);
+  void limit_pooled_wait();
   void on_result(std::shared_ptr<PGresult> result);
   void end();
-  void give_up(Error why);
+  void give_up(const Error& why);
 
   PluginLoop& loop_;
   const ConnectionEvents events_;
-  const PgAddress address_;
-  std::size_t host_ = 0;
-  std::string earlier_failures_;  // These are about the hosts before `host_`.
-  bool is_ready_ = false;
-  const std::shared_ptr<bool> is_wanted_ = std::make_shared<bool>();  // The other thread tests it.
+  PgHealth& health_;
+  std::unique_ptr<PgConnector> connector_;
   std::shared_ptr<PGconn> connection_;
   UniqueFd socket_;
   std::unique_ptr<PluginWatch> watch_;
-  PluginLoop::Timer setup_limit_;
+  PluginLoop::Timer standby_limit_;
   bool is_pooled_ = false;
   std::set<std::string> prepared_;
   PgStatement statement_;
   std::chrono::steady_clock::time_point sent_at_;
   PluginLoop::Timer retry_;
-  bool is_preparing_ = false;
+  std::deque<Step> steps_;
+  bool must_repeat_ = false;  // An optional step has failed, so the statement has not run.
   std::function<void(PgOutcome)> handler_;
   std::function<void(std::string_view)> on_notification_;
   std::shared_ptr<PGresult> result_;

@@ -1,95 +1,118 @@
 #include "client/backends/postgresql/plugin/pg_login.hpp"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <array>
-#include <cstdlib>
+#include <chrono>
 #include <string_view>
+#include <utility>
+
+#include "client/backends/postgresql/plugin/pg_errors.hpp"
 
 namespace dexlock {
 namespace {
 
-// libpq has no error codes for a failed connection.
-Error connection_error(const PGconn* connection) {
-  // The message quotes these settings, and people paste whole connection strings into them.
-  for (const char* setting : {PQdb(connection), PQhost(connection), PQuser(connection)}) {
-    if (const std::string text = pg_one_line(setting);
-        text.contains("://") || text.contains("assword=") || text.contains(';')) {
-      return {Errc::bad_config,
-              "cannot connect, and the name of the host, user or database looks like a whole "
-              "connection string; correct the URL or the PG* variables"};
+using PgClock = std::chrono::steady_clock;
+
+// A pooler invents the process ID that it reports at login. Only a session of our own is changed.
+// A null value selects the configured default of a setting, whatever another client has set.
+constexpr const char* kPgSetup =
+    "SELECT pg_is_in_recovery() OR set_config('default_transaction_read_only', NULL, true)::bool, "
+    "CASE WHEN pg_backend_pid()::text = $1 THEN "
+    "set_config('client_min_messages', 'warning', false) || "
+    "set_config('default_transaction_isolation', 'read committed', false) || "
+    "set_config('lock_timeout', '3s', false) END";
+
+// Returns false if the login was canceled or the deadline has passed.
+bool await_pg_socket(const PGconn* connection, bool writes, int canceled,
+                     PgClock::time_point until = PgClock::time_point::max()) {
+  std::array<pollfd, 2> watched{
+      {{PQsocket(connection), static_cast<short>(writes ? POLLOUT : POLLIN), 0},
+       {canceled, POLLIN, 0}}};
+  for (auto now = PgClock::now(); now < until; now = PgClock::now()) {
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(
+        std::min<PgClock::duration>(until - now, std::chrono::hours(1)));
+    if (::poll(watched.data(), watched.size(), static_cast<int>(wait.count())) > 0) {
+      return watched[1].revents == 0;
     }
   }
-  const std::string why = pg_one_line(PQerrorMessage(connection));
-  const auto says = [&why](std::initializer_list<std::string_view> phrases) {
-    return std::ranges::any_of(phrases, [&why](std::string_view one) { return why.contains(one); });
-  };
-  if (PQconnectionNeedsPassword(connection) != 0 || says({"authentication failed"})) {
-    return {Errc::not_permitted,
-            why + "; check the user name, and put the password into ~/.pgpass or PGPASSWORD"};
-  }
-  if (says({"pg_hba.conf", "permission denied for", "not permitted to log in"})) {
-    return {Errc::not_permitted, why + "; ask the database's administrator to allow this login"};
-  }
-  if (says({"does not exist", "no such database", "invalid ", "certificate", "not support SSL"})) {
-    return {Errc::bad_config, why + "; correct the URL or the PG* variables"};
-  }
-  if (says({"unsupported startup parameter"})) {
-    return {Errc::bad_config, why +
-                                  "; the pooler refuses options and PGOPTIONS, so remove them, and "
-                                  "select any schema with lock_schema=NAME instead"};
-  }
-  if (says({"too many", "connection slots", "no more connections"})) {
-    return {Errc::no_quorum, why + "; raise the connection limit, or connect through PgBouncer"};
-  }
-  return {Errc::no_quorum, why + kPgCheckPrimary};
+  return false;
 }
 
-std::shared_ptr<PGconn> try_login(const std::string& url, const PgHost& host, const char* target) {
-  // The URL overrides the settings before it. An empty value is ignored.
-  const std::array<const char*, 7> keys{"connect_timeout",
-                                        "fallback_application_name",
-                                        "dbname",
-                                        "host",
-                                        "port",
-                                        "target_session_attrs",
-                                        nullptr};
-  const std::array<const char*, 7> values{std::getenv("PGCONNECT_TIMEOUT") == nullptr ? "3" : "",
-                                          "dex-lock",
-                                          url.c_str(),
-                                          host.name.c_str(),
-                                          host.port.c_str(),
-                                          target,
-                                          nullptr};
-  return {PQconnectdbParams(keys.data(), values.data(), 1), PQfinish};
+std::shared_ptr<PGconn> try_login(const std::string& url, const PgHost& host, const char* password,
+                                  int canceled) {
+  const auto until = host.connect_timeout.count() > 0 ? PgClock::now() + host.connect_timeout
+                                                      : PgClock::time_point::max();
+  // kPgSetup finds the primary, because PgBouncer reports an outdated role after a promotion.
+  const std::string selected = host.selected_in(url);
+  const std::array<const char*, 5> keys{"fallback_application_name", "dbname", "password",
+                                        "target_session_attrs", nullptr};
+  const std::array<const char*, 5> values{"dex-lock", selected.c_str(), password, "any", nullptr};
+  std::shared_ptr<PGconn> connection(PQconnectStartParams(keys.data(), values.data(), 1), PQfinish);
+  PGconn* raw = connection.get();
+  const PQnoticeReceiver ignore = [](void*, const PGresult*) {};
+  PQsetNoticeReceiver(raw, ignore, nullptr);
+  PQsetErrorVerbosity(raw, PQERRORS_VERBOSE);
+  auto step = PGRES_POLLING_WRITING;
+  while (PQstatus(raw) != CONNECTION_OK && PQstatus(raw) != CONNECTION_BAD &&
+         await_pg_socket(raw, step == PGRES_POLLING_WRITING, canceled, until)) {
+    step = PQconnectPoll(raw);
+  }
+  PQsetErrorVerbosity(raw, PQERRORS_DEFAULT);
+  return connection;
+}
+
+// Certificates and ~/.pgpass normally have a name without its final dot.
+bool may_work_without_dot(const PgHost& host, const PGconn* failed) {
+  return host.name.ends_with('.') && !host.address.empty() && PQstatus(failed) == CONNECTION_BAD &&
+         (PQconnectionNeedsPassword(failed) != 0 ||
+          std::string_view(PQerrorMessage(failed)).contains("does not match host name"));
+}
+
+Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHost& host,
+                                 int canceled) {
+  PGconn* raw = connection.get();
+  const std::string process = std::to_string(PQbackendPID(raw));
+  const char* parameter = process.c_str();
+  bool is_open = PQsendQueryParams(raw, kPgSetup, 1, nullptr, &parameter, nullptr, nullptr, 0) == 1;
+  std::shared_ptr<PGresult> row;
+  while (is_open) {
+    if (PQisBusy(raw) != 0) {
+      is_open = await_pg_socket(raw, false, canceled) && PQconsumeInput(raw) == 1;
+    } else if (PGresult* next = PQgetResult(raw)) {
+      row.reset(next, PQclear);
+    } else {
+      break;
+    }
+  }
+  if (!is_open || PQstatus(raw) != CONNECTION_OK) {
+    return std::unexpected(pg_lost_connection(raw));
+  }
+  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == 2;
+  if (has_row && *PQgetvalue(row.get(), 0, 0) == 't') {
+    return fail(Errc::no_quorum, "the session is read-only on " + host.shown() + kPgCheckPrimary);
+  }
+  return PgSession{std::move(connection), !has_row || PQgetisnull(row.get(), 0, 1) == 1};
 }
 
 }  // namespace
 
-Result<std::shared_ptr<PGconn>> pg_log_in(const std::string& url, const PgHost& host) {
-  // This finds the primary among the addresses of one name.
-  auto connection = try_login(url, host, "read-write");
-  // After a promotion, PgBouncer keeps reporting at login that its server is a standby.
-  if (PQstatus(connection.get()) != CONNECTION_OK &&
-      std::string_view(PQerrorMessage(connection.get())).contains("read-only")) {
-    connection = try_login(url, host, "any");
+Result<PgSession> pg_log_in(const std::string& url, const PgHost& host, int canceled) {
+  auto connection = try_login(url, host, "", canceled);
+  if (may_work_without_dot(host, connection.get())) {
+    PgHost undotted = host;
+    undotted.name.pop_back();
+    connection = try_login(url, undotted, PQpass(connection.get()), canceled);
+  }
+  if (PQstatus(connection.get()) == CONNECTION_BAD) {
+    return std::unexpected(pg_login_error(connection.get()));
   }
   if (PQstatus(connection.get()) != CONNECTION_OK) {
-    return std::unexpected(connection_error(connection.get()));
+    return fail(Errc::no_quorum, "connect_timeout expired for " + host.shown() +
+                                     "; check the server and the network, or raise that limit");
   }
-  return connection;
-}
-
-std::string pg_one_line(const char* message) {
-  constexpr std::size_t kBytesMax = 600;
-  std::string line;
-  for (const char c : std::string_view(message == nullptr ? "" : message).substr(0, kBytesMax)) {
-    if (c > ' ' && c <= '~') {
-      line += c;
-    } else if (!line.empty() && line.back() != ' ') {
-      line += ' ';
-    }
-  }
-  return line.substr(0, line.find_last_not_of(' ') + 1);
+  return set_up_session(std::move(connection), host, canceled);
 }
 
 }  // namespace dexlock

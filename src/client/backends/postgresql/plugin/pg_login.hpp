@@ -1,4 +1,5 @@
-// Logs in to one PostgreSQL server, and explains why that failed.
+// Logs in at one address, and checks that the session can write. The only time limit is the user's
+// connect_timeout.
 //
 // Threads: any but the event loop's, because a login blocks.
 #pragma once
@@ -8,16 +9,16 @@
 #include <memory>
 #include <string>
 
-#include "client/backends/postgresql/plugin/pg_address.hpp"
+#include "client/backends/postgresql/plugin/pg_hosts.hpp"
 
 namespace dexlock {
 
-inline constexpr const char* kPgCheckPrimary = "; check that the URL leads to the running primary";
+struct PgSession {
+  std::shared_ptr<PGconn> connection;
+  bool is_pooled = false;
+};
 
-// The server may be a standby, so the caller has to check that.
-[[nodiscard]] Result<std::shared_ptr<PGconn>> pg_log_in(const std::string& url, const PgHost& host);
-
-// Shortens a message of libpq, which may be null, to one printable line.
-[[nodiscard]] std::string pg_one_line(const char* message);
+// The login fails as soon as the descriptor `canceled` is readable.
+[[nodiscard]] Result<PgSession> pg_log_in(const std::string& url, const PgHost& host, int canceled);
 
 }  // namespace dexlock

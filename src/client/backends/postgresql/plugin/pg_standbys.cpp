@@ -36,12 +36,13 @@ void PgStandbys::await(const Handler& handler) {
                      Wait{handler, std::chrono::steady_clock::now() + kPgStandbyLimit}));
 }
 
+// The first poll only sets the goal, so another one follows however slow the server is.
 void PgStandbys::poll(std::list<Wait>::iterator wait) {
   pool_.call({standby_progress_query(), {wait->position}},
              [this, wait](const Result<PgOutcome>& row) {
                const auto state = replication_in(row);
                if (state && *state == CasStore::Replication::behind &&
-                   std::chrono::steady_clock::now() < wait->until) {
+                   (wait->position.empty() || std::chrono::steady_clock::now() < wait->until)) {
                  wait->position = row->at(0, 0);
                  wait->pause = loop_.after(kPgStandbyPause, [this, wait] { poll(wait); });
                  return;

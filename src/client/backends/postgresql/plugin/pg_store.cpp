@@ -8,6 +8,7 @@
 
 #include "client/backends/cas/rules/store.hpp"
 #include "client/backends/postgresql/plugin/pg_connection.hpp"
+#include "client/backends/postgresql/plugin/pg_errors.hpp"
 #include "client/backends/postgresql/plugin/pg_findings.hpp"
 #include "client/backends/postgresql/plugin/pg_standbys.hpp"
 #include "client/backends/postgresql/plugin/pg_table.hpp"
@@ -17,6 +18,9 @@ namespace {
 
 constexpr std::size_t kPgPageKeys = 5000;
 constexpr std::chrono::seconds kPgListenRetry{1};
+constexpr std::size_t kPgConnectionsMax = 4;
+// The calls of one request follow each other within this time, and share a connection.
+constexpr std::chrono::milliseconds kPgLinger{20};
 // Updates wait while this many statements with updates are running, and then share one commit.
 constexpr std::size_t kPgUpdatesRunningMax = 4;
 constexpr std::size_t kPgBatchMax = 64;
@@ -88,9 +92,12 @@ class PgStore final : public CasStore {
   PgStore(const CasStoreOptions& options, std::shared_ptr<PluginLoop> loop)
       : loop_(std::move(loop)),
         address_(parse_pg_address(options.address)),
-        pool_(*loop_, {.connections = 4, .backlog = 2},
+        pool_(*loop_, {.connections = kPgConnectionsMax, .backlog = 2},
               [this](ConnectionEvents events) {
-                return std::make_shared<PgConnection>(*loop_, address_, std::move(events));
+                auto made =
+                    std::make_shared<PgConnection>(*loop_, address_, health_, std::move(events));
+                newest_ = made;
+                return made;
               }),
         table_(pool_, address_.value_or(PgAddress()), options.may_create) {}
   ~PgStore() override { alive_.forget(); }
@@ -106,13 +113,13 @@ class PgStore final : public CasStore {
         std::string("SELECT version, value, ") + kTimeline +
         (is_root ? ", (SELECT system_identifier FROM pg_control_system())" : "") +
         " FROM (SELECT) AS one LEFT JOIN " + table_.name() + " ON key = $1";
-    pool_.call({text, {key}, is_root ? nullptr : "dex_lock_read"},
-               [handler = std::move(handler)](const Result<PgOutcome>& row) {
-                 if (succeeded(row, handler)) {
-                   handler(CasRead{row->at(0, 0), row->at(0, 1),
-                                   number_in<std::uint32_t>(row->at(0, 2)), row->at(0, 3)});
-                 }
-               });
+    call({text, {key}, is_root ? nullptr : "dex_lock_read"},
+         [handler = std::move(handler)](const Result<PgOutcome>& row) {
+           if (succeeded(row, handler)) {
+             handler(CasRead{row->at(0, 0), row->at(0, 1), number_in<std::uint32_t>(row->at(0, 2)),
+                             row->at(0, 3)});
+           }
+         });
   }
 
   void write(CasWrite change, Handler<CasWritten> handler) override {
@@ -138,21 +145,20 @@ class PgStore final : public CasStore {
           handler, [=, this] { list(cursor, handler); }, no_table());
       return;
     }
-    pool_.call(
-        {"SELECT key FROM " + table_.name() +
-             " WHERE key > $1 AND key < 'lock0' ORDER BY key LIMIT $2",
-         {cursor.empty() ? std::string(kCasLockPrefix) : cursor, std::to_string(kPgPageKeys)}},
-        [handler = std::move(handler)](const Result<PgOutcome>& rows) {
-          if (!succeeded(rows, handler)) {
-            return;
-          }
-          Page page;
-          for (int row = 0; row < rows->rows(); ++row) {
-            page.keys.push_back(rows->at(row, 0));
-          }
-          page.next = page.keys.size() == kPgPageKeys ? page.keys.back() : "";
-          handler(std::move(page));
-        });
+    call({"SELECT key FROM " + table_.name() +
+              " WHERE key > $1 AND key < 'lock0' ORDER BY key LIMIT $2",
+          {cursor.empty() ? std::string(kCasLockPrefix) : cursor, std::to_string(kPgPageKeys)}},
+         [handler = std::move(handler)](const Result<PgOutcome>& rows) {
+           if (!succeeded(rows, handler)) {
+             return;
+           }
+           Page page;
+           for (int row = 0; row < rows->rows(); ++row) {
+             page.keys.push_back(rows->at(row, 0));
+           }
+           page.next = page.keys.size() == kPgPageKeys ? page.keys.back() : "";
+           handler(std::move(page));
+         });
   }
 
   void listen(const std::string& mailbox, Listener listener) override {
@@ -162,15 +168,46 @@ class PgStore final : public CasStore {
   }
 
   void examine(Handler<std::vector<StoreFinding>> handler) override {
-    pool_.call(pg_findings_query(table_.name()),
-               [this, handler = std::move(handler)](const Result<PgOutcome>& row) {
-                 if (succeeded(row, handler)) {
-                   handler(pg_findings(*row, table_.name(), !address_->lock_schema.empty()));
-                 }
-               });
+    call(pg_findings_query(table_.name()),
+         [this, handler = std::move(handler)](const Result<PgOutcome>& row) {
+           if (succeeded(row, handler)) {
+             handler(pg_findings(*row, table_.name(), !address_->lock_schema.empty()));
+           }
+         });
   }
 
   void await_standbys(const Handler<Replication>& handler) override { standbys_.await(handler); }
+
+  void check_table(const Handler<bool>& handler) override {
+    if (!table_.name().empty()) {
+      handler(true);
+      return;
+    }
+    table_.find([this, handler](const Result<void>& found) {
+      if (!found || !table_.name().empty()) {
+        handler(found ? Result<bool>(true) : std::unexpected(found.error()));
+        return;
+      }
+      table_.try_creation([handler](const Result<void>& done) {
+        handler(done ? Result<bool>(false) : std::unexpected(done.error()));
+      });
+    });
+  }
+
+  void set_role(Role role) override {
+    role_ = role;
+    spare_connections();
+  }
+
+  [[nodiscard]] bool is_short_of_connections() const override {
+    return role_ == Role::waiter && health_.is_short_of_connections();
+  }
+
+  [[nodiscard]] std::string why_waiting() const override {
+    const auto connection = newest_.lock();
+    const std::string failures = connection ? connection->login_failures() : "";
+    return failures.empty() && health_.lacks_standby() ? kPgMissingStandby : failures;
+  }
 
  private:
   struct Write {
@@ -179,16 +216,39 @@ class PgStore final : public CasStore {
     Handler<CasWritten> handler;
   };
 
+  template <class Then>
+  void call(PgStatement statement, Then then) {
+    pool_.call(std::move(statement),
+               [this, then = std::move(then)](const Result<PgOutcome>& done) mutable {
+                 spare_connections();
+                 then(done);
+               });
+  }
+
+  void spare_connections() {
+    pool_.limit_connections(is_short_of_connections() ? 1 : kPgConnectionsMax);
+    linger_.reset();
+    if (is_short_of_connections()) {
+      linger_ = loop_->after(kPgLinger, [this] {
+        if (pool_.is_idle()) {
+          pool_.renew_connections();
+        }
+      });
+    }
+  }
+
   static bool notifies(const CasWrite& change) {
     return change.is_news && !change.mailboxes.empty();
   }
 
-  static void report(const Write& write, const Result<PgOutcome>& done) {
+  void report(const Write& write, const Result<PgOutcome>& done) const {
     if (done && done->error_code() == "40001") {
       write.handler(CasWritten());  // A stricter isolation level reports a lost race this way.
+    } else if (done && health_.lacks_standby() &&
+               (!done->warning.empty() || done->error_code() == kPgLockTimeout)) {
+      write.handler(fail(Errc::no_quorum, kPgMissingStandby));
     } else if (done && !done->warning.empty()) {
-      write.handler(fail(Errc::no_quorum, "the commit may not be replicated (" + done->warning +
-                                              "); check the standby"));
+      write.handler(std::unexpected(pg_unconfirmed_commit(done->warning)));
     } else if (succeeded(done, write.handler)) {
       write.handler(done->has_affected_rows() ? CasWritten(write.version) : std::nullopt);
     }
@@ -196,11 +256,11 @@ class PgStore final : public CasStore {
 
   void send_alone(Write write, std::function<void()> then) {
     PgStatement statement = statement_of(std::exchange(write.change, {}), write.version);
-    pool_.call(std::move(statement),
-               [write = std::move(write), then = std::move(then)](const Result<PgOutcome>& done) {
-                 report(write, done);
-                 then();
-               });
+    call(std::move(statement),
+         [this, write = std::move(write), then = std::move(then)](const Result<PgOutcome>& done) {
+           report(write, done);
+           then();
+         });
   }
 
   void send_updates() {
@@ -233,20 +293,20 @@ class PgStore final : public CasStore {
       append_element(values[3], *write.change.text);
       append_element(values[4], write.change.version);
     }
-    pool_.call({batch_update_text(table_.name()), std::move(values), "dex_lock_batch"},
-               [this, batch = std::move(batch),
-                then = std::move(then)](const Result<PgOutcome>& done) mutable {
-                 std::set<std::string> written;
-                 for (int row = 0; done && row < done->rows(); ++row) {
-                   written.insert(done->at(row, 0));
-                 }
-                 const bool has_run = done && done->error_code().empty();
-                 for (Write& write : batch) {
-                   has_run && !written.contains(write.version) ? send_alone(std::move(write), [] {})
-                                                               : report(write, done);
-                 }
-                 then();
-               });
+    call({batch_update_text(table_.name()), std::move(values), "dex_lock_batch"},
+         [this, batch = std::move(batch),
+          then = std::move(then)](const Result<PgOutcome>& done) mutable {
+           std::set<std::string> written;
+           for (int row = 0; done && row < done->rows(); ++row) {
+             written.insert(done->at(row, 0));
+           }
+           const bool has_run = done && done->error_code().empty();
+           for (Write& write : batch) {
+             has_run && !written.contains(write.version) ? send_alone(std::move(write), [] {})
+                                                         : report(write, done);
+           }
+           then();
+         });
   }
 
   // Reports an error to `handler`.
@@ -310,21 +370,20 @@ class PgStore final : public CasStore {
     });
   }
 
-  // Behind a pooler, LISTEN would stay with a session that other clients get.
   void subscribe() {
-    pool_.call({"SELECT"}, [this](const Result<PgOutcome>& probe) {
-      if (!probe) {
-        subscribe_later();
-      } else if (!probe->is_pooled) {
-        pool_.call({.text = "LISTEN " + channel_,
-                    .on_notification =
-                        alive_.only([this](std::string_view text) { on_notification(text); })},
-                   [this](const Result<PgOutcome>& done) {
-                     done && done->error_code().empty() ? listener_.on_listening(true)
-                                                        : subscribe_later();
-                   });
-      }
-    });
+    if (is_short_of_connections()) {
+      subscribe_later();
+      return;
+    }
+    call({.text = "LISTEN " + channel_,
+          .on_notification = alive_.only([this](std::string_view text) { on_notification(text); })},
+         [this](const Result<PgOutcome>& done) {
+           if (pg_error_of(done)) {
+             subscribe_later();
+           } else if (!done->is_pooled) {
+             listener_.on_listening(true);
+           }
+         });
   }
 
   void subscribe_later() {
@@ -355,6 +414,10 @@ class PgStore final : public CasStore {
   std::string channel_;
   Listener listener_;
   PluginLoop::Timer retry_;
+  Role role_ = Role::other;
+  PluginLoop::Timer linger_;
+  PgHealth health_;
+  std::weak_ptr<PgConnection> newest_;
   Alive alive_;
   CallPool<PgConnection> pool_;
   PgTable table_;

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "client/backends/postgresql/plugin/pg_errors.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -37,6 +39,19 @@ std::unexpected<Error> table_could_hide(const std::string& schema, const std::st
           " to share their locks, or to a schema outside their search path to have separate locks");
 }
 
+std::unexpected<Error> no_usable_schema() {
+  return fail(Errc::bad_config,
+              "the search path has no schema that this user may use; create the schema and "
+              "grant access to it as in docs/postgresql.md");
+}
+
+// An older client or an administrator can create the same objects without the advisory lock.
+std::optional<Error> creation_error(const Result<PgOutcome>& done) {
+  const std::string_view code = done ? done->error_code() : "";
+  const bool exists = code == "23505" || code == "42P06" || code == "42P07" || code == "42710";
+  return exists ? std::nullopt : pg_error_of(done);
+}
+
 }  // namespace
 
 // The default search path starts with the user's name, even if that schema does not exist yet.
@@ -60,6 +75,7 @@ void PgTable::find(Handler handler) {
   waiting_.push_back(std::move(handler));
   if (waiting_.size() == 1) {
     creations_ = 0;
+    creation_.clear();
     search();
   }
 }
@@ -146,15 +162,17 @@ void PgTable::use_path(const Schemas& schemas, bool may_add) {
   } else if (!schemas.path.empty()) {
     create(schemas.path.front(), false, may_add);
   } else if (may_create_) {
-    finish(fail(Errc::bad_config,
-                "the search path has no schema that this user may use; create the schema and "
-                "grant access to it as in docs/postgresql.md"));
+    finish(no_usable_schema());
   } else {
     finish({});
   }
 }
 
 void PgTable::create(const std::string& schema, bool with_schema, bool may_add) {
+  creation_ = (with_schema ? "CREATE SCHEMA IF NOT EXISTS " + schema + "; " : "") +
+              "CREATE TABLE IF NOT EXISTS " + schema +
+              R"(.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, )"
+              "value text NOT NULL);";
   if (!may_create_) {
     finish({});
     return;
@@ -167,19 +185,30 @@ void PgTable::create(const std::string& schema, bool with_schema, bool may_add) 
   }
   const std::string condition =
       may_add ? "true" : std::string("NOT EXISTS (SELECT FROM ") + kPgLockTables + ")";
-  const std::string block =
-      std::string("BEGIN PERFORM ") + kPgCreationLock + "; IF " + condition + " THEN " +
-      (with_schema ? "CREATE SCHEMA IF NOT EXISTS " + schema + "; " : "") +
-      "CREATE TABLE IF NOT EXISTS " + schema +
-      R"(.dex_lock (key text COLLATE "C" PRIMARY KEY, version bigint NOT NULL, )"
-      "value text NOT NULL); END IF; END";
+  const std::string block = std::string("BEGIN PERFORM ") + kPgCreationLock + "; IF " + condition +
+                            " THEN " + creation_ + " END IF; END";
   // The connection reads committed data, so the condition sees the table of the previous client.
   pool_.call({"DO " + sql_literal(block)}, [this](const Result<PgOutcome>& done) {
-    const std::string_view code = done ? done->error_code() : "";
-    // An older client or an administrator can create the same objects without the advisory lock.
-    const bool exists = code == "23505" || code == "42P06" || code == "42P07" || code == "42710";
-    const auto error = pg_error_of(done);
-    error && !exists ? finish(std::unexpected(*error)) : search();
+    const auto error = creation_error(done);
+    error ? finish(std::unexpected(*error)) : search();
+  });
+}
+
+// Only the inner block is rolled back, so the commit still needs the disk and the standby.
+void PgTable::try_creation(const Handler& handler) {
+  if (creation_.empty()) {
+    handler(no_usable_schema());
+    return;
+  }
+  const std::string block =
+      std::string("BEGIN PERFORM ") + kPgCreationLock +
+      ", set_config('synchronous_commit', 'on', true), "
+      "set_config('client_min_messages', 'warning', true); BEGIN " +
+      creation_ + " RAISE SQLSTATE 'DXL01'; EXCEPTION WHEN SQLSTATE 'DXL01' THEN END; END";
+  pool_.call({"DO " + sql_literal(block)}, [handler](const Result<PgOutcome>& done) {
+    const auto error = done && !done->warning.empty() ? pg_unconfirmed_commit(done->warning)
+                                                      : creation_error(done);
+    handler(error ? Result<void>(std::unexpected(*error)) : Result<void>());
   });
 }
 

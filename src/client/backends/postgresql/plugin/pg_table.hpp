@@ -29,6 +29,8 @@ class PgTable {
 
   // The name stays empty if there is no table and this client may not create one.
   void find(Handler handler);
+  // After `find` has found no table, this creates one and rolls that back.
+  void try_creation(const Handler& handler);
   // Returns the quoted name with its schema. Once it is set, it never changes.
   [[nodiscard]] const std::string& name() const { return name_; }
 
@@ -59,6 +61,7 @@ class PgTable {
   const PgAddress address_;
   const bool may_create_;
   int creations_ = 0;
+  std::string creation_;  // These statements create the table, if there is a schema for it.
   std::string name_;
   std::vector<Handler> waiting_;
 };

@@ -1,0 +1,42 @@
+// Tracks two problems that PostgreSQL does not report to a connected client: it is running out of
+// connections, or commits are waiting for a synchronous standby that is not connected.
+//
+// Connections send the query ahead of another statement, so it costs no round trip. The results
+// are only hints, and safety never depends on them.
+//
+// Threads: the event loop's.
+#pragma once
+
+#include <chrono>
+
+namespace dexlock {
+
+struct PgOutcome;
+
+// Every statement starts with this mark, so that clients cancel only the commits of dex-lock.
+inline constexpr const char* kPgMark = "/* dex-lock */ ";
+
+class PgHealth {
+ public:
+  // Each function returns the text of a statement if it is due, and otherwise null.
+  [[nodiscard]] const char* take_query();
+  [[nodiscard]] const char* take_cleanup();
+
+  void on_login();
+  void on_query(const PgOutcome& row);
+  void on_cleanup(const PgOutcome& done);
+
+  [[nodiscard]] bool is_short_of_connections() const { return is_short_; }
+  [[nodiscard]] bool lacks_standby() const { return lacks_standby_; }
+
+ private:
+  std::chrono::steady_clock::time_point next_query_;
+  std::chrono::milliseconds period_{1000};
+  bool may_query_ = true;
+  bool may_clean_ = true;
+  bool needs_cleanup_ = false;
+  bool is_short_ = false;
+  bool lacks_standby_ = false;
+};
+
+}  // namespace dexlock
