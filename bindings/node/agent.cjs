@@ -254,6 +254,8 @@ class Agent {
       for (const [lock, deadline] of event.deadlines) {
         this.#told.get(lock)?.({event: "renewed", deadline_ms: deadline});
       }
+    } else if (event.event === "overdue") {
+      this.#told.get(event.lock)?.(event);
     } else {
       this.#told.get(event.id ?? event.line)?.(event); // The refusal of an unparsable line has no ID.
     }

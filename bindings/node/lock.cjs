@@ -34,6 +34,7 @@ class Lock {
   #agent = agent();
   #id = 0;
   #deadline = 0;
+  #whyOverdue = "";
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
   #loss = new AbortController();
@@ -207,6 +208,10 @@ class Lock {
         break;
       case "renewed":
         this.#deadline = event.deadline_ms;
+        this.#whyOverdue = "";
+        break;
+      case "overdue":
+        this.#whyOverdue = event.why;
         break;
       case "refused":
         this.#agent.forget(this.#id);
@@ -255,7 +260,7 @@ class Lock {
     } else if (isCatchingUp) {
       this.#watch(BACKLOG_PAUSE);
     } else {
-      this.#lose("it was not renewed in time");
+      this.#lose(this.#whyOverdue || "it was not renewed in time");
     }
   }
 

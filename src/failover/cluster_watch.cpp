@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/api/server_condition.hpp"
 #include "dexlock/lease.hpp"
 #include "failover/saying.hpp"
 #include "os/platform/clock.hpp"
@@ -19,6 +20,7 @@ constexpr milliseconds kLookAgain{500};  // servers that were too slow to greet 
 constexpr milliseconds kSilentOutage{10'000};  // a restart of a lock server is no news
 constexpr milliseconds kPatience{2'000};
 constexpr milliseconds kReportTimeout{5'000};  // so long a dead supervisor is shown as alive
+constexpr milliseconds kLongestReportTimeout{60'000};
 constexpr milliseconds kReportWait{1'000};
 constexpr milliseconds kStoreLimit{2'000};
 constexpr milliseconds kReportRelease{1'000};
@@ -37,6 +39,7 @@ ClusterWatch::~ClusterWatch() {
     over_ = true;
   }
   changed_.notify_all();
+  stop_.request_stop();
   thread_.join();
 }
 
@@ -88,7 +91,7 @@ void ClusterWatch::go() {
   news_.reset();
   publish();
   if (lease_ != nullptr) {
-    static_cast<void>(lease_->release(kReportRelease));
+    static_cast<void>(lease_->release(limit_for_servers(kReportRelease)));
   }
 }
 
@@ -111,28 +114,52 @@ void ClusterWatch::publish() {
   if (!report) {
     return;
   }
-  if (lease_ != nullptr && !lease_->holds()) {
+  const bool is_too_long =
+      report_timeout_ > kReportTimeout && limit_for_servers(kReportTimeout) == kReportTimeout;
+  if (lease_ != nullptr && (!lease_->holds() || is_too_long)) {
     lease_.reset();
     published_.reset();
   }
   if (lease_ == nullptr) {
-    auto lease = Lease::acquire({.name = report_of(package_, host_),
-                                 .timeout = kReportTimeout,
-                                 .command = "failover " + package_,
-                                 .wait = kReportWait});
-    if (!lease) {
-      return;
-    }
-    lease_ = std::move(*lease);
+    acquire_report();
   }
-  if (published_ != report && lease_->set_value(text_of(*report), kStoreLimit)) {
+  if (lease_ != nullptr && published_ != report &&
+      lease_->set_value(text_of(*report), limit_for_servers(kStoreLimit))) {
     published_ = report;
   }
 }
 
+// A longer lease shows a dead supervisor as alive for longer, so the usual one is tried first.
+void ClusterWatch::acquire_report() {
+  LeaseOptions options{.name = report_of(package_, host_),
+                       .timeout = kReportTimeout,
+                       .command = "failover " + package_,
+                       .wait = kReportWait};
+  auto lease = Lease::acquire(options);
+  if (!lease && lease.error().code == Errc::no_quorum) {
+    if (auto client = Client::connect()) {
+      client_ = std::move(*client);
+    }
+    if (const milliseconds needed = limit_for_servers(kReportWait); needed > kReportWait) {
+      options.wait = needed;
+      options.timeout = std::clamp(needed / 2, kReportTimeout, kLongestReportTimeout);
+      lease = Lease::acquire(options, stop_.get_token());
+    }
+  }
+  if (lease) {
+    lease_ = std::move(*lease);
+    report_timeout_ = options.timeout;
+  }
+}
+
 std::string ClusterWatch::look() {
+  // A longer patience would also be spent on a dead server, so it is only for slow ones.
+  const milliseconds patience = std::max(kPatience, report_timeout_ - kReportTimeout);
+  if (std::exchange(patience_, patience) != patience) {
+    inspector_.reset();
+  }
   if (inspector_ == nullptr) {
-    auto opened = Inspector::open({.patience = kPatience, .live = true});
+    auto opened = Inspector::open({.patience = patience, .live = true});
     if (!opened) {
       return opened.error().text;
     }

@@ -10,9 +10,11 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <thread>
 
+#include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/lock_news.hpp"
 #include "failover/cluster_view.hpp"
@@ -47,6 +49,7 @@ class ClusterWatch {
  private:
   void go();
   void publish();
+  void acquire_report();
   // Empty, or why too little was told.
   std::string look();
   void listen(const PackageViews& views);
@@ -65,7 +68,12 @@ class ClusterWatch {
   std::optional<HostReport> report_ GUARDED_BY(mutex_);
   std::optional<ClusterSight> sight_ GUARDED_BY(mutex_);
 
+  std::stop_source stop_;
+
   // Only of the thread:
+  std::optional<Client> client_;  // Its connections measure the delay of the servers.
+  std::chrono::milliseconds report_timeout_{};
+  std::chrono::milliseconds patience_{};
   std::unique_ptr<Inspector> inspector_;
   std::unique_ptr<LockNews> news_;
   std::unique_ptr<Lease> lease_;

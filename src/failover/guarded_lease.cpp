@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/fields.hpp"
+#include "client/api/async_calls.hpp"
+#include "client/api/server_condition.hpp"
 #include "os/platform/clock.hpp"
 
 namespace dexlock {
@@ -129,16 +131,16 @@ void GuardedLease::tell_granted() const {
 void GuardedLease::release(Told told) {
   disarm();
   releasing_ = true;
-  Lease::async_release(std::move(lease_), kReleaseLimit, executor(),
-                       [this, told](const Result<void>&) {
-                         releasing_ = false;
-                         if (told == Told::yes) {
-                           tell_({"released"});
-                         }
-                         if (std::exchange(seeks_again_, false)) {
-                           seek();
-                         }
-                       });
+  async_release_lease(std::move(lease_), TimeLimit::at_least(kReleaseLimit), executor(),
+                      [this, told](const Result<void>&) {
+                        releasing_ = false;
+                        if (told == Told::yes) {
+                          tell_({"released"});
+                        }
+                        if (std::exchange(seeks_again_, false)) {
+                          seek();
+                        }
+                      });
 }
 
 void GuardedLease::disarm() {
@@ -154,7 +156,9 @@ std::optional<std::string> GuardedLease::watch() {
   }
   if (!holds() || lease_->elapsed() >= ladder_.signal_at) {
     const nanoseconds now = boot_time();
-    return pauses_.explain_loss(lease_->loss(), now, now - lease_->elapsed(), settings_.timeout);
+    return pauses_.explain_loss(loss_summary(*lease_), now, now - lease_->elapsed(),
+                                settings_.timeout) +
+           renewal_problems(*lease_);
   }
   feed();
   const nanoseconds term = boot_time() - lease_->elapsed();

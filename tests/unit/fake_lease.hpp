@@ -39,11 +39,11 @@ class FakeLease final : public AsyncLease {
   void note_outcome(const JobOutcome&) override {}
   void abandon() override { ADD_FAILURE() << "unexpected call of abandon()"; }
 
-  void start_release(Milliseconds limit, Completion<void> done) override {
-    on_release_(limit, std::move(done));
+  void start_release(TimeLimit limit, Completion<void> done) override {
+    on_release_(limit.least, std::move(done));
   }
-  void start_set_value(std::string text, Milliseconds limit, Completion<void> done) override {
-    EXPECT_EQ(limit, Milliseconds(1000));
+  void start_set_value(std::string text, TimeLimit limit, Completion<void> done) override {
+    EXPECT_EQ(limit.least, Milliseconds(1000));
     value = name_ + '=' + text;
     done({});
   }
@@ -60,8 +60,8 @@ class FakeLease final : public AsyncLease {
   Result<void> set_value(std::string, Milliseconds) override { return unexpected_call(); }
   Result<void> fenced(Milliseconds) override { return unexpected_call(); }
   Result<void> release(Milliseconds) override { return unexpected_call(); }
-  void start_fenced(Milliseconds, Completion<void> done) override { done(unexpected_call()); }
-  void start_answer(std::string, Milliseconds, Completion<void> done) override {
+  void start_fenced(TimeLimit, Completion<void> done) override { done(unexpected_call()); }
+  void start_answer(std::string, TimeLimit, Completion<void> done) override {
     done(unexpected_call());
   }
 

@@ -61,6 +61,7 @@ class Agent:
         self.program = os.getpid()
         self.ended = False
         self.deadlines: Dict[int, int] = {}  # of the locks that are held, as told last
+        self._why_overdue: Dict[int, str] = {}
         self.events_received = 0
         self._ids = itertools.count(1)
         self._told: Dict[int, OnEvent] = {}
@@ -113,6 +114,7 @@ class Agent:
     def forget(self, number: int) -> None:
         self._told.pop(number, None)
         self.deadlines.pop(number, None)
+        self._why_overdue.pop(number, None)
 
     def disown(self) -> None:
         """Nobody here waits for the end of its process, which needs no warning."""
@@ -163,7 +165,8 @@ class Agent:
         """Reports expired leases, even if the agent is stopped. All events sent before `now` have been read."""
         for number, deadline in list(self.deadlines.items()):
             if deadline <= now:
-                self._on_event({"event": "lost", "id": number, "why": "the agent did not report a renewal in time"})
+                why = self._why_overdue.pop(number, "the agent did not report a renewal in time")
+                self._on_event({"event": "lost", "id": number, "why": why})
         self._look_at = min(list(self.deadlines.values()), default=0)
 
     def _on_event(self, event: Event) -> None:
@@ -177,6 +180,9 @@ class Agent:
             for lock, deadline in event["deadlines"]:
                 if lock in self.deadlines:
                     self.deadlines[lock] = deadline
+                    self._why_overdue.pop(lock, None)
+        elif kind == "overdue" and event["lock"] in self.deadlines:
+            self._why_overdue[event["lock"]] = event["why"]
         elif kind == "held" and number in self._told:
             self.deadlines[number] = deadline = event["deadline_ms"] or 0
             self._look_at = min(self._look_at, deadline)

@@ -13,6 +13,7 @@
 #include "cli/agent/program_children.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
+#include "client/api/server_condition.hpp"
 #include "dexlock/client.hpp"
 #include "dexlock/exit_status.hpp"
 #include "os/platform/clock.hpp"
@@ -83,13 +84,16 @@ class AgentLoop {
   // Gives all locks back. False: not in time.
   bool end() {
     locks_.end();
-    nanoseconds until = boot_time() + kAgentEndLimit;
+    nanoseconds progress_at = boot_time();
+    milliseconds limit = kAgentEndLimit;
     std::size_t left = locks_.left();
-    while ((left > 0 || !output_.empty()) && boot_time() < until) {
-      step(until);
+    while ((left > 0 || !output_.empty()) && boot_time() < progress_at + limit) {
+      step(progress_at + limit);
       if (locks_.left() < left) {
         left = locks_.left();
-        until = boot_time() + kAgentEndLimit;
+        progress_at = boot_time();
+      } else if (left > 0 && boot_time() >= progress_at + limit) {
+        limit = limit_for_servers(kAgentEndLimit);
       }
     }
     return locks_.left() == 0;

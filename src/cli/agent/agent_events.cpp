@@ -152,6 +152,11 @@ std::string wanted_event(AgentId id, const Wanted& wanted) {
       .text();
 }
 
+// It has no `id`, so that no program mistakes it for the reply to a request.
+std::string overdue_event(AgentId id, const std::string& why) {
+  return JsonObject().add("event", "overdue").add("lock", id).add("why", why).text();
+}
+
 std::string lost_event(AgentId id, const std::string& why) {
   return event_object("lost", id).add("why", why).text();
 }

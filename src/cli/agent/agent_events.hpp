@@ -36,6 +36,7 @@ struct TimeLeft {
 [[nodiscard]] std::string renewed_event(
     const std::vector<std::pair<AgentId, std::chrono::milliseconds>>& deadlines);
 [[nodiscard]] std::string wanted_event(AgentId id, const Wanted& wanted);
+[[nodiscard]] std::string overdue_event(AgentId id, const std::string& why);
 [[nodiscard]] std::string lost_event(AgentId id, const std::string& why);
 [[nodiscard]] std::string value_event(AgentId id, const std::optional<StoredValue>& value);
 [[nodiscard]] std::string leader_event(AgentId id, const std::optional<Leader>& leader);

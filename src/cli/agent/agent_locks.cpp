@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/text/dropped_keys_text.hpp"
+#include "client/api/server_condition.hpp"
 #include "os/platform/clock.hpp"
 #include "os/process/memory_limit.hpp"
 
@@ -269,14 +270,14 @@ void AgentLocks::carry_out(AgentId id, const ExitingRequest& /*request*/) {
   output_.put(plain_event("noted", id));
 }
 
-void AgentLocks::give_back(AgentId id, milliseconds limit,
+void AgentLocks::give_back(AgentId id, TimeLimit limit,
                            std::function<void(const Result<void>&)> done) {
   when_unused(id, [this, id, limit, done = std::move(done)] {
     const auto over = [this, id, done](const Result<void>& released) {
       forget(id);
       done(released);
     };
-    Lease::async_release(std::move(locks_.at(id).lease), limit, here_, over);
+    async_release_lease(std::move(locks_.at(id).lease), limit, here_, over);
   });
 }
 
@@ -294,7 +295,9 @@ void AgentLocks::carry_out(AgentId id, const ReleaseRequest& request) {
     }
     if (request.done) {
       note_job_done(*lock->lease);
-      limit = request.has_own_limit ? limit : std::max(limit, left_of(*lock->lease).remaining);
+      if (limit.may_grow()) {  // A finished job may use the rest of its lease.
+        limit.least = std::max(limit.least, left_of(*lock->lease).remaining);
+      }
     }
     give_back(request.lock, limit,
               [this, id, warning = lock->warning](const Result<void>& released) {
@@ -459,6 +462,11 @@ std::optional<nanoseconds> AgentLocks::tell_deadlines() {
     if (deadline > lock->second.deadline + lock->second.timeout / 100) {
       lock->second.deadline = deadline;
       deadlines.emplace_back(id, deadline);
+    } else if (const std::string causes = renewal_problems(*lock->second.lease);
+               !causes.empty() && !output_.full()) {
+      // The program's deadline passes just before `lost` is sent, so it needs the causes now.
+      output_.put(
+          overdue_event(id, "no majority of the lock servers confirmed it in time" + causes));
     }
     look_later(id, lock->second);
     if (deadlines.size() == kDeadlinesMax) {

@@ -109,8 +109,7 @@ class AgentLocks {
   void when_unused(AgentId id, std::function<void()> action);
   void abandon(AgentId id, std::function<void()> done);
   void look_later(AgentId id, const Lock& lock);
-  void give_back(AgentId id, std::chrono::milliseconds limit,
-                 std::function<void(const Result<void>&)> done);
+  void give_back(AgentId id, TimeLimit limit, std::function<void(const Result<void>&)> done);
   // Starts a request that uses a lease, and keeps the lease until the request has completed.
   void use_lease(AgentId id, AgentId lock, std::string event,
                  const std::function<void(Lease&, ResultHandler)>& start);

@@ -180,14 +180,18 @@ AcquireRequest acquire_in(RequestKeys& keys) {
   return request;
 }
 
+TimeLimit time_limit_in(RequestKeys& keys, milliseconds usual) {
+  const auto given = keys.time("limit_ms");
+  return given ? TimeLimit(*given) : TimeLimit::at_least(usual);
+}
+
 ReleaseRequest release_in(RequestKeys& keys) {
   const AgentId lock = keys.id("lock");
-  const auto limit = keys.time("limit_ms");
+  const auto limit = time_limit_in(keys, kUsualReleaseLimit);
   const auto status = keys.number("exit_status", kExitStatusMax);
   return {.lock = lock,
-          .limit = limit.value_or(kUsualReleaseLimit),
+          .limit = limit,
           .done = keys.flag("done"),
-          .has_own_limit = limit.has_value(),
           .unless_children = keys.flag("unless_children"),
           .exit_status = status ? std::optional(static_cast<int>(*status)) : std::nullopt};
 }
@@ -221,7 +225,7 @@ UnreserveRequest unreserve_in(RequestKeys& keys) {
 
 template <class Request>
 Request reading_in(RequestKeys& keys) {
-  return {keys.needed("name", keys.text("name")), keys.time("limit_ms").value_or(kUsualValueLimit)};
+  return {keys.needed("name", keys.text("name")), time_limit_in(keys, kUsualValueLimit)};
 }
 
 using What = decltype(AgentRequest::what);
@@ -242,7 +246,7 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
       {"answer",
        [](RequestKeys& keys) -> What {
          return AnswerRequest{keys.id("lock"), keys.needed("text", keys.text("text")),
-                              keys.time("limit_ms").value_or(kUsualValueLimit)};
+                              time_limit_in(keys, kUsualValueLimit)};
        }},
       {"abandon", [](RequestKeys& keys) -> What { return AbandonRequest{keys.id("lock")}; }},
       {"exiting", [](RequestKeys&) -> What { return ExitingRequest{}; }},
@@ -251,12 +255,12 @@ const std::map<std::string, What (*)(RequestKeys&), std::less<>>& readers() {
       {"store_value",
        [](RequestKeys& keys) -> What {
          return StoreValueRequest{keys.id("lock"), keys.needed("value", keys.text("value")),
-                                  keys.time("limit_ms").value_or(kUsualValueLimit)};
+                                  time_limit_in(keys, kUsualValueLimit)};
        }},
       {"read_value", [](RequestKeys& keys) -> What { return reading_in<ReadValueRequest>(keys); }},
       {"fenced",
        [](RequestKeys& keys) -> What {
-         return FencedRequest{keys.id("lock"), keys.time("limit_ms").value_or(kUsualValueLimit)};
+         return FencedRequest{keys.id("lock"), time_limit_in(keys, kUsualValueLimit)};
        }},
       {"observe",
        [](RequestKeys& keys) -> What {

@@ -12,6 +12,7 @@
 #include <variant>
 #include <vector>
 
+#include "client/ops/time_limit.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/reservation.hpp"
@@ -34,16 +35,15 @@ struct AbandonRequest {
 struct ExitingRequest {};
 struct ReleaseRequest {
   AgentId lock;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
   bool done = false;                 // its job
-  bool has_own_limit = false;        // Without one, a finished job may use the rest of its lease.
   bool unless_children = false;      // The lock is abandoned if a child of the program is running.
   std::optional<int> exit_status{};  // With it, the release stores the outcome of the job.
 };
 struct AnswerRequest {
   AgentId lock;
   std::string text;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
 };
 struct CancelRequest {
   AgentId request;
@@ -54,15 +54,15 @@ struct RemainingRequest {
 struct StoreValueRequest {
   AgentId lock;
   std::string value;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
 };
 struct ReadValueRequest {
   std::string name;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
 };
 struct FencedRequest {
   AgentId lock;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
 };
 struct ObserveRequest {
   std::string name;
@@ -76,11 +76,11 @@ struct UnreserveRequest {
 };
 struct ListReservationsRequest {
   std::string name;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
 };
 struct LastJobRequest {
   std::string name;
-  std::chrono::milliseconds limit;
+  TimeLimit limit;
 };
 
 struct AgentRequest {

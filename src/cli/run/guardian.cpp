@@ -10,6 +10,7 @@
 
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
+#include "client/api/server_condition.hpp"
 
 namespace dexlock {
 namespace {
@@ -179,9 +180,10 @@ void Guardian::step_ladder() {
     process_.signal_all(SIGKILL);
   }
   if (begins) {
-    const std::string why = pauses_.explain_loss(lease_.loss(), stopping_at_, stopping_at_ - so_far,
-                                                 options_.lease.timeout);
-    complain_at_once("lock " + options_.lease.name + " is lost: " + why + "; stopping the command");
+    const std::string why = pauses_.explain_loss(loss_summary(lease_), stopping_at_,
+                                                 stopping_at_ - so_far, options_.lease.timeout);
+    complain_at_once("lock " + options_.lease.name + " is lost: " + why + "; stopping the command" +
+                     renewal_problems(lease_));
     tell_who_refuses();
   }
 }

@@ -20,6 +20,8 @@
 #include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/standard_streams.hpp"
+#include "client/api/async_calls.hpp"
+#include "client/api/server_condition.hpp"
 #include "client/backends/backend.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
@@ -286,7 +288,8 @@ class Holding {
   }
 
   int too_late() {
-    complain_at_once("lock " + options_.lease.name + " is lost; the command was not started");
+    complain_at_once("lock " + options_.lease.name + " is lost; the command was not started" +
+                     renewal_problems(lease_));
     lost_ = true;
     return static_cast<int>(ExitStatus::lost);
   }
@@ -357,16 +360,21 @@ class Holding {
     const milliseconds limit =
         std::max(kReleaseLimit,
                  job_done_ ? std::chrono::ceil<milliseconds>(lease_.remaining()) : milliseconds(0));
-    Lease::async_release(std::move(held_), limit, at_once,
-                         [told](Result<void> released) { told->set_value(std::move(released)); });
+    async_release_lease(std::move(held_), TimeLimit::at_least(limit), at_once,
+                        [told](Result<void> released) { told->set_value(std::move(released)); });
     sentinel_.end();
-    if (limit > kReleaseLimit && !wait_until_recorded(outcome, limit)) {
-      complain_at_once("interrupted before the job was recorded as done; it may run again");
+    if (!wait_until_recorded(outcome, limit)) {
+      complain_at_once(job_done_
+                           ? "interrupted before the job was recorded as done; it may run again"
+                           : "interrupted while the release was not confirmed; the lock becomes "
+                             "free when its lease expires");
       return;
     }
     if (const auto released = outcome.get(); !released && !lost_) {
       const bool unsure = job_done_ && released.error().code == Errc::no_quorum;
-      complain_at_once(released.error().text + (unsure ? "; the job may run again" : ""));
+      std::string text = released.error().text;
+      text.insert(std::min(text.find(" | "), text.size()), unsure ? "; the job may run again" : "");
+      complain_at_once(text);
     }
   }
 
@@ -375,9 +383,12 @@ class Holding {
     if (outcome.wait_for(kReleaseLimit) == std::future_status::ready) {
       return true;
     }
-    complain_at_once("cannot record job " + options_.job.once +
-                     " as done because too few lock servers are responding; retrying for up to " +
-                     duration_text(limit - kReleaseLimit));
+    if (limit > kReleaseLimit) {
+      complain_at_once("job " + options_.job.once +
+                       " is not recorded as done yet, because the lock servers are slow or "
+                       "unavailable; retrying for up to " +
+                       duration_text(limit - kReleaseLimit));
+    }
     while (outcome.wait_for(kSignalPoll) != std::future_status::ready) {
       if (const auto signal = signals_.next();
           signal && ends_the_wait(*signal) && *signal != SIGHUP) {

@@ -20,6 +20,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/dropped_keys_text.hpp"
 #include "cli/text/standard_streams.hpp"
+#include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/lease.hpp"
@@ -147,7 +148,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   Acquired acquired = wait_for_lock(options, signals);
   if (acquired.signal) {
     if (acquired.lease) {
-      static_cast<void>((*acquired.lease)->release(kReleaseLimit));
+      static_cast<void>((*acquired.lease)->release(limit_for_servers(kReleaseLimit)));
     }
     return W_EXITCODE(0, *acquired.signal);
   }
@@ -165,7 +166,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   }
   auto deadline_file = DeadlineFile::create();
   if (!deadline_file) {
-    static_cast<void>(lease.release(kReleaseLimit));
+    static_cast<void>(lease.release(limit_for_servers(kReleaseLimit)));
     complain(deadline_file.error().text);
     return W_EXITCODE(static_cast<int>(ExitStatus::failed), 0);
   }

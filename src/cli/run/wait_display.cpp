@@ -57,7 +57,7 @@ class LogNotices {
       : reports_holder_(reports_holder), reports_reservation_(reports_reservation) {}
 
   void operator()(const Waiting& waiting) {
-    if (2 * waiting.answering <= waiting.servers) {
+    if (waiting.outage || 2 * waiting.answering <= waiting.servers) {
       outage_(waiting);
       return;
     }

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/ops/time_limit.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/outcome.hpp"
 #include "dexlock/reservation.hpp"
@@ -26,12 +27,13 @@ void async_acquire_all(LeaseOptions options, const std::vector<std::string>& als
 void async_acquire_any(LeaseOptions options, const std::vector<std::string>& names,
                        Executor executor, Lease::Acquired done, std::stop_token stop);
 
-void async_set_value(Lease& lease, std::string text, std::chrono::milliseconds limit,
-                     Executor executor, ResultHandler done);
-void async_fenced(Lease& lease, std::chrono::milliseconds limit, Executor executor,
-                  ResultHandler done);
-void async_answer_wanted(Lease& lease, std::string text, std::chrono::milliseconds limit,
-                         Executor executor, ResultHandler done);
+void async_release_lease(std::unique_ptr<Lease> lease, TimeLimit limit, Executor executor,
+                         ResultHandler done);
+void async_set_value(Lease& lease, std::string text, TimeLimit limit, Executor executor,
+                     ResultHandler done);
+void async_fenced(Lease& lease, TimeLimit limit, Executor executor, ResultHandler done);
+void async_answer_wanted(Lease& lease, std::string text, TimeLimit limit, Executor executor,
+                         ResultHandler done);
 
 void async_reserve(ReserveOptions options, Executor executor,
                    std::function<void(Result<LockReservation>)> done, std::stop_token stop);
@@ -43,12 +45,11 @@ void async_unreserve(const std::string& name, const std::optional<std::string>& 
                      std::function<void(Result<std::vector<LockReservation>>)> done);
 
 // Unlike their blocking forms, these connect the process as Client::connect() does.
-void async_read_value(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+void async_read_value(const std::string& name, TimeLimit limit, Executor executor,
                       std::function<void(Result<std::optional<StoredValue>>)> done);
-void async_list_reservations(const std::string& name, std::chrono::milliseconds limit,
-                             Executor executor,
+void async_list_reservations(const std::string& name, TimeLimit limit, Executor executor,
                              std::function<void(Result<std::vector<LockReservation>>)> done);
-void async_last_job(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+void async_last_job(const std::string& name, TimeLimit limit, Executor executor,
                     std::function<void(Result<std::optional<LastJob>>)> done);
 
 }  // namespace dexlock

@@ -13,7 +13,7 @@ namespace dexlock {
 namespace {
 
 template <class Part>
-void read_part(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+void read_part(const std::string& name, TimeLimit limit, Executor executor,
                std::function<void(Result<Part>)> done,
                std::function<Result<Part>(const Record&)> part) {
   auto report = through<Part>(std::move(executor), std::move(done));
@@ -39,20 +39,19 @@ void read_part(const std::string& name, std::chrono::milliseconds limit, Executo
 
 }  // namespace
 
-void async_read_value(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+void async_read_value(const std::string& name, TimeLimit limit, Executor executor,
                       std::function<void(Result<std::optional<StoredValue>>)> done) {
   read_part<std::optional<StoredValue>>(name, limit, std::move(executor), std::move(done),
                                         std::bind_front(current_value, name));
 }
 
-void async_list_reservations(const std::string& name, std::chrono::milliseconds limit,
-                             Executor executor,
+void async_list_reservations(const std::string& name, TimeLimit limit, Executor executor,
                              std::function<void(Result<std::vector<LockReservation>>)> done) {
   read_part<std::vector<LockReservation>>(name, limit, std::move(executor), std::move(done),
                                           std::bind_front(current_reservations, name));
 }
 
-void async_last_job(const std::string& name, std::chrono::milliseconds limit, Executor executor,
+void async_last_job(const std::string& name, TimeLimit limit, Executor executor,
                     std::function<void(Result<std::optional<LastJob>>)> done) {
   read_part<std::optional<LastJob>>(name, limit, std::move(executor), std::move(done),
                                     std::bind_front(current_last_job, name));

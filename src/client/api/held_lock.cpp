@@ -42,14 +42,14 @@ class HeldLock final : public BlockingLease {
         kTidyLimit, job_done_ ? std::chrono::ceil<milliseconds>(remaining()) : milliseconds(0));
     if (!engine_->in_callback()) {
       if (holds()) {
-        static_cast<void>(release(limit));
+        static_cast<void>(release_within(TimeLimit::at_least(limit)));
       }
       if (!closed_) {
         engine_->call([this] { loop_->close(); });
       }
     } else if (holds()) {  // nothing can be waited for here
       facts_->end("released");
-      loop_->release(limit, job_done_,
+      loop_->release(TimeLimit::at_least(limit), job_done_,
                      [loop = loop_, engine = engine_](const Result<void>&) { loop->close(); });
     } else {
       loop_->close();
@@ -73,21 +73,26 @@ class HeldLock final : public BlockingLease {
         if (granted) {
           done(granted);
         } else {
-          start_release(kTidyLimit, [done, granted](const Result<void>&) { done(granted); });
+          start_release(TimeLimit::at_least(kTidyLimit),
+                        [refused = loop_, done, granted](const Result<void>&) {
+                          refused->verify_refusal(granted.error(), done);
+                        });
         }
       });
     });
   }
   // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
-  void start_release(milliseconds limit, Completion<void> done) override {
+  void start_release(TimeLimit limit, Completion<void> done) override {
     facts_->end("released");
     post([limit, job_done = job_done_.load(), done = std::move(done)](LeaseLoop& loop) mutable {
       loop.release(limit, job_done, std::move(done));
     });
   }
 
-  Result<void> release(milliseconds limit) override {
+  Result<void> release(milliseconds limit) override { return release_within(limit); }
+
+  Result<void> release_within(TimeLimit limit) {
     // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
     const auto start = [&](auto done) {
       start_release(limit, [this, done = std::move(done)](Result<void> released) {
@@ -103,7 +108,7 @@ class HeldLock final : public BlockingLease {
     // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
   }
 
-  void start_set_value(std::string text, milliseconds limit, Completion<void> done) override {
+  void start_set_value(std::string text, TimeLimit limit, Completion<void> done) override {
     if (!exclusive_) {
       done(fail(Errc::bad_argument, "storing a value requires an exclusive lock"));
     } else if (const auto fits = check_value(text); !fits) {
@@ -113,7 +118,7 @@ class HeldLock final : public BlockingLease {
     }
   }
 
-  void start_answer(std::string text, milliseconds limit, Completion<void> done) override {
+  void start_answer(std::string text, TimeLimit limit, Completion<void> done) override {
     if (const auto fits = check_line("the answer", text); !fits) {
       done(fits);
     } else {
@@ -121,7 +126,7 @@ class HeldLock final : public BlockingLease {
     }
   }
 
-  void start_fenced(milliseconds limit, Completion<void> done) override {
+  void start_fenced(TimeLimit limit, Completion<void> done) override {
     const auto departed = previous();
     if (!departed) {
       done({});
@@ -150,6 +155,7 @@ class HeldLock final : public BlockingLease {
   std::chrono::nanoseconds remaining() const override { return facts_->remaining(); }
   bool holds() const override { return remaining() > Nanoseconds(0); }
   std::string loss() const override { return facts_->loss(); }
+  std::string renewal_problems() const override { return facts_->problems(); }
   std::stop_token lost_token() const override { return facts_->news().token(); }
 
   std::optional<Predecessor> previous() const override {
@@ -164,7 +170,7 @@ class HeldLock final : public BlockingLease {
   }
 
  private:
-  void write(LeaseLoop::SendChange send, milliseconds limit, Completion<void> done) {
+  void write(LeaseLoop::SendChange send, TimeLimit limit, Completion<void> done) {
     callbacks_ = ProgramCallbacks::possible;  // `done` may belong to the program.
     post([send, limit, done](LeaseLoop& loop) { loop.write(send, limit, done); });
   }

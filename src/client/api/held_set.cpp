@@ -10,8 +10,6 @@
 namespace dexlock {
 namespace {
 
-using std::chrono::milliseconds;
-
 class HeldSet final : public BlockingLease {
  public:
   HeldSet(std::shared_ptr<EngineHandle> engine, LeaseSet set, const std::string& first)
@@ -59,17 +57,22 @@ class HeldSet final : public BlockingLease {
     return {};
   }
 
-  void start_release(milliseconds limit, Completion<void> done) override {
+  std::string renewal_problems() const override {
+    const auto age = [](const LeaseSet::Member& one) { return one.lease->elapsed(); };
+    return std::ranges::max_element(set_.members, {}, age)->lease->renewal_problems();
+  }
+
+  void start_release(TimeLimit limit, Completion<void> done) override {
     release_members(engine_->engine().runtime(), set_, limit, std::move(done));
   }
 
-  void start_set_value(std::string text, milliseconds limit, Completion<void> done) override {
+  void start_set_value(std::string text, TimeLimit limit, Completion<void> done) override {
     first_.start_set_value(std::move(text), limit, std::move(done));
   }
 
-  void start_fenced(milliseconds, Completion<void> done) override { done({}); }
+  void start_fenced(TimeLimit, Completion<void> done) override { done({}); }
 
-  void start_answer(std::string, milliseconds, Completion<void> done) override {
+  void start_answer(std::string, TimeLimit, Completion<void> done) override {
     done(fail(Errc::bad_argument, "answer_wanted() needs a lease on a single lock"));
   }
 

@@ -49,6 +49,9 @@ Result<Record> changed(const AmendOutcome& outcome) {
 // The shared loop counts as stalled if it does not run a task within this time.
 constexpr milliseconds kStallLimit{250};
 
+constexpr milliseconds kUsualReadLimit{10'000};
+constexpr milliseconds kSlowestRead{180'000};
+
 // Returns nothing if the loop stalls. One of the program's callbacks may be waiting for a mutex
 // that the caller holds, so waiting any longer could deadlock.
 std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& shared,
@@ -79,6 +82,9 @@ Result<Record> read_record(const std::string& name, milliseconds limit) {
   }
   return CallEngine(std::move(context), name, {.forms_group = false})
       .run<Record>([&](Engine& engine, auto done) {
+        if (limit > kUsualReadLimit) {  // A single reply or login may then use all of it.
+          engine.cluster().assume_delay(std::min(limit, kSlowestRead) / ReplyDelay::kTolerance);
+        }
         return start_read(engine, name, limit, std::move(done));
       });
 }

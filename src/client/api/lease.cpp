@@ -162,6 +162,11 @@ void async_acquire_any(LeaseOptions options, const std::vector<std::string>& nam
 
 void Lease::async_release(std::unique_ptr<Lease> lease, milliseconds limit, Executor executor,
                           std::function<void(Result<void>)> done) {
+  async_release_lease(std::move(lease), limit, std::move(executor), std::move(done));
+}
+
+void async_release_lease(std::unique_ptr<Lease> lease, TimeLimit limit, Executor executor,
+                         ResultHandler done) {
   const auto owned = std::make_shared<std::unique_ptr<Lease>>(std::move(lease));
   const auto finish = [owned, report = through<void>(std::move(executor), std::move(done))](
                           const Result<void>& released) {
@@ -173,21 +178,21 @@ void Lease::async_release(std::unique_ptr<Lease> lease, milliseconds limit, Exec
     return;
   }
   // A program's own subclass of Lease has only the blocking function.
-  start_quiet_thread([owned, limit, finish] { finish((*owned)->release(limit)); }).detach();
+  start_quiet_thread([owned, limit, finish] { finish((*owned)->release(limit.least)); }).detach();
 }
 
-void async_set_value(Lease& lease, std::string text, milliseconds limit, Executor executor,
+void async_set_value(Lease& lease, std::string text, TimeLimit limit, Executor executor,
                      ResultHandler done) {
   dynamic_cast<AsyncLease&>(lease).start_set_value(
       std::move(text), limit, through<void>(std::move(executor), std::move(done)));
 }
 
-void async_fenced(Lease& lease, milliseconds limit, Executor executor, ResultHandler done) {
+void async_fenced(Lease& lease, TimeLimit limit, Executor executor, ResultHandler done) {
   dynamic_cast<AsyncLease&>(lease).start_fenced(
       limit, through<void>(std::move(executor), std::move(done)));
 }
 
-void async_answer_wanted(Lease& lease, std::string text, milliseconds limit, Executor executor,
+void async_answer_wanted(Lease& lease, std::string text, TimeLimit limit, Executor executor,
                          ResultHandler done) {
   dynamic_cast<AsyncLease&>(lease).start_answer(
       std::move(text), limit, through<void>(std::move(executor), std::move(done)));

@@ -7,6 +7,9 @@
 namespace dexlock {
 namespace {
 
+// An operation that has given up names the servers that have kept it waiting for this long.
+constexpr std::chrono::milliseconds kNoticeableWait{500};
+
 struct ServerProblems {
   std::string lines;  // Each starts with " | ".
   std::size_t count = 0;
@@ -17,7 +20,7 @@ struct ServerProblems {
 };
 
 ServerProblems server_problems(const Cluster& cluster, const std::string& name,
-                               const Session* session) {
+                               const Session* session, Nanoseconds overdue = Nanoseconds::max()) {
   ServerProblems found;
   for (std::size_t server = 0; server < cluster.size(); ++server) {
     const auto view = cluster.view(server, name);
@@ -29,7 +32,7 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
     } else if (view.greeting && !view.fault.empty()) {
       found.lines += " | " + view.fault;
       ++found.faulty;
-    } else if (!view.greeting || view.is_silent ||
+    } else if (!view.greeting || view.is_silent || view.unanswered_for > overdue ||
                (session != nullptr && !session->states()[server])) {
       found.lines += " | " + view.shown + ": no answer yet" + view.instead_of_greeting;
     } else {
@@ -56,6 +59,25 @@ bool is_quorum_hopeless(const Cluster& cluster, const std::string& name, SteadyT
          (!cluster.group() && cluster.settled() && down > 0);
 }
 
+bool may_only_be_slow(const Cluster& cluster, const std::string& name) {
+  const ServerProblems found = server_problems(cluster, name, nullptr);
+  return cluster.may_still_answer() && !cluster.has_lost_majority() &&
+         cluster.size() - found.faulty - found.misconfigured >= majority(cluster.size());
+}
+
+bool has_outage(const Cluster& cluster, const std::string& name) {
+  return cluster.size() - server_problems(cluster, name, nullptr).count < majority(cluster.size());
+}
+
+std::string server_problem_lines(const Cluster& cluster, const std::string& name,
+                                 Nanoseconds overdue) {
+  std::string lines = server_problems(cluster, name, nullptr, overdue).lines;
+  for (const AssemblyProblem& problem : cluster.assembly().problems()) {
+    lines += " | " + problem.text;
+  }
+  return lines;
+}
+
 bool has_never_formed(const Cluster& cluster, const std::string& name) {
   return cluster.settled() && !cluster.group() && cluster.assembly().fatal_problem() == nullptr &&
          server_problems(cluster, name, nullptr).down == 0;
@@ -73,6 +95,9 @@ Error explain_no_quorum(const Cluster& cluster, const std::string& name, const S
     return Error{Errc::no_quorum, std::move(lost)};
   }
   ServerProblems found = server_problems(cluster, name, session);
+  if (!cluster.capabilities(0).hides_group) {
+    found.lines = server_problems(cluster, name, session, kNoticeableWait).lines;
+  }
   const std::size_t needed = majority(cluster.size());
   // Trying again is useless if a majority has refused, or if nothing else is wrong.
   const bool useless = (found.count > 0 && found.misconfigured == found.count) ||

@@ -4,6 +4,7 @@
 // Threads: the event loop's.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,17 @@ namespace dexlock {
 // not count, because those servers may be back.
 [[nodiscard]] bool is_quorum_hopeless(const Cluster& cluster, const std::string& name,
                                       SteadyTime since = {});
+
+// Returns true if a majority may still answer, and has not reported an error for this lock.
+[[nodiscard]] bool may_only_be_slow(const Cluster& cluster, const std::string& name);
+
+// Returns true if too many servers are down or silent, or have failed to change this lock.
+[[nodiscard]] bool has_outage(const Cluster& cluster, const std::string& name);
+
+// Returns what each failing server last reported, with " | " before each. A server also counts as
+// failing if it has left a request unanswered for `overdue`.
+[[nodiscard]] std::string server_problem_lines(const Cluster& cluster, const std::string& name,
+                                               std::chrono::nanoseconds overdue);
 
 // Returns true if all servers respond and have never formed a group, so no lock has been used.
 [[nodiscard]] bool has_never_formed(const Cluster& cluster, const std::string& name);

@@ -40,7 +40,13 @@ class OwnerState {
   // False: it has never called for this lock.
   [[nodiscard]] bool is_known() const;
 
+  // Each call is a new process, so it learns from this value that the servers are slow. The value
+  // only affects time limits, and is zero if it has been lost.
+  [[nodiscard]] std::chrono::milliseconds assumed_delay() const;
+  void set_assumed_delay(std::chrono::milliseconds delay) const;
+
  private:
+  [[nodiscard]] StatePath delays_file() const;
   [[nodiscard]] bool is_in_place() const;
 
   StatePath file_;

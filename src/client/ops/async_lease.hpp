@@ -12,6 +12,7 @@
 #include <string>
 
 #include "client/engine/async_operation.hpp"
+#include "client/ops/time_limit.hpp"
 #include "dexlock/job_outcome.hpp"
 #include "dexlock/lease.hpp"
 #include "protocol/record/terms.hpp"
@@ -20,14 +21,14 @@ namespace dexlock {
 
 class AsyncLease : public Lease {
  public:
-  virtual void start_release(std::chrono::milliseconds limit, Completion<void> done) = 0;
-  virtual void start_set_value(std::string text, std::chrono::milliseconds limit,
-                               Completion<void> done) = 0;
-  virtual void start_fenced(std::chrono::milliseconds limit, Completion<void> done) = 0;
-  virtual void start_answer(std::string text, std::chrono::milliseconds limit,
-                            Completion<void> done) = 0;
+  virtual void start_release(TimeLimit limit, Completion<void> done) = 0;
+  virtual void start_set_value(std::string text, TimeLimit limit, Completion<void> done) = 0;
+  virtual void start_fenced(TimeLimit limit, Completion<void> done) = 0;
+  virtual void start_answer(std::string text, TimeLimit limit, Completion<void> done) = 0;
   // After this, the destructor leaves the lock to expire instead of releasing it.
   virtual void abandon() = 0;
+  // Returns what the servers have reported while a renewal is overdue, with " | " before each.
+  [[nodiscard]] virtual std::string renewal_problems() const { return {}; }
   virtual void note_job_done() {}
   virtual void note_outcome(const JobOutcome& outcome) = 0;
 };

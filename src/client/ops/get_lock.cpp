@@ -5,6 +5,7 @@
 #include "base/try.hpp"
 #include "client/config/data_loss_advice.hpp"
 #include "client/engine/lock_driver.hpp"
+#include "client/ops/assumed_delay.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
@@ -73,6 +74,10 @@ class GetLock final : public LockOperation {
     const Instant began = now();
     renews_ = lock_.is_held_at(began);
     limit_ = limit(began);
+    cluster().expect_lease(options_.timeout);
+    if (!options_.patience) {
+      delay_.emplace(cluster(), lock_);
+    }
     run_step({.limit = limit_,
               .begin = [this] { on_group_known(); },
               .on_event = [this](const Event& event) { on_event(event); },
@@ -107,7 +112,7 @@ class GetLock final : public LockOperation {
   void acquire_after_delay() {
     run_step({.limit = options_.delay}, [this](bool) {
       run_step({.limit = limit_,
-                .begin = [this] { driver()->acquire(Patience::once); },
+                .begin = [this] { try_to_acquire(); },
                 .on_event = [this](const Event& event) { on_event(event); },
                 .on_change = [this] { check_witnesses(); }},
                [this](bool) { release_if_lost(); });
@@ -121,11 +126,16 @@ class GetLock final : public LockOperation {
       return;
     }
 
-    run_release_step(kTidyLimit, [this](bool) { finish(); });
+    run_release_step(own_limit(kTidyLimit), [this](bool) { finish(); });
   }
 
   void finish() {
     remember_seen();
+    if (delay_ && (fresh_ || (!reason_.empty() && !lapsed_))) {
+      delay_->note_answer();
+    } else if (delay_ && !renews_ && !error()) {
+      delay_->note_no_answer(options_.timeout);
+    }
     if (is_news_) {
       remarks_.warnings.push_back(reason_);
     }
@@ -152,20 +162,26 @@ class GetLock final : public LockOperation {
     for (std::size_t server = 0; server < cluster().size(); ++server) {
       driver()->recall(server);
     }
-    set_step_limit(kTakeoverLimit);
-    driver()->acquire(Patience::once);
+    set_step_limit(own_limit(kTakeoverLimit));
+    try_to_acquire();
+  }
+
+  // No limit grows if the caller has chosen the length of the call.
+  [[nodiscard]] TimeLimit own_limit(milliseconds usual) const {
+    return options_.patience ? TimeLimit(usual) : TimeLimit::at_least(usual);
   }
 
   // A renewal ends while the caller can still rely on what is left. If it cannot any more, it ends
   // a STEP before the lease does, or half way: a caller that loses the lock needs time to stop.
-  [[nodiscard]] milliseconds limit(Instant at) const {
-    const milliseconds longest = get_lock_limit(options_);
+  [[nodiscard]] TimeLimit limit(Instant at) const {
+    const TimeLimit longest = own_limit(get_lock_limit(options_));
     if (!renews_) {
       return longest;
     }
     const milliseconds left = in_ms(Belief(lock_.saved.start, lock_.saved.lease).remaining(at));
     const milliseconds spare = left - 2 * options_.step - kAnswerTime;
-    return std::min(longest, spare.count() > 0 ? spare : left - std::min(options_.step, left / 2));
+    const milliseconds end = spare.count() > 0 ? spare : left - std::min(options_.step, left / 2);
+    return {std::min(longest.least, end), std::min(longest.most, end)};
   }
 
   void on_group_known() {
@@ -189,7 +205,7 @@ class GetLock final : public LockOperation {
     } else if (options_.delay.count() > 0) {
       started.view();
     } else {
-      started.acquire(Patience::once);
+      try_to_acquire();
     }
   }
 
@@ -198,7 +214,7 @@ class GetLock final : public LockOperation {
     if (yielding_) {
       end_step();
     } else {
-      driver()->acquire(Patience::once);
+      try_to_acquire();
     }
   }
 
@@ -222,7 +238,7 @@ class GetLock final : public LockOperation {
     if (std::holds_alternative<Granted>(event) || std::holds_alternative<Renewed>(event)) {
       fresh_ = true;
       reason_.clear();
-      end_step();
+      std::holds_alternative<Granted>(event) ? renew_if_due() : end_step();
     } else if (std::holds_alternative<Viewed>(event)) {
       on_viewed();
     } else if (const auto* busy = std::get_if<Busy>(&event)) {
@@ -240,13 +256,39 @@ class GetLock final : public LockOperation {
     } else if (const auto* lost = std::get_if<Lost>(&event)) {
       lapsed_ = true;
       is_news_ = renews_;
-      reason_ = "lost: " + lost->why;
+      reason_ =
+          "lost: " + lost->why + server_problem_lines(cluster(), name(), options_.timeout / 5);
       end_step();
     } else if (std::holds_alternative<AlarmRaised>(event)) {
       fail_step(cloned_client_error());
     } else if (std::holds_alternative<NoQuorum>(event)) {
-      end_step();
+      on_no_quorum();
     }
+  }
+
+  // After a slow grant, the rest of the lease may be too short for the next call to connect.
+  void renew_if_due() {
+    const auto lease = belief(now());
+    if (!lease || lease->lease() < options_.timeout ||
+        elapsed_for_holder(lease->start(), now()) <= lease->lease() / 5) {
+      end_step();
+      return;
+    }
+    driver()->renew();
+  }
+
+  // A late reply to a renewal still counts, so only an attempt to acquire has to be repeated.
+  void on_no_quorum() {
+    if (!deserves_another_attempt(cluster(), name(), started_at())) {
+      end_step();
+    } else if (is_trying_ && !fresh_) {
+      try_to_acquire();
+    }
+  }
+
+  void try_to_acquire() {
+    is_trying_ = true;
+    driver()->acquire(Patience::once);
   }
 
   // The clock is read here once more, as the very last act: whatever happened in between, 0 is only
@@ -330,8 +372,10 @@ class GetLock final : public LockOperation {
   const OneShotOptions& options_;
   Remarks& remarks_;
   Completion<GetOutcome> done_;
-  milliseconds limit_{};
-  bool renews_ = false;  // the caller holds the lock when the call begins
+  TimeLimit limit_;
+  std::optional<AssumedDelay> delay_;
+  bool is_trying_ = false;  // The call has tried to acquire the lock, and has not only read it.
+  bool renews_ = false;     // the caller holds the lock when the call begins
   bool fresh_ = false;
   bool lapsed_ = false;
   bool yielding_ = false;  // to those with a shorter delay

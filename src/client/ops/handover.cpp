@@ -54,7 +54,8 @@ class Handover final : public LockOperation {
         end_step();
       }
     };
-    run_step({.limit = kHandOverLimit,
+    cluster().assume_delay(lock_.state.assumed_delay());
+    run_step({.limit = TimeLimit::at_least(kHandOverLimit),
               .begin = [this] { on_group_known(); },
               .on_event = [this](const Event& event) { on_event(event); },
               .on_change = on_change},

@@ -66,6 +66,11 @@ class LeaseFacts {
     const MutexLock lock(mutex_);
     start_ = belief.start();
     lease_ = belief.lease();
+    problems_.clear();
+  }
+  void note_problems(std::string lines) {
+    const MutexLock lock(mutex_);
+    problems_ = std::move(lines);
   }
   void note_previous(std::optional<Departed> previous) {
     const MutexLock lock(mutex_);
@@ -99,6 +104,11 @@ class LeaseFacts {
     const MutexLock lock(mutex_);
     return loss_text_;
   }
+  // Returns what the servers have reported since a renewal became overdue.
+  [[nodiscard]] std::string problems() const {
+    const MutexLock lock(mutex_);
+    return problems_;
+  }
   [[nodiscard]] LossNews& news() { return news_; }
 
  private:
@@ -109,6 +119,7 @@ class LeaseFacts {
   std::optional<Departed> previous_ GUARDED_BY(mutex_);
   Instant start_ GUARDED_BY(mutex_);
   Nanoseconds lease_ GUARDED_BY(mutex_) = {};
+  std::string problems_ GUARDED_BY(mutex_);
   std::string loss_text_ GUARDED_BY(mutex_);
 };
 

@@ -16,8 +16,6 @@
 namespace dexlock {
 namespace {
 
-using std::chrono::milliseconds;
-
 // Where the servers do not tell of changes, who listens hears of them with its renewals.
 constexpr std::chrono::seconds kListens{1};
 // A single try waits this long for the group, which is enough for a slow login and for a usual
@@ -121,12 +119,15 @@ void LeaseLoop::acquire(Done done) {
     settle(std::move(allowed));
     return;
   }
+  cluster_.expect_lease(options_.timeout);
   engine_.enter(*this);
   if (!driver_) {
     on_change(0);  // what is known of the servers already may suffice
   }
-  if (!driver_ && options_.try_once && !options_.wait) {
-    limit_wait(kTryGroupLimit);
+  if (!driver_ && options_.try_once && !options_.wait && !acquiring_->settled()) {
+    const auto limit =
+        admission_.waits() ? TimeLimit(kTryGroupLimit) : TimeLimit::at_least(kTryGroupLimit);
+    acquiring_->expire_at({cluster_, name_, limit}, [this] { return not_in_time(); });
   }
 }
 
@@ -147,6 +148,7 @@ void LeaseLoop::close() {
   }
   dead_.reset();
   engine_.leave(*this);
+  renewal_overdue_.cancel();
   renewal_.leave();
   local_place_.leave();
   admission_.leave();
@@ -190,9 +192,9 @@ void LeaseLoop::start_driver() {
   if (options_.try_once && !options_.wait && acquiring_) {
     acquiring_->cancel_expiry();
   }
-  driver_.emplace(cluster_, prepared_, LockDriver::Handlers{.on_event = [this](const Event& event) {
-                    on_event(event);
-                  }});
+  driver_.emplace(cluster_, prepared_,
+                  LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
+                                       .on_fault = [this] { on_fault(); }});
   if (!given_up_ && !refuses_fifo()) {
     ask();
   }
@@ -270,8 +272,8 @@ void LeaseLoop::on_granted(const Granted& granted) {
   }
   facts_->note_token(granted.token);
   // The short lease of a lock that was handed over leaves no time to stop in. The renewal that
-  // makes it a whole one is on its way.
-  if (!granted.inherited) {
+  // makes it a whole one is on its way. A grant that was slow to arrive waits for a renewal too.
+  if (!granted.inherited && !is_grant_too_old()) {
     take_over();
   }
   schedule_renewal();
@@ -285,7 +287,7 @@ void LeaseLoop::on_renewed() {
     return;
   }
   if (taken_) {
-    facts_->note_belief(*belief);
+    note_belief(*belief);
   } else if (!given_up_) {
     schedule_renewal();  // of the whole lease
     take_over();
@@ -301,7 +303,7 @@ void LeaseLoop::take_over() {
     const auto& group = cluster_.group();
     facts_->note_previous(group ? as_known_to(*group, *record->last) : *record->last);
   }
-  facts_->note_belief(*belief);
+  note_belief(*belief);
   if (acquiring_->settle({})) {
     INVARIANT(facts_->news().arm());
   }
@@ -333,15 +335,16 @@ void LeaseLoop::schedule_renewal() {
   }
 }
 
-void LeaseLoop::on_lost(const std::string& why) {
+void LeaseLoop::on_lost(std::string why) {
   renewal_.leave();
+  renewal_overdue_.cancel();
+  if (why.starts_with("no majority")) {
+    publish_problems();
+    why += facts_->problems();
+  }
   if (!taken_) {  // granted, but too late to be of use: given back, and wanted still
-    last_reason_ = why;
-    lacks_majority_ = true;
     driver_->release();
-    if (options_.try_once) {
-      settle(fail(Errc::no_quorum, why));
-    }
+    has_no_majority("the lock was granted, but " + why);
     return;
   }
   on_stored(unknown_value());
@@ -350,7 +353,7 @@ void LeaseLoop::on_lost(const std::string& why) {
   }
 }
 
-void LeaseLoop::write(SendChange send, milliseconds limit, Done done) {
+void LeaseLoop::write(SendChange send, TimeLimit limit, Done done) {
   queued_writes_.push_back({std::move(send), limit, std::move(done)});
   if (queued_writes_.size() == 1) {
     start_next_write();
@@ -374,10 +377,11 @@ void LeaseLoop::start_next_write() {
   } else if (!driver_ || !driver_->session().belief()) {
     on_stored(fail(Errc::lease_lost, "the lock is no longer held"));
   } else {
-    storing_->expire_after(write.limit, [] {
-      return Error{Errc::outcome_unknown,
-                   "the value was not acknowledged by a majority of the lock servers in time; it "
-                   "may have been stored, or may still be stored later"};
+    storing_->expire_at(deadline_for(write.limit), [this] {
+      return with_causes(
+          Errc::outcome_unknown,
+          "the value was not acknowledged by a majority of the lock servers in time; it "
+          "may have been stored, or may still be stored later");
     });
     write.send(*driver_);
   }
@@ -389,16 +393,16 @@ void LeaseLoop::on_stored(Result<void> outcome) {
   }
 }
 
-void LeaseLoop::release(milliseconds limit, bool job_done, Done done) {
+void LeaseLoop::release(TimeLimit limit, bool job_done, Done done) {
   releasing_.emplace_back(runtime_, std::move(done));
   if (released_) {
     releasing_.back().settle(*released_);
     return;
   }
-  releasing_.back().expire_after(limit, [] {
-    return Error{Errc::no_quorum,
-                 "the release was not confirmed by a majority of the lock servers; the lock "
-                 "becomes free when its lease expires"};
+  releasing_.back().expire_at(deadline_for(limit), [this] {
+    return with_causes(Errc::no_quorum,
+                       "the release was not confirmed by a majority of the lock servers; the lock "
+                       "becomes free when its lease expires");
   });
   given_up_ = true;
   local_place_.leave();

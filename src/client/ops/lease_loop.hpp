@@ -39,10 +39,12 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void stop_waiting();  // also before acquire()
   // `send` starts a change of the record. Changes run one at a time, in the order of the calls.
   using SendChange = std::function<void(LockDriver&)>;
-  void write(SendChange send, std::chrono::milliseconds limit, Done done);
+  void write(SendChange send, TimeLimit limit, Done done);
   void note_outcome(JobOutcome outcome);
   // `job_done`: so it says, too.
-  void release(std::chrono::milliseconds limit, bool job_done, Done done);
+  void release(TimeLimit limit, bool job_done, Done done);
+  // Reports `refusal`, or the outage that has only made the lock look busy.
+  void verify_refusal(Error refusal, Done done);
   void close();
   // Until close(): a function, or the mark of its work.
   [[nodiscard]] bool keeps_of_holder() const {
@@ -82,12 +84,20 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   [[nodiscard]] std::chrono::milliseconds wait_left() const;
   void limit_wait(std::chrono::milliseconds limit);
 
+  // These are in lease_delays.cpp.
+  [[nodiscard]] OperationDeadline deadline_for(TimeLimit limit) const;
+  [[nodiscard]] bool is_grant_too_old() const;
+  bool repeats_slow_try();
+  void note_belief(const Belief& belief);
+  void publish_problems();
+  [[nodiscard]] Error with_causes(Errc code, const std::string& text) const;
+
   void on_event(const Event& event);
   void on_granted(const Granted& granted);
   void on_renewed();
   void take_over();
   void tell_pleas();
-  void on_lost(const std::string& why);
+  void on_lost(std::string why);
   void start_next_write();
   void on_stored(Result<void> outcome);
   void on_released(const Released& released);
@@ -95,6 +105,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void on_busy(const Busy& busy);
   void on_closed(const Closed& closed);
   void on_no_quorum();
+  void on_fault();
   void has_no_majority(const std::string& why);
   void on_alarm();
 
@@ -102,6 +113,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void settle(Result<void> outcome) { acquiring_->settle(std::move(outcome)); }
   void settle_release(Result<void> outcome);
   void waits(Waiting waiting);
+  void report_wait(Waiting waiting);
   void remember();
   [[nodiscard]] Error not_in_time();
   // Calls `task` from the loop, unless this lease is closed first.
@@ -120,6 +132,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   LockDriverOptions prepared_;
   std::optional<LockDriver> driver_;
   RenewalSchedule::Entry renewal_;
+  Timer renewal_overdue_{runtime_, [this] { publish_problems(); }};
   LocalQueues::Entry local_place_;
   Admission::Entry admission_;
   std::unique_ptr<DeadHolders> dead_;    // once it has found the lock held
@@ -136,11 +149,12 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   std::optional<PendingOutcome> acquiring_;
   struct Write {
     SendChange send;
-    std::chrono::milliseconds limit;
+    TimeLimit limit;
     Done done;
   };
   std::list<Write> queued_writes_;
   std::unique_ptr<PendingOutcome> storing_;
+  std::shared_ptr<PendingOutcome> verifying_;
   std::list<PendingOutcome> releasing_;
   std::optional<Result<void>> released_;
   bool job_done_ = false;

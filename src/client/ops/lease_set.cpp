@@ -14,17 +14,21 @@ using std::chrono::milliseconds;
 
 // The last lock goes first, because a client that waits for several waits in their order.
 void release_first(Runtime& runtime, LeaseSet& set, std::size_t count, SteadyTime deadline,
-                   Result<void> so_far, Completion<void> done) {
+                   bool may_grow, Result<void> so_far, Completion<void> done) {
   if (count == 0) {
     done(std::move(so_far));
     return;
   }
-  const auto left = std::chrono::floor<milliseconds>(deadline - runtime.steady_now());
+  const auto left =
+      std::max(std::chrono::floor<milliseconds>(deadline - runtime.steady_now()), milliseconds(0));
   set.members[count - 1].lease->start_release(
-      std::max(left, milliseconds(0)), [&runtime, &set, count, deadline, so_far = std::move(so_far),
-                                        done = std::move(done)](const Result<void>& released) {
+      may_grow ? TimeLimit::at_least(left) : TimeLimit(left),
+      [&runtime, &set, count, deadline, may_grow, so_far = std::move(so_far),
+       done = std::move(done)](const Result<void>& released) {
         const bool is_worse = !released && (so_far || released.error().code == Errc::lease_lost);
-        release_first(runtime, set, count - 1, deadline, is_worse ? released : so_far, done);
+        const bool timed_out = !released && released.error().code == Errc::no_quorum;
+        release_first(runtime, set, count - 1, deadline, may_grow && !timed_out,
+                      is_worse ? released : so_far, done);
       });
 }
 
@@ -149,9 +153,9 @@ OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks, Completion
   return start_operation<LeaseSetRequest>(runtime, std::move(locks), std::move(done));
 }
 
-void release_members(Runtime& runtime, LeaseSet& set, milliseconds limit, Completion<void> done) {
-  release_first(runtime, set, set.members.size(), runtime.steady_now() + countable(limit), {},
-                std::move(done));
+void release_members(Runtime& runtime, LeaseSet& set, TimeLimit limit, Completion<void> done) {
+  release_first(runtime, set, set.members.size(), runtime.steady_now() + countable(limit.least),
+                limit.may_grow(), {}, std::move(done));
 }
 
 }  // namespace dexlock

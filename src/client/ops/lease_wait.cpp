@@ -33,7 +33,7 @@ void LeaseLoop::has_no_majority(const std::string& why) {
     settle(fail(Errc::no_quorum, why));
   } else {
     lacks_majority_ = true;
-    waits({.why = why});
+    waits({.why = why, .outage = true});
   }
 }
 
@@ -58,7 +58,7 @@ bool LeaseLoop::settle_refusal() {
     const auto view = cluster_.view(server, name_);
     if (view.down && must_correct(view.down->code)) {
       ++refused;
-      why = view.down;
+      why = Error{view.down->code, (why ? why->text + " | " : "") + view.down->text};
     }
   }
   if (!why || cluster_.size() - refused >= majority(cluster_.size())) {
@@ -146,14 +146,28 @@ void LeaseLoop::on_closed(const Closed& closed) {
 }
 
 void LeaseLoop::on_no_quorum() {
-  if (!settle_refusal()) {
+  if (!settle_refusal() && !repeats_slow_try()) {
     has_no_majority(explain_no_quorum(cluster_, name_).text);
+  }
+}
+
+// The session repeats a failed write without an event, because that write may have taken effect.
+void LeaseLoop::on_fault() {
+  if (acquiring_->settled() || settle_refusal()) {
+    return;
+  }
+  if (!options_.try_once && options_.on_wait && has_outage(cluster_, name_)) {
+    report_wait({.why = explain_no_quorum(cluster_, name_).text, .outage = true});
   }
 }
 
 // A process that cannot reach any majority on its first try says so early, but goes on waiting.
 void LeaseLoop::waits(Waiting waiting) {
   last_reason_ = waiting.why;
+  report_wait(std::move(waiting));
+}
+
+void LeaseLoop::report_wait(Waiting waiting) {
   if (!options_.on_wait) {
     return;
   }
@@ -178,25 +192,23 @@ Error LeaseLoop::not_in_time() {
   if (admission_.waits()) {
     return not_admitted_in_time();
   }
+  const std::string late = "not acquired in time";
   const Session* const session = driver_ ? &driver_->session() : nullptr;
-  std::size_t usable = 0;
-  for (std::size_t server = 0; server < cluster_.size(); ++server) {
-    const bool counts = last_reason_.empty() ? session != nullptr && session->states()[server]
-                                             : !cluster_.view(server, name_).down;
-    // An external store can answer every read and promise, and still fail every write.
-    const bool cannot_write =
-        is_external(cluster_.config()) && !cluster_.view(server, name_).fault.empty();
-    usable += counts && !cannot_write ? 1U : 0U;
+  const bool is_failing = has_outage(cluster_, name_);
+  if (lacks_majority_ && !is_failing) {
+    return Error{Errc::no_quorum, late + ": " + last_reason_};
   }
-  if (lacks_majority_) {
-    return Error{Errc::no_quorum, "not acquired in time: " + last_reason_};
+  // Without a reason, the lock is only busy if a majority has answered and another client has it.
+  const auto is_contended = [&] {
+    const Record record = newest_record(*session);
+    const auto answers = std::ranges::count_if(session->states(), &std::optional<State>::has_value);
+    return static_cast<std::size_t>(answers) >= majority(cluster_.size()) && !record.is_free() &&
+           record.find(driver_->client()) == nullptr;
+  };
+  if (is_failing || (last_reason_.empty() && (session == nullptr || !is_contended()))) {
+    return Error{Errc::no_quorum, late + ": " + explain_no_quorum(cluster_, name_, session).text};
   }
-  if (usable < majority(cluster_.size())) {
-    return Error{Errc::no_quorum,
-                 "not acquired in time: " + explain_no_quorum(cluster_, name_, session).text};
-  }
-  return Error{Errc::held_by_other,
-               "not acquired in time" + (last_reason_.empty() ? "" : ": " + last_reason_)};
+  return Error{Errc::held_by_other, late + (last_reason_.empty() ? "" : ": " + last_reason_)};
 }
 
 }  // namespace dexlock

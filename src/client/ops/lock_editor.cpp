@@ -9,9 +9,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kViewLimit{10'000};
-constexpr milliseconds kAmendLimit{10'000};
-constexpr milliseconds kUndoLimit{5'000};
+constexpr TimeLimit kViewLimit = TimeLimit::at_least(std::chrono::seconds(10));
+constexpr TimeLimit kAmendLimit = TimeLimit::at_least(std::chrono::seconds(10));
+constexpr TimeLimit kUndoLimit = TimeLimit::at_least(std::chrono::seconds(5));
 
 }  // namespace
 

@@ -13,12 +13,12 @@ LockOperation::LockOperation(Engine& engine, std::string name, Memory memory)
       name_(std::move(name)),
       memory_(memory),
       started_(engine.runtime().steady_now()),
-      deadline_(engine.runtime(), [this] { finish_step(false); }) {}
+      timer_(engine.runtime(), [this] { check_deadline(); }) {}
 
 void LockOperation::run_step(Step step, Then then) {
   step_ = std::move(step);
   then_ = std::move(then);
-  deadline_.set_after(step_.limit);
+  set_step_limit(step_.limit);
   if (!std::exchange(is_entering_, true)) {
     enter_engine();
   } else if (error_ && engine_.has_failed()) {
@@ -78,7 +78,7 @@ void LockOperation::check_servers() {
 // sees all the effects of one reply.
 void LockOperation::finish_step(bool ended) {
   if (then_) {
-    deadline_.cancel();
+    timer_.cancel();
     later([this, ended, then = std::exchange(then_, nullptr)] {
       step_ = {};
       then(ended);
@@ -93,10 +93,16 @@ void LockOperation::fail_step(Error error) {
   finish_step(false);
 }
 
-void LockOperation::set_step_limit(std::chrono::milliseconds limit) {
+void LockOperation::set_step_limit(TimeLimit limit) {
   if (then_) {
-    deadline_.set_after(limit);
+    deadline_.emplace(cluster(), name_, limit, step_.silence);
+    timer_.set_after(limit.least);
   }
+}
+
+void LockOperation::check_deadline() {
+  const auto left = deadline_ ? deadline_->next_check() : std::chrono::milliseconds(0);
+  left.count() > 0 ? timer_.set_after(left) : finish_step(false);
 }
 
 void LockOperation::later(Runtime::Task task) { runtime().post(alive_.only(std::move(task))); }
@@ -138,12 +144,17 @@ LockDriver& LockOperation::drive(const LockDriverOptions& options,
       step_.on_event(event);
     }
   };
+  const auto on_fault = [this] {
+    if (step_.ends_if_hopeless && must_correct(failure().code) && is_hopeless()) {
+      finish_step(false);
+    }
+  };
   driver_ = std::make_unique<LockDriver>(cluster(), options,
-                                         LockDriver::Handlers{on_event, std::move(save)});
+                                         LockDriver::Handlers{on_event, std::move(save), on_fault});
   return *driver_;
 }
 
-void LockOperation::run_release_step(std::chrono::milliseconds limit, Then then) {
+void LockOperation::run_release_step(TimeLimit limit, Then then) {
   const auto on_released = [this](const Event& event) {
     if (std::holds_alternative<Released>(event)) {
       end_step();

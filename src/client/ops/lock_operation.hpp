@@ -14,6 +14,7 @@
 #include "client/engine/engine.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/owner_state.hpp"
+#include "client/ops/operation_deadline.hpp"
 
 namespace dexlock {
 
@@ -23,11 +24,12 @@ class LockOperation : public AsyncOperation, private Engine::User {
 
  protected:
   struct Step {
-    std::chrono::milliseconds limit;
+    TimeLimit limit;
     std::function<void()> begin = {};
     std::function<void(const Event&)> on_event = {};  // Receives the events of the driver.
     std::function<void()> on_change = {};             // The state of a server has changed.
     bool ends_if_hopeless = false;
+    Nanoseconds silence{};  // See OperationDeadline.
   };
   // `ended` is true if end_step() was called before the deadline.
   using Then = std::function<void(bool ended)>;
@@ -42,7 +44,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void end_step() { finish_step(true); }
   // Ends the step, and records the error if it is the first.
   void fail_step(Error error);
-  void set_step_limit(std::chrono::milliseconds limit);
+  void set_step_limit(TimeLimit limit);
   // Calls `task` from the event loop, unless this operation is destroyed first.
   void later(Runtime::Task task);
 
@@ -53,7 +55,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   // lock on to the next waiter.
   LockDriver& drive_as_bystander(bool queues = true);
   // Runs a step in which the driver releases the lock.
-  void run_release_step(std::chrono::milliseconds limit, Then then);
+  void run_release_step(TimeLimit limit, Then then);
   // Destroys the driver, and forgets any error that concerned only this lock.
   void drop_driver();
   // Saves what the driver has seen of the lock, for later calls on this host.
@@ -63,6 +65,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   [[nodiscard]] Engine& engine() const { return engine_; }
   [[nodiscard]] Cluster& cluster() const { return engine_.cluster(); }
   [[nodiscard]] Runtime& runtime() const { return engine_.runtime(); }
+  [[nodiscard]] SteadyTime started_at() const { return started_; }
   [[nodiscard]] Instant now() const { return runtime().now(); }
   [[nodiscard]] LockDriver* driver() const { return driver_.get(); }
   [[nodiscard]] const std::optional<Error>& error() const { return error_; }
@@ -76,6 +79,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void on_change(std::size_t server) override;
 
   void enter_engine();
+  void check_deadline();
   void check_servers();
   void finish_step(bool ended);
   LockDriver& drive(const LockDriverOptions& options, std::function<bool(const Saved&)> save);
@@ -88,7 +92,8 @@ class LockOperation : public AsyncOperation, private Engine::User {
   std::unique_ptr<LockDriver> driver_;
   Step step_{};
   Then then_;  // It is set while a step is running.
-  Timer deadline_;
+  std::optional<OperationDeadline> deadline_;
+  Timer timer_;
   std::optional<Error> error_;
   bool is_entering_ = false;
   bool is_ready_ = false;

@@ -34,7 +34,9 @@ class PoolRead final : public AsyncOperation {
   void start() {
     const milliseconds left =
         locks_.options.wait ? options_now().wait.value_or(milliseconds(0)) : kLongestPoolRead;
-    const milliseconds limit = std::clamp(left, kShortestPoolRead, kLongestPoolRead);
+    const TimeLimit limit(std::clamp(left, kShortestPoolRead, kLongestPoolRead),
+                          locks_.options.wait ? left : milliseconds::max());
+    engine_.cluster().expect_lease(locks_.options.timeout);
     unanswered_ = records_.size();
     for (std::size_t at = 0; at < records_.size(); ++at) {
       reads_.push_back(start_read(engine_, locks_.names[at], limit,
@@ -59,7 +61,8 @@ class PoolRead final : public AsyncOperation {
       reads_.clear();
       retry_.set_after(kPoolReadRetry);
       if (locks_.options.on_wait) {
-        locks_.options.on_wait({.why = record.error().text, .name = locks_.names[at]});
+        locks_.options.on_wait(
+            {.why = record.error().text, .name = locks_.names[at], .outage = true});
       }
     }
   }

@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds kPollInterval{250};
 
 class RecordRead final : public LockOperation {
  public:
-  RecordRead(Engine& engine, std::string name, std::chrono::milliseconds limit,
+  RecordRead(Engine& engine, std::string name, TimeLimit limit,
              std::function<bool(const Record&)> is_final, Completion<Record> done)
       : LockOperation(engine, std::move(name), Memory::ignore),
         limit_(limit),
@@ -53,7 +53,7 @@ class RecordRead final : public LockOperation {
     }
   }
 
-  std::chrono::milliseconds limit_;
+  TimeLimit limit_;
   Completion<Record> done_;
   std::function<bool(const Record&)> is_final_;
   std::optional<Record> record_;
@@ -63,7 +63,7 @@ class RecordRead final : public LockOperation {
 
 }  // namespace
 
-OperationHandle start_read(Engine& engine, std::string name, std::chrono::milliseconds limit,
+OperationHandle start_read(Engine& engine, std::string name, TimeLimit limit,
                            Completion<Record> done, std::function<bool(const Record&)> is_final) {
   return start_operation<RecordRead>(engine, std::move(name), limit, std::move(is_final),
                                      std::move(done));

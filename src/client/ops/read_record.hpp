@@ -6,6 +6,7 @@
 
 #include "client/engine/async_operation.hpp"
 #include "client/engine/engine.hpp"
+#include "client/ops/time_limit.hpp"
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
@@ -14,8 +15,8 @@ namespace dexlock {
 // Errors: no_quorum, bad_config, not_permitted, io.
 // With `is_final`, it reads repeatedly until that accepts the record or `limit` has passed, and
 // returns the last record that it has read.
-[[nodiscard]] OperationHandle start_read(Engine& engine, std::string name,
-                                         std::chrono::milliseconds limit, Completion<Record> done,
+[[nodiscard]] OperationHandle start_read(Engine& engine, std::string name, TimeLimit limit,
+                                         Completion<Record> done,
                                          std::function<bool(const Record&)> is_final = {});
 
 }  // namespace dexlock

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "client/engine/lock_driver.hpp"
+#include "client/ops/assumed_delay.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
@@ -29,7 +30,7 @@ class OwnerRelease : public LockOperation {
 
  protected:
   // Releases what the owner holds or may hold, until a majority has confirmed it.
-  void release(milliseconds limit, Completion<void> released) {
+  void release(milliseconds limit, Nanoseconds silence, Completion<void> released) {
     const bool may_hold = lock_.saved.token.value != 0 || lock_.saved.maybe_listed;
     // The owner stops believing in its lease first, whatever happens afterwards.
     const auto saved = may_hold ? lock_.state.save(given_up(lock_.saved)) : Result<void>();
@@ -37,9 +38,10 @@ class OwnerRelease : public LockOperation {
       later([saved, released = std::move(released)] { released(saved); });
       return;
     }
-    run_step({.limit = limit,
+    run_step({.limit = TimeLimit::at_least(limit),
               .begin = [this] { send_release(); },
-              .on_event = [this](const Event& event) { on_event(event); }},
+              .on_event = [this](const Event& event) { on_event(event); },
+              .silence = silence},
              [this, released = std::move(released)](bool confirmed) {
                if (!confirmed || error()) {
                  released(std::unexpected(failure()));
@@ -102,9 +104,14 @@ class ReleaseLock final : public OwnerRelease {
       report_holder();
       return;
     }
-    release(kShortestCall, [this](const Result<void>& released) {
+    const Nanoseconds lease = lock_.is_held_at(now()) ? lock_.saved.lease : Nanoseconds();
+    const AssumedDelay delay(cluster(), lock_);
+    cluster().expect_lease(lease);
+    release(kShortestCall, tolerated_silence(lease), [this, delay](const Result<void>& released) {
       if (released) {
         lock_.state.forget(runtime().new_client_id());
+      } else {
+        delay.note_no_answer(OneShotOptions().timeout);
       }
       complete(done_, released);
     });
@@ -148,7 +155,7 @@ class InitLock final : public OwnerRelease {
   using OwnerRelease::OwnerRelease;
 
   void start() {
-    release(kTidyLimit, [this](const Result<void>&) {
+    release(kTidyLimit, {}, [this](const Result<void>&) {
       drop_driver();
       lock_.state.forget(runtime().new_client_id());
       // This step also waits until the group has been saved.
@@ -157,7 +164,9 @@ class InitLock final : public OwnerRelease {
           end_step();
         }
       };
-      run_step({.limit = kInitLimit, .begin = [this] { is_saved_ = true; }, .on_change = on_change},
+      run_step({.limit = TimeLimit::at_least(kInitLimit),
+                .begin = [this] { is_saved_ = true; },
+                .on_change = on_change},
                [this](bool) { complete(done_, outcome()); });
     });
   }

@@ -32,10 +32,13 @@ constexpr std::string_view kPoolCommand = "reserve --any ";
 constexpr std::string_view kReserveIdMark = "z";
 constexpr std::size_t kReserveIdHashBytes = 7;
 
-// A PostgreSQL database refuses leases that exceed its max_timeout.
-milliseconds reserve_lease(const Config& config) {
-  milliseconds lease = kReserveLease;
-  for (const ServerEntry& entry : config.servers) {
+// The user chooses no timeout, so the lease grows with the delay of the servers. A PostgreSQL
+// database refuses leases that exceed its max_timeout.
+milliseconds reserve_lease(const Cluster& cluster) {
+  constexpr milliseconds kLongestLease = std::chrono::minutes(10);
+  milliseconds lease = std::clamp(std::chrono::ceil<milliseconds>(8 * cluster.reply_delay()),
+                                  kReserveLease, kLongestLease);
+  for (const ServerEntry& entry : cluster.config().servers) {
     if (entry.max_timeout.count() > 0) {
       lease = std::min<milliseconds>(lease, entry.max_timeout);
     }
@@ -109,7 +112,8 @@ class Reserve final : public AsyncOperation {
       const std::string& name = request_.names[at];
       const auto is_rival = [&, mark = reserve_id_suffix(options_)](const Holder& one) {
         return std::string_view(one.client.text).ends_with(mark) &&
-               now < rivals_.try_emplace({name, one.token}, now).first->second + kReserveLease;
+               now < rivals_.try_emplace({name, one.token}, now).first->second +
+                         std::max(kReserveLease, one.terms.lease);
       };
       if (!(lease_ && lease_->tokens().contains(name)) &&
           std::ranges::any_of(records[at].holders, is_rival)) {
@@ -124,7 +128,7 @@ class Reserve final : public AsyncOperation {
     const bool tries_once = options_.try_once || left == milliseconds(0);
     // `fences` keeps a crashed holder on record, for the job that has to fence it.
     const LeaseOptions lease{.name = request_.names.front(),
-                             .timeout = reserve_lease(engine_.cluster().config()),
+                             .timeout = reserve_lease(engine_.cluster()),
                              .sharing = options_.sharing,
                              .fences = options_.sharing.mode == Sharing::Mode::exclusive,
                              .command = command(),
@@ -172,13 +176,15 @@ class Reserve final : public AsyncOperation {
     asking_ = {};
     on_stop_.emplace(request_.stop, [asking = asking_]() mutable { asking.request_stop(); });
     SeveralLocks pool = locks(asking_.get_token());
-    pool.options.on_wait = alive_.only([this](const Waiting& waiting) {
-      if (waiting.reserved_for_caller) {
-        asking_.request_stop();
-      } else if (options_.on_wait) {
-        options_.on_wait(waiting);
-      }
-    });
+    pool.options.on_wait =
+        alive_.only([this, lease = pool.options.timeout](const Waiting& waiting) {
+          const bool is_too_short = waiting.outage && reserve_lease(engine_.cluster()) > 2 * lease;
+          if (waiting.reserved_for_caller || is_too_short) {
+            asking_.request_stop();
+          } else if (options_.on_wait) {
+            options_.on_wait(waiting);
+          }
+        });
     const auto then =
         alive_.only([this](Result<LeasePointer> lease) { on_lease(std::move(lease)); });
     if (pool.names.size() == 1) {

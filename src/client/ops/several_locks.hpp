@@ -11,11 +11,12 @@
 #include "client/engine/runtime.hpp"
 #include "client/ops/async_lease.hpp"
 #include "client/ops/lease_facts.hpp"
+#include "client/ops/time_limit.hpp"
 
 namespace dexlock {
 
 // This limits the release of a lock that was granted but is not needed after all.
-inline constexpr std::chrono::milliseconds kGiveBackLimit{5'000};
+inline constexpr TimeLimit kGiveBackLimit = TimeLimit::at_least(std::chrono::seconds(5));
 
 // Fails with bad_argument if a name is invalid or repeated. Any thread may call this.
 [[nodiscard]] Result<void> check_names(std::vector<std::string> names);
@@ -50,8 +51,7 @@ struct LeaseSet {
                                               Completion<LeaseSet> done);
 // Releases the members in reverse order, within `limit` in total. The set must exist until `done`
 // is called, which happens at once if the set is empty. Any thread may call this.
-void release_members(Runtime& runtime, LeaseSet& set, std::chrono::milliseconds limit,
-                     Completion<void> done);
+void release_members(Runtime& runtime, LeaseSet& set, TimeLimit limit, Completion<void> done);
 
 // Acquires whichever lock is granted first. The client waits in the queues of all of them. It
 // requests the next lock only when the previous one turns out to be held, so that usually only one

@@ -211,11 +211,50 @@ TEST_F(GetLockRules, AnUnconfirmedReleaseFailsButEndsTheLease) {
   ASSERT_TRUE(holds(me, terms(600s)));
   hang(2);
   EXPECT_EQ(release(me).error().code, Errc::no_quorum);
-  EXPECT_THAT(command_took, IsBetween(5s, 5100ms));
+  EXPECT_THAT(command_took, IsBetween(59900ms, 60100ms)) << "silent servers may only be slow";
   EXPECT_FALSE(holds(me, terms(600s)));
   hang(1);
   EXPECT_TRUE(release(me));
   EXPECT_TRUE(holds(other));
+}
+
+TEST_F(GetLockRules, AReleaseWaitsForSlowServersButNotForDeadOnes) {
+  ASSERT_TRUE(holds(me, terms(120s)));
+  sim.network.added_round_trip = 20s;
+  EXPECT_TRUE(release(me));
+  sim.network.added_round_trip = 0s;
+  ASSERT_TRUE(holds(other, terms(120s)));
+  servers[0]->stop();
+  servers[1]->stop();
+  EXPECT_FALSE(release(other));
+  EXPECT_THAT(command_took, IsBetween(5s, 5100ms));
+}
+
+TEST_F(GetLockRules, ACallOutlastsItsUsualLimitWhileTheServersAnswerUnlessItHasItsOwn) {
+  sim.network.added_round_trip = 4s;
+  OneShotOptions options = terms(120s);
+  options.patience = 5s;
+  EXPECT_FALSE(holds(me, options));
+  EXPECT_THAT(command_took, IsBetween(5s, 5100ms));
+  EXPECT_TRUE(holds(me, terms(120s)));
+}
+
+TEST_F(GetLockRules, ALoopGetsAndKeepsALockOnSlowServersAndIsQuickAgainAfterward) {
+  for (const auto& [connect, reply] : {std::pair(6s, 0s), {15s, 0s}, {0s, 5s}, {0s, 20s}}) {
+    SCOPED_TRACE((connect + reply).count());
+    sim.network.time_to_connect = connect;
+    sim.network.added_round_trip = reply;
+    EXPECT_FALSE(holds(me, terms(120s)));
+    EXPECT_THAT(command_took, IsBetween(5s, 5100ms));
+    time_to_get(me, terms(120s));
+    for (const Nanoseconds end = sim.now() + 5min; sim.now() < end; advance(1s)) {
+      ASSERT_TRUE(holds(me, terms(120s)));
+    }
+    ASSERT_TRUE(release(me));
+    sim.network.time_to_connect = sim.network.added_round_trip = 0s;
+    ASSERT_TRUE(holds(me));
+    ASSERT_TRUE(release(me));
+  }
 }
 
 TEST_F(GetLockRules, AHandoverWithoutAMajorityKeepsTheLock) {

@@ -1,0 +1,36 @@
+#include "client/api/server_condition.hpp"
+
+#include <algorithm>
+
+#include "client/api/shared_engine.hpp"
+#include "client/ops/async_lease.hpp"
+#include "client/ops/time_limit.hpp"
+
+namespace dexlock {
+
+std::string renewal_problems(const Lease& lease) {
+  const auto* ours = dynamic_cast<const AsyncLease*>(&lease);
+  return ours != nullptr ? ours->renewal_problems() : std::string();
+}
+
+std::string loss_summary(const Lease& lease) {
+  const std::string loss = lease.loss();
+  return loss.substr(0, loss.find(" | "));
+}
+
+std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual) {
+  constexpr std::chrono::milliseconds kLoopLimit{250};
+  const auto context = ClientContext::load();
+  const auto shared = context ? SharedEngine::of(*context, false) : nullptr;
+  Nanoseconds delay{};
+  if (shared && shared->responds_within(kLoopLimit)) {
+    shared->call([&] {
+      const Cluster& cluster = shared->engine().cluster();
+      delay = cluster.may_still_answer() ? cluster.reply_delay() : Nanoseconds();
+    });
+  }
+  return std::max(usual,
+                  std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
+}
+
+}  // namespace dexlock

@@ -1,0 +1,79 @@
+#include "client/ops/operation_deadline.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "client/engine/cluster.hpp"
+#include "client/engine/quorum_status.hpp"
+#include "protocol/record/quorum.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+
+constexpr milliseconds kDeadlineRecheck{1'000};
+// Without this bound, a job with a timeout of a day would wait for hours for a host that is off.
+constexpr std::chrono::seconds kToleratedSilenceMax{60};
+// A quicker handshake is an ordinary login, and does not suggest that replies are slow.
+constexpr std::chrono::seconds kSlowHandshake{2};
+constexpr int kHandshakesPerOperation = 6;
+
+// Until the first reply, only the handshakes show how slow the servers are.
+nanoseconds slow_handshake_since(const Cluster& cluster, SteadyTime began) {
+  std::vector<nanoseconds> times;
+  for (std::size_t server = 0; server < cluster.size(); ++server) {
+    const Cluster::Connection& connection = cluster.connection(server);
+    if (const auto took = connection.greeted_after) {
+      const bool counts = *took >= kSlowHandshake && connection.opened + *took >= began;
+      times.push_back(counts ? *took : nanoseconds());
+    }
+  }
+  std::ranges::sort(times);
+  const std::size_t needed = majority(cluster.size());
+  return times.size() < needed ? nanoseconds() : times[needed - 1];
+}
+
+nanoseconds time_for_slow_servers(const Cluster& cluster, SteadyTime began) {
+  return std::max(kRepliesPerOperation * cluster.reply_delay(),
+                  kHandshakesPerOperation * slow_handshake_since(cluster, began));
+}
+
+}  // namespace
+
+OperationDeadline::OperationDeadline(const Cluster& cluster, std::string name, TimeLimit limit,
+                                     nanoseconds silence)
+    : cluster_(cluster),
+      name_(std::move(name)),
+      limit_(limit),
+      silence_(cluster.is_local() ? nanoseconds() : silence),
+      began_(cluster.runtime().steady_now()) {}
+
+milliseconds OperationDeadline::next_check() const {
+  const auto waited = std::chrono::ceil<milliseconds>(cluster_.runtime().steady_now() - began_);
+  if (waited < limit_.least) {
+    return limit_.least - waited;
+  }
+  if (!limit_.may_grow() || !may_only_be_slow(cluster_, name_)) {
+    return {};
+  }
+  const auto needed =
+      std::chrono::floor<milliseconds>(std::max(silence_, time_for_slow_servers(cluster_, began_)));
+  return std::clamp(std::min(needed, limit_.most) - waited, milliseconds(0), kDeadlineRecheck);
+}
+
+// A reply may take a sixth of the timeout. The rest is a margin.
+nanoseconds tolerated_silence(nanoseconds timeout) {
+  return std::min<nanoseconds>(timeout / 5, kToleratedSilenceMax);
+}
+
+bool deserves_another_attempt(const Cluster& cluster, const std::string& name, SteadyTime began) {
+  // An attempt that has failed within a second has not timed out.
+  const auto waited = cluster.runtime().steady_now() - began;
+  return waited >= std::chrono::seconds(1) && waited < time_for_slow_servers(cluster, began) &&
+         may_only_be_slow(cluster, name);
+}
+
+}  // namespace dexlock
