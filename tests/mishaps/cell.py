@@ -43,7 +43,8 @@ class Command:
 
     async def starts(self, within: float = PATIENCE) -> int:
         """Waits for a job to start, and returns its token."""
-        await asyncio.wait([self._started, self._exited], timeout=within, return_when=asyncio.FIRST_COMPLETED)
+        outcomes: list[asyncio.Future] = [self._started, self._exited]
+        await asyncio.wait(outcomes, timeout=within, return_when=asyncio.FIRST_COMPLETED)
         expect(self._started.done(), f"`{self.line}` did not start its job")
         return self._started.result()
 

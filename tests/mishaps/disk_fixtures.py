@@ -98,7 +98,7 @@ class Native(OnDisk):
         cls.keys = directory
         signed = ["-CA", directory / "ca.pem", "-CAkey", directory / "ca.key", "-addext", "basicConstraints=CA:FALSE",
                   "-addext", f"subjectAltName=IP:127.0.0.1,DNS:{MULTIHOMED}"]
-        for name, options in ("ca", []), ("stranger", []), ("server", signed), ("client", signed):
+        for name, options in {"ca": [], "stranger": [], "server": signed, "client": signed}.items():
             await call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                        "-days", 365, "-subj", f"/CN={name}", "-keyout", directory / f"{name}.key",
                        "-out", directory / f"{name}.pem", *options)

@@ -150,6 +150,16 @@ async def silent_connection(cell: Cell) -> None:
     await expect_released_and_done(cell)
 
 
+@row(Need.NETWORK)
+async def silent_connection_release(cell: Cell) -> None:
+    """The release is the first request that the connection loses."""
+    job = await cell.holder("--timeout 30 --once key")
+    for relay in cell.relays:
+        relay.silence_open_connections()
+    await job.finishes()
+    await expect_released_and_done(cell)
+
+
 @row(Need.QUEUE)
 async def killed_waiter(cell: Cell) -> None:
     """The lock is handed to a dead waiter, and a host without saved state does not wait for that waiter's lease."""

@@ -214,9 +214,8 @@ class Kubernetes(Fixture):
         return await request(self.port, method, path, body, f"Bearer {token}", self.tls)
 
     async def _allow(self, verbs: list[str]) -> None:
-        await self._admin("PUT", f"{self.rbac}/{self.id}/roles/app", {
-            "metadata": {"name": "app"},
-            "rules": verbs and [{"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": verbs}]})
+        rules = [{"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": verbs}] if verbs else []
+        await self._admin("PUT", f"{self.rbac}/{self.id}/roles/app", {"metadata": {"name": "app"}, "rules": rules})
 
         async def has_effect() -> bool:
             review = await self._admin("POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {"spec": {
