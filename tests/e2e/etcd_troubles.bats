@@ -64,6 +64,12 @@ with_users() {
   echo "etcd_prefix /other/" >>"$DEXLOCK_CONF/options"
   run -77 --separate-stderr within 60 get-lock y
   [[ $stderr == *"permission denied"*"/other/"* ]]
+  # The first lock also has to create the group.
+  ctl --user root:secret role grant-permission locks --prefix=true read /other/
+  ctl --user root:secret role grant-permission locks readwrite /other/a /other/g
+  ctl --user root:secret role grant-permission locks readwrite /other/h /other/z
+  run ! within 60 dex-lock status
+  [[ $output == *"cannot take locks"* ]]
 }
 
 # As root, who may see all.

@@ -128,6 +128,7 @@ bool EtcdCalls::on_success(const Attempt& attempt) {
     return false;
   }
   was_served_ = was_served_ || attempt.purpose != Purpose::sign_in;
+  last_error_.clear();
   watch_.end(attempt.id, true);
   finish(call->id);
   const bool was_overdue = attempt.id != call->latest.id || call->probe != 0;
@@ -146,6 +147,7 @@ void EtcdCalls::on_trouble(const Attempt& attempt, const EtcdTrouble& trouble) {
   if (!call) {
     return;
   }
+  last_error_ = trouble.text;
   watch_.end(attempt.id, answered);
   std::erase(call->open, attempt.id);
   finish(std::exchange(call->probe, 0));

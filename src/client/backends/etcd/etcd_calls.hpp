@@ -81,6 +81,8 @@ class EtcdCalls {
   // What a stream tells of a change can be.
   [[nodiscard]] bool is_credible(const EtcdNews& news) const;
   [[nodiscard]] std::uint64_t cluster() const { return cluster_; }
+  // Returns the latest error, or an empty text if a call has succeeded since.
+  [[nodiscard]] const std::string& last_error() const { return last_error_; }
 
  private:
   using Kind = EtcdTrouble::Kind;
@@ -164,6 +166,7 @@ class EtcdCalls {
   bool was_served_ = false;    // The cluster has accepted these credentials.
   std::uint64_t session_ = 0;  // of the user
   SteadyTime next_replacement_ = SteadyTime::min();
+  std::string last_error_;
   ReplyTime read_time_;
   ReplyTime write_time_;
   CallId last_call_ = 0;

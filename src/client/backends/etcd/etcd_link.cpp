@@ -37,7 +37,15 @@ constexpr std::int64_t kEtcdNamesAtOnce = 5000;  // far below what one message m
 class EtcdLink final : public Link {
  public:
   EtcdLink(Runtime& runtime, EtcdLinkOptions options, Handlers handlers)
-      : runtime_(runtime), options_(std::move(options)), handlers_(std::move(handlers)) {}
+      : runtime_(runtime), options_(std::move(options)), handlers_(std::move(handlers)) {
+    if (handlers_
+            .on_silent) {  // Another endpoint may have reported the cause, such as "no leader".
+      handlers_.on_silent = [this, report = std::move(handlers_.on_silent)](Error why) {
+        why.text += instead_of_greeting();
+        report(std::move(why));
+      };
+    }
+  }
   ~EtcdLink() override { close(); }
 
   void open() override {
@@ -161,6 +169,12 @@ class EtcdLink final : public Link {
         }
       });
     });
+  }
+
+  [[nodiscard]] std::string instead_of_greeting() const override {
+    return calls_ && !calls_->last_error().empty()
+               ? "; last error: " + printable(calls_->last_error())
+               : "";
   }
 
   [[nodiscard]] std::uint64_t progress() const override { return watch_.answers(); }

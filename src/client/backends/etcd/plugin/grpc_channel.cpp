@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "net/tls/openssl_tls.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -194,12 +196,12 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   // In TLS 1.3, the server rejects a certificate after the client has completed its handshake. etcd
   // does not say why, so the client checks the date itself.
   void on_tls_error(std::string why) {
-    const bool is_certificate_error = came_ == 0 && why.contains("certificate");
+    const TlsFailure failure = openssl_failure(*secure_);
     const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-    if (is_certificate_error && tls_->dates().expires < now) {
+    if (failure == TlsFailure::own_certificate && tls_->dates().expires < now) {
       why = "the local certificate has expired; renew tls_certificate in options";
     }
-    end(why, is_certificate_error);
+    end(why, came_ == 0 && failure != TlsFailure::other);
   }
 
   void take(std::string_view text) {

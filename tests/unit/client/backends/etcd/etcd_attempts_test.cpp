@@ -127,6 +127,14 @@ TEST_F(EtcdAttempts, ReplacesAConnectionThatStartsToRefuseTheCredentials) {
   }
 }
 
+TEST_F(EtcdAttempts, ReportsTheLastErrorWhileItIsStillConnecting) {
+  delays_[1] = 1h;
+  etcd_.troubles = {{0, Kind::unknown}};
+  link_->open();
+  runtime_.run_for(1s);
+  EXPECT_EQ(link_->instead_of_greeting(), "; last error: told so");
+}
+
 TEST_F(EtcdAttempts, DoesNotRetryCredentialsThatHaveNeverWorked) {
   etcd_.refuse = [](const EtcdTxn&) { return std::optional(Kind::denied); };
   open();
