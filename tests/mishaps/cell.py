@@ -40,6 +40,8 @@ class Command:
             elif line == "stopped\n":
                 self.stopped.set_result(None)
         cell.note(f"[{self.process.pid}] exit status {await self.process.wait()}")
+        if not self.stopped.done():  # The job was killed before it could print anything.
+            self.stopped.set_result(None)
 
     async def starts(self, within: float = PATIENCE) -> int:
         """Waits for a job to start, and returns its token."""
@@ -49,8 +51,8 @@ class Command:
         return self._started.result()
 
     async def keeps_running(self, seconds: float) -> None:
-        done, _ = await asyncio.wait([self.stopped, self._exited], timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
-        expect(not done, f"`{self.line}` ended early")
+        await asyncio.wait([self.stopped], timeout=seconds)
+        expect(not self.stopped.done(), f"`{self.line}` ended early")
 
     async def finishes(self, within: float = PATIENCE) -> None:
         """Lets a job end, and expects success."""
@@ -77,6 +79,7 @@ class Cell:
         self.relays: list[Relay] = []
         self.transcript: list[str] = []
         self.peers: list[Cell] = []  # These cells use the same server at the same time.
+        self.is_set_up = asyncio.Event()  # The first job has started, or the cell has ended.
         self._needs_no_writes = asyncio.Event()
         self._commands: list[Command] = []
 
@@ -90,6 +93,7 @@ class Cell:
         self.configure()
 
     async def close(self) -> None:
+        self.is_set_up.set()
         self._needs_no_writes.set()
         for command in self._commands:
             await command.kill()
@@ -146,6 +150,7 @@ class Cell:
     async def holder(self, options: str = "", host: str = "a") -> Command:
         job = await self.job(options, host)
         await job.starts()
+        self.is_set_up.set()
         return job
 
     async def waiter(self, options: str, host: str, position: int = 1) -> Command:

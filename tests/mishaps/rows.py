@@ -102,11 +102,14 @@ async def slow_replies_keep(cell: Cell) -> None:
 async def slow_replies_release(cell: Cell) -> None:
     """The release is the first slow request, so the client has not measured the delay yet."""
     job = await cell.holder(f"--timeout {SLOW_TIMEOUT} --once key")
+    plain = await cell.job(f"--timeout {SLOW_TIMEOUT}", lock="plain")
+    await plain.starts()
     cell.delay(replies=REPLY_DELAY)
-    earlier = job.output
-    await job.finishes(within=2 * SLOW_TIMEOUT)
-    expect(job.output == earlier, "the release printed a warning")
+    await asyncio.gather(job.finishes(within=2 * SLOW_TIMEOUT), plain.finishes(within=2 * SLOW_TIMEOUT))
+    for line in job.output.partition("started")[2].splitlines()[1:]:
+        expect("retrying" in line, "the client gave up on recording the job")
     await expect_released_and_done(cell)
+    await cell.run("run --try plain -- true", host="b")
 
 
 @row(Need.NETWORK)
