@@ -364,7 +364,7 @@ has_connections() { # COUNT
 @test "when connections run short, waiters disconnect and keep their places" {
   local name count=0
   create_table_by_hand
-  sql -c 'ALTER ROLE guarded CONNECTION LIMIT 2'
+  sql -c 'ALTER ROLE guarded CONNECTION LIMIT 2' -c 'GRANT SELECT ON dex_lock TO app'
   export PGPASSWORD=$PASSWORD
   DEXLOCK_SERVERS=$(guarded_url) start_holder holder --timeout 200 job
   for name in a b; do
