@@ -10,7 +10,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <list>
@@ -28,13 +27,6 @@ struct ConnectionEvents {
   std::function<void(const Error&)> on_end;
 };
 
-// This is below the time after which the engine gives a request up, so the engine learns the cause.
-inline constexpr std::chrono::milliseconds kCallLimit{4000};
-
-[[nodiscard]] inline Error no_answer_error() {
-  return {Errc::no_quorum, "no answer in time; check the server and the network"};
-}
-
 template <class Connection>
 class CallPool {
  public:
@@ -46,7 +38,6 @@ class CallPool {
   struct Limits {
     std::size_t connections = 1;
     std::size_t backlog = 0;  // It opens another one if more calls than this wait for each.
-    std::chrono::milliseconds setup{};  // If it is set, a connection must be ready this soon.
   };
 
   CallPool(PluginLoop& loop, Limits limits, Connect connect)
@@ -57,20 +48,6 @@ class CallPool {
     dispatch(true);
   }
 
-  // Sends nothing for this long.
-  void pause(std::chrono::milliseconds length) {
-    pause_ = loop_.after(length, [this] {
-      pause_.reset();
-      dispatch(true);
-    });
-  }
-
-  void resume() {
-    if (pause_) {
-      pause({});
-    }
-  }
-  [[nodiscard]] bool is_paused() const { return pause_ != nullptr; }
   [[nodiscard]] bool is_idle() const {
     return waiting_.empty() &&
            std::ranges::none_of(slots_, [](const Slot& slot) { return slot.job != nullptr; });
@@ -105,9 +82,6 @@ class CallPool {
   using SlotAt = typename std::list<Slot>::iterator;
 
   void dispatch(bool may_connect) {
-    if (pause_) {
-      return;
-    }
     for (auto slot = slots_.begin(); slot != slots_.end() && !waiting_.empty(); ++slot) {
       if (slot->is_ready && !slot->job) {
         slot->job = std::move(waiting_.front());
@@ -171,7 +145,6 @@ class CallPool {
   std::list<std::shared_ptr<Job>> waiting_;
   std::list<Slot> slots_;
   std::list<std::shared_ptr<Connection>> closed_;
-  PluginLoop::Timer pause_;
   PluginLoop::Timer restart_;
   PluginLoop::Timer cleanup_;
 };

@@ -88,14 +88,5 @@ TEST_F(CallPoolTest, ACallSurvivesTheRenewalOfTheConnectionThatItWaitsFor) {
   EXPECT_EQ(results_, std::vector{7});
 }
 
-TEST_F(CallPoolTest, APauseCanBeEndedEarly) {
-  pool_.pause(std::chrono::seconds(32));
-  call();
-  EXPECT_TRUE(connections_.empty());
-  pool_.resume();
-  loop_.advance({});
-  EXPECT_EQ(connections_.size(), 1U);
-}
-
 }  // namespace
 }  // namespace dexlock::call_pool_test
