@@ -109,7 +109,7 @@ void EtcdCalls::on_overdue(const CallPtr& call) {
   start(probe);
 }
 
-// The reply to a call that has been given up still shows that writing is slow. It shows nothing if a
+// A reply to a call that was given up still shows that writing is slow. It shows nothing if a
 // later attempt was answered first.
 void EtcdCalls::measure(const Attempt& attempt) {
   const SteadyTime now = runtime_.steady_now();

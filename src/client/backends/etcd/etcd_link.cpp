@@ -93,7 +93,7 @@ class EtcdLink final : public Link {
     calls_->on_left = [this](std::size_t endpoint) {
       watcher_->left(endpoint);
       if (calls_->revision() > known_.revision) {
-        note_known();  // A second link may be opened soon, and needs the revision to detect a restore.
+        note_known();  // A second link needs this revision to detect a restore.
       }
     };
     const auto greet_after_both = [this, left = std::make_shared<int>(2)] {

@@ -1,4 +1,4 @@
-// Answers TryCommit on etcd. It writes the keys of a new lock under a name that no lock can have, and
+// Answers TryCommit on etcd. It writes the keys of a new lock under a reserved name, and
 // deletes them again. A short etcd lease removes them if the client is killed in between.
 //
 // Threads: the event loop's. The handler is not called once `calls` has been destroyed.
