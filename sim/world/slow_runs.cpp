@@ -92,6 +92,9 @@ SlowMix draw_slow_mix(std::uint64_t seed, const MixLimits& limits) {
   } else {
     mix.round_trip = happens(random, 500'000) ? longest : between(random, longest / 10, longest);
   }
+  if (mix.slowness == Slowness::sudden) {  // A release waits at most a minute for a first reply.
+    mix.round_trip = std::min<Nanoseconds>(mix.round_trip, seconds(59));
+  }
   return mix;
 }
 
