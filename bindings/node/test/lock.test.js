@@ -143,6 +143,14 @@ test("a loss is told in every way", async () => {
   }), dexlock.Lost);
 });
 
+test("a loss names the servers that did not answer", async () => {
+  const lock = await dexlock.lock("cause", {timeout: 4000});
+  signalServers("SIGSTOP");
+  await lossOf(lock);
+  signalServers("SIGCONT");
+  await assert.rejects(lock.release(), /no answer yet/);
+});
+
 test("a killed agent is a loss at once, and the next lock has another", async () => {
   const lock = await dexlock.lock("k", {timeout: 3_600_000});
   const waiting = dexlock.lock("k");

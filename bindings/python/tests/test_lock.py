@@ -112,6 +112,12 @@ class LockTest(PlaceTest):
         with lock:
             self.assertFalse(lock.lost.is_set())
 
+    def test_a_loss_names_the_servers_that_did_not_answer(self) -> None:
+        with self.assertRaisesRegex(dexlock.Lost, "no answer yet"), dexlock.Lock("x", timeout=4) as lock:
+            self.signal_servers(signal.SIGSTOP)
+            self.assertTrue(lock.lost.wait(60))
+            self.signal_servers(signal.SIGCONT)
+
     def test_several_locks_shared_ones_and_permits(self) -> None:
         with dexlock.Lock("a", also=["b"]) as both, dexlock.Lock("a", any_of=["b", "c"]) as one:
             self.assertEqual({"a", "b"}, set(both.tokens))

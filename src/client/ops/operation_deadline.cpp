@@ -48,10 +48,10 @@ OperationDeadline::OperationDeadline(const Cluster& cluster, std::string name, T
     : cluster_(cluster),
       name_(std::move(name)),
       limit_(limit),
-      silence_(cluster.is_local() ? nanoseconds() : silence),
+      allowed_(cluster.is_local() ? nanoseconds() : silence),
       began_(cluster.runtime().steady_now()) {}
 
-milliseconds OperationDeadline::next_check() const {
+milliseconds OperationDeadline::next_check() {
   const auto waited = std::chrono::ceil<milliseconds>(cluster_.runtime().steady_now() - began_);
   if (waited < limit_.least) {
     return limit_.least - waited;
@@ -59,8 +59,8 @@ milliseconds OperationDeadline::next_check() const {
   if (!limit_.may_grow() || !may_only_be_slow(cluster_, name_)) {
     return {};
   }
-  const auto needed =
-      std::chrono::floor<milliseconds>(std::max(silence_, time_for_slow_servers(cluster_, began_)));
+  allowed_ = std::max(allowed_, time_for_slow_servers(cluster_, began_));
+  const auto needed = std::chrono::floor<milliseconds>(allowed_);
   return std::clamp(std::min(needed, limit_.most) - waited, milliseconds(0), kDeadlineRecheck);
 }
 

@@ -23,13 +23,13 @@ class OperationDeadline {
                     std::chrono::nanoseconds silence = {});
 
   // Returns the time after which to call this again, or zero if the deadline has passed.
-  [[nodiscard]] std::chrono::milliseconds next_check() const;
+  [[nodiscard]] std::chrono::milliseconds next_check();
 
  private:
   const Cluster& cluster_;
   std::string name_;
   TimeLimit limit_;
-  std::chrono::nanoseconds silence_;
+  std::chrono::nanoseconds allowed_;  // It never shrinks, because a reconnect forgets a handshake.
   SteadyTime began_;
 };
 

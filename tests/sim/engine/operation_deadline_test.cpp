@@ -21,6 +21,7 @@ class SlowOperations : public EngineTest {
 TEST_F(SlowOperations, AJobIsRecordedIfTheServersBecomeSlowJustBeforeItsRelease) {
   LeaseRequest& holder = hold({.name = "job", .timeout = 120s}, {.once = "monday"});
   sim.network.added_round_trip = 20s;
+  sim.checkers.lock("job").jobs.on_ended_well("monday", FencingToken{holder.lease->token()});
   holder.lease->note_job_done();
   EXPECT_TRUE(release(holder));
   EXPECT_EQ(attempt({.name = "job", .timeout = 120s}, {.once = "monday"}).error,
@@ -119,8 +120,8 @@ TEST_F(FailureCauses, AWaitOnFullDisksIsAnOutageAndNotABusyLock) {
   const LeaseRequest& waiter =
       attempt({.name = "job", .wait = 3s, .on_wait = [&](const Waiting& now) { latest = now; }});
   EXPECT_EQ(waiter.error, Errc::no_quorum);
-  EXPECT_THAT(waiter.why, HasSubstr("full"));
-  EXPECT_THAT(latest.why, HasSubstr("full"));
+  EXPECT_THAT(waiter.why, HasSubstr("cannot write"));
+  EXPECT_THAT(latest.why, HasSubstr("cannot write"));
   EXPECT_TRUE(latest.outage);
 }
 
