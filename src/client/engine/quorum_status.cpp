@@ -34,7 +34,11 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
       ++found.faulty;
     } else if (!view.greeting || view.is_silent || view.unanswered_for > overdue ||
                (session != nullptr && !session->states()[server])) {
-      found.lines += " | " + view.shown + ": no answer yet" + view.instead_of_greeting;
+      // The link to an external store can also explain a wait after the handshake.
+      found.lines += " | " + view.shown + ": no answer yet" +
+                     (cluster.capabilities(server).is_external
+                          ? cluster.connection(server).link->instead_of_greeting()
+                          : view.instead_of_greeting);
     } else {
       continue;
     }
@@ -83,10 +87,10 @@ bool has_never_formed(const Cluster& cluster, const std::string& name) {
          server_problems(cluster, name, nullptr).down == 0;
 }
 
-// The user of a compare-and-swap store has no reason to know of groups.
+// The user of an external store has no reason to know of groups.
 std::string explain_no_group(const Cluster& cluster) {
   const bool has_problem =
-      cluster.capabilities(0).hides_group && server_problems(cluster, {}, nullptr).count > 0;
+      cluster.capabilities(0).is_external && server_problems(cluster, {}, nullptr).count > 0;
   return has_problem ? explain_no_quorum(cluster, {}).text : cluster.assembly().waiting_for();
 }
 
@@ -109,8 +113,11 @@ Error explain_no_quorum(const Cluster& cluster, const std::string& name, const S
     if (found.count > 0) {
       return Error{code, found.lines.substr(std::string_view(" | ").size())};
     }
-    return Error{code, store.shown + ": a write did not finish in time; check the server's load" +
-                           std::string(store.backend->wording().slow_write_hint)};
+    std::string cause = cluster.connection(0).link->instead_of_greeting();
+    if (cause.empty()) {
+      cause = "; check the server's load" + std::string(store.backend->wording().slow_write_hint);
+    }
+    return Error{code, store.shown + ": a write did not finish in time" + cause};
   }
   if (!cluster.group() && !cluster.remembered_group()) {
     return Error{code, found.count == 0 ? cluster.assembly().waiting_for()
