@@ -145,13 +145,15 @@ class LineSocket::Impl final : public SocketStream::User {
   }
 
   void limit_handshake(std::chrono::seconds limit) {
-    if (!is_adopted_) {
-      return;
-    }
     handshake_limit_.expires_after(limit);
     handshake_limit_.async_wait([self = self()](const error_code& ec) {
-      if (!ec && !self->open_) {
+      if (ec || self->open_ || self->ended_) {
+        return;
+      }
+      if (self->is_adopted_) {
         self->end(Error{Errc::io, "the TLS handshake timed out"});
+      } else if (const auto handlers = self->handlers_; handlers->on_slow_handshake) {
+        handlers->on_slow_handshake();
       }
     });
   }
@@ -214,7 +216,7 @@ class LineSocket::Impl final : public SocketStream::User {
     if (open_) {
       take_text();
     } else {
-      if (!std::exchange(has_begun_handshake_, true)) {
+      if (is_adopted_ && !std::exchange(has_begun_handshake_, true)) {
         limit_handshake(kHandshakeLimit);
       }
       shake_hands();

@@ -135,6 +135,20 @@ END
   grep -q 'handshake timed out' a.err
 }
 
+# bats test_tags=long
+@test "--try gives up on a TLS handshake that gets no answer" {
+  authority ca
+  certificate client ca DNS:client
+  beside silent python3 -uc 'import socket, time
+port = socket.create_server(("127.0.0.1", 0)); print(port.getsockname()[1]); time.sleep(600)'
+  eventually test -s silent.out
+  configured "tls://127.0.0.1:$(<silent.out)"
+  printf '%s\n' "tls_certificate $PLACE/client.pem" "tls_key $PLACE/client.key" \
+    "tls_authority $PLACE/ca.pem" >"$DEXLOCK_CONF/options"
+  run -124 dex-lock run --try job -- true
+  [[ $output == *"the TLS handshake timed out"* ]]
+}
+
 @test "who watches a lock hears of each change that concerns it, and of nothing once it has ended that" {
   serve a --listen "unix:$PLACE/a.sock"
   configured "unix:$PLACE/a.sock"

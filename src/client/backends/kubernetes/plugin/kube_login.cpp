@@ -149,7 +149,7 @@ KubeAccessPtr KubeLogin::successor_of(const KubeAccessPtr& outdated) {
   return current_ == outdated ? nullptr : current_;
 }
 
-// A new connection does not wait for a refresh. Callers that wait for the same load share its result.
+// A new connection does not wait for a refresh. Callers that wait for one load share its result.
 Result<KubeAccessPtr> KubeLogin::access(const KubeAccessPtr& outdated, RunProgram run_program) {
   if (auto known = successor_of(outdated)) {
     return known;
