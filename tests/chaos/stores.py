@@ -105,7 +105,7 @@ class Kubernetes(Store):
     def __init__(self, host: network.Host, top: str) -> None:
         super().__init__(host, top)
         self.entry = "kubernetes://locks"
-        self.environment = {"KUBECONFIG": os.path.join(self.home, "kubeconfig"),
+        self.environment = {"KUBECONFIG": os.path.join(self.home, "kubeconfig"), "NO_PROXY": "*",
                             "DEXLOCK_SERVICE_ACCOUNT_DIR": os.path.join(self.home, "no-service-account")}
 
     def start(self) -> None:
