@@ -125,7 +125,11 @@ void PgConnection::start(PgSession session) {
 }
 
 void PgConnection::send(PgStatement statement, std::function<void(PgOutcome)> handler) {
-  statement_ = std::move(statement);
+  statement_ = statement.compose ? statement.compose() : std::move(statement);
+  if (statement_.text.empty()) {
+    loop_.soon(alive_.only([handler = std::move(handler)] { handler({}); }));
+    return;
+  }
   handler_ = std::move(handler);
   sent_at_ = std::chrono::steady_clock::now();
   if (statement_.on_notification && is_pooled_) {

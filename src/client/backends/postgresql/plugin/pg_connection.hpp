@@ -35,6 +35,9 @@ struct PgStatement {
   // Behind a pooler, the statement is skipped, because other clients would get its session.
   std::function<void(std::string_view)> on_notification = {};
   std::string before = {};  // Behind a pooler, this runs first, in the same transaction.
+  // If this is set, it supplies the statement once a connection is free. If that statement has no
+  // text, nothing is sent and the outcome is empty.
+  std::function<PgStatement()> compose = {};
 };
 
 struct PgOutcome {

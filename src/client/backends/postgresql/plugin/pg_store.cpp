@@ -21,7 +21,7 @@ constexpr std::chrono::seconds kPgListenRetry{1};
 constexpr std::size_t kPgConnectionsMax = 4;
 // The calls of one request follow each other within this time, and share a connection.
 constexpr std::chrono::milliseconds kPgLinger{20};
-// Updates wait while this many statements with updates are running, and then share one commit.
+// At most this many statements with updates are running or waiting for a connection.
 constexpr std::size_t kPgUpdatesRunningMax = 4;
 constexpr std::size_t kPgBatchMax = 64;
 constexpr std::size_t kPgParametersMax = 7;
@@ -135,7 +135,7 @@ class PgStore final : public CasStore {
       updates_.push_back(std::move(write));
       send_updates();
     } else {
-      send_alone(std::move(write), [] {});
+      send_alone(std::move(write));
     }
   }
 
@@ -254,37 +254,45 @@ class PgStore final : public CasStore {
     }
   }
 
-  void send_alone(Write write, std::function<void()> then) {
+  void send_alone(Write write) {
     PgStatement statement = statement_of(std::exchange(write.change, {}), write.version);
     call(std::move(statement),
-         [this, write = std::move(write), then = std::move(then)](const Result<PgOutcome>& done) {
-           report(write, done);
-           then();
-         });
+         [this, write = std::move(write)](const Result<PgOutcome>& done) { report(write, done); });
   }
 
+  // The next free connection takes all waiting updates. On a slow server, the renewals of several
+  // locks would otherwise wait for each other's replies.
   void send_updates() {
     if (updates_.empty() || updates_running_ >= kPgUpdatesRunningMax) {
       return;
     }
+    ++updates_running_;
+    const auto batch = std::make_shared<std::optional<std::vector<Write>>>();
+    const auto compose = [this, batch] { return batch_statement(batch->emplace(take_updates())); };
+    call({.text = "", .compose = compose}, [this, batch](const Result<PgOutcome>& done) {
+      report_batch(*batch ? std::move(**batch) : take_updates(), done);
+      --updates_running_;
+      send_updates();
+    });
+  }
+
+  std::vector<Write> take_updates() {
     std::vector<Write> batch;
-    const std::uint32_t timeline = updates_.front().change.timeline;
     while (!updates_.empty() && batch.size() < kPgBatchMax &&
-           updates_.front().change.timeline == timeline) {
+           (batch.empty() || updates_.front().change.timeline == batch.front().change.timeline)) {
       batch.push_back(std::move(updates_.front()));
       updates_.pop_front();
     }
-    ++updates_running_;
-    const auto send_next = [this] {
-      --updates_running_;
-      send_updates();
-    };
-    batch.size() == 1 ? send_alone(std::move(batch.front()), send_next)
-                      : send_together(std::move(batch), send_next);
+    return batch;
   }
 
-  // An update that the batch did not apply is sent again alone, because it may have been skipped.
-  void send_together(std::vector<Write> batch, std::function<void()> then) {
+  [[nodiscard]] PgStatement batch_statement(std::vector<Write>& batch) const {
+    if (batch.empty()) {
+      return {};
+    }
+    if (batch.size() == 1) {
+      return statement_of(std::exchange(batch.front().change, {}), batch.front().version);
+    }
     std::vector<std::string> values{"{}", wal_prefix(batch.front().change.timeline), "{}", "{}",
                                     "{}"};
     for (const Write& write : batch) {
@@ -293,20 +301,20 @@ class PgStore final : public CasStore {
       append_element(values[3], *write.change.text);
       append_element(values[4], write.change.version);
     }
-    call({batch_update_text(table_.name()), std::move(values), "dex_lock_batch"},
-         [this, batch = std::move(batch),
-          then = std::move(then)](const Result<PgOutcome>& done) mutable {
-           std::set<std::string> written;
-           for (int row = 0; done && row < done->rows(); ++row) {
-             written.insert(done->at(row, 0));
-           }
-           const bool has_run = done && done->error_code().empty();
-           for (Write& write : batch) {
-             has_run && !written.contains(write.version) ? send_alone(std::move(write), [] {})
-                                                         : report(write, done);
-           }
-           then();
-         });
+    return {batch_update_text(table_.name()), std::move(values), "dex_lock_batch"};
+  }
+
+  // An update that a batch did not apply is sent again alone, because it may have been skipped.
+  void report_batch(std::vector<Write> batch, const Result<PgOutcome>& done) {
+    const bool may_have_skipped = batch.size() > 1 && done && done->error_code().empty();
+    std::set<std::string> written;
+    for (int row = 0; may_have_skipped && row < done->rows(); ++row) {
+      written.insert(done->at(row, 0));
+    }
+    for (Write& write : batch) {
+      may_have_skipped && !written.contains(write.version) ? send_alone(std::move(write))
+                                                           : report(write, done);
+    }
   }
 
   // Reports an error to `handler`.
