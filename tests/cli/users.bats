@@ -74,7 +74,7 @@ END
   as_other get-lock job
   run -1 as_one get-lock job
   install -d -o 65531 -m 700 "$SHARED/third"
-  run -1 --separate-stderr env DEXLOCK_STATE="$SHARED/third" setpriv --reuid 65531 --regid 65531 --clear-groups \
+  run -77 --separate-stderr env DEXLOCK_STATE="$SHARED/third" setpriv --reuid 65531 --regid 65531 --clear-groups \
     get-lock job
   [[ $stderr == *"Permission denied"* ]]
 }

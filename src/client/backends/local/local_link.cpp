@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <cerrno>
+#include <cstring>
 #include <functional>
 #include <iterator>
 #include <span>
@@ -110,7 +112,11 @@ class LocalLink final : public Link {
     run([creates, acceptor = acceptor_, options = options_, then = std::move(then)]() -> Answering {
       auto greeting = open_store(*acceptor, options, creates);
       if (!greeting) {
-        greeting = fail(greeting.error().code, options.shown + ": " + greeting.error().text);
+        // The store reports a missing permission as an I/O error, but waiting does not cure it.
+        const Error& why = greeting.error();
+        const bool is_denied = why.code == Errc::io && why.text.contains(std::strerror(EACCES));
+        greeting =
+            fail(is_denied ? Errc::not_permitted : why.code, options.shown + ": " + why.text);
       }
       return [then, greeting = std::move(greeting)] { then(greeting); };
     });

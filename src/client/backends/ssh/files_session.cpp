@@ -36,6 +36,10 @@ constexpr std::size_t kLoadBytes = 40'000;
 // Beyond this many locks, one that was only read or has been released is not cached.
 constexpr std::size_t kLocksCachedMax = 4096;
 
+std::string shell_failure_text(std::string_view result) {
+  return std::string(result == "! write " ? "disk full, or no permission?" : result.substr(0, 100));
+}
+
 class FilesSession final : public Conversation {
  public:
   FilesSession(Write write, FilesSessionOptions options)
@@ -429,7 +433,7 @@ class FilesSession final : public Conversation {
                              : Fault{load->trouble.starts_with("! write") ? FaultKind::full
                                                                           : FaultKind::refused,
                                      options_.server + ": its store cannot be loaded (" +
-                                         load->trouble + ")"});
+                                         shell_failure_text(load->trouble) + ")"});
          });
   }
 
@@ -457,7 +461,7 @@ class FilesSession final : public Conversation {
     if (const auto refusal = refusal_in_reply(result)) {
       return fail(Errc::bad_config, options_.server + ": " + *refusal);
     }
-    std::string why(result.substr(0, 100));
+    std::string why = shell_failure_text(result);
     if (const auto stands =
             tells && result.starts_with("= ") ? parse_group(result.substr(2)) : std::nullopt) {
       if (step.kind == GroupStep::Kind::propose ||

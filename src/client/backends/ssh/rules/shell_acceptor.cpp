@@ -310,8 +310,14 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
                                          "), so this server cannot grant it; do not edit them; " +
                                          "check the disk, then run dex-lock reconfigure");
   }
+  if (word == "write" && reason.contains("Permission denied")) {  // The shell uses the C locale.
+    return fault(FaultKind::denied,
+                 "cannot write its store: permission denied; log in as the user who owns the "
+                 "store, or give this user write permission");
+  }
   if (word == "write" || word == "sync") {
-    return fault(FaultKind::full, "cannot write its store (disk full, or no permission?)" + detail);
+    return fault(FaultKind::full, "cannot write its store (disk full, or no permission?)" +
+                                      (detail == " " ? "" : detail));
   }
   if (auto refusal = refusal_in_reply("! " + std::string(reason))) {
     return fault(FaultKind::denied, *std::move(refusal));

@@ -139,7 +139,8 @@ fault() { if test -d "$2"; then answer="! $1"; return 1; else absent; fi; }
 is_closed() { case ${staging##*/} in *.closed.*) ;; *) return 1;; esac; }
 closed() { file=$dir/tmp; if find_floor && is_closed; then file=$dir/floor/text; fi
   test -f "$file" && read_line "$file" && answer="! closed $line"; }
-full() { fault "write nothing can be written in $where: disk full or no permission" "$1"; }
+# The error of mkdir distinguishes a missing permission from a read-only file system.
+full() { fault "write $(cd "$1" && test ! -w . && mkdir .w 2>&1 && rm -r .w)" "$1"; }
 sync_moved() { flush "$@" || fault sync "$1"; }                        # $1: a directory that only sealing moves
 sync_shared() { flush "$@" || test ! -e "$1" || { answer='! sync'; return 1; }; }  # $1: others may have removed it
 same_store() { read_line "$dir/incarnation"; test "$line" = "$incarnation" || absent; }
