@@ -41,7 +41,7 @@ class ServersExamination {
     WriteProbe write_probe;
     ServerChecks checks = check_servers(queries_, write_probe);
     sight_ = std::move(checks.status);
-    if (is_external(queries_.config()) && sight_.reachable() > 0 && queries_.has_timed_out(0)) {
+    if (is_external(queries_.config()) && sight_.reachable() > 0 && queries_.timeout_cause(0)) {
       queries_.connect();  // The store's own checks may explain why the write has hung.
     }
     const auto began = queries_.runtime().now().boot;

@@ -22,11 +22,14 @@ WriteResult write_result_of(const Told& told, const std::string& server) {
                          fault->text.substr(fault->text.starts_with(named) ? named.size() : 0));
 }
 
-WriteResult overdue_write(const BlockingQueries& queries, std::size_t index) {
-  return std::unexpected(
-      fmt::format("a test write did not finish within {:g} s; check the server's load{}",
-                  std::chrono::duration<double>(queries.limits().answer).count(),
-                  queries.config().servers[index].backend->wording().slow_write_hint));
+WriteResult overdue_write(const BlockingQueries& queries, std::size_t index, std::string cause) {
+  if (cause.empty()) {
+    cause = fmt::format("; check the server's load{}",
+                        queries.config().servers[index].backend->wording().slow_write_hint);
+  }
+  return std::unexpected(fmt::format("a test write did not finish within {:g} s{}",
+                                     std::chrono::duration<double>(queries.limits().answer).count(),
+                                     cause));
 }
 
 }  // namespace
@@ -51,8 +54,8 @@ std::map<std::size_t, WriteResult> WriteProbe::run(BlockingQueries& queries,
   }
   queries.settle();
   for (const auto& [index, store] : tested) {
-    if (queries.has_timed_out(index)) {
-      results.emplace(index, overdue_write(queries, index));
+    if (const auto& cause = queries.timeout_cause(index)) {
+      results.emplace(index, overdue_write(queries, index, *cause));
     }
     if (const auto found = results.find(index); found != results.end()) {
       recent_.emplace(store, Recent{found->second, queries.steady_now() + reuse_for_});

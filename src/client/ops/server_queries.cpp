@@ -295,11 +295,13 @@ void ServerQueries::enforce_limit(std::size_t index) {
   }
   const milliseconds limit = one.opening ? std::max(limits_.answer, limits_.login) : limits_.answer;
   if (is_unresponsive_for(index, limit) && has_reached(wait_started_ + kCatchUpTime)) {
-    queues_[index].timed_out = true;
+    // The link to an external store can also explain an open call.
+    const std::string cause =
+        one.opening || is_external(config()) ? one.link->instead_of_greeting() : "";
+    queues_[index].timeout_cause = cause;
     drop(index, fmt::format("{} within {:g} s{}",
                             one.opening ? "no handshake from a lock server" : "no answer",
-                            std::chrono::duration<double>(limit).count(),
-                            one.opening ? one.link->instead_of_greeting() : ""));
+                            std::chrono::duration<double>(limit).count(), cause));
     return;
   }
   const milliseconds gap = std::min(limit, limits_.grace.value_or(limit)) / kSamplesPerLimit;

@@ -86,8 +86,11 @@ class ServerQueries {
     return cluster_.connection(index);
   }
   [[nodiscard]] bool awaits_answer(std::size_t index) const { return queues_.at(index).asked > 0; }
-  // Returns true if the latest connection was given up because it exceeded its limit.
-  [[nodiscard]] bool has_timed_out(std::size_t index) const { return queues_.at(index).timed_out; }
+  // Returns a value if the latest connection was given up because it exceeded its limit. The value
+  // is the link's explanation, which continues a sentence or is empty.
+  [[nodiscard]] const std::optional<std::string>& timeout_cause(std::size_t index) const {
+    return queues_.at(index).timeout_cause;
+  }
   // Returns true if the server is connected and an active member of the group.
   [[nodiscard]] bool voter(std::size_t index) const;
   [[nodiscard]] std::vector<std::size_t> voters() const;
@@ -101,7 +104,7 @@ class ServerQueries {
     SteadyTime heard = {};  // This is the latest sign of life, or the start of the wait for one.
     std::uint64_t progress = 0;  // This is the link's progress at the previous check.
     bool outdated = false;       // The server has refused the epoch that its handshake named.
-    bool timed_out = false;
+    std::optional<std::string> timeout_cause = {};
     bool answered = false;  // These two are reset when all_answered() holds.
     bool faulted = false;
   };
