@@ -94,7 +94,8 @@ class StoreTurns {
   // Returns where the store votes, if it does.
   [[nodiscard]] const std::optional<Where>& place() const { return place_; }
   void note_expected(const Where& where) { server_.note_expected(where); }
-  // Replies to `facts` on this connection will say why its client may not use any lock. `why` is empty if it may.
+  // Replies to `facts` on this connection will say why its client may not use any lock.
+  // `why` is empty if it may.
   void note_denial(ConnectionId connection, std::string why);
 
  private:
