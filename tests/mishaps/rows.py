@@ -92,9 +92,11 @@ async def slow_replies_handover(cell: Cell) -> None:
 @row(Need.NETWORK)
 async def slow_replies_keep(cell: Cell) -> None:
     job = await cell.holder(f"--timeout {SLOW_TIMEOUT} --once key")
+    several = await cell.job(f"--timeout {SLOW_TIMEOUT} --also two --also three", lock="one")
+    await several.starts()
     cell.delay(replies=REPLY_DELAY)
-    await job.keeps_running(1.5 * SLOW_TIMEOUT)
-    await job.finishes(within=2 * SLOW_TIMEOUT)
+    await asyncio.gather(job.keeps_running(1.5 * SLOW_TIMEOUT), several.keeps_running(1.5 * SLOW_TIMEOUT))
+    await asyncio.gather(job.finishes(within=2 * SLOW_TIMEOUT), several.finishes(within=2 * SLOW_TIMEOUT))
     await expect_released_and_done(cell)
 
 
