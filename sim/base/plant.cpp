@@ -88,6 +88,8 @@ constexpr std::array kPlantedErrors{
                  "after a fast ballot any of its votes is built on"},
     PlantedError{Plant::fast_in_spite_of_promise, "fast-in-spite-of-promise",
                  "a server that has promised a higher ballot votes on a fast one"},
+    PlantedError{Plant::handover_any_boot, "handover-any-boot",
+                 "observers trust a boot ID that the handover does not name"},
     PlantedError{Plant::claim_never_claimed, "claim-never-claimed",
                  "observers wait by the short lease of an heir that has claimed its lock"},
     PlantedError{Plant::inherited_from_learning, "inherited-from-learning",

@@ -66,6 +66,7 @@ enum class Plant : std::uint32_t {
   fast_votes_not_counted,
   fast_in_spite_of_promise,
   // what is done wrong in the queue
+  handover_any_boot,
   claim_never_claimed,
   inherited_from_learning,
   ticket_taken_for_grant,

@@ -10,6 +10,7 @@
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "os/alive.hpp"
 #include "protocol/record/change.hpp"
+#include "protocol/record/handover_boots.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
@@ -207,8 +208,27 @@ class PlantedLink final : public ForwardingLink {
     }
   }
 
+  // Each handover appears to name the boot IDs that the servers have now.
+  void name_current_boots(Record& record) const {
+    std::vector<BootId> boots;
+    for (const Link* link : process_.planted_links) {
+      const auto& other = static_cast<const PlantedLink&>(*link);  // NOLINT(*-static-cast-downcast)
+      boots.push_back(other.latest_ ? other.latest_->boot : BootId{});
+    }
+    for (Holder& holder : record.holders) {
+      holder.later_fields.clear();
+    }
+    note_handover_boots({}, record, boots);
+  }
+
   void inspect(Answer& answer) {
     latest_ = answer.state;
+    if (sim_.planted(Plant::handover_any_boot) && answer.state.value &&
+        answer.verdict == Verdict::state &&
+        std::ranges::none_of(answer.state.value->holders,
+                             [&](const Holder& one) { return is_own(one); })) {
+      name_current_boots(answer.state.value.edit());
+    }
     if (sim_.planted(Plant::claim_never_claimed) && answer.state.value &&
         answer.verdict != Verdict::promise) {
       for (Holder& holder : answer.state.value.edit().holders) {

@@ -81,6 +81,20 @@ void need_cut_off_holders(Scenario& scenario) {
   scenario.faulty = seconds(100);
 }
 
+// The servers reboot while a successor is cut off, and its lease far outlasts the claim time.
+void need_forgotten_claims(Scenario& scenario) {
+  need_cut_off_holders(scenario);
+  scenario.queues = true;
+  scenario.lease = seconds(30);
+  scenario.hold_max = scenario.cut_max = scenario.lease;
+  scenario.cut_every = seconds(10);
+  scenario.machine_crash_every = seconds(3);
+  scenario.down_max = milliseconds(10);
+  scenario.told_unreachable = 1'000'000;
+  scenario.faulty = seconds(300);
+  scenario.only_judge = "holds";  // Other checkers would report the altered replies themselves.
+}
+
 void need_paused_scripts(Scenario& scenario) {
   need_cut_off_holders(scenario);
   scenario.cut_every = Nanoseconds(0);
@@ -325,6 +339,9 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.cut_every = Nanoseconds(0);
       scenario.store_share = 1'000'000;
       scenario.hold_max = seconds(2);
+      break;
+    case Plant::handover_any_boot:
+      need_forgotten_claims(scenario);
       break;
     case Plant::claim_never_claimed:
       scenario.lease = seconds(10);
