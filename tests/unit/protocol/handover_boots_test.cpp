@@ -147,7 +147,7 @@ TEST_F(NewHostAfterHandover, WaitsForTheLeaseIfTheLockWasClaimed) {
   EXPECT_EQ(time_to_acquire(), kLease);
 }
 
-// Server 0 has only an earlier proposal of the handover, and acknowledges the claim. It then accepts
+// Server 0 has only an earlier proposal of the handover, and acknowledges the claim. It accepts
 // a delayed value without the grant and reboots, so it appears never to have listed the successor.
 TEST_F(NewHostAfterHandover, NeverOverlapsAClaimThatALaggingServerHasLost) {
   const Value before = cluster.server(0).durable.value;
