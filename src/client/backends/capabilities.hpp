@@ -44,8 +44,7 @@ struct Capabilities {
   // This many connections test whether the address is a load balancer, before a group is formed.
   std::size_t balancer_probes = 0;
   std::optional<std::size_t> holders_max = {};
-  std::chrono::milliseconds min_claim{};    // A waiter needs this long to claim a handover.
-  std::chrono::milliseconds write_check{};  // TryCommit may take this long on a healthy server.
+  std::chrono::milliseconds min_claim{};  // A waiter needs this long to claim a handover.
 
   friend bool operator==(const Capabilities&, const Capabilities&) = default;
 };
@@ -54,7 +53,6 @@ struct Capabilities {
 struct StoreTraits {
   bool has_queue = true;
   bool has_short_queue = false;  // The queue holds only as many waiters as fit into one reply.
-  bool tests_writes = false;     // TryCommit is the only way to find out whether it is writable.
   bool enters_epochs_atomically = true;
   bool checks_floor_on_closing = true;
   bool compacts_by_copying = false;

@@ -174,7 +174,7 @@ Cluster::ServerView Cluster::view(std::size_t index, const std::string& name) co
   if (may_be_replaced(index)) {
     view.down.reset();  // The member may answer at another address in a moment.
   }
-  if (server.opening) {
+  if (server.opening || capabilities(index).is_external) {
     view.instead_of_greeting = server.link->instead_of_greeting();
   }
   if (const auto fault = server.faults.find(name);

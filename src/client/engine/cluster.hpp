@@ -254,6 +254,7 @@ class Cluster {
     std::shared_ptr<const Asker> asker;
     AttemptId attempt = 0;
     bool reads = false;
+    std::size_t kind = std::variant_npos;    // This is the index of its type in Request.
     std::unique_ptr<Request> request;        // if it cannot be sent at once
     std::shared_ptr<const ManyBeats> beats;  // instead of the above
     std::unique_ptr<WatchChange> watch;      // This is only set in a backlog, and has no asker.
@@ -273,6 +274,7 @@ class Cluster {
     std::size_t used = 0;  // This is the total cost of the lane's entries in `pending`.
     std::deque<Pending> backlog;
     ReplyDelay delay;
+    std::size_t slowest_kind = 0;  // A request of this kind has set `delay`.
     [[nodiscard]] bool has_room() const { return backlog.empty() && used < window; }
   };
   struct Watched {

@@ -82,13 +82,20 @@ bool Cluster::may_still_answer() const {
   return static_cast<std::size_t>(open) >= majority(size());
 }
 
-// All renewals cost the same, so one fast renewal restores their usual limit.
+// One fast reply restores the usual limit if it is of the kind that was slow. Likewise, one fast
+// renewal restores the limit for renewals.
 void Cluster::measure(Server& server, const Pending& answered) {
   const auto now = runtime_.steady_now();
   const auto took = now - answered.sent_at;
-  server.lane(Traffic::ordinary).delay.observe(took, now);
-  ReplyDelay& renewals = server.lane(Traffic::renewal).delay;
-  answered.traffic == Traffic::renewal ? renewals.replace(took, now) : renewals.observe(took, now);
+  for (const Traffic traffic : {Traffic::ordinary, Traffic::renewal}) {
+    Lane& lane = server.lane(traffic);
+    const bool is_comparable = answered.kind == lane.slowest_kind ||
+                               (traffic == Traffic::renewal && answered.traffic == traffic);
+    is_comparable ? lane.delay.replace(took, now) : lane.delay.observe(took, now);
+    if (lane.delay.value() == took) {
+      lane.slowest_kind = answered.kind;
+    }
+  }
 }
 
 void Cluster::expire_requests(std::size_t index) {

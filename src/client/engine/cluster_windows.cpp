@@ -61,6 +61,7 @@ void Cluster::request(std::shared_ptr<const Asker> asker, const Send& send) {
           {.asker = std::move(asker),
            .attempt = send.attempt,
            .reads = std::holds_alternative<Read>(send.request),
+           .kind = send.request.index(),
            .traffic = traffic},
           &send.request);
 }

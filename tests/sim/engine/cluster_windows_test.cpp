@@ -95,12 +95,12 @@ TEST_F(ClusterWindowsTest, NeverSendsAChangeAheadOfATicketOfTheSameClient) {
 
 TEST_F(ClusterWindowsTest, DropsOutdatedRequestsButNoTicketAndDoesNotBlameTheServer) {
   traffic.per_request = 10ms;
-  send(Read{}, 1000);
+  send(Read{}, 2000);  // They take longer than the limit, even after it has grown.
   send(removal, 500, "queue");
   advance(20s);
   EXPECT_EQ(answers["queue"].size(), 500U);
   EXPECT_GT(faults[FaultKind::busy], 0U);
-  EXPECT_EQ(answers["other"].size() + faults[FaultKind::busy], 1000U);
+  EXPECT_EQ(answers["other"].size() + faults[FaultKind::busy], 2000U);
   EXPECT_EQ(traffic.connections, 3U);
 }
 

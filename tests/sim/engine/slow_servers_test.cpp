@@ -65,7 +65,7 @@ TEST_F(SlowServers, TheUsualLimitsReturnWhenRepliesAreFastAgain) {
 
 TEST_F(SlowServers, AWaiterHasTimeToClaimAHandover) {
   sim.network.added_round_trip = 4s;
-  LeaseRequest& first = hold({.name = "job", .timeout = 120s});
+  LeaseRequest& first = hold({.name = "job", .timeout = 120s, .fifo = true});
   const std::uint64_t token = first.lease->token();
   LeaseRequest& second = request(new_client(), {.name = "job", .timeout = 120s, .fifo = true});
   advance(1min);

@@ -11,7 +11,6 @@ namespace dexlock {
 namespace {
 
 constexpr StoreTraits kFilesTraits{.has_queue = false,
-                                   .tests_writes = true,
                                    .enters_epochs_atomically = false,
                                    .checks_floor_on_closing = false,
                                    .has_file_per_lock = true,
