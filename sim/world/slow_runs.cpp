@@ -69,15 +69,16 @@ SlowMix draw_slow_mix(std::uint64_t seed, const MixLimits& limits) {
     mix.round_trip = mix.scenario.lease;
     return mix;
   }
+  // The simulated clocks cover two hours.
   constexpr std::array kLeases{seconds(3),  seconds(10),  seconds(30),
-                               seconds(60), seconds(120), seconds(600)};
+                               seconds(60), seconds(120), seconds(240)};
   const std::chrono::milliseconds lease = kLeases.at(random.below(kLeases.size()));
   mix.scenario = {.servers = usual.servers,
                   .clients = mix.slowness == Slowness::handovers ? between(random, 2U, 4U) : 1,
                   .lease = lease,
                   .fast_ballots = usual.fast_ballots,
                   .queues = usual.queues,
-                  .hold_max = happens(random, 500'000) ? 3 * lease : lease / 4,
+                  .hold_max = happens(random, 500'000) ? 2 * lease : lease / 4,
                   .ordered = true,
                   .text = usual.text,
                   .members = usual.members,
@@ -91,9 +92,6 @@ SlowMix draw_slow_mix(std::uint64_t seed, const MixLimits& limits) {
     mix.connect = between(random, Nanoseconds(seconds(2)), Nanoseconds(seconds(100)));
   } else {
     mix.round_trip = happens(random, 500'000) ? longest : between(random, longest / 10, longest);
-  }
-  if (mix.slowness == Slowness::sudden) {  // A release waits at most a minute for a first reply.
-    mix.round_trip = std::min<Nanoseconds>(mix.round_trip, seconds(59));
   }
   return mix;
 }

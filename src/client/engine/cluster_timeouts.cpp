@@ -159,6 +159,11 @@ void Cluster::on_silence(std::size_t index, Error why) {
   const auto now = runtime_.steady_now();
   const bool was_connected = server.connected;
   OverdueLink& place = takes_requests(index) ? server.overdue_connection : server.overdue_attempt;
+  if (takes_requests(index) && std::ranges::none_of(server.late, [&](const auto& one) {
+        return one.second.link_id == place.id;
+      })) {
+    close_overdue(server, place.id);  // It has nothing left to answer.
+  }
   if (!capabilities(index).is_local && !server.replacement &&
       (!place.link || now >= place.keep_until)) {
     const std::uint32_t predecessors = place.link ? place.predecessors + 1 : 0;
