@@ -99,7 +99,8 @@ class CasStore {
   }
 
   // The write check calls this if the root is absent. The result is false if keys cannot be written
-  // yet, but this user could create their table. It creates nothing, and may call `handler` at once.
+  // yet, but this user could create their table. It creates nothing, and may call `handler` at
+  // once.
   virtual void check_table(const Handler<bool>& handler) { handler(true); }
 
   // A `holder` has at least one lock to renew. A `waiter` has none, and has had to wait for one.
