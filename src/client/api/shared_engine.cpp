@@ -81,7 +81,10 @@ std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, boo
 }
 
 std::shared_ptr<void> SharedEngine::keep_running(const ClientContext& context) {
-  return find_or_start(context, true);
+  // Otherwise the first request opens the connections, and its timeout sets their limits.
+  auto shared = find_or_start(context, true);
+  shared->engine().runtime().post([&engine = shared->engine()] { engine.open(); });
+  return shared;
 }
 
 std::shared_ptr<SharedEngine> SharedEngine::find_or_start(const ClientContext& context,
@@ -112,7 +115,6 @@ std::shared_ptr<SharedEngine> SharedEngine::find_or_start(const ClientContext& c
 SharedEngine::SharedEngine(const ClientContext& context)
     : core_(std::make_shared<Core>(context)), thread_(start_quiet_thread([core = core_]() mutable {
         of_this_process<RunningLoops>().begin();
-        core->engine.open();
         core->lending.run();
         core.reset();
         of_this_process<RunningLoops>().end();
