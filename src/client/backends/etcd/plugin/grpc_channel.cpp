@@ -127,7 +127,8 @@ class GrpcChannel::Connection : public std::enable_shared_from_this<Connection> 
   // What has streams only would not find out that nobody is there any more.
   void ping_later() {
     ping_ = loop_->after(kPingPause, [self = shared_from_this()] {
-      if (!self->open_ || self->session_.is_idle()) {
+      // Pings would pile up behind a stalled call, and etcd would receive them all at once.
+      if (!self->open_ || self->session_.is_idle() || self->calls_ > 0) {
         self->ping_later();
         return;
       }
