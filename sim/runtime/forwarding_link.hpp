@@ -22,7 +22,8 @@ class ForwardingLink : public Link {
             {.on_greeting = [this](const LinkGreeting& greeting) { on_greeting(greeting); },
              .on_down = [this](Error why) { on_down(std::move(why)); },
              .on_silent = handlers_.on_silent,
-             .call_delay = handlers_.call_delay})) {}
+             .call_delay = handlers_.call_delay,
+             .longest_wait = handlers_.longest_wait})) {}
 
   void open() override { inner_->open(); }
   void close() override { inner_->close(); }

@@ -39,7 +39,10 @@ Hook::Hook(std::string option, const std::string& command, const std::vector<std
   }
   pid_ = *started;
   handle_ = open_exit_fd(pid_);
-  tether_ = GroupTether::make(pid_);
+  if (option_ !=
+      "--on-lost") {  // That hook cleans up or sends an alert, which should still finish.
+    tether_ = GroupTether::make(pid_);
+  }
 }
 
 Hook::~Hook() { end(); }

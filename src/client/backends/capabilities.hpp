@@ -35,6 +35,7 @@ struct Capabilities {
   bool examines_sync = false;       // ExamineStore reports whether writes are durable.
   bool detects_rollback = false;    // The host does not need to compare tokens to notice one.
   bool has_chosen_place = false;    // The environment decides where the address leads.
+  bool shows_unconfirmed_writes = false;  // A read may show a write that was never acknowledged.
   Restore restore = Restore::unsupported;
 
   // This many requests of each kind may be in flight. The defaults suit a server that handles one

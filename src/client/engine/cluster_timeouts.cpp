@@ -75,9 +75,12 @@ std::chrono::nanoseconds Cluster::request_limit() const {
 }
 
 bool Cluster::may_still_answer() const {
-  const auto open = std::ranges::count_if(servers_, [](const Server& server) {
-    return server.connected || (server.opening && !server.down) || server.overdue_connection.link ||
-           server.overdue_attempt.link;
+  const auto is_awaited = [now = runtime_.steady_now()](const OverdueLink& overdue) {
+    return overdue.link && now < overdue.keep_until;
+  };
+  const auto open = std::ranges::count_if(servers_, [&](const Server& server) {
+    return server.connected || (server.opening && !server.down) ||
+           is_awaited(server.overdue_connection) || is_awaited(server.overdue_attempt);
   });
   return static_cast<std::size_t>(open) >= majority(size());
 }
@@ -150,6 +153,12 @@ std::optional<Cluster::Pending> Cluster::take_answered(std::size_t index, std::u
     greeting.identity.active = group()->id;
     on_overdue_greeting(index, taken->link_id, greeting);
   }
+  const auto is_on_same_link = [&](const auto& one) {
+    return one.second.link_id == taken->link_id;
+  };
+  if (taken->link_id != server.link_id && std::ranges::none_of(server.late, is_on_same_link)) {
+    close_overdue(server, taken->link_id);  // It has nothing left to answer.
+  }
   return fault == nullptr && taken->traffic == Traffic::renewal ? std::move(taken) : std::nullopt;
 }
 
@@ -159,11 +168,6 @@ void Cluster::on_silence(std::size_t index, Error why) {
   const auto now = runtime_.steady_now();
   const bool was_connected = server.connected;
   OverdueLink& place = takes_requests(index) ? server.overdue_connection : server.overdue_attempt;
-  if (takes_requests(index) && std::ranges::none_of(server.late, [&](const auto& one) {
-        return one.second.link_id == place.id;
-      })) {
-    close_overdue(server, place.id);  // It has nothing left to answer.
-  }
   if (!capabilities(index).is_local && !server.replacement &&
       (!place.link || now >= place.keep_until)) {
     const std::uint32_t predecessors = place.link ? place.predecessors + 1 : 0;
@@ -207,7 +211,8 @@ void Cluster::on_overdue_greeting(std::size_t index, std::uint64_t link_id,
   disconnect(index);
   former_links_.push_back(std::exchange(server.link, std::move(place.link)));
   server.link_id = link_id;
-  server.opened = place.opened;
+  // The age of a connection that was already in use is not the time of a handshake.
+  server.opened = &place == &server.overdue_attempt ? place.opened : runtime_.steady_now();
   server.kept = false;
   place = {};
   on_greeting(index, greeting);

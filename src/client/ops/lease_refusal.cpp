@@ -27,7 +27,7 @@ bool is_held_without_heartbeat(const std::optional<State>& state) {
 
 void LeaseLoop::verify_refusal(Error refusal, Done done) {
   if (refusal.code != Errc::held_by_other || !options_.strict_busy || !driver_ ||
-      !is_external(cluster_.config()) || !cluster_.connection(0).connected ||
+      !cluster_.capabilities(0).shows_unconfirmed_writes || !cluster_.connection(0).connected ||
       !is_held_without_heartbeat(driver_->session().states().front())) {
     done(std::unexpected(std::move(refusal)));
     return;

@@ -144,7 +144,7 @@ class CasLink final : public Link {
     return {error.code, options_.shown + ": " + error.text};
   }
   [[nodiscard]] Handlers timing_handlers() {
-    Handlers timing{.call_delay = handlers_.call_delay};
+    Handlers timing{.call_delay = handlers_.call_delay, .longest_wait = handlers_.longest_wait};
     if (handlers_.on_silent) {
       timing.on_silent = [this, opened = runtime_.steady_now()](const Error& silence) {
         if (store_->awaits_credentials() && runtime_.steady_now() < opened + kFirstCasLogin) {

@@ -64,6 +64,7 @@ class PostgresqlBackend final : public Backend {
     entry.backend = this;
     entry.capabilities = kCasCapabilities;
     entry.capabilities.restore = Restore::waits_out_leases;
+    entry.capabilities.shows_unconfirmed_writes = true;
     return entry;
   }
 

@@ -181,13 +181,14 @@ class SshLink final : public ConversationLink {
     using std::chrono::seconds;
     const auto silence =
         handlers_.longest_wait ? std::chrono::ceil<seconds>(handlers_.longest_wait()) : seconds();
+    has_long_limits_ = false;
     if (take_kept(*command(kConnectTimeout, silence))) {
       return;
     }
+    has_long_limits_ = std::exchange(login_timed_out_, false);
     const seconds connect =
-        std::exchange(login_timed_out_, false)
-            ? kSlowLoginTimeout
-            : std::chrono::ceil<seconds>(handlers_.call_delay->limit(kConnectTimeout));
+        has_long_limits_ ? kSlowLoginTimeout
+                         : std::chrono::ceil<seconds>(handlers_.call_delay->limit(kConnectTimeout));
     log_in_when_allowed(*command(connect, std::max(silence, connect)), kOtherLoginPollsMax);
   }
 
@@ -363,6 +364,9 @@ class SshLink final : public ConversationLink {
     if (options_.looks && (!conversation_ || !has_store_)) {
       return std::nullopt;  // others want one to be made
     }
+    if (has_long_limits_) {
+      return std::nullopt;  // If it died in the pool, it would look healthy for minutes.
+    }
     if (logging_in_ && backoff_->has_turn()) {
       return std::nullopt;  // Other processes wait for its outcome, which a keeper does not report.
     }
@@ -512,6 +516,7 @@ class SshLink final : public ConversationLink {
   std::optional<LoginBackoff> backoff_;
   bool logging_in_ = false;  // ssh is running, and no line has come from the server yet.
   bool login_timed_out_ = false;
+  bool has_long_limits_ = false;
   boost::asio::steady_timer other_login_;
   Alive awaits_turn_;
 };
