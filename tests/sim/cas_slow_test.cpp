@@ -3,9 +3,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
+#include <deque>
 #include <memory>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -144,8 +147,33 @@ TEST_P(SlowCasCalls, ANewNameAndAKnownOneAreAcquired) {
   }
 }
 
+class SlowCasCallsWithWaiters : public SlowCasCalls {};
+
+TEST_P(SlowCasCallsWithWaiters, WaitersDoNotCostTheHolderItsLockAndAreServed) {
+  const auto granted = std::make_shared<std::deque<LeasePointer>>();
+  granted->push_back(take("a", timeout).value());
+  constexpr std::size_t kWaiters = 3;
+  for (std::size_t started = 0; started < kWaiters; ++started) {
+    start_process(host).lease_source().start_acquire(
+        {.name = "a", .timeout = timeout}, {}, {}, [weak = std::weak_ptr(granted)](auto lease) {
+          if (const auto all = weak.lock(); all && lease) {
+            all->push_back(std::move(*lease));
+          }
+        });
+  }
+  advance(3s);
+  slow_down();
+  for (std::size_t served = 0; served <= kWaiters; ++served) {
+    ASSERT_TRUE(advance_until([&] { return granted->size() > served; }, 3 * timeout)) << served;
+    ASSERT_NO_FATAL_FAILURE(keep_and_release((*granted)[served])) << served;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, SlowCasCallsWithWaiters,
+                         testing::Combine(testing::Values(30, 120), testing::Values(6),
+                                          testing::Bool()));
 INSTANTIATE_TEST_SUITE_P(Each, SlowCasCalls,
-                         testing::Combine(testing::Values(30, 120, 240), testing::Values(6, 11),
+                         testing::Combine(testing::Values(30, 240), testing::Values(6, 11, 45),
                                           testing::Bool()));
 
 }  // namespace

@@ -5,12 +5,15 @@
 #pragma once
 
 #include <any>
+#include <chrono>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "client/backends/cas/rules/store.hpp"
+#include "client/backends/cas/rules/stored_lock.hpp"
+#include "client/backends/cas/slow_spell.hpp"
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
@@ -31,7 +34,12 @@ class CasClient {
   void confirm_hold(const std::string& key, FencingToken token) { holds_[{key, token}] = true; }
   void forget_ended_holds(const std::string& key, const Record& record) {
     for (auto at = holds_.lower_bound({key, {}}); at != holds_.end() && at->first.first == key;) {
-      at = record.find(at->first.second) == nullptr ? holds_.erase(at) : std::next(at);
+      if (record.find(at->first.second) == nullptr) {
+        slow_renewals.erase(key);
+        at = holds_.erase(at);
+      } else {
+        ++at;
+      }
     }
   }
 
@@ -41,6 +49,18 @@ class CasClient {
   }
 
   std::string mailbox;
+  SlowSpell slowness;
+  SteadyTime written_at;  // The latest write of any key ended at this time.
+  std::chrono::nanoseconds write_took{};
+
+  // A link that has lost a race to another link's slow renewal continues from its result.
+  struct Renewal {
+    SteadyTime at;
+    CasRoot root;
+    std::string version;
+    StoredLock lock;
+  };
+  std::map<std::string, Renewal> slow_renewals;
   bool has_waited = false;  // The client has sent a ticket.
 
  private:

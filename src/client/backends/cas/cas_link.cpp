@@ -39,7 +39,8 @@ class CasLink final : public Link {
       go_down(store.error());
       return;
     }
-    store_ = std::make_unique<TimedCasStore>(runtime_, std::move(*store), timing_handlers());
+    store_ =
+        std::make_unique<TimedCasStore>(runtime_, *client_, std::move(*store), timing_handlers());
     store_->set_role(client_->role());
     catalog_.emplace(runtime_, *store_, *handlers_.call_delay,
                      CasCatalog::Options{options_.max_timeout, !options_.looks});

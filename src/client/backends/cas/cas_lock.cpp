@@ -66,12 +66,34 @@ CasLock::CasLock(const CasPlace& place, const std::string& name, std::function<v
 void CasLock::ask(Request request, Link::ReplyHandler handler) {
   const bool was_idle = is_idle();
   const bool renews = std::holds_alternative<Heartbeat>(request);
+  spare_slow_store(request);
   const SteadyTime as_of = root_time_of(request);
   place_.store.set_role(place_.client.role());
   waiting_.push_back({std::move(request), std::move(handler), as_of});
   if (was_idle || (renews && next_attempt_.expiry() != SteadyTime::max())) {
     next_attempt_.cancel();
     attempt();
+  }
+}
+
+// A client always removes its own ticket, because the lock could otherwise be handed to it.
+void CasLock::spare_slow_store(Request& request) {
+  const auto* post = std::get_if<Post>(&request);
+  if (post == nullptr || (post->remove && !known_)) {
+    return;
+  }
+  const auto is_endangered = [this](const Terms& terms) {
+    return place_.client.slowness.endangers(terms.lease, place_.runtime.steady_now());
+  };
+  const auto is_of_another = [&](const QueuedTicket& queued) {
+    return queued.ticket.claim.client == post->ticket.claim.client &&
+           queued.mailbox != place_.client.mailbox;
+  };
+  skips_tickets_ = is_endangered(post->ticket.terms) ||
+                   (known_ && std::ranges::any_of(known_->lock.durable.value->holders,
+                                                  is_endangered, &Holder::terms));
+  if (skips_tickets_ && (!post->remove || std::ranges::any_of(known_->lock.queue, is_of_another))) {
+    request = Read{};
   }
 }
 
@@ -161,11 +183,12 @@ bool CasLock::proceeds(const Result<std::optional<T>>& result) {
 
 void CasLock::load() {
   known_.reset();
-  place_.store.read(key_, [this](const Result<CasRead>& seen) {
+  place_.store.read(key_, [this, began = place_.runtime.steady_now()](const Result<CasRead>& seen) {
     if (!seen) {
       give_up(seen.error());
       return;
     }
+    place_.client.slowness.on_read(began, place_.runtime.steady_now());
     const bool is_stored = !seen->version.empty() && seen->text != kPlaceholderText;
     auto lock = is_stored ? parse_stored_lock(seen->text) : std::nullopt;
     if (is_stored && !lock) {
@@ -228,7 +251,8 @@ void CasLock::evaluate(bool is_fresh) {
                                      tickets_.is_paused()};
   Plan plan{.next = known_->lock};
   const bool is_denied = attempt_began_ < denied_until_;
-  for (const Asked& asked : batch_) {
+  for (Asked& asked : batch_) {
+    spare_slow_store(asked.request);
     if (const auto* post = std::get_if<Post>(&asked.request)) {
       context.defers_tickets && !post->remove ? tickets_.defer(*post)
                                               : tickets_.forget(post->ticket.claim.client);
@@ -349,16 +373,20 @@ void CasLock::write(Plan plan) {
                                 const auto* post = std::get_if<Post>(&asked.request);
                                 return post != nullptr && !post->remove;
                               });
-  place_.store.write(std::move(change), [this, is_for_tickets, plan = std::move(plan)](
-                                            const Result<CasWritten>& written) mutable {
-    if (is_for_tickets && written && !*written) {
-      tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_);
-      known_.reset();
-      attempt();
-    } else if (proceeds(written)) {
-      on_written(**written, std::move(plan));
-    }
-  });
+  place_.store.write(std::move(change),
+                     [this, is_for_tickets, began = place_.runtime.steady_now(),
+                      plan = std::move(plan)](const Result<CasWritten>& written) mutable {
+                       if (written) {
+                         place_.client.slowness.on_write(began, place_.runtime.steady_now());
+                       }
+                       if (is_for_tickets && written && !*written) {
+                         tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_);
+                         known_.reset();
+                         attempt();
+                       } else if (proceeds(written)) {
+                         on_written(**written, std::move(plan));
+                       }
+                     });
 }
 
 void CasLock::on_written(const std::string& version, Plan plan) {
@@ -371,6 +399,10 @@ void CasLock::on_written(const std::string& version, Plan plan) {
         known_->lock.durable.value->find(holder.token) == nullptr) {
       plan.held.push_back(holder.token);
     }
+  }
+  if (const SteadyTime now = place_.runtime.steady_now();
+      !plan.held.empty() && now - attempt_began_ > SlowSpell::kSlowCall) {
+    place_.client.slow_renewals[key_] = {now, root_, version, plan.next};
   }
   known_ = {version, std::move(plan.next), true};
   if (!plan.effects.evicted || !outlasts_earlier_generations(root_, *plan.effects.evicted)) {
@@ -418,7 +450,14 @@ void CasLock::conclude(Plan plan) {
 }
 
 void CasLock::retry() {
+  const std::string tried = known_ ? known_->version : "";
   known_.reset();
+  if (auto entry = place_.client.slow_renewals.extract(key_)) {
+    CasClient::Renewal& rival = entry.mapped();
+    if (rival.at > attempt_began_ && rival.root == root_ && rival.version != tried) {
+      known_ = {std::move(rival.version), std::move(rival.lock), true};
+    }
+  }
   const auto renews = [](const Asked& asked) {
     return std::holds_alternative<Heartbeat>(asked.request);
   };

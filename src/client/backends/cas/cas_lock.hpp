@@ -44,7 +44,7 @@ class CasLock {
   [[nodiscard]] bool is_idle() const { return batch_.empty() && waiting_.empty(); }
   // Returns the state that the latest replies were based on, or null after a failure.
   [[nodiscard]] const StoredLock* known() const { return known_ ? &known_->lock : nullptr; }
-  [[nodiscard]] bool defers_tickets() const { return tickets_.is_paused(); }
+  [[nodiscard]] bool defers_tickets() const { return tickets_.is_paused() || skips_tickets_; }
   // Returns how long the store took for the latest attempt.
   [[nodiscard]] std::chrono::nanoseconds delay() const { return delay_; }
 
@@ -72,6 +72,7 @@ class CasLock {
   };
 
   [[nodiscard]] SteadyTime root_time_of(const Request& request);
+  void spare_slow_store(Request& request);
   void write_deferred(Post post);
   void attempt();
   void load();
@@ -111,6 +112,7 @@ class CasLock {
   SteadyTime attempt_began_;
   std::chrono::nanoseconds delay_{};
   TicketBackoff tickets_;
+  bool skips_tickets_ = false;
   bool last_write_failed_ = false;
   Fault denial_;
   SteadyTime denied_until_;

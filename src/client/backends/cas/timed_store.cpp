@@ -1,5 +1,6 @@
 #include "client/backends/cas/timed_store.hpp"
 
+#include <chrono>
 #include <type_traits>
 #include <utility>
 
@@ -15,9 +16,10 @@ constexpr int kCasWriteMemory = 60;
 
 }  // namespace
 
-TimedCasStore::TimedCasStore(Runtime& runtime, std::unique_ptr<CasStore> adapter,
+TimedCasStore::TimedCasStore(Runtime& runtime, CasClient& client, std::unique_ptr<CasStore> adapter,
                              Link::Handlers handlers)
     : runtime_(runtime),
+      client_(client),
       handlers_(std::move(handlers)),
       watch_(runtime, handlers_, kUsualCasCallLimit,
              {Errc::no_quorum, "no answer in time; check the server and the network"}),
@@ -29,8 +31,8 @@ CasStore::Handler<T> TimedCasStore::timed(Handler<T> handler) {
           handler = std::move(handler)](Result<T> result) {
     watch_.end(call, result || result.error().code != Errc::no_quorum);
     if (std::is_same_v<T, CasWritten> && result) {
-      written_at_ = runtime_.steady_now();
-      write_took_ = written_at_ - began;
+      client_.written_at = runtime_.steady_now();
+      client_.write_took = client_.written_at - began;
     }
     recall_write_delay();
     handler(std::move(result));
@@ -39,8 +41,8 @@ CasStore::Handler<T> TimedCasStore::timed(Handler<T> handler) {
 
 // If only writes are slow, a fast read between two renewals must not make the second one overdue.
 void TimedCasStore::recall_write_delay() {
-  if (runtime_.steady_now() - written_at_ < kCasWriteMemory * write_took_) {
-    handlers_.call_delay->observe(write_took_, written_at_);
+  if (runtime_.steady_now() - client_.written_at < kCasWriteMemory * client_.write_took) {
+    handlers_.call_delay->observe(client_.write_took, client_.written_at);
   }
 }
 

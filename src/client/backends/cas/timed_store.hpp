@@ -3,13 +3,13 @@
 // Threads: as CasStore.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/backends/cas/cas_client.hpp"
 #include "client/backends/cas/rules/store.hpp"
 #include "client/engine/call_watch.hpp"
 
@@ -18,7 +18,8 @@ namespace dexlock {
 class TimedCasStore final : public CasStore {
  public:
   // `handlers.on_silent` receives a text without the server's name.
-  TimedCasStore(Runtime& runtime, std::unique_ptr<CasStore> adapter, Link::Handlers handlers);
+  TimedCasStore(Runtime& runtime, CasClient& client, std::unique_ptr<CasStore> adapter,
+                Link::Handlers handlers);
 
   void read(const std::string& key, Handler<CasRead> handler) override;
   void write(CasWrite change, Handler<CasWritten> handler) override;
@@ -42,11 +43,10 @@ class TimedCasStore final : public CasStore {
   void recall_write_delay();
 
   Runtime& runtime_;
+  CasClient& client_;
   const Link::Handlers handlers_;
   CallWatch watch_;
   std::optional<Role> role_;
-  SteadyTime written_at_;
-  std::chrono::nanoseconds write_took_{};
   const std::unique_ptr<CasStore> adapter_;
 };
 
