@@ -201,10 +201,13 @@ Verdict CasAcceptor::on_accept(StoredLock& lock, const Accept& accept, const Con
   const Promise* promise = found != promises_.end() && found->second.prepare.ballot == accept.ballot
                                ? &found->second
                                : nullptr;
+  // A later Prepare has replaced the promise, so the basis of this value is no longer known.
+  const bool is_superseded =
+      found != promises_.end() && found->second.prepare.ballot > accept.ballot;
   // The promise is made again, so an eviction fails if a heartbeat has been written since. Another
   // record may promise the same ballot to a successor, but that promise is for another value.
   const bool is_promised =
-      promise == nullptr ? accept.ballot == durable.promised
+      promise == nullptr ? !is_superseded && accept.ballot == durable.promised
                          : promise->basis == durable &&
                                promise_on(durable, lock, promise->prepare) == Verdict::promise;
   const bool is_repeated = accept.ballot == lock.durable.accepted;
