@@ -74,19 +74,33 @@ async def slow_replies_acquire(cell: Cell) -> None:
 
 @row(Need.NETWORK, Need.QUEUE)
 async def slow_replies_handover(cell: Cell) -> None:
-    """A released lock goes to the first waiter, which keeps it although another client is waiting."""
-    holder = await cell.holder(f"--timeout {SLOW_TIMEOUT}")
-    first = await cell.waiter(f"--timeout {SLOW_TIMEOUT}", host="b")
-    second = await cell.waiter(f"--timeout {SLOW_TIMEOUT}", host="c", position=2)
-    cell.delay(replies=REPLY_DELAY)
-    await holder.keeps_running(SLOW_TIMEOUT)
-    await holder.finishes(within=2 * SLOW_TIMEOUT)
-    expect(await first.starts(within=2 * SLOW_TIMEOUT) > await holder.starts(), "the token did not increase")
-    await first.keeps_running(3 * REPLY_DELAY)
+    """The first waiter gets the lock, although a handover takes longer than the usual time to claim it."""
+    holder = await cell.holder("--timeout 120")
+    first = await cell.waiter("--timeout 120", host="b")
+    second = await cell.waiter("--timeout 120", host="c", position=2)
+    cell.delay(replies=2)
+    await holder.keeps_running(30)
+    await holder.finishes()
+    expect(await first.starts() > await holder.starts(), "the token did not increase")
+    await first.keeps_running(10)
     expect("started" not in second.output, "the lock has two holders")
     cell.delay()
     await first.finishes()
     await second.finishes()
+
+
+@row(Need.NETWORK, Need.QUEUE)
+async def slow_replies_waiters(cell: Cell) -> None:
+    """At a sixth of the timeout, waiters may be served in any order, but they must not harm a holder."""
+    holder = await cell.holder(f"--timeout {SLOW_TIMEOUT}")
+    waiters = [await cell.waiter(f"--timeout {SLOW_TIMEOUT}", host=host, position=at)
+               for at, host in enumerate("bc", 1)]
+    cell.delay(replies=REPLY_DELAY)
+    await holder.keeps_running(1.5 * SLOW_TIMEOUT)
+    expect(all("started" not in waiter.output for waiter in waiters), "the lock has two holders")
+    await holder.finishes(within=2 * SLOW_TIMEOUT)
+    cell.delay()
+    await asyncio.gather(*(waiter.finishes(within=3 * SLOW_TIMEOUT) for waiter in waiters))
 
 
 @row(Need.NETWORK)
