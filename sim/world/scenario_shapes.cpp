@@ -344,8 +344,13 @@ void prepare_for(Plant plant, Scenario& scenario) {
       need_forgotten_claims(scenario);
       break;
     case Plant::claim_never_claimed:
+      // Slow messages would raise the claim time to the whole lease, and hide the bug.
+      without_faults(scenario);
       scenario.lease = seconds(10);
-      need_slow_messages(scenario);
+      scenario.stop = {};
+      scenario.sticky_promises = false;
+      scenario.cut_max = scenario.lease;
+      scenario.faulty = 10 * scenario.lease;
       need_silent_holders(scenario);
       need_queue(scenario);
       break;
