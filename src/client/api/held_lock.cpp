@@ -73,10 +73,10 @@ class HeldLock final : public BlockingLease {
         if (granted) {
           done(granted);
         } else {
-          start_release(TimeLimit::at_least(kTidyLimit),
-                        [refused = loop_, done, granted](const Result<void>&) {
-                          refused->verify_refusal(granted.error(), done);
-                        });
+          // The caller's own limit may have passed, so slow servers get no extra time here.
+          start_release(kTidyLimit, [refused = loop_, done, granted](const Result<void>&) {
+            refused->verify_refusal(granted.error(), done);
+          });
         }
       });
     });

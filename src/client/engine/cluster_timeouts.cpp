@@ -179,7 +179,7 @@ void Cluster::on_silence(std::size_t index, Error why) {
     server.link = make_link(index);
   }
   on_down(index, std::move(why));
-  if (was_connected) {
+  if (was_connected || capabilities(index).is_external) {  // The wait has served as the backoff.
     reconnect_now();
   }
 }

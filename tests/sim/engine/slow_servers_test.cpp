@@ -63,6 +63,13 @@ TEST_F(SlowServers, TheUsualLimitsReturnWhenRepliesAreFastAgain) {
   EXPECT_LE(other.took, 7s);
 }
 
+TEST_F(SlowServers, AWaitEndsAtItsOwnLimit) {
+  hold({.name = "job", .timeout = 120s});
+  sim.network.added_round_trip = 4s;
+  EXPECT_THAT(attempt({.name = "job", .timeout = 120s, .wait = 25s}).took.value(),
+              IsBetween(25s, 26100ms));
+}
+
 TEST_F(SlowServers, AWaiterHasTimeToClaimAHandover) {
   sim.network.added_round_trip = 4s;
   LeaseRequest& first = hold({.name = "job", .timeout = 120s, .fifo = true});

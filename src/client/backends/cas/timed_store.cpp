@@ -30,9 +30,14 @@ CasStore::Handler<T> TimedCasStore::timed(Handler<T> handler) {
   return [this, call = watch_.begin(), began = runtime_.steady_now(),
           handler = std::move(handler)](Result<T> result) {
     watch_.end(call, result || result.error().code != Errc::no_quorum);
-    if (std::is_same_v<T, CasWritten> && result) {
-      client_.written_at = runtime_.steady_now();
-      client_.write_took = client_.written_at - began;
+    if constexpr (std::is_same_v<T, CasWritten>) {
+      if (result) {
+        client_.written_at = runtime_.steady_now();
+        client_.write_took = client_.written_at - began;
+      }
+      if (result && *result) {  // A fast commit shows that the store has recovered.
+        handlers_.call_delay->replace(client_.write_took, client_.written_at);
+      }
     }
     recall_write_delay();
     handler(std::move(result));
