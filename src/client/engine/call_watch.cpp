@@ -45,8 +45,10 @@ void CallWatch::check() {
   const SteadyTime now = runtime_.steady_now();
   auto limit = handlers_.call_delay->limit(usual_limit_);
   // However slow the server has been, a holder must notice a dead connection in time.
-  if (answers_ > 0 && handlers_.longest_wait && handlers_.longest_wait().count() > 0) {
-    limit = std::clamp<ReplyDelay::Duration>(handlers_.longest_wait(), usual_limit_, limit);
+  if (handlers_.longest_wait && handlers_.longest_wait().count() > 0) {
+    ReplyDelay assumed = *handlers_.call_delay;
+    assumed.replace({}, now);
+    limit = std::clamp(handlers_.longest_wait(), assumed.limit(usual_limit_), limit);
   }
   const SteadyTime due = started_.begin()->second + limit;
   timer_.set(due > now ? due : now + usual_limit_);

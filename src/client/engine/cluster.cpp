@@ -114,7 +114,9 @@ void Cluster::open(Server& server) {
   server.greeted_after.reset();
   server.opening = true;
   server.opened = runtime_.steady_now();
-  server.greet_by = server.opened + server.call_delay->limit(options_.greeting_limit);
+  // An overdue attempt stays open, so an earlier delay need not postpone the next attempt.
+  server.greet_by =
+      server.opened + ReplyDelay(options_.assumed_delay).limit(options_.greeting_limit);
   pool_.taken = false;
   server.link->open();
   // A passive cluster's link checks an old greeting before it reports it.
