@@ -12,7 +12,13 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 # With a preset or -DCMAKE_UNITY_BUILD=ON. Half of the work with the usual 8 would be reading the same headers again.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 104)
+# The larger batches need up to 3 GB for each compiler.
+cmake_host_system_information(RESULT megabytes QUERY TOTAL_PHYSICAL_MEMORY)
+if(megabytes GREATER 7000)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 104)
+else()
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+endif()
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 
 # As a part of another project (FetchContent, add_subdirectory) it is the library and nothing else.
