@@ -129,11 +129,6 @@ void need_rivals_across_crashes(Scenario& scenario) {
   scenario.told_unreachable = 1'000'000;
 }
 
-void need_slow_messages(Scenario& scenario) {
-  scenario.slow_message = 150'000;
-  scenario.slow_max = Nanoseconds(scenario.lease) * 3;
-}
-
 // Heartbeats wait behind a cut, and arrive while an eviction is under way.
 void need_late_heartbeats(Scenario& scenario) {
   need_cut_off_holders(scenario);
