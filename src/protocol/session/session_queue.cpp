@@ -194,7 +194,9 @@ bool Session::inherit(SessionOutput& output, Instant now) {
   };
   const std::size_t quorum = majority(setup_.servers);
   const std::optional<Instant> sent = place_.sent(*mine->ticket);
-  const Nanoseconds spare = Nanoseconds(mine->terms.claim) / 10;
+  // A claim time that has grown is eight replies long, and the first renewal needs up to two.
+  const bool has_grown = mine->terms.claim > setup_.terms.claim;
+  const Nanoseconds spare = Nanoseconds(mine->terms.claim) / (has_grown ? 4 : 10);
   if (!sent || Belief(*sent, mine->terms.claim).remaining(now) <= spare || count(shows) < quorum) {
     return false;
   }

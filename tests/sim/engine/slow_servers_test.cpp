@@ -70,6 +70,25 @@ TEST_F(SlowServers, AWaitEndsAtItsOwnLimit) {
               IsBetween(25s, 26100ms));
 }
 
+TEST_F(SlowServers, AWaiterKeepsItsTurnIfAHandoverLeavesNoTimeForARenewal) {
+  sim.network.added_round_trip = 2s;
+  // The holder's copy of the ticket is older with each step.
+  for (auto held_for = 20000ms; held_for < 44s; held_for += 300ms) {
+    const LeaseOptions options{.name = "job" + std::to_string(held_for.count()), .timeout = 120s};
+    LeaseRequest& holder = hold(options);
+    LeaseRequest& first = request(new_client(), options);
+    advance(10s);
+    LeaseRequest& second = request(new_client(), options);
+    advance(held_for - 10s);
+    ASSERT_TRUE(holder.lease->release(1min));
+    ASSERT_TRUE(advance_until([&] { return first.took || second.took; }));
+    ASSERT_TRUE(first.lease) << held_for.count();
+    for (LeaseRequest* each : {&holder, &first, &second}) {
+      each->process.exit();
+    }
+  }
+}
+
 TEST_F(SlowServers, AWaiterHasTimeToClaimAHandover) {
   sim.network.added_round_trip = 4s;
   LeaseRequest& first = hold({.name = "job", .timeout = 120s, .fifo = true});
