@@ -1,6 +1,5 @@
-// A link to one lock server, whatever its kind: connect, greet, ask, answer. It neither retries nor
-// remembers: who owns it decides when to open it again. The owner also decides how long to wait, so
-// a link does not abandon a connection or a request only because it is slow.
+// A link is a connection to one lock server of any kind. Its owner decides when to reconnect and
+// how long to wait, so a link does not abandon a connection or a request only because it is slow.
 //
 // Threads:     all calls and all handlers on the thread that runs the event loop.
 // Invariants:  every request gets exactly one reply, at the latest when the link goes down;
