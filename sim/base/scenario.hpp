@@ -119,6 +119,8 @@ struct Scenario {
   Nanoseconds reboot_every{};
   std::uint32_t lose_file = 0;
   std::uint32_t tear_file = 0;
+  // These calls of `run` have hooks and time limits, receive signals, and pause between steps.
+  std::uint32_t disturbed_runs = 0;
 
   ClockFaults clocks = ClockFaults::drift;
   Nanoseconds suspend_every{};
@@ -171,6 +173,7 @@ struct MixLimits {
   bool only_recovery = false;      // Every seed loses a majority and recovers from a minority.
   bool only_migration = false;     // Every seed moves its locks to another group.
   bool only_slow = false;          // Every seed has slow replies or slow connections.
+  bool only_stopping = false;      // Every seed disturbs the calls of `run`.
   std::string only_judge;
   Plant plant = Plant::none;
 
