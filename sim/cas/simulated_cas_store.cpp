@@ -1,6 +1,8 @@
 #include "sim/cas/simulated_cas_store.hpp"
 
 #include <chrono>
+#include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -81,8 +83,8 @@ struct CasCall : std::enable_shared_from_this<CasCall<T>> {
 
 class SimulatedCasStore final : public CasStore {
  public:
-  SimulatedCasStore(Process& process, CasServer& server)
-      : process_(process), sim_(process.sim()), server_(server) {}
+  SimulatedCasStore(Process& process, CasServer& server, CasCallOrder order)
+      : process_(process), sim_(process.sim()), server_(server), order_(order) {}
   ~SimulatedCasStore() override { server_.stop_listening(listener_); }
 
   void read(const std::string& key, Handler<CasRead> handler) override {
@@ -149,6 +151,10 @@ class SimulatedCasStore final : public CasStore {
     const auto finish = [this, id, pending](const Result<T>& result) {
       if (const auto waiting = pending.lock()) {
         open_.erase(id);
+        if (!unsent_.empty()) {
+          unsent_.front()();
+          unsent_.pop_front();
+        }
         (*waiting)(result);
       }
     };
@@ -162,12 +168,18 @@ class SimulatedCasStore final : public CasStore {
       return inner();
     };
     sent->deliver = delivered(std::function<void(const Result<T>&)>(finish));
-    sent->send();
+    if (order_ == CasCallOrder::one_at_a_time && open_.size() > 1) {
+      unsent_.emplace_back([sent] { sent->send(); });
+    } else {
+      sent->send();
+    }
   }
 
   Process& process_;
   Simulation& sim_;
   CasServer& server_;
+  CasCallOrder order_;
+  std::deque<std::function<void()>> unsent_;
   std::uint64_t listener_ = 0;
   std::uint64_t last_call_ = 0;
   std::map<std::uint64_t, std::shared_ptr<void>> open_;
@@ -176,12 +188,12 @@ class SimulatedCasStore final : public CasStore {
 
 }  // namespace
 
-void route_cas_links(Simulation& sim, CasServer& server) {
-  const auto make = [&server](Process& process, const Config& config, std::size_t index,
-                              Link::Handlers handlers, const ServerLinkUse& use) {
+void route_cas_links(Simulation& sim, CasServer& server, CasCallOrder order) {
+  const auto make = [&server, order](Process& process, const Config& config, std::size_t index,
+                                     Link::Handlers handlers, const ServerLinkUse& use) {
     const ServerEntry& entry = config.servers[index];
-    const auto make_store = [&process, &server]() -> Result<std::unique_ptr<CasStore>> {
-      return std::make_unique<SimulatedCasStore>(process, server);
+    const auto make_store = [&process, &server, order]() -> Result<std::unique_ptr<CasStore>> {
+      return std::make_unique<SimulatedCasStore>(process, server, order);
     };
     return make_cas_link(
         process,

@@ -8,7 +8,11 @@
 
 namespace dexlock::sim {
 
+// A link with a single PostgreSQL connection sends its calls one at a time.
+enum class CasCallOrder { concurrent, one_at_a_time };
+
 // Makes every PostgreSQL or Kubernetes entry lead to `server`, through the shipped link.
-void route_cas_links(Simulation& sim, CasServer& server);
+void route_cas_links(Simulation& sim, CasServer& server,
+                     CasCallOrder order = CasCallOrder::concurrent);
 
 }  // namespace dexlock::sim

@@ -69,6 +69,31 @@ TEST_F(CasCalls, ASilentConnectionCostsAHolderOnlyOneRenewal) {
   EXPECT_TRUE(advance_until([&] { return server.read("lock/a").version != granted; }, 20s));
 }
 
+// The renewals of the other locks keep the connection busy, so each call of the release has to wait.
+TEST_F(CasCalls, ACallThatWaitsForOtherCallsIsNotMistakenForSilence) {
+  route_cas_links(sim, server, CasCallOrder::one_at_a_time);
+  for (const int locks : {2, 3, 5}) {
+    for (auto held_for = 100s; held_for < 160s; held_for += 5s) {
+      const std::string prefix = std::to_string(locks) + "-" + std::to_string(held_for.count());
+      SCOPED_TRACE(prefix);
+      Process& process = start_process(host);
+      std::deque<LeasePointer> held;
+      for (int lock = 0; lock < locks; ++lock) {
+        const LeaseOptions options{.name = prefix + std::to_string(lock), .timeout = 60s};
+        held.push_back(process.lease_source().acquire(options, {}, {}).value());
+      }
+      sim.network.added_round_trip = 17000ms / locks;
+      sim.network.time_to_connect = 1min;
+      advance(held_for);
+      EXPECT_TRUE(held.back()->release(1min));
+      EXPECT_TRUE(held.front()->holds());
+      sim.network.added_round_trip = sim.network.time_to_connect = {};
+      held.clear();
+      process.exit();
+    }
+  }
+}
+
 TEST_F(CasCalls, ManyChecksPassTogetherAndLeaveNothing) {
   for (int started = 0; started < 50; ++started) {
     start_check();

@@ -28,6 +28,10 @@ void CallWatch::end(Id call, bool answered) {
   if (const auto entry = started_.extract(call); entry && answered) {
     const SteadyTime now = runtime_.steady_now();
     ++answers_;
+    answered_at_ = now;
+    if (started_.empty() || call < started_.begin()->first) {
+      oldest_answered_at_ = now;
+    }
     handlers_.call_delay->observe(now - entry.mapped(), now);
   }
 }
@@ -43,14 +47,16 @@ void CallWatch::check() {
     return;
   }
   const SteadyTime now = runtime_.steady_now();
-  auto limit = handlers_.call_delay->limit(usual_limit_);
-  // However slow the server has been, a holder must notice a dead connection in time.
+  // Calls may share a connection, so the time spent behind earlier calls does not count.
+  const SteadyTime since = std::max(started_.begin()->second, oldest_answered_at_);
+  SteadyTime due = since + handlers_.call_delay->limit(usual_limit_);
+  // However slow the server has been, a holder must notice in time that all replies have stopped.
   if (handlers_.longest_wait && handlers_.longest_wait().count() > 0) {
     ReplyDelay assumed = *handlers_.call_delay;
     assumed.replace({}, now);
-    limit = std::clamp(handlers_.longest_wait(), assumed.limit(usual_limit_), limit);
+    const auto silence = std::max(handlers_.longest_wait(), assumed.limit(usual_limit_));
+    due = std::min(due, std::max(since, answered_at_) + silence);
   }
-  const SteadyTime due = started_.begin()->second + limit;
   timer_.set(due > now ? due : now + usual_limit_);
   if (due <= now) {
     handlers_.on_silent(silence_);

@@ -40,6 +40,8 @@ class CallWatch {
   Id next_ = 0;
   std::uint64_t answers_ = 0;
   Timer timer_;
+  SteadyTime answered_at_;         // This is the time of the latest reply.
+  SteadyTime oldest_answered_at_;  // This is when the oldest open call last got its reply.
 };
 
 }  // namespace dexlock

@@ -104,12 +104,15 @@ void Cluster::measure(Server& server, const Pending& answered) {
 void Cluster::expire_requests(std::size_t index) {
   Server& server = servers_[index];
   const auto now = runtime_.steady_now();
-  // A server that has answered a later renewal first is overloaded, and not silent.
-  server.silent +=
-      static_cast<std::uint32_t>(std::ranges::count_if(server.pending, [&](const Pending& pending) {
-        return pending.sent && deadline(server, pending) <= now &&
-               pending.id > server.newest_renewed;
-      }));
+  const auto shows_silence = [&](const Pending& pending) {
+    // An external store may need several calls for a renewal, and its link reports a silent call.
+    const auto due = capabilities(index).is_external
+                         ? pending.since + limit_of(server, pending.traffic)
+                         : deadline(server, pending);
+    // A server that has answered a later renewal first is overloaded, and not silent.
+    return pending.sent && due <= now && pending.id > server.newest_renewed;
+  };
+  server.silent += static_cast<std::uint32_t>(std::ranges::count_if(server.pending, shows_silence));
   fail_pending(index, true, server.shown + ": no answer in time");
   if (server.connected && server.silent >= kSilentMax) {
     server.silent = 0;
