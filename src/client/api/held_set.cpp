@@ -5,6 +5,7 @@
 #include "base/random.hpp"
 #include "client/api/blocking_lease.hpp"
 #include "client/api/lease_source.hpp"
+#include "client/engine/lock_driver.hpp"
 #include "client/ops/pool_read.hpp"
 
 namespace dexlock {
@@ -16,6 +17,18 @@ class HeldSet final : public BlockingLease {
       : BlockingLease(std::move(engine)),
         set_(std::move(set)),
         first_(*std::ranges::find(set_.members, first, &LeaseSet::Member::name)->lease) {}
+
+  // The members' own destructors would wait for one release after the other.
+  ~HeldSet() override {
+    if (engine_->in_callback()) {
+      return;
+    }
+    std::erase_if(set_.members, [](const LeaseSet::Member& one) { return !one.lease->holds(); });
+    if (!set_.members.empty()) {
+      const auto limit = TimeLimit::at_least(kTidyLimit * std::ssize(set_.members));
+      static_cast<void>(wait([&](auto done) { release_members(set_, limit, std::move(done)); }));
+    }
+  }
 
   std::uint64_t token() const override { return first_.token(); }
   std::stop_token lost_token() const override { return set_.news->token(); }
@@ -63,7 +76,7 @@ class HeldSet final : public BlockingLease {
   }
 
   void start_release(TimeLimit limit, Completion<void> done) override {
-    release_members(engine_->engine().runtime(), set_, limit, std::move(done));
+    release_members(set_, limit, std::move(done));
   }
 
   void start_set_value(std::string text, TimeLimit limit, Completion<void> done) override {

@@ -1,5 +1,6 @@
 // Acquires all the locks of a set.
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -10,27 +11,21 @@
 namespace dexlock {
 namespace {
 
-using std::chrono::milliseconds;
+// Collects the results of the members' releases. A loss is reported in preference to other errors.
+struct SetRelease {
+  std::size_t pending;
+  Completion<void> done;
+  Result<void> worst{};
 
-// The last lock goes first, because a client that waits for several waits in their order.
-void release_first(Runtime& runtime, LeaseSet& set, std::size_t count, SteadyTime deadline,
-                   bool may_grow, Result<void> so_far, Completion<void> done) {
-  if (count == 0) {
-    done(std::move(so_far));
-    return;
+  void add(const Result<void>& released) {
+    if (!released && (worst || released.error().code == Errc::lease_lost)) {
+      worst = released;
+    }
+    if (--pending == 0) {
+      complete(done, std::move(worst));
+    }
   }
-  const auto left =
-      std::max(std::chrono::floor<milliseconds>(deadline - runtime.steady_now()), milliseconds(0));
-  set.members[count - 1].lease->start_release(
-      may_grow ? TimeLimit::at_least(left) : TimeLimit(left),
-      [&runtime, &set, count, deadline, may_grow, so_far = std::move(so_far),
-       done = std::move(done)](const Result<void>& released) {
-        const bool is_worse = !released && (so_far || released.error().code == Errc::lease_lost);
-        const bool timed_out = !released && released.error().code == Errc::no_quorum;
-        release_first(runtime, set, count - 1, deadline, may_grow && !timed_out,
-                      is_worse ? released : so_far, done);
-      });
-}
+};
 
 class LeaseSetRequest final : public AsyncOperation {
  public:
@@ -93,11 +88,10 @@ class LeaseSetRequest final : public AsyncOperation {
 
   void give_back(const std::optional<Error>& failure) {
     const bool lost = !set_.holds_all();
-    release_members(runtime_, set_, kGiveBackLimit,
-                    alive_.only([this, failure, lost](const Result<void>&) {
-                      set_ = {};
-                      retry_or_fail(failure, lost);
-                    }));
+    release_members(set_, kGiveBackLimit, alive_.only([this, failure, lost](const Result<void>&) {
+      set_ = {};
+      retry_or_fail(failure, lost);
+    }));
   }
 
   void retry_or_fail(const std::optional<Error>& failure, bool lost) {
@@ -126,7 +120,7 @@ class LeaseSetRequest final : public AsyncOperation {
                        return;
                      }
                      set_.members.push_back({locks_.names[index], std::move(*lease)});
-                     release_members(runtime_, set_, kGiveBackLimit,
+                     release_members(set_, kGiveBackLimit,
                                      alive_.only([this](const Result<void>&) { start(); }));
                    }));
   }
@@ -153,9 +147,18 @@ OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks, Completion
   return start_operation<LeaseSetRequest>(runtime, std::move(locks), std::move(done));
 }
 
-void release_members(Runtime& runtime, LeaseSet& set, TimeLimit limit, Completion<void> done) {
-  release_first(runtime, set, set.members.size(), runtime.steady_now() + countable(limit.least),
-                limit.may_grow(), {}, std::move(done));
+// The last lock is sent first, because a client that waits for several requests them in order.
+// The set may be destroyed as soon as the final release has started.
+void release_members(LeaseSet& set, TimeLimit limit, Completion<void> done) {
+  if (set.members.empty()) {
+    done({});
+    return;
+  }
+  const auto all = std::make_shared<SetRelease>(SetRelease{set.members.size(), std::move(done)});
+  for (std::size_t left = set.members.size(); left > 0; --left) {
+    set.members[left - 1].lease->start_release(
+        limit, [all](const Result<void>& released) { all->add(released); });
+  }
 }
 
 }  // namespace dexlock

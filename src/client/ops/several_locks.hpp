@@ -49,9 +49,9 @@ struct LeaseSet {
 // client releases the rest and starts again.
 [[nodiscard]] OperationHandle start_lease_set(Runtime& runtime, SeveralLocks locks,
                                               Completion<LeaseSet> done);
-// Releases the members in reverse order, within `limit` in total. The set must exist until `done`
-// is called, which happens at once if the set is empty. Any thread may call this.
-void release_members(Runtime& runtime, LeaseSet& set, TimeLimit limit, Completion<void> done);
+// Releases all members concurrently, within `limit`. The set must exist until `done` is called,
+// which happens at once if the set is empty. Any thread may call this.
+void release_members(LeaseSet& set, TimeLimit limit, Completion<void> done);
 
 // Acquires whichever lock is granted first. The client waits in the queues of all of them. It
 // requests the next lock only when the previous one turns out to be held, so that usually only one

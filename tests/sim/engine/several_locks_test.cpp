@@ -68,6 +68,23 @@ TEST_F(SeveralLocks, TheLocksOfAnAbandonedSetExpire) {
   EXPECT_THAT(*await(b).took, IsBetween(30s, 31s));
 }
 
+TEST_F(SeveralLocks, ASetIsReleasedAsQuicklyAsOneLock) {
+  const std::vector<std::string> names{"a", "b", "c", "d", "e", "f"};
+  for (const bool is_explicit : {true, false}) {
+    LeaseRequest& set = await(request_all(new_client(), {.timeout = 33s}, names));
+    sim.network.added_round_trip = 5500ms;
+    advance(50s);
+    const Nanoseconds began = sim.now();
+    EXPECT_TRUE(!is_explicit || set.lease->release(1min));
+    set.lease.reset();
+    EXPECT_THAT(sim.now() - began, IsBetween(5s, 12s));
+    sim.network.added_round_trip = {};
+    for (const std::string& name : names) {
+      EXPECT_TRUE(is_free(name)) << name;
+    }
+  }
+}
+
 TEST_F(SeveralLocks, APoolTakesOverFromADeadHolderAndLeavesTheOtherQueues) {
   LeaseRequest& alive = hold({.name = "a"});
   hold({.name = "b"}).process.kill();
