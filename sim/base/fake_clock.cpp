@@ -9,7 +9,7 @@ constexpr std::int64_t kMillionParts = 1'000'000;
 
 // Far enough to be never, near enough not to overflow; the estimates are exact to a few
 // nanoseconds.
-constexpr Nanoseconds kFar = std::chrono::hours(2);
+constexpr Nanoseconds kFar = std::chrono::years(50);
 constexpr Nanoseconds kRounding(16);
 
 Nanoseconds shown_after(Nanoseconds true_span, std::int64_t ppm, bool runs) {

@@ -69,7 +69,6 @@ SlowMix draw_slow_mix(std::uint64_t seed, const MixLimits& limits) {
     mix.round_trip = mix.scenario.lease;
     return mix;
   }
-  // The simulated clocks cover two hours.
   constexpr std::array kLeases{seconds(3),  seconds(10),  seconds(30),
                                seconds(60), seconds(120), seconds(240)};
   const std::chrono::milliseconds lease = kLeases.at(random.below(kLeases.size()));

@@ -14,6 +14,14 @@ TEST(FakeClock, RunsAtItsRateSinceTheBoot) {
   EXPECT_EQ(later.raw, seconds(1049));
 }
 
+TEST(FakeClock, StillFindsFutureMomentsAfterAYear) {
+  const FakeClock clock(Instant{}, {});
+  const Nanoseconds now = std::chrono::years(1);
+  EXPECT_EQ(clock.when_boot_shows(now + seconds(1), now), now + seconds(1));
+  EXPECT_EQ(clock.when_holder_counts(clock.at(now), seconds(1), now), now + seconds(1));
+  EXPECT_EQ(clock.true_time_of(now), now);
+}
+
 TEST(FakeClock, JumpsForwardOnTheBootClockOnly) {
   FakeClock clock(Instant{seconds(100), seconds(50)}, {});
   clock.jump(seconds(10), seconds(1000));
