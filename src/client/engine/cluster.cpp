@@ -138,6 +138,9 @@ void Cluster::disconnect(std::size_t index) {
   server.watch_changes = 0;
   std::erase_if(server.lane(Traffic::ordinary).backlog,
                 [](const Pending& waiting) { return waiting.watch != nullptr; });
+  if (size() == 1) {
+    fail_unsent_accepts();
+  }
 }
 
 void Cluster::hand_back_connections() {

@@ -409,6 +409,7 @@ class Cluster {
   void change_watch(std::size_t index, WatchChange change);
   void send(std::size_t index, const WatchChange& change);
   void fill_windows(std::size_t index);
+  void fail_unsent_accepts();
   void fail_backlog(std::size_t index, bool only_expired, const std::string& why);
   void drop_requests(std::size_t index);
 

@@ -196,6 +196,22 @@ void Cluster::fail_backlog(std::size_t index, bool only_expired, const std::stri
   fill_windows(index);
 }
 
+// A single server remembers a promise only for its connection. On a later connection, an accept
+// could match the same ballot that a handover has promised since, and overwrite the newer record.
+void Cluster::fail_unsent_accepts() {
+  Server& server = servers_.front();
+  const Fault fault{FaultKind::unreachable, server.shown + ": the connection was closed"};
+  for (Lane& lane : server.lanes) {
+    std::erase_if(lane.backlog, [&](const Pending& waiting) {
+      const bool fails = std::get_if<Accept>(waiting.request.get()) != nullptr;
+      if (fails) {
+        fail_later(0, waiting, fault);
+      }
+      return fails;
+    });
+  }
+}
+
 // The requests get no reply. Changes of watches are kept.
 void Cluster::drop_requests(std::size_t index) {
   Server& server = servers_[index];
