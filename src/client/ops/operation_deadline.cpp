@@ -41,6 +41,21 @@ nanoseconds time_for_slow_servers(const Cluster& cluster, SteadyTime began) {
                   kHandshakesPerOperation * slow_handshake_since(cluster, began));
 }
 
+// A host that knows no group follows a minority to other servers only after the rest of its list has
+// answered or timed out. If each call ended before that, the host would never find the group.
+bool waits_to_follow_group(const Cluster& cluster) {
+  for (std::size_t server = 0; server < cluster.size() && cluster.may_learn_of_members();
+       ++server) {
+    const auto& greeting = cluster.greeting(server);
+    if (greeting && greeting->identity.proposed && greeting->identity.proposed->epoch > Epoch{1} &&
+        !std::ranges::is_permutation(greeting->identity.proposed->addresses,
+                                     shown_names(cluster.config()))) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 OperationDeadline::OperationDeadline(const Cluster& cluster, std::string name, TimeLimit limit,
@@ -56,7 +71,9 @@ milliseconds OperationDeadline::next_check() {
   if (waited < limit_.least) {
     return limit_.least - waited;
   }
-  if (!limit_.may_grow() || !may_only_be_slow(cluster_, name_)) {
+  if (limit_.may_grow() && waits_to_follow_group(cluster_)) {
+    allowed_ = std::max<nanoseconds>(allowed_, waited + kDeadlineRecheck + limit_.least);
+  } else if (!limit_.may_grow() || !may_only_be_slow(cluster_, name_)) {
     return {};
   }
   allowed_ = std::max(allowed_, time_for_slow_servers(cluster_, began_));

@@ -1,7 +1,8 @@
 // Decides when an operation gives up. This is the one place where a TimeLimit grows.
 //
-// Invariants:  a limit grows only while a majority may still answer, so servers that refuse
-//              connections cost no extra time. No lease depends on these deadlines.
+// Invariants:  a limit grows only while a majority may still answer, or the group is about to be
+//              found elsewhere. Servers that refuse connections therefore cost no extra time. No
+//              lease depends on these deadlines.
 // Threads:     the event loop's.
 #pragma once
 

@@ -1,4 +1,5 @@
 // The timing rules of get-lock, release-lock and handover.
+#include "client/admin/admin.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "engine_fixture.hpp"
 
@@ -66,6 +67,32 @@ class GetLockRules : public EngineTest {
   Script other{add_host(servers), "other"};
   Remarks remarks;
 };
+
+// Such a host follows a minority of its list only when it has given up on all the other servers.
+TEST_F(GetLockRules, ALoopOnANewHostFollowsARecoveryAlthoughLostServersAreSilent) {
+  for (const std::size_t silent : {4U, 1U}) {
+    const auto old = start_group(5);
+    ASSERT_TRUE(holds({add_host(old)}, terms(1s)));
+    ReconfigurationOptions options;
+    options.from_minority = old[0]->store().identity.proposed->id;
+    options.longest_timeout = 1s;
+    std::string from = old[0]->address();
+    for (std::size_t lost = 1; lost < old.size(); ++lost) {
+      lost <= silent ? old[lost]->set_hung(true) : old[lost]->stop();
+      from += " " + old[lost]->address();
+    }
+    options.from = from;
+    Host& admin =
+        add_host({old[0], &sim.add_server(old[0]->kind()), &sim.add_server(old[0]->kind())});
+    ASSERT_TRUE(
+        prepare_reconfiguration(start_process(admin), admin.context(), options).value()->run());
+    for (const auto timeout : {1s, 3s, 10s, 30s, 120s}) {
+      const Script script{add_host(old)};
+      EXPECT_LT(time_to_get(script, terms(timeout)), 1min) << silent << ' ' << timeout.count();
+      EXPECT_TRUE(release(script));
+    }
+  }
+}
 
 TEST_F(GetLockRules, ASilentHolderKeepsTheLockForItsTimeoutAndStopTimeout) {
   ASSERT_TRUE(holds(me, terms(5s, 3s)));
