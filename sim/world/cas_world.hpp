@@ -16,11 +16,13 @@ class CasWorld : public World {
  public:
   using World::World;
 
+ protected:
+  Nanoseconds progress_bound() const override;
+
  private:
   void add_servers() override;
   std::vector<std::string> list_for_host() override;
   void plan_server_faults() override;
-  Nanoseconds progress_bound() const override;
   std::size_t places() const override { return 1; }
 
   void plan_root_changes();

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <memory>
 
+#include "client/backends/cas/rules/stored_lock.hpp"
 #include "sim/users/crowd_user.hpp"
 #include "sim/world/world.hpp"
 
@@ -39,6 +40,13 @@ class CrowdWorld final : public Base {
       this->users_.push_back(std::make_unique<CrowdUser>(
           *host, clients == 1 ? Role::namesake : role, pipeline, shared));
     }
+  }
+
+  // A compare-and-swap store removes dead waiters one head at a time, and they may fill its queue.
+  Nanoseconds progress_bound() const override {
+    constexpr auto kSteps = static_cast<int>(kCasQueueMax / kQueueHead);
+    const bool has_cas_store = this->sim_.scenario.cas != CasFlavor::none;
+    return Base::progress_bound() + std::chrono::seconds(has_cas_store ? 25 * kSteps : 0);
   }
 
   std::shared_ptr<Pipeline> add_reserver() {

@@ -18,13 +18,15 @@ class EtcdWorld : public World {
  public:
   using World::World;
 
+ protected:
+  Nanoseconds progress_bound() const override;
+
  private:
   void add_servers() override;
   void add_users() override;
   std::vector<std::string> list_for_host() override;
   void plan_server_faults() override;
   void on_healed() override { cluster_.heal(); }
-  Nanoseconds progress_bound() const override;
   std::size_t places() const override { return sim_.scenario.members; }
 
   void restore();

@@ -51,8 +51,13 @@ bool Session::is_far_back() const {
 Nanoseconds Session::time_to_next_look(const Record& record) const {
   const std::size_t ahead = in_line() ? rank() : 0;
   if (is_far_back()) {
-    return std::min(kLongestSleep,
-                    kSleepPerPosition * static_cast<std::int64_t>(std::max(ahead, kQueueHead)));
+    Nanoseconds sleep = std::min(
+        kLongestSleep, kSleepPerPosition * static_cast<std::int64_t>(std::max(ahead, kQueueHead)));
+    // If the whole head has expired, the next waiters may be dead too, and nobody else is awake.
+    if (const auto expired = place_.left_behind(); expired.size() >= kQueueHead) {
+      sleep = std::min<Nanoseconds>(sleep, expired.front().ttl + setup_.poll_max);
+    }
+    return sleep;
   }
   Nanoseconds wait = setup_.poll_max;
   for (const Holder& holder : record.holders) {

@@ -50,6 +50,11 @@ bool CasCatalog::may_retry(SteadyTime began) const {
   return runtime_.steady_now() < began + kCasRetryLimit || began > some_calls_ago();
 }
 
+void CasCatalog::allow_more_retries(SteadyTime began) {
+  const SteadyTime now = runtime_.steady_now();
+  delay_.observe(2 * (now - began) / kSomeCasCalls, now);
+}
+
 void CasCatalog::cover_lease(Handler<void> handler) {
   refresh(Use::hold, runtime_.steady_now() - kLeaseWriteMargin, std::move(handler));
 }

@@ -42,7 +42,7 @@ class CasCatalog {
   template <class T>
   using Handler = CasStore::Handler<T>;
 
-  CasCatalog(Runtime& runtime, CasStore& store, const ReplyDelay& delay, Options options)
+  CasCatalog(Runtime& runtime, CasStore& store, ReplyDelay& delay, Options options)
       : runtime_(runtime), store_(store), delay_(delay), options_(options) {}
 
   // This is empty until the root has been read, and if the store has none.
@@ -58,6 +58,8 @@ class CasCatalog {
   [[nodiscard]] SteadyTime some_calls_ago() const;
   // Returns true if a request that has lost a race still has time for another attempt.
   [[nodiscard]] bool may_retry(SteadyTime began) const;
+  // Counts the time lost in races as a delay of the store, so that all limits grow with it.
+  void allow_more_retries(SteadyTime began);
   // Reads the root after a key has shown a later generation. Fails if the root is still older.
   void catch_up(std::uint64_t generation, Handler<void> handler);
   // Applies `change` to the stored root. It is called again if another client has changed the root.
@@ -92,7 +94,7 @@ class CasCatalog {
 
   Runtime& runtime_;
   CasStore& store_;
-  const ReplyDelay& delay_;
+  ReplyDelay& delay_;
   Options options_;
   std::optional<CasRoot> root_;
   SteadyTime trusted_until_ = SteadyTime::min();

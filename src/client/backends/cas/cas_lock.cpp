@@ -18,6 +18,8 @@ constexpr std::uint32_t kImmediateRetries = 1;
 constexpr std::uint32_t kBackoffDoublings = 7;
 constexpr std::chrono::milliseconds kFirstCasBackoff{4};
 constexpr std::chrono::milliseconds kLongestCasBackoff{1500};
+// However slow the store is, a change of the record may lose this many races.
+constexpr std::uint32_t kRacesPerChange = 24;
 
 // A waiter that may read but not write would wait forever, because its reads succeed. For this long
 // after a denied write or two failed ones, its reads therefore fail too.
@@ -461,6 +463,12 @@ void CasLock::retry() {
   const auto renews = [](const Asked& asked) {
     return std::holds_alternative<Heartbeat>(asked.request);
   };
+  const auto changes_record = [](const Asked& asked) {
+    return std::holds_alternative<Accept>(asked.request);
+  };
+  if (conflicts_ < kRacesPerChange && std::ranges::any_of(batch_, changes_record)) {
+    place_.catalog.allow_more_retries(batch_began_);
+  }
   if (!place_.catalog.may_retry(batch_began_)) {
     give_up(contended_error());
   } else if (++conflicts_ <= kImmediateRetries || has_priority_ ||

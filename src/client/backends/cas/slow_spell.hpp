@@ -15,12 +15,19 @@ class SlowSpell {
  public:
   static constexpr std::chrono::seconds kSlowCall{1};
 
-  void on_read(SteadyTime began, SteadyTime now) { extend(now - began, now, kAfterOneCall); }
+  void on_read(SteadyTime began, SteadyTime now) {
+    if (is_slow(now - began, delayed_reads_)) {
+      extend(now - began, now, kAfterOneCall);
+    }
+  }
 
   // If only writes are slow, the next write is the only way to learn that they have recovered.
   void on_write(SteadyTime began, SteadyTime now) {
-    extend(now - began, now, last_write_was_slow_ ? kAfterTwoWrites : kAfterOneCall);
-    last_write_was_slow_ = now - began > kSlowCall;
+    const bool slow = is_slow(now - began, delayed_writes_);
+    if (slow) {
+      extend(now - began, now, last_write_was_slow_ ? kAfterTwoWrites : kAfterOneCall);
+    }
+    last_write_was_slow_ = slow;
   }
 
   [[nodiscard]] bool endangers(std::chrono::milliseconds lease, SteadyTime now) const {
@@ -33,15 +40,29 @@ class SlowSpell {
   static constexpr int kAfterOneCall = 3;
   static constexpr int kAfterTwoWrites = 20;
 
+  // A shorter delay endangers a short lease, but it only counts if it persists.
+  static constexpr std::chrono::milliseconds kDelayedCall{80};
+  static constexpr int kDelayedCallsInARow = 3;
+
+  static bool is_slow(std::chrono::nanoseconds took, int& in_a_row) {
+    in_a_row = took > kDelayedCall ? std::min(in_a_row + 1, kDelayedCallsInARow) : 0;
+    return took > kSlowCall || in_a_row == kDelayedCallsInARow;
+  }
+
   void extend(std::chrono::nanoseconds took, SteadyTime now, int times) {
-    if (took > kSlowCall) {
-      delay_ = now < until_ ? std::max(delay_, took) : took;
-      until_ = std::max(until_, now + times * took);
+    // A spell that keeps being extended must still forget an old peak.
+    delay_ = now < peak_until_ ? std::max(delay_, took) : took;
+    if (2 * took >= delay_) {
+      peak_until_ = std::max(peak_until_, now + times * took);
     }
+    until_ = std::max(until_, now + times * took);
   }
 
   std::chrono::nanoseconds delay_{};
+  SteadyTime peak_until_;
   SteadyTime until_;
+  int delayed_reads_ = 0;
+  int delayed_writes_ = 0;
   bool last_write_was_slow_ = false;
 };
 

@@ -1,0 +1,102 @@
+// The waiters of a lock in a compare-and-swap store, which all write to the key of its holder.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "client/backends/cas/rules/stored_lock.hpp"
+#include "scripted.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
+
+namespace dexlock::sim::cas_waiters_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class CasWaiters : public Scripted {
+ protected:
+  void SetUp() override { route_cas_links(sim, server); }
+
+  Process& request(std::chrono::milliseconds timeout) {
+    Process& process = start_process(sim.add_host({"postgresql://app@db/app?max_timeout=1h"}));
+    process.lease_source().start_acquire({.name = "a", .timeout = timeout}, {}, {},
+                                         [weak = std::weak_ptr(granted)](auto lease) {
+                                           if (const auto all = weak.lock(); all && lease) {
+                                             all->push_back(std::move(*lease));
+                                           }
+                                         });
+    advance(200ms);
+    return process;
+  }
+
+  void rewrite(const auto& change) {
+    const CasRead seen = server.read("lock/a");
+    auto lock = parse_stored_lock(seen.text).value();
+    change(lock);
+    ++lock.serial;
+    EXPECT_TRUE(server.write({"lock/a", seen.version, seen.timeline, stored_lock_text(lock)}));
+  }
+
+  CasServer server{sim};
+  std::shared_ptr<std::deque<LeasePointer>> granted = std::make_shared<std::deque<LeasePointer>>();
+};
+
+TEST_F(CasWaiters, EightDeadOnesDelayTheQueueForOneTicketLifetime) {
+  Process& holder = request(30s);
+  request(30s).kill();
+  holder.kill();
+  rewrite([](auto& lock) {
+    while (lock.queue.size() < 160) {
+      QueuedTicket copy = lock.queue.back();
+      copy.ticket.claim.client = ClientId{"dead" + std::to_string(++copy.ticket.number)};
+      lock.queue.push_back(copy);
+    }
+  });
+  request(30s);
+  EXPECT_TRUE(advance_until([&] { return granted->size() == 2; }, 20s + 20 * 8s));
+}
+
+// A rival changes the key more often than the holder can read and write it.
+TEST_F(CasWaiters, AReleaseThatKeepsLosingRacesIsNotGivenUp) {
+  request(2min);
+  sim.network.added_round_trip = 400ms;
+  advance(30s);
+  for (auto at = 0ms; at < 15s; at += 300ms) {
+    sim.after(at, [this] { rewrite([](auto&) {}); });
+  }
+  granted->clear();
+  EXPECT_TRUE(parse_stored_lock(server.read("lock/a").text).value().durable.value->is_free());
+}
+
+// The parameters are the round trip in milliseconds, and how many of them fit into the timeout.
+class SlowCasWaiters : public CasWaiters,
+                       public testing::WithParamInterface<std::tuple<int, int>> {};
+
+TEST_P(SlowCasWaiters, LeaveTheHolderTimeToRenewAndToRelease) {
+  const std::chrono::milliseconds round_trip(std::get<0>(GetParam()));
+  const auto timeout = round_trip * std::get<1>(GetParam());
+  for (int started = 0; started < 9; ++started) {
+    request(timeout);
+  }
+  sim.network.added_round_trip = round_trip;
+  for (std::size_t served = 0; served < 9; ++served) {
+    ASSERT_TRUE(advance_until([&] { return granted->size() > served; }, 6 * timeout)) << served;
+    Lease& lease = *(*granted)[served];
+    for (int step = 0; step < 100; ++step) {
+      ASSERT_GT(lease.remaining(), timeout / 10) << served;
+      advance(timeout / 50);
+    }
+    ASSERT_TRUE(lease.release(2 * timeout)) << served;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, SlowCasWaiters,
+                         testing::Combine(testing::Values(100, 900), testing::Values(10, 20, 60)));
+
+}  // namespace
+}  // namespace dexlock::sim::cas_waiters_test
