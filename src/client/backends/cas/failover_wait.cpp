@@ -1,8 +1,6 @@
 #include "client/backends/cas/failover_wait.hpp"
 
-#include <algorithm>
-
-#include "base/fields.hpp"
+#include "client/backends/cas/rules/wait_start.hpp"
 #include "os/duration_text.hpp"
 
 namespace dexlock {
@@ -16,19 +14,8 @@ bool FailoverWait::is_blocked() const {
   return place_.catalog.root() && !place_.catalog.root()->settled;
 }
 
-std::string FailoverWait::prefix() const {
-  return "dex-lock-wait-1 " + std::to_string(place_.catalog.root()->generation) + ' ';
-}
-
-// Returns zero if no client has started to wait, or if that client should have finished by now.
 std::chrono::milliseconds FailoverWait::remaining() const {
-  using std::chrono::milliseconds;
-  if (!seen_.text.starts_with(prefix())) {
-    return {};
-  }
-  const milliseconds began(parse_number(seen_.text.substr(prefix().size()), INT64_MAX).value_or(0));
-  const milliseconds whole = place_.catalog.root()->longest;
-  return whole - std::clamp(place_.wall_time() - began, milliseconds(0), whole);
+  return remaining_failover_wait(*place_.catalog.root(), seen_.text, place_.wall_time());
 }
 
 void FailoverWait::read(const std::function<void()>& then) {
@@ -50,7 +37,7 @@ void FailoverWait::join() {
   read([this] {
     if (remaining().count() == 0) {
       place_.store.write({kFailoverWaitKey, seen_.version, seen_.timeline,
-                          prefix() + std::to_string(place_.wall_time().count())},
+                          wait_start_text(*place_.catalog.root(), place_.wall_time())},
                          [](const Result<CasWritten>&) {});
     }
   });

@@ -26,7 +26,6 @@ class FailoverWait {
 
  private:
   [[nodiscard]] bool is_blocked() const;
-  [[nodiscard]] std::string prefix() const;
   [[nodiscard]] std::chrono::milliseconds remaining() const;
 
   const CasPlace& place_;

@@ -88,6 +88,10 @@ std::optional<CasRoot> parse_root(std::string_view text) {
                .timeline = static_cast<std::uint32_t>(*timeline),
                .system = std::string(part[7] == "-" ? "" : part[7]),
                .longest = std::chrono::milliseconds(*longest)};
+  // Every wait starts a generation. In the first one, a new lock has no token for a stand-in.
+  if (root.generation == 1 && !root.settled) {
+    return std::nullopt;
+  }
   if (part.size() == kExtendedRootFields && !read_root_extension(part, root)) {
     return std::nullopt;
   }

@@ -89,7 +89,9 @@ std::optional<Gate> moved_gate(const RegistryShard& shard, const std::string& en
   }
   Gate gate{.state = GateState::moved, .note = {}};
   for (const auto& [name, bounds] : shard.entries) {
-    if (name.starts_with(kDestinationPrefix) && bounds.longest == known->second.longest) {
+    // A damaged name could make the note too long to read back.
+    if (name.starts_with(kDestinationPrefix) && bounds.longest == known->second.longest &&
+        is_id_text(name.substr(kDestinationPrefix.size()))) {
       gate.note = std::string(kMovedNote) + name.substr(kDestinationPrefix.size());
     }
   }

@@ -1,11 +1,13 @@
 #include "client/backends/cas/rules/recovery.hpp"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
 #include "base/fields.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "protocol/lease/timing.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -20,6 +22,23 @@ std::string op_prefix(const CasRoot& root) {
   return "gen" + std::to_string(root.intact_since()) + 's';
 }
 
+// A new generation has longer numbers, which could make a full record too large to read. The
+// longest descriptions of holders then lose their last characters.
+void shorten_holder_descriptions(Record& record) {
+  const auto length = [](const Holder& holder) { return holder.who.size(); };
+  for (std::size_t size = record_text(record).size(); size > kRecordBytesMax; --size) {
+    const auto longest = std::ranges::max_element(record.holders, {}, length);
+    if (longest == record.holders.end() || longest->who.empty()) {
+      return;
+    }
+    std::string& who = longest->who;
+    while (who.size() > 1 && (who.back() & 0xc0) == 0x80) {  // This byte continues a character.
+      who.pop_back();
+    }
+    who.pop_back();
+  }
+}
+
 // The new ballot is above every promise, so no earlier proposal can replace this record.
 // A new epoch starts at ballot zero, and a record at ballot zero stays there. The registry may not
 // cover such a count yet, and hosts do not save it, so they never report a false rollback.
@@ -28,6 +47,7 @@ void replace_record(StoredLock& lock, Record record, Epoch epoch) {
   if (lock.durable.promised > ballot) {
     ballot.round = std::min(lock.durable.promised.round + 1, kRoundMax);
   }
+  shorten_holder_descriptions(record);
   const bool is_free = record.is_free();
   lock.durable = {.promised = ballot,
                   .fence = std::max(lock.durable.fence, zero_ballot(epoch)),

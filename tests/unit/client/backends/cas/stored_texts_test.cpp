@@ -10,9 +10,11 @@
 #include "base/fields.hpp"
 #include "base/random.hpp"
 #include "client/backends/cas/rules/cas_root.hpp"
+#include "client/backends/cas/rules/recovery.hpp"
 #include "client/backends/cas/rules/registry.hpp"
 #include "client/backends/cas/rules/stored_lock.hpp"
 #include "protocol/record/record.hpp"
+#include "protocol/record/record_text.hpp"
 
 namespace dexlock::stored_texts_test {
 namespace {
@@ -72,6 +74,7 @@ TEST(CasRootText, RefusesDamage) {
                                  {"active", "open"},
                                  {" 2 ", " 0 "},
                                  {" 2 ", " 4098 "},
+                                 {"2 waiting", "1 waiting"},
                                  {"waiting", "unknown"},
                                  {" 3 ", " -3 "},
                                  {" 300000", ""},
@@ -103,6 +106,15 @@ TEST(CasShardText, RefusesDamage) {
                                  {"ffee001122334455", "0a1b2c3d4e5f6071"}}) {
     EXPECT_FALSE(parse_shard(replaced(kShard, part, by))) << part << " -> " << by;
   }
+}
+
+TEST(CasShardText, ADamagedDestinationLeavesALockMovedAndReadable) {
+  const auto shard = parse_shard("dex-lock-registry-1 1 3 0 2 0a1b:1001:4294000002 to-" +
+                                 std::string(kNoteBytesMax, 'x') + ":0:4294000002");
+  const auto lock =
+      parse_stored_lock(stored_lock_text(lock_without_key({}, shard.value(), "0a1b")));
+  ASSERT_TRUE(lock);
+  EXPECT_EQ(lock->durable.value->gate.state, GateState::moved);
 }
 
 TEST(CasShardText, FitsIntoAnObjectWhenItIsFull) {
@@ -231,6 +243,30 @@ TEST(CasLockText, FitsIntoAnObjectWithAFullQueue) {
   EXPECT_TRUE(parse_stored_lock(stored_lock_text(lock)));
   lock.queue.push_back(lock.queue.back());
   EXPECT_FALSE(parse_stored_lock(stored_lock_text(lock)));
+}
+
+// The count of grants gains seven digits in the second generation.
+TEST(CasLockText, AFullSemaphoreStaysReadableAfterALosslessFailover) {
+  StoredLock lock = parse_stored_lock(kLock).value();
+  Record record = lock.durable.value;
+  record.capacity = 64;
+  record.holders[0].mode = Mode::semaphore;
+  record.holders[0].who = std::string(kWhoBytesMax, 'w');
+  while (record_text(record).size() < kRecordBytesMax - 1000) {
+    record.holders.push_back(record.holders[0]);
+    record.holders.back().token = FencingToken{++record.count};
+  }
+  while (record_text(record).size() < kRecordBytesMax) {
+    record.data += 'd';
+  }
+  lock.durable.value = record;
+  ASSERT_TRUE(parse_stored_lock(stored_lock_text(lock)));
+
+  const CasRoot root{.generation = 2, .lossless = true, .intact = 1};
+  const auto converted = parse_stored_lock(stored_lock_text(lock_in(root, lock)));
+  ASSERT_TRUE(converted);
+  EXPECT_EQ(converted->durable.value->holders.size(), record.holders.size());
+  EXPECT_EQ(converted->durable.value->data, record.data);
 }
 
 }  // namespace
