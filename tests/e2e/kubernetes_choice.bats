@@ -101,9 +101,32 @@ selects() { # PATH NAMESPACE
   KUBECONFIG='a name&100%' selects /b default
   KUBECONFIG=/dev/fd/7 selects /b default 7< <(cat config)
   base64 config >encoded
+  KUBECONFIG=/dev/null is_refused "because it is empty"
   KUBECONFIG=encoded is_refused "encoded is not a kubeconfig*base64"
   printf '# caf\xe9 au lait\n' >>config
   is_refused "config:9: *UTF-8"
+}
+
+@test "a key or token that is pasted in place of a path is not printed" {
+  local key
+  for key in client-key client-certificate tokenFile; do
+    with_context 'cluster: a, user: me' "users: [{name: me, user: {$key: s3cret}}]"
+    is_refused "cannot read $key"
+    [[ $output != *s3cret* && $output == *"config:8: "*"if this value is not a path"* ]]
+  done
+  with_context 'cluster: a, user: me' 'users: [{name: me, user: {client-key: absent.key}}]'
+  is_refused "cannot read client-key $PLACE/absent.key: No such file"
+}
+
+@test "extreme nesting and aliasing are refused, but many clusters may share one large authority" {
+  with_context 'cluster: a' "deep: $(printf '[%.0s' {1..5000})"
+  is_refused "config:8: the YAML is nested too deeply"
+  with_context 'cluster: a' "wide: &w {$(seq -s , 1000)}" "users: [$(printf '*w,%.0s' {1..1000})]"
+  is_refused "config:9: the YAML has too many anchors or aliases"
+  with_context 'cluster: a' "anchors: [$(seq -s , -f '&a%g x' 20001)]"
+  is_refused "too many anchors or aliases"
+  with_context 'cluster: a' "authority: &ca $(printf %0200000d 0)" "copies: [$(printf '*ca,%.0s' {1..1000})]"
+  selects /a default
 }
 
 @test "a pod uses its service account if the kubeconfig is missing or empty, or if the address says so" {

@@ -11,6 +11,9 @@ target_precompile_headers(dexlock_fuzz_entry PRIVATE ${DEXLOCK_STD_HEADERS} ${DE
 
 add_custom_target(fuzz_targets)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_fuzz.cpp)
+if(NOT DEXLOCK_HAS_KUBERNETES)
+  list(FILTER sources EXCLUDE REGEX "/(kubeconfig|credential_plugin)_fuzz.cpp$")
+endif()
 foreach(source ${sources})
   get_filename_component(program ${source} NAME_WE)
   string(REGEX REPLACE "_fuzz$" "" name ${program})
@@ -23,3 +26,15 @@ foreach(source ${sources})
            --bin ${PROJECT_BINARY_DIR}/bin --inputs 4000 ${name})
   set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 300)
 endforeach()
+
+# A plugin exports no parsers and has no counters for the fuzzer, so these files are compiled again. None of them can
+# start a program or open a socket.
+if(DEXLOCK_HAS_KUBERNETES)
+  set(parsers credential_plugin.cpp kube_address.cpp kube_proxy.cpp kubeconfig.cpp yaml_limits.cpp yaml_node.cpp)
+  list(TRANSFORM parsers PREPEND ${PROJECT_SOURCE_DIR}/src/client/backends/kubernetes/plugin/)
+  add_library(dexlock_fuzz_kubernetes STATIC ${parsers})
+  target_compile_options(dexlock_fuzz_kubernetes PRIVATE -O0)
+  target_link_libraries(dexlock_fuzz_kubernetes PRIVATE dexlock_settings ${DEXLOCK_LIBYAML})
+  target_link_libraries(kubeconfig_fuzz PRIVATE dexlock_fuzz_kubernetes)
+  target_link_libraries(credential_plugin_fuzz PRIVATE dexlock_fuzz_kubernetes)
+endif()

@@ -34,6 +34,8 @@ struct KubeAddress {
 [[nodiscard]] std::string kube_percent_decoded(std::string_view text);
 [[nodiscard]] bool is_namespace_name(std::string_view name);
 [[nodiscard]] bool is_visible_ascii(std::string_view text);
+// Replaces control characters with `?`, so that a message can quote a setting.
+[[nodiscard]] std::string shown_setting(std::string text);
 
 struct KubeServer {
   std::string host;  // An IPv6 address has no brackets here.

@@ -7,8 +7,7 @@
 #include <vector>
 
 #include "base/try.hpp"
-#include "client/backends/kubernetes/plugin/base64.hpp"
-#include "client/backends/kubernetes/plugin/json_path.hpp"
+#include "client/backends/kubernetes/plugin/credential_plugin.hpp"
 #include "net/tls/openssl_tls.hpp"
 
 namespace dexlock {
@@ -16,42 +15,12 @@ namespace {
 
 // The kubelet replaces a token at least two minutes before it expires.
 constexpr std::chrono::seconds kKubeFilesTrusted{30};
-constexpr std::chrono::seconds kPluginHeadStart{60};
-constexpr std::chrono::seconds kPluginPause{10};
 constexpr std::chrono::seconds kRejectionTolerated{30};
-
-// The time is only used to refresh the credentials early, so an unusual zone does no harm.
-std::chrono::steady_clock::time_point plugin_refresh_time(const std::string& expiry) {
-  std::tm parts{};
-  if (::strptime(expiry.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) {
-    return std::chrono::steady_clock::time_point::max();
-  }
-  const std::chrono::seconds left(::timegm(&parts) - std::time(nullptr));
-  return std::chrono::steady_clock::now() +
-         std::clamp<std::chrono::seconds>(left - kPluginHeadStart, kPluginPause,
-                                          std::chrono::days(1));
-}
-
-std::string plugin_input(const KubeContext& context) {
-  std::string text = R"({"kind":"ExecCredential","apiVersion":)" +
-                     json_literal(context.exec.api_version) + R"(,"spec":{"interactive":false)";
-  if (context.exec.wants_cluster) {
-    text += R"(,"cluster":{"server":)" + json_literal(context.server) + R"(,"tls-server-name":)" +
-            json_literal(context.server_name) + R"(,"certificate-authority-data":")" +
-            to_base64(context.authority) + '"';
-    text += context.proxy_url.empty() ? "}"
-                                      : R"(,"proxy-url":)" + json_literal(context.proxy_url) + '}';
-  }
-  return text + "}}";
-}
 
 // The TLS context changes only with the certificates, because a change closes all connections.
 Result<void> prepare_tls(KubeAccess& access, const KubeAccess* previous) {
   const KubeContext& now = access.context;
-  if (!is_visible_ascii(now.token)) {
-    return fail(Errc::bad_config, "the token of " + access.origin() +
-                                      " contains a space or an invalid character; replace it");
-  }
+  TRY(now.check_token());
   if (previous != nullptr && previous->context.authority == now.authority &&
       previous->context.certificate == now.certificate && previous->context.key == now.key) {
     access.tls = previous->tls;
@@ -71,25 +40,14 @@ Result<void> run_credential_plugin(KubeAccess& access, KubeLogin::RunProgram run
   std::vector<std::string> settings = context.exec.settings;
   settings.push_back("KUBERNETES_EXEC_INFO=" + plugin_input(context));
   const auto output = run_program(context.exec.command, settings);
-  if (!output) {
-    std::string hint = context.exec.install_hint;
-    std::ranges::replace(hint, '\n', ' ');
-    return fail(must_correct(output.error().code) ? Errc::not_permitted : Errc::no_quorum,
-                "cannot get credentials: " + without_url_credentials(output.error().text) +
-                    "; check that kubectl works with " + access.origin() +
-                    (hint.empty() ? "" : " | " + hint));
-  }
-  const auto credential = nlohmann::json::parse(*output, nullptr, false);
-  context.token = json_text_at(credential, {"status", "token"});
-  context.certificate = json_text_at(credential, {"status", "clientCertificateData"});
-  context.key = json_text_at(credential, {"status", "clientKeyData"});
-  if (context.token.empty() && context.certificate.empty()) {
-    return fail(Errc::not_permitted,
-                "cannot get credentials: " + context.exec.command.front() +
-                    " printed no ExecCredential; check that kubectl works with " + access.origin());
-  }
-  access.refresh_at =
-      plugin_refresh_time(json_text_at(credential, {"status", "expirationTimestamp"}));
+  TRY_ASSIGN(PluginCredentials credentials,
+             parse_plugin_output(context, output, std::time(nullptr)));
+  context.token = std::move(credentials.token);
+  context.certificate = std::move(credentials.certificate);
+  context.key = std::move(credentials.key);
+  access.refresh_at = credentials.refresh_after
+                          ? std::chrono::steady_clock::now() + *credentials.refresh_after
+                          : std::chrono::steady_clock::time_point::max();
   return {};
 }
 

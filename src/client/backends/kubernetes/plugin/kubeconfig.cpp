@@ -13,6 +13,7 @@
 
 #include "base/try.hpp"
 #include "client/backends/kubernetes/plugin/base64.hpp"
+#include "client/backends/kubernetes/plugin/kube_address.hpp"
 
 namespace dexlock {
 namespace {
@@ -20,24 +21,30 @@ namespace {
 constexpr std::size_t kKubeFileBytesMax = std::size_t{16} << 20U;
 
 Result<std::string> read_kube_file(const std::filesystem::path& path, const std::string& what) {
-  const auto unreadable = [&](const std::string& why) {
-    return fail(Errc::bad_config, "cannot read " + what + " " + path.string() + ": " + why +
-                                      "; check the path and its permissions");
-  };
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
-      std::fopen(path.c_str(), "re"), [](std::FILE* open) { return std::fclose(open); });
-  std::string text;
-  std::array<char, 4096> chunk{};
-  while (file && std::feof(file.get()) == 0 && std::ferror(file.get()) == 0) {
-    text.append(chunk.data(), std::fread(chunk.data(), 1, chunk.size(), file.get()));
-    if (text.size() > kKubeFileBytesMax) {
-      return unreadable("it is larger than 16 MiB");
-    }
+  KubeFile file = load_kube_file(path);
+  if (!file) {
+    return fail(Errc::bad_config, "cannot read " + what + " " + path.string() + ": " +
+                                      file.error() + "; check the path and its permissions");
   }
-  if (!file || std::ferror(file.get()) != 0) {
-    return unreadable(std::generic_category().message(errno));
+  return std::move(*file);
+}
+
+// The setting may be a pasted key or token, so it is quoted only if it ends like a file's name.
+Result<std::string> file_setting(const YamlNode& entry, const std::string& key,
+                                 const std::string& inline_key, const KubeFileLoader& load) {
+  const std::filesystem::path path = entry[key].path();
+  KubeFile file = load(path);
+  if (file) {
+    return std::move(*file);
   }
-  return text;
+  const bool is_name =
+      std::ranges::any_of(std::array{".crt", ".key", ".pem", "/token"},
+                          [&](const char* end) { return path.native().ends_with(end); });
+  return fail(Errc::bad_config,
+              entry[key].file_and_line() + ": cannot read " + key +
+                  (is_name ? " " + shown_setting(path.string()) : "") + ": " + file.error() +
+                  "; check the path and its permissions" +
+                  (is_name ? "" : ", or use " + inline_key + " if this value is not a path"));
 }
 
 std::string without_spaces_around(const std::string& text) {
@@ -62,8 +69,8 @@ Result<YamlNode> named_entry(const Kubeconfig& roots, const std::string& kind,
       }
     }
   }
-  return fail(Errc::bad_config, "the " + kind + " \"" + name + "\" is not defined in " +
-                                    kubeconfig_names(roots) +
+  return fail(Errc::bad_config, "the " + kind + " \"" + shown_setting(name) +
+                                    "\" is not defined in " + kubeconfig_names(roots) +
                                     "; list the names with kubectl config get-" + kind + "s");
 }
 
@@ -84,8 +91,11 @@ Error no_current_context(const Kubeconfig& roots) {
                                     "base64 or in quotes, decode it"};
     }
   }
-  return {Errc::bad_config, "the kubeconfig " + kubeconfig_names(roots) +
-                                " has no current context; add ?context=NAME to the address"};
+  const bool is_empty = std::ranges::none_of(roots, &YamlNode::has_children);
+  return {Errc::bad_config,
+          "the kubeconfig " + kubeconfig_names(roots) + " has no current context" +
+              (is_empty ? ", because it is empty; write it again, or correct KUBECONFIG"
+                        : "; add ?context=NAME to the address")};
 }
 
 // Ignoring one of these settings would mean another identity than kubectl uses.
@@ -102,8 +112,9 @@ Result<void> refuse_settings(const YamlNode& entry, std::initializer_list<const 
   return {};
 }
 
-Result<std::string> pem_setting(const YamlNode& entry, const std::string& key) {
-  if (const std::string data = entry[key + "-data"].text(); !data.empty()) {
+Result<std::string> pem_setting(const YamlNode& entry, const std::string& key,
+                                const KubeFileLoader& load) {
+  if (std::string data = entry[key + "-data"].text(); !data.empty()) {
     if (data.contains("-----BEGIN ")) {  // Some tools use !!binary as the only layer of base64.
       return data;
     }
@@ -113,7 +124,7 @@ Result<std::string> pem_setting(const YamlNode& entry, const std::string& key) {
     return fail(Errc::bad_config,
                 entry.file() + ": " + key + "-data is not valid base64; correct the kubeconfig");
   }
-  return entry[key].text().empty() ? std::string() : read_kube_file(entry[key].path(), key);
+  return entry[key].text().empty() ? std::string() : file_setting(entry, key, key + "-data", load);
 }
 
 Result<KubeExec> exec_setting(const YamlNode& exec) {
@@ -137,7 +148,8 @@ Result<KubeExec> exec_setting(const YamlNode& exec) {
   return made;
 }
 
-Result<void> add_cluster(KubeContext& context, const YamlNode& cluster) {
+Result<void> add_cluster(KubeContext& context, const YamlNode& cluster,
+                         const KubeFileLoader& load) {
   if (cluster["proxy-url"].has_children()) {
     return fail(Errc::bad_config,
                 cluster.file() + ": proxy-url is a list or a mapping; replace it with a URL");
@@ -150,18 +162,18 @@ Result<void> add_cluster(KubeContext& context, const YamlNode& cluster) {
                     "certificate-authority instead");
   }
   context.server_name = cluster["tls-server-name"].text();
-  TRY_ASSIGN(context.authority, pem_setting(cluster, "certificate-authority"));
+  TRY_ASSIGN(context.authority, pem_setting(cluster, "certificate-authority", load));
   return {};
 }
 
-Result<void> add_user(KubeContext& context, const YamlNode& user) {
+Result<void> add_user(KubeContext& context, const YamlNode& user, const KubeFileLoader& load) {
   TRY(refuse_settings(user,
                       {"auth-provider", "username", "as", "as-uid", "as-groups", "as-user-extra"}));
-  TRY_ASSIGN(context.certificate, pem_setting(user, "client-certificate"));
-  TRY_ASSIGN(context.key, pem_setting(user, "client-key"));
+  TRY_ASSIGN(context.certificate, pem_setting(user, "client-certificate", load));
+  TRY_ASSIGN(context.key, pem_setting(user, "client-key", load));
   context.token = user["token"].text();
   if (!user["tokenFile"].text().empty()) {
-    TRY_ASSIGN(context.token, read_kube_file(user["tokenFile"].path(), "tokenFile"));
+    TRY_ASSIGN(context.token, file_setting(user, "tokenFile", "token", load));
   }
   context.token = without_spaces_around(context.token);
   if (context.token.empty() && context.certificate.empty() && user["exec"].has_children()) {
@@ -173,15 +185,41 @@ Result<void> add_user(KubeContext& context, const YamlNode& user) {
 }  // namespace
 
 std::string KubeContext::origin() const {
-  return name.empty() ? "the pod's service account" : "the kubeconfig context \"" + name + "\"";
+  return name.empty() ? "the pod's service account"
+                      : "the kubeconfig context \"" + shown_setting(name) + "\"";
 }
 
 std::string KubeContext::kubectl_option() const {
   std::string quoted;
-  for (const char c : name) {
+  for (const char c : shown_setting(name)) {
     quoted += c == '\'' ? std::string(R"('\'')") : std::string{c};
   }
   return name.empty() ? "" : " --context '" + quoted + "'";
+}
+
+Result<void> KubeContext::check_token() const {
+  if (!is_visible_ascii(token)) {
+    return fail(Errc::bad_config, "the token of " + origin() +
+                                      " contains a space or an invalid character; replace it");
+  }
+  return {};
+}
+
+KubeFile load_kube_file(const std::filesystem::path& path) {
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
+      std::fopen(path.c_str(), "re"), [](std::FILE* open) { return std::fclose(open); });
+  std::string text;
+  std::array<char, 4096> chunk{};
+  while (file && std::feof(file.get()) == 0 && std::ferror(file.get()) == 0) {
+    text.append(chunk.data(), std::fread(chunk.data(), 1, chunk.size(), file.get()));
+    if (text.size() > kKubeFileBytesMax) {
+      return std::unexpected("it is larger than 16 MiB");
+    }
+  }
+  if (!file || std::ferror(file.get()) != 0) {
+    return std::unexpected(std::generic_category().message(errno));
+  }
+  return text;
 }
 
 Result<Kubeconfig> read_kubeconfig(const std::vector<std::filesystem::path>& files,
@@ -224,14 +262,15 @@ Result<KubeContext> find_kube_context(const Kubeconfig& roots, std::string name)
   return context;
 }
 
-Result<KubeContext> read_kube_context(const Kubeconfig& roots, const std::string& name) {
+Result<KubeContext> read_kube_context(const Kubeconfig& roots, const std::string& name,
+                                      const KubeFileLoader& load) {
   TRY_ASSIGN(KubeContext context, find_kube_context(roots, name));
   TRY_ASSIGN(const YamlNode entry, named_entry(roots, "context", context.name));
   TRY_ASSIGN(const YamlNode cluster, named_entry(roots, "cluster", entry["cluster"].text()));
-  TRY(add_cluster(context, cluster));
+  TRY(add_cluster(context, cluster, load));
   if (!entry["user"].text().empty()) {
     TRY_ASSIGN(const YamlNode user, named_entry(roots, "user", entry["user"].text()));
-    TRY(add_user(context, user));
+    TRY(add_user(context, user, load));
   }
   return context;
 }

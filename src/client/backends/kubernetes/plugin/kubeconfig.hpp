@@ -4,7 +4,9 @@
 // Threads: any. The functions read files, so they may block.
 #pragma once
 
+#include <expected>
 #include <filesystem>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -38,7 +40,14 @@ struct KubeContext {
   [[nodiscard]] std::string origin() const;
   // Returns the option that a suggested kubectl command needs to reach the same cluster.
   [[nodiscard]] std::string kubectl_option() const;
+  // Fails if the token cannot be sent in an HTTP header.
+  [[nodiscard]] Result<void> check_token() const;
 };
+
+// This is a file's contents, or the reason why it is unreadable. The reason does not name the file.
+using KubeFile = std::expected<std::string, std::string>;
+using KubeFileLoader = std::function<KubeFile(const std::filesystem::path&)>;
+[[nodiscard]] KubeFile load_kube_file(const std::filesystem::path& path);
 
 // There is one root for each file. As in kubectl, the first file that defines a name wins.
 using Kubeconfig = std::vector<YamlNode>;
@@ -50,9 +59,10 @@ using Kubeconfig = std::vector<YamlNode>;
 
 // Returns only the name, namespace and server. An empty name selects the current context.
 [[nodiscard]] Result<KubeContext> find_kube_context(const Kubeconfig& roots, std::string name);
-// Also reads the certificates and credentials.
+// Also reads the certificates and credentials. It accesses files only through `load`.
 [[nodiscard]] Result<KubeContext> read_kube_context(const Kubeconfig& roots,
-                                                    const std::string& name);
+                                                    const std::string& name,
+                                                    const KubeFileLoader& load = load_kube_file);
 
 // Returns an empty text if the namespace cannot be read.
 [[nodiscard]] std::string service_account_namespace(const std::filesystem::path& directory);

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "client/backends/kubernetes/plugin/base64.hpp"
+#include "client/backends/kubernetes/plugin/yaml_limits.hpp"
 
 namespace dexlock {
 namespace {
@@ -52,6 +53,9 @@ struct YamlNode::Document {
 };
 
 Result<YamlNode> YamlNode::parse(const std::filesystem::path& file, const std::string& text) {
+  if (const std::string limit = exceeded_yaml_limit(text); !limit.empty()) {
+    return fail(Errc::bad_config, file.string() + ':' + limit);
+  }
   YamlNode root;
   root.document_ = std::make_shared<Document>();
   root.document_->file = file;
@@ -152,6 +156,11 @@ std::vector<YamlNode> YamlNode::items() const {
 }
 
 std::string YamlNode::file() const { return document_->file.string(); }
+
+std::string YamlNode::file_and_line() const {
+  const yaml_node_t* node = yaml_document_get_node(&document_->nodes, index_);
+  return node == nullptr ? file() : file() + ':' + std::to_string(node->start_mark.line + 1);
+}
 
 std::filesystem::path YamlNode::path() const { return document_->file.parent_path() / text(); }
 

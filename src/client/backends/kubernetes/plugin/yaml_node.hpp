@@ -32,6 +32,7 @@ class YamlNode {
   [[nodiscard]] std::vector<YamlNode> items() const;
 
   [[nodiscard]] std::string file() const;
+  [[nodiscard]] std::string file_and_line() const;
   // Returns the text as a path. A relative path starts at the directory of the file.
   [[nodiscard]] std::filesystem::path path() const;
 

@@ -1,0 +1,83 @@
+#include "client/backends/kubernetes/plugin/credential_plugin.hpp"
+
+#include <algorithm>
+#include <cstring>
+
+#include "client/backends/kubernetes/plugin/base64.hpp"
+#include "client/backends/kubernetes/plugin/json_path.hpp"
+#include "client/backends/kubernetes/plugin/kube_address.hpp"
+#include "client/backends/kubernetes/plugin/kube_proxy.hpp"
+
+namespace dexlock {
+namespace {
+
+constexpr std::chrono::seconds kPluginHeadStart{60};
+constexpr std::chrono::seconds kPluginPause{10};
+
+// Returns the offset at the end of an RFC 3339 time, such as -08:00, or zero if there is none.
+std::chrono::minutes expiry_zone_offset(const char* after_seconds) {
+  const char* sign = std::strpbrk(after_seconds, "+-");
+  std::tm parts{};
+  if (sign == nullptr || ::strptime(sign + 1, "%H:%M", &parts) == nullptr) {
+    return {};
+  }
+  const std::chrono::minutes offset(parts.tm_hour * 60 + parts.tm_min);
+  return *sign == '-' ? -offset : offset;
+}
+
+std::optional<std::chrono::seconds> plugin_refresh_delay(const std::string& expiry,
+                                                         std::time_t now) {
+  std::tm parts{};
+  const char* rest = ::strptime(expiry.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
+  if (rest == nullptr) {
+    return std::nullopt;
+  }
+  const auto left = std::chrono::seconds(::timegm(&parts) - now) - expiry_zone_offset(rest);
+  return std::clamp<std::chrono::seconds>(left - kPluginHeadStart, kPluginPause,
+                                          std::chrono::days(1));
+}
+
+}  // namespace
+
+std::string plugin_input(const KubeContext& context) {
+  std::string text = R"({"kind":"ExecCredential","apiVersion":)" +
+                     json_literal(context.exec.api_version) + R"(,"spec":{"interactive":false)";
+  if (context.exec.wants_cluster) {
+    text += R"(,"cluster":{"server":)" + json_literal(context.server) + R"(,"tls-server-name":)" +
+            json_literal(context.server_name) + R"(,"certificate-authority-data":")" +
+            to_base64(context.authority) + '"';
+    text += context.proxy_url.empty() ? "}"
+                                      : R"(,"proxy-url":)" + json_literal(context.proxy_url) + '}';
+  }
+  return text + "}}";
+}
+
+Result<PluginCredentials> parse_plugin_output(const KubeContext& context,
+                                              const Result<std::string>& output, std::time_t now) {
+  if (!output) {
+    std::string hint = context.exec.install_hint;
+    std::ranges::replace_if(
+        hint, [](char c) { return c == '\n' || c == '\t'; }, ' ');
+    return fail(
+        must_correct(output.error().code) ? Errc::not_permitted : Errc::no_quorum,
+        "cannot get credentials: " + shown_setting(without_url_credentials(output.error().text)) +
+            "; check that kubectl works with " + context.origin() +
+            (hint.empty() ? "" : " | " + shown_setting(hint)));
+  }
+  const auto root = nlohmann::json::parse(*output, nullptr, false);
+  const auto field = [&root](const char* name) { return json_text_at(root, {"status", name}); };
+  PluginCredentials credentials{
+      .token = field("token"),
+      .certificate = field("clientCertificateData"),
+      .key = field("clientKeyData"),
+      .refresh_after = plugin_refresh_delay(field("expirationTimestamp"), now)};
+  if (credentials.token.empty() && credentials.certificate.empty()) {
+    return fail(Errc::not_permitted,
+                "cannot get credentials: " + shown_setting(context.exec.command.front()) +
+                    " printed no ExecCredential; check that kubectl works with " +
+                    context.origin());
+  }
+  return credentials;
+}
+
+}  // namespace dexlock
