@@ -1,5 +1,5 @@
 # The simulator runs the client engine on simulated clocks, networks and disks.
-dexlock_folder(sim PURE IN ${CMAKE_CURRENT_SOURCE_DIR} USES dexlock_failover dexlock_server)
+dexlock_folder(sim PURE IN ${CMAKE_CURRENT_SOURCE_DIR} USES dexlock_run_rules dexlock_failover dexlock_server)
 target_include_directories(dexlock_sim PUBLIC ${PROJECT_SOURCE_DIR})
 
 add_executable(dex-lock-sim main.cpp)

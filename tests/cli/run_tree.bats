@@ -120,7 +120,7 @@ EOF
 #include <signal.h>
 #include <sys/socket.h>
 ssize_t send(int fd, const void* bytes, size_t size, int flags) {
-  if (size == 32 && *(const int*)bytes == 0) raise(SIGSTOP);
+  if (size == 40 && *(const int*)bytes == 0) raise(SIGSTOP);
   return sendto(fd, bytes, size, flags, 0, 0);
 }
 EOF

@@ -10,17 +10,13 @@
 #include <array>
 #include <optional>
 
+#include "cli/run/rules/program_result.hpp"
 #include "os/platform/events.hpp"
 
 namespace dexlock {
 
 inline constexpr std::array kForwardedSignals{SIGHUP,  SIGINT,  SIGQUIT, SIGTERM,
                                               SIGUSR1, SIGUSR2, SIGWINCH};
-
-// Where there is no command to pass it on to, or not yet.
-[[nodiscard]] inline bool ends_the_wait(int signal) {
-  return signal == SIGHUP || signal == SIGINT || signal == SIGQUIT || signal == SIGTERM;
-}
 
 class CaughtSignals {
  public:

@@ -2,12 +2,13 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <utility>
 
+#include "cli/run/rules/stop_deadline.hpp"
 #include "cli/run/terminal.hpp"
 #include "os/platform/processes.hpp"
 #include "os/process/process_tree.hpp"
@@ -67,13 +68,14 @@ bool is_end_of_sentinel(int error) { return error == EPIPE || error == ECONNRESE
 }  // namespace
 
 std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
-    Sentinel& sentinel, const Sentinel::Program& program, std::chrono::nanoseconds deadline) {
+    Sentinel& sentinel, const Sentinel::Program& program, Instant deadline) {
   if (!adopt_orphans()) {  // to adopt what a killed sentinel leaves behind
     return std::unexpected(NotRun{errno});
   }
   const bool foreground = in_foreground();
   sentinel.start(program, foreground, deadline);
-  const auto patience = std::chrono::ceil<std::chrono::milliseconds>(deadline - boot_time());
+  const auto patience =
+      std::chrono::ceil<std::chrono::milliseconds>(time_to_deadline(deadline, now()));
   const auto news = sentinel.next(std::max(patience, std::chrono::milliseconds(1)));
   if (news && news->kind == Sentinel::News::Kind::started) {
     return GuardedProcess(sentinel, program, news->pid, foreground);
@@ -86,7 +88,7 @@ std::expected<GuardedProcess, GuardedProcess::NotRun> GuardedProcess::start(
     return std::unexpected(NotRun{ETIME});
   }
   if (news->kind != Sentinel::News::Kind::not_run || is_end_of_sentinel(news->value)) {
-    end_orphans(sentinel, program, deadline);
+    end_orphans(sentinel, program, deadline.boot);
     return std::unexpected(NotRun{ECHILD});
   }
   return std::unexpected(NotRun{news->value});
@@ -154,17 +156,27 @@ bool GuardedProcess::reap() {
     if (news->kind == Sentinel::News::Kind::stopped) {
       // SIGSTOP is no key that somebody pressed at a shell. Whoever sent it may have stopped us as
       // well, and may let the command go on after us: it must not run while we are stopped.
-      stopped_ = news->value != SIGSTOP;
+      report_.was_suspended = news->value != SIGSTOP;
     } else if (news->kind == Sentinel::News::Kind::ended) {
-      status_ = news->value;
-      ended_at_ = news->at;
-      overdue_ = news->overdue;
+      const int status = news->value;
+      report_ = {.has_ended = true,
+                 .status = WIFSIGNALED(status) ? Termination{.signal = WTERMSIG(status)}
+                                               : Termination{.code = WEXITSTATUS(status)},
+                 .ended_at = news->at,
+                 .was_overdue = news->overdue,
+                 .sentinel_died = !sentinel_.alive()};
     }
+    has_new_report_ = true;
   }
   return ended();
 }
 
-bool GuardedProcess::take_stopped() { return std::exchange(stopped_, false); }
+ProgramReport GuardedProcess::take_report() {
+  reap();
+  const ProgramReport report = report_;
+  report_.was_suspended = has_new_report_ = false;
+  return report;
+}
 
 bool GuardedProcess::anything_left() const {
   // Of the members of its control group /proc may hide some.

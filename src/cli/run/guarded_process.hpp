@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/run/rules/guardian_machine.hpp"
 #include "cli/run/sentinel.hpp"
 #include "dexlock/error.hpp"
 #include "os/process/process_tree.hpp"
@@ -28,11 +29,12 @@ class GuardedProcess {
 
   // The first of the program's settings tells it from all other commands. `deadline`: as
   // Sentinel::set_deadline().
-  [[nodiscard]] static std::expected<GuardedProcess, NotRun> start(
-      Sentinel& sentinel, const Sentinel::Program& program, std::chrono::nanoseconds deadline);
+  [[nodiscard]] static std::expected<GuardedProcess, NotRun> start(Sentinel& sentinel,
+                                                                   const Sentinel::Program& program,
+                                                                   Instant deadline);
 
   // As Sentinel::set_deadline().
-  void set_deadline(std::chrono::nanoseconds deadline) { sentinel_.set_deadline(deadline); }
+  void set_deadline(Instant deadline) { sentinel_.set_deadline(deadline); }
 
   // To the command and all that has come of it.
   void signal_all(int signal);
@@ -41,23 +43,13 @@ class GuardedProcess {
   // A stopped sentinel guards nothing and tells nothing.
   void keep_guarded() const { sentinel_.go_on(); }
 
-  // Hears what has become of the command. True once it has ended.
-  bool reap();
-  [[nodiscard]] bool ended() const { return status_.has_value(); }
-  // As waitpid tells it. Requires: ended.
-  [[nodiscard]] int wait_status() const { return *status_; }
-  // On the clock that runs through suspend. Requires: ended.
-  [[nodiscard]] std::chrono::nanoseconds ended_at() const { return ended_at_; }
-  // The command has been stopped by job control (not by SIGSTOP) since the last call.
-  [[nodiscard]] bool take_stopped();
-  // Readable when reap() would hear something.
+  // Reads the sentinel's messages, and returns the state of the command.
+  [[nodiscard]] ProgramReport take_report();
+  // Sending a signal also reads those messages, so check this before waiting for news_fd().
+  [[nodiscard]] bool has_new_report() const { return has_new_report_; }
+  [[nodiscard]] bool ended() const { return report_.has_ended; }
+  // This is readable when the sentinel has sent a message.
   [[nodiscard]] int news_fd() const { return sentinel_.fd(); }
-
-  // The sentinel killed it, since its deadline had not been put off.
-  [[nodiscard]] bool overdue() const { return overdue_; }
-
-  // The sentinel is dead: what is left of the command must end.
-  [[nodiscard]] bool unguarded() const { return !sentinel_.alive(); }
 
   // One that takes no signal from this user, if there is any: as those of sudo.
   [[nodiscard]] std::optional<ProcessStat> of_another_user() const;
@@ -77,6 +69,8 @@ class GuardedProcess {
         foreground_(foreground),
         mark_(program.settings.front()) {}
 
+  // Reads the sentinel's messages. Returns true once the command has ended.
+  bool reap();
   [[nodiscard]] std::vector<ProcessStat> all() const;
   [[nodiscard]] std::vector<ProcessStat> survivors() const;
 
@@ -85,10 +79,8 @@ class GuardedProcess {
   pid_t pid_;
   bool foreground_;
   std::string mark_;
-  bool stopped_ = false;
-  std::optional<int> status_;
-  std::chrono::nanoseconds ended_at_{};
-  bool overdue_ = false;
+  ProgramReport report_;
+  bool has_new_report_ = false;
 };
 
 }  // namespace dexlock

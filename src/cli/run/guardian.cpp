@@ -2,266 +2,248 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <string>
+#include <cerrno>
 #include <utility>
 
-#include "cli/run/sentinel.hpp"
+#include "cli/run/guarded_process.hpp"
+#include "cli/run/hook.hpp"
+#include "cli/run/rules/guardian_machine.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/standard_streams.hpp"
 #include "client/api/server_condition.hpp"
+#include "os/platform/clock.hpp"
+#include "os/platform/events.hpp"
+#include "os/process/pause_meter.hpp"
+#include "os/process/watchdog.hpp"
 
 namespace dexlock {
 namespace {
 
-// While what was killed has not vanished yet, and while a stop is awaited, it is looked at so
-// often; and where there are many processes to look through, it rests for nine tenths of the time.
-constexpr std::chrono::milliseconds kLeftPoll{20};
-constexpr std::chrono::milliseconds kSlowLeftPoll{200};
-constexpr int kRest = 9;
+static_assert(kSighup == SIGHUP && kSigint == SIGINT && kSigquit == SIGQUIT &&
+              kSigkill == SIGKILL && kSigterm == SIGTERM);
 
-constexpr std::chrono::milliseconds kLastMeal{20};  // before it may be fed no more
+class Guardian {
+ public:
+  Guardian(const GuardianContext& context, const Sentinel::Program& program,
+           std::optional<std::chrono::milliseconds> limit)
+      : context_(context),
+        options_(context.options),
+        program_(program),
+        machine_({.terms = {.lease = options_.lease.timeout, .stop = options_.lease.stop_timeout},
+                  .time_limit = limit,
+                  .stop_signal = options_.signal,
+                  .signals_command_alone = options_.signals_command_alone,
+                  .is_replaceable = options_.job.replace || options_.job.replaceable,
+                  .has_watchdog = !options_.watchdog.empty(),
+                  .has_degraded_hook = !options_.hooks.on_degraded.empty(),
+                  .has_wanted_hook = !options_.hooks.on_wanted.empty()}) {}
+
+  ProgramResult run() {
+    for (GuardianStep step; step.kind != Kind::finish;) {
+      step = machine_.next();
+      perform(step);
+    }
+    return machine_.result();
+  }
+
+ private:
+  using Kind = GuardianStep::Kind;
+
+  void perform(const GuardianStep& step) {
+    switch (step.kind) {
+      case Kind::read_requests:
+        return read_requests();
+      case Kind::read_clock:
+        return machine_.on_clock(now());
+      case Kind::read_lease:
+        return machine_.on_lease(context_.lease.holds(), context_.lease.elapsed());
+      case Kind::read_program:
+        return machine_.on_program(process_->take_report());
+      case Kind::read_signals:
+        return read_signals();
+      case Kind::read_survivors:
+        return machine_.on_survivors(process_->anything_left());
+      case Kind::reap_hooks:
+        return reap_hooks();
+      case Kind::arm_watchdog:
+        return arm_watchdog();
+      case Kind::start:
+        return start();
+      case Kind::publish_deadlines:
+        process_->set_deadline(machine_.kill_deadline());
+        return context_.deadline_file.set(machine_.work_deadline());
+      case Kind::feed_watchdog:
+        return watchdog_->feed();
+      case Kind::signal_all:
+        return process_->signal_all(step.signal);
+      case Kind::signal_command:
+        return process_->signal_command(step.signal);
+      case Kind::continue_all:
+        return process_->signal_all(SIGCONT);
+      case Kind::continue_sentinel:
+        return process_->keep_guarded();
+      case Kind::suspend_self:
+        process_->take_terminal();
+        ::raise(SIGSTOP);
+        return;
+      case Kind::give_terminal:
+        return process_->give_terminal();
+      case Kind::start_degraded_hook:
+        degraded_hook_.emplace("--on-degraded", options_.hooks.on_degraded, context_.settings,
+                               options_.hooks.limit);
+        return;
+      case Kind::start_wanted_hook:
+        return start_wanted_hook();
+      case Kind::report_loss:
+        return report_loss();
+      case Kind::report_overdue:
+        return complain_at_once("lock " + options_.lease.name +
+                                " is lost: this process was paused for too long (by a suspend, "
+                                "SIGSTOP or overload); the command was killed during the pause");
+      case Kind::report_dead_sentinel:
+        return complain_at_once(
+            "a dex-lock helper process died, so the command could no longer be supervised and was "
+            "killed");
+      case Kind::wait:
+        return wait(step.until);
+      case Kind::finish:
+        return finish();
+    }
+  }
+
+  void read_requests() {
+    for (Wanted& wanted : context_.wanted.take()) {
+      machine_.on_release_request(wanted.who, wanted.replace);
+      latest_request_ = std::move(wanted);
+    }
+  }
+
+  void read_signals() {
+    while (const auto signal = context_.signals.next()) {
+      machine_.on_signal(*signal);
+    }
+  }
+
+  void reap_hooks() {
+    if (degraded_hook_ && degraded_hook_->ended()) {
+      degraded_hook_.reset();
+    }
+    if (wanted_hook_ && wanted_hook_->ended()) {
+      wanted_hook_.reset();
+      machine_.on_wanted_hook_ended();
+    }
+  }
+
+  void arm_watchdog() {
+    if (auto opened = Watchdog::open(options_.watchdog, ladder_of(options_))) {
+      machine_.on_watchdog_armed(watchdog_.emplace(std::move(*opened)).time());
+    } else {
+      machine_.on_start_failed({.code = watchdog_status(opened.error())});
+    }
+  }
+
+  void start() {
+    const RunHooks& later = options_.hooks;
+    if (program_.words > 0 && (later.on_degraded + later.on_wanted + later.on_lost).empty()) {
+      leave_streams({STDOUT_FILENO});  // Only the command needs it, and gets the sentinel's copy.
+    }
+    context_.deadline_file.set(machine_.work_deadline());
+    auto started = GuardedProcess::start(context_.sentinel, program_, machine_.kill_deadline());
+    if (started) {
+      process_.emplace(std::move(*started));
+    } else if (started.error().error == ETIME) {
+      machine_.on_start_refused();
+    } else {
+      machine_.on_start_failed(Termination::with(report_start_error(started.error().error)));
+    }
+  }
+
+  [[nodiscard]] ExitStatus report_start_error(int error) const {
+    if (error == ECHILD) {
+      complain_at_once(
+          "the command was not started because a dex-lock helper process died; try again");
+      return ExitStatus::failed;
+    }
+    complain_at_once(
+        cannot_run(program_.line.empty() ? options_.command.front() : "/bin/sh", error));
+    if (error == EMFILE || error == ENFILE || error == EAGAIN || error == ENOMEM) {
+      return ExitStatus::failed;
+    }
+    return error == ENOENT ? ExitStatus::not_found : ExitStatus::not_executable;
+  }
+
+  void start_wanted_hook() {
+    std::vector<std::string> settings = context_.settings;
+    settings.push_back("DEXLOCK_WANTED_BY=" + latest_request_.who);
+    settings.push_back("DEXLOCK_WANTED_MESSAGE=" + latest_request_.message);
+    wanted_hook_.emplace("--on-wanted", options_.hooks.on_wanted, settings, options_.hooks.limit);
+  }
+
+  void report_loss() {
+    const std::string why =
+        pauses_.explain_loss(loss_summary(context_.lease), machine_.clock_reading().boot,
+                             machine_.lease_start().boot, options_.lease.timeout);
+    complain_at_once("lock " + options_.lease.name + " is lost: " + why + "; stopping the command" +
+                     renewal_problems(context_.lease));
+    if (const auto other = process_->of_another_user()) {
+      complain_at_once("cannot stop process " + std::to_string(other->pid) + " (" + other->command +
+                       "), which runs as another user; run dex-lock itself as that user");
+    }
+  }
+
+  void wait(Nanoseconds until) {
+    if (process_->has_new_report()) {
+      return;
+    }
+    if (wanted_hook_) {
+      until = std::min(until, boot_time() + wanted_hook_->next_check());
+    }
+    std::array<pollfd, 5> watched{
+        pollfd{context_.signals.fd(), POLLIN, 0}, pollfd{context_.wanted.fd(), POLLIN, 0},
+        pollfd{wanted_hook_ ? wanted_hook_->fd() : -1, POLLIN, 0},
+        pollfd{machine_.has_lost_lock() ? -1 : context_.lease.loss_fd(), POLLIN, 0},
+        pollfd{process_->ended() ? -1 : process_->news_fd(), POLLIN, 0}};
+    pauses_.plan(machine_.clock_reading().boot, until);
+    timer_.poll_until(watched, until);
+  }
+
+  void finish() {
+    if (watchdog_) {
+      watchdog_->disarm();  // No process is left that would have to be stopped.
+    }
+    if (process_) {
+      process_->take_terminal();
+    }
+  }
+
+  const GuardianContext& context_;
+  const RunOptions& options_;
+  const Sentinel::Program& program_;
+  GuardianMachine machine_;
+  std::optional<Watchdog> watchdog_;
+  std::optional<GuardedProcess> process_;
+  std::optional<Hook> degraded_hook_;
+  std::optional<Hook> wanted_hook_;
+  Wanted latest_request_;
+  BootTimer timer_;
+  PauseMeter pauses_;
+};
 
 }  // namespace
 
-Guardian::Guardian(const Watched& watched, GuardedProcess& process,
-                   std::optional<std::chrono::milliseconds> limit, const Watchdog* watchdog)
-    : watched_(watched),
-      options_(watched.options),
-      lease_(watched.lease),
-      process_(process),
-      limit_(limit),
-      watchdog_(watchdog),
-      started_at_(boot_time()),
-      woke_at_(started_at_),
-      ladder_(ladder_of(options_)) {}
-
-void Guardian::watch() {
-  while (!finished()) {
-    step_ladder();
-    tell_time();
-    warn();
-    hear();
-    limit_time();
-    feed_watchdog();
-    if (finished()) {
-      break;
-    }
-    wait();
-    pass_signals();
-    process_.reap();
-    if (!finished()) {
-      process_.keep_guarded();
-    }
-    if (process_.take_stopped()) {
-      stop_with_it();
-    }
-  }
-  ended_at_ = elapsed();
-  if (process_.overdue() && !stopping_) {
-    complain_at_once("lock " + options_.lease.name +
-                     " is lost: this process was paused for too long (by a suspend, SIGSTOP or "
-                     "overload); the command was killed during the pause");
-  }
-  // A command that was being stopped has ended only when its last process is gone. The sentinel
-  // reports that moment if it killed the command itself.
-  if (process_.overdue() || (!stopping_ && !too_long_ && !process_.unguarded())) {
-    ended_at_ -= boot_time() - process_.ended_at();
-  }
+ProgramResult run_guarded_program(const GuardianContext& context, const Sentinel::Program& program,
+                                  std::optional<std::chrono::milliseconds> limit) {
+  return Guardian(context, program, limit).run();
 }
 
-bool Guardian::lost() const {
-  return stopping_ || process_.overdue() || ended_at_ >= nanoseconds(options_.lease.timeout);
-}
-
-bool Guardian::finished() const {
-  const bool all_must_go = stopping_ || too_long_ || process_.unguarded() || ended_late();
-  return process_.ended() && !(all_must_go && process_.anything_left());
-}
-
-// By itself, but when the lease was over already: this process was stopped, or starved.
-bool Guardian::ended_late() const {
-  return process_.ended() && !process_.overdue() &&
-         elapsed() - (boot_time() - process_.ended_at()) >= nanoseconds(options_.lease.timeout);
-}
-
-// Time since the lease began. Once the command is being stopped a renewal that comes late changes
-// nothing any more: the ladder goes on from where it began.
-std::chrono::nanoseconds Guardian::elapsed() const {
-  return stopping_ ? stopping_from_ + (boot_time() - stopping_at_) : lease_.elapsed();
-}
-
-// Sends the new deadline to the sentinel and to the command. The sentinel kills the command if no
-// newer one arrives in time.
-void Guardian::tell_time() {
-  const nanoseconds began = boot_time() - elapsed();
-  process_.set_deadline(began + ladder_.kill_at);
-  watched_.deadline_file.set(stopping_ ? nanoseconds(0) : began + ladder_.signal_at);
-}
-
-std::chrono::nanoseconds Guardian::age() const { return boot_time() - started_at_; }
-
-// Once for each time that renewals begin to fail.
-void Guardian::warn() {
-  const bool degraded = !stopping_ && elapsed() >= ladder_.degraded_at;
-  if (degraded && !warned_ && !options_.hooks.on_degraded.empty()) {
-    degraded_.emplace("--on-degraded", options_.hooks.on_degraded, watched_.settings,
-                      options_.hooks.limit);
-  }
-  warned_ = degraded;
-  if (degraded_ && degraded_->ended()) {
-    degraded_.reset();
-  }
-}
-
-// Who gives way to somebody newer has as long to stop as if its own time were over.
-void Guardian::hear() {
-  for (Wanted& wanted : watched_.wanted.take()) {
-    if (wanted.replace && !replaced_by_ && (options_.job.replace || options_.job.replaceable)) {
-      replaced_by_ = wanted.who;
-      limit_ = std::min(limit_.value_or(age()), age());
-    }
-    unheard_ = std::move(wanted);
-  }
-  if (asked_ && asked_->ended()) {
-    asked_.reset();
-  }
-  if (unheard_ && !asked_ && !stopping_ && !options_.hooks.on_wanted.empty()) {
-    std::vector<std::string> settings = watched_.settings;
-    settings.push_back("DEXLOCK_WANTED_BY=" + unheard_->who);
-    settings.push_back("DEXLOCK_WANTED_MESSAGE=" + unheard_->message);
-    asked_.emplace("--on-wanted", options_.hooks.on_wanted, settings, options_.hooks.limit);
-    unheard_.reset();
-  }
-}
-
-// Once the command is being stopped the watchdog has its last meal.
-void Guardian::feed_watchdog() const {
-  if (watchdog_ != nullptr && !stopping_ && may_feed(elapsed(), watchdog_->time(), ladder_)) {
-    watchdog_->feed();
-  }
-}
-
-// It holds the lock until all of it is gone.
-void Guardian::limit_time() {
-  const bool in_time = !limit_ || age() < *limit_;
-  if (in_time || stopping_ || (process_.reap() && !too_long_)) {
-    return;
-  }
-  const bool kill = age() >= *limit_ + (ladder_.kill_at - ladder_.signal_at);
-  if (kill) {
-    process_.signal_all(SIGKILL);
-  } else if (options_.signals_command_alone && !process_.ended()) {
-    if (!too_long_) {
-      process_.signal_command(options_.signal);
-    }
-  } else if (!std::exchange(all_asked_to_stop_, true)) {
-    // With --signals-to command, this reaches the processes that the command has left behind.
-    process_.signal_all(options_.signal);
-  }
-  too_long_ = true;
-}
-
-void Guardian::step_ladder() {
-  const nanoseconds so_far = elapsed();
-  // This process may just have been paused, so it checks the command after it has read the clock.
-  const bool begins = !stopping_ && (!lease_.holds() || so_far >= ladder_.signal_at) &&
-                      (!process_.reap() || too_long_ || ended_late());
-  if (begins) {
-    stopping_at_ = boot_time();
-    stopping_from_ = so_far;
-    stopping_ = true;
-    // A stopped command must not wake up for a polite signal when its time is over.
-    process_.signal_all(so_far < ladder_.kill_at ? options_.signal : SIGKILL);
-  }
-  if ((stopping_ && (so_far >= ladder_.kill_at || options_.signal == SIGKILL)) ||
-      process_.unguarded()) {
-    process_.signal_all(SIGKILL);
-  }
-  if (begins) {
-    const std::string why = pauses_.explain_loss(loss_summary(lease_), stopping_at_,
-                                                 stopping_at_ - so_far, options_.lease.timeout);
-    complain_at_once("lock " + options_.lease.name + " is lost: " + why + "; stopping the command" +
-                     renewal_problems(lease_));
-    tell_who_refuses();
-  }
-}
-
-void Guardian::tell_who_refuses() {
-  if (const auto other = process_.of_another_user()) {
-    complain_at_once("cannot stop process " + std::to_string(other->pid) + " (" + other->command +
-                     "), which runs as another user; run dex-lock itself as that user");
-  }
-}
-
-// Until the next rung of the ladder, on a clock that runs through suspend, or whatever happens
-// before.
-void Guardian::wait() {
-  const nanoseconds next = (stopping_ ? ladder_.kill_at : ladder_.signal_at) - elapsed();
-  // What depends on the latest renewal is told with each, and whether one came.
-  const nanoseconds renewal = nanoseconds(options_.lease.timeout) / 5;
-  nanoseconds pause = std::clamp(next, nanoseconds(1), renewal);
-  if (watchdog_ != nullptr) {
-    // Its last meal as late as it may be, so that it bites behind the ladder's end.
-    const nanoseconds last = ladder_.gone_by - watchdog_->time() - elapsed() - kLastMeal;
-    pause = std::min(pause, nanoseconds(watchdog_->time()) / 2);
-    pause = last.count() > 0 ? std::min(pause, last) : pause;
-  }
-  if (limit_ && !too_long_ && !stopping_) {
-    pause = std::clamp(*limit_ - age(), nanoseconds(1), pause);
-  }
-  if (stopping_ || too_long_ || process_.unguarded()) {
-    // A long rest after SIGKILL would make a command that stopped in time appear to be late.
-    const bool is_decisive = stopping_ && next.count() <= 0 && elapsed() < ladder_.gone_by;
-    const nanoseconds rest = std::clamp<nanoseconds>(kRest * (boot_time() - woke_at_), kLeftPoll,
-                                                     is_decisive ? kLeftPoll : kSlowLeftPoll);
-    pause = next.count() > 0 ? std::min(pause, rest) : rest;
-  }
-  if (asked_) {
-    pause = std::clamp(asked_->next_check(), nanoseconds(1), pause);
-  }
-  std::array<pollfd, 5> watched{pollfd{watched_.signals.fd(), POLLIN, 0},
-                                pollfd{watched_.wanted.fd(), POLLIN, 0},
-                                pollfd{asked_ ? asked_->fd() : -1, POLLIN, 0},
-                                pollfd{stopping_ ? -1 : lease_.loss_fd(), POLLIN, 0},
-                                pollfd{process_.ended() ? -1 : process_.news_fd(), POLLIN, 0}};
-  const nanoseconds now = boot_time();
-  pauses_.plan(now, now + pause);
-  timer_.poll_until(watched, now + pause);
-  woke_at_ = boot_time();
-}
-
-void Guardian::pass_signals() {
-  while (const auto signal = watched_.signals.next()) {
-    // A job may survive SIGHUP and finish, so SIGHUP must not hide an earlier signal.
-    if (ends_the_wait(*signal) && (!told_to_end_ || *signal != SIGHUP)) {
-      told_to_end_ = signal;
-    }
-    if (process_.reap()) {
-      continue;
-    }
-    if (options_.signals_command_alone) {
-      process_.signal_command(*signal);
-    } else {
-      process_.signal_all(*signal);
-    }
-  }
-}
-
-// Job control: the guardian stops with its command, so that the shell sees one stopped job.
-void Guardian::stop_with_it() {
-  if (stopping_ || too_long_) {
-    process_.signal_all(SIGCONT);
-    return;
-  }
-  process_.take_terminal();
-  ::raise(SIGSTOP);
-  // Going on: first of all the lease, then the command, if it has not been killed meanwhile.
-  if (!process_.reap() && lease_.holds() && elapsed() < ladder_.signal_at) {
-    process_.give_terminal();
-    process_.signal_all(SIGCONT);
-  }
+int watchdog_status(const Error& error) {
+  complain("--watchdog: " + error.text);
+  return static_cast<int>(error.code == Errc::bad_argument ? ExitStatus::usage
+                                                           : ExitStatus::failed);
 }
 
 }  // namespace dexlock

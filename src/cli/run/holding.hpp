@@ -32,7 +32,4 @@ struct RunContext {
 [[nodiscard]] int run_under_lock(const RunContext& context, std::unique_ptr<Lease> lease,
                                  DeadlineFile deadline_file);
 
-// Prints an error of the watchdog, and returns the exit status for it.
-[[nodiscard]] int watchdog_status(const Error& error);
-
 }  // namespace dexlock

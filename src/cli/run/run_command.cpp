@@ -12,6 +12,7 @@
 #include "cli/run/deadline_file.hpp"
 #include "cli/run/die_of.hpp"
 #include "cli/run/front.hpp"
+#include "cli/run/guardian.hpp"
 #include "cli/run/holding.hpp"
 #include "cli/run/hook.hpp"
 #include "cli/run/run_options.hpp"

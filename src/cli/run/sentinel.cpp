@@ -15,6 +15,7 @@
 #include <limits>
 #include <utility>
 
+#include "cli/run/rules/stop_deadline.hpp"
 #include "cli/run/terminal.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "os/environment.hpp"
@@ -43,9 +44,9 @@ using Length = std::uint32_t;
 constexpr char kStartInBackground = 'b';
 constexpr char kStartInForeground = 'f';
 constexpr char kLetGo = 'l';
-constexpr char kDeadline = 'd';  // and nanoseconds
+constexpr char kDeadline = 'd';  // and an Instant
 constexpr std::size_t kDeadlineAt = 1;
-constexpr std::size_t kWordsAt = kDeadlineAt + sizeof(std::int64_t);
+constexpr std::size_t kWordsAt = kDeadlineAt + sizeof(Instant);
 constexpr std::size_t kTextsAt = kWordsAt + sizeof(std::size_t);
 
 // The process itself.
@@ -72,7 +73,8 @@ class Watch {
       std::array<pollfd, 2> watched{pollfd{socket_, hear_and_tell, 0},
                                     pollfd{ended_.fd(), POLLIN, 0}};
       if (armed_) {
-        timer_.poll_until(watched, latest_);
+        const Instant present = now();
+        timer_.poll_until(watched, present.boot + sleep_before_deadline(latest_, present));
       } else {
         ::poll(watched.data(), watched.size(), -1);
       }
@@ -84,7 +86,7 @@ class Watch {
       // What has been put off is heard first.
       if ((watched[0].revents & ~POLLOUT) != 0) {
         hear();
-      } else if (armed_ && boot_time() >= latest_ && !has_unread_message()) {
+      } else if (armed_ && is_past_deadline() && !has_unread_message()) {
         armed_ = false;
         kill_all();
         overdue_ = true;
@@ -101,6 +103,10 @@ class Watch {
     }
   }
 
+  [[nodiscard]] bool is_past_deadline() const {
+    return time_to_deadline(latest_, now()).count() <= 0;
+  }
+
   // A later deadline may have arrived while this process was stopped after its wait.
   [[nodiscard]] bool has_unread_message() const {
     pollfd message{.fd = socket_, .events = POLLIN, .revents = 0};
@@ -115,7 +121,7 @@ class Watch {
       return;
     }
     if (size <= 0) {
-      if (latest_.count() != 0) {  // something was started
+      if (latest_.boot.count() != 0) {  // something was started
         kill_all();
       }
       ::_exit(0);
@@ -157,9 +163,7 @@ class Watch {
   }
 
   void set_deadline(const std::string& said) {
-    std::int64_t at = 0;
-    std::memcpy(&at, said.data() + kDeadlineAt, std::min(sizeof at, said.size() - kDeadlineAt));
-    latest_ = std::chrono::nanoseconds(at);
+    said.copy(reinterpret_cast<char*>(&latest_), sizeof latest_, kDeadlineAt);
     armed_ = true;
   }
 
@@ -179,7 +183,7 @@ class Watch {
                                  }
                                  return true;
                                }};
-    const auto started = boot_time() >= latest_  // it, or `run`, was stopped meanwhile
+    const auto started = is_past_deadline()  // it, or `run`, was stopped meanwhile
                              ? std::unexpected(ETIME)
                              : group_ ? group_->start(program) : start_child(program);
     if (started) {
@@ -197,9 +201,9 @@ class Watch {
         continue;
       }
       if (WIFSTOPPED(status)) {
-        tell({Sentinel::News::Kind::stopped, pid, WSTOPSIG(status), boot_time()});
+        tell({Sentinel::News::Kind::stopped, pid, WSTOPSIG(status), now()});
       } else {
-        tell({Sentinel::News::Kind::ended, pid, status, boot_time(), overdue_});
+        tell({Sentinel::News::Kind::ended, pid, status, now(), overdue_});
         command_pid_ = 0;  // what it has left may get its number
       }
     }
@@ -254,17 +258,16 @@ class Watch {
   int setup_error_ = 0;
   BootTimer timer_;
   bool armed_ = false;  // the deadline is set, and nothing has been killed for it yet
-  std::chrono::nanoseconds latest_{};  // the deadline; none: nothing may be started
+  Instant latest_{};    // the deadline; none: nothing may be started
   bool overdue_ = false;
   std::optional<Sentinel::News> unsent_;
   pid_t command_pid_ = 0;
   pid_t process_group_ = 0;  // This is kept after the command has exited.
 };
 
-std::string with_deadline(char what, std::chrono::nanoseconds deadline) {
-  const std::int64_t at = deadline.count();
+std::string with_deadline(char what, Instant deadline) {
   std::string said(kWordsAt, what);
-  std::memcpy(said.data() + kDeadlineAt, &at, sizeof at);
+  std::memcpy(said.data() + kDeadlineAt, &deadline, sizeof deadline);
   return said;
 }
 
@@ -343,7 +346,7 @@ void Sentinel::wait_for_end() const {
   }
 }
 
-void Sentinel::start(const Program& program, bool foreground, std::chrono::nanoseconds deadline) {
+void Sentinel::start(const Program& program, bool foreground, Instant deadline) {
   std::string text = with_deadline(foreground ? kStartInForeground : kStartInBackground, deadline);
   text.append(reinterpret_cast<const char*>(&program.words), sizeof program.words);
   const auto add = [&text](const std::string& one) { text.append(one.c_str(), one.size() + 1); };
@@ -360,9 +363,10 @@ void Sentinel::start(const Program& program, bool foreground, std::chrono::nanos
   }
 }
 
-void Sentinel::set_deadline(std::chrono::nanoseconds deadline) {
+void Sentinel::set_deadline(Instant deadline) {
   constexpr std::chrono::milliseconds kWorthSaying{1};  // two clocks are read for it, so it jitters
-  if (deadline - deadline_ < kWorthSaying && deadline_ - deadline < kWorthSaying) {
+  if (elapsed_for_holder(deadline_, deadline) < kWorthSaying &&
+      elapsed_for_holder(deadline, deadline_) < kWorthSaying) {
     return;
   }
   const std::string said = with_deadline(kDeadline, deadline);
@@ -393,8 +397,7 @@ std::optional<Sentinel::News> Sentinel::next(std::chrono::milliseconds wait) {
   if (!alive_) {
     wait_for_end();  // only then what it leaves is ours
   }
-  return alive_ ? news
-                : News{.kind = News::Kind::ended, .pid = 0, .value = SIGKILL, .at = boot_time()};
+  return alive_ ? news : News{.kind = News::Kind::ended, .pid = 0, .value = SIGKILL, .at = now()};
 }
 
 bool Sentinel::ends_within(std::chrono::milliseconds limit) const {

@@ -34,9 +34,8 @@ class Sentinel {
     pid_t pid = 0;  // of the command
     int value =
         0;  // not_run: an errno, ETIME: too late; stopped: a signal; ended: as waitpid tells it
-    // When it happened, on the clock that runs through suspend; after the deadline, when nothing
-    // was left any more.
-    std::chrono::nanoseconds at{};
+    // If the command was overdue, this is the time at which its last process was gone.
+    Instant at{};
     bool overdue = false;  // ended: the deadline had passed, and all that was left was killed
   };
 
@@ -59,10 +58,9 @@ class Sentinel {
 
   // Starts it, unless its deadline is over, in a process group of its own; `foreground`: with the
   // terminal. From then on it is the command. `deadline`: as set_deadline().
-  void start(const Program& program, bool foreground, std::chrono::nanoseconds deadline);
-  // Then all that is left is killed, unless it has been put off. On the clock that runs through
-  // suspend.
-  void set_deadline(std::chrono::nanoseconds deadline);
+  void start(const Program& program, bool foreground, Instant deadline);
+  // The sentinel kills all processes when either clock reaches the latest deadline.
+  void set_deadline(Instant deadline);
   // The next news, if there are any; waits for them so long. Its own end is told as that of the
   // command by SIGKILL, each time.
   [[nodiscard]] std::optional<News> next(std::chrono::milliseconds wait);
@@ -96,7 +94,7 @@ class Sentinel {
   pid_t pid_;
   UniqueFd socket_;
   std::string mark_;
-  std::chrono::nanoseconds deadline_{};
+  Instant deadline_{};
   int refused_ = 0;  // an errno: it could not be told to start
   bool alive_ = true;
   bool let_go_ = false;
