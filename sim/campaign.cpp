@@ -11,6 +11,7 @@
 #include "sim/world/recovery_world.hpp"
 #include "sim/world/reservation_runs.hpp"
 #include "sim/world/slow_runs.hpp"
+#include "sim/world/stopping_runs.hpp"
 #include "sim/world/world.hpp"
 
 namespace dexlock::sim {
@@ -21,6 +22,9 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 }  // namespace
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (limits.only_stopping) {
+    return run_stopping(seed, limits, tracing);
+  }
   if (limits.only_slow) {
     return run_slow(seed, limits, tracing);
   }
@@ -54,6 +58,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (limits.only_stopping) {
+    return "feature=stopping " + mix_text(draw_stopping_mix(seed, limits));
+  }
   if (limits.only_slow) {
     return slow_text(seed, limits);
   }

@@ -83,6 +83,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_membership ? " --membership" : "";
   command += limits.only_pruning ? " --pruning" : "";
   command += limits.only_slow ? " --slow" : "";
+  command += limits.only_stopping ? " --stopping" : "";
   command += limits.only_reservations ? " --reservations" : "";
   command += limits.only_recovery ? " --recovery" : "";
   command += limits.only_migration ? " --migration" : "";
@@ -316,6 +317,11 @@ int main_or_throw(int argc, char** argv) {
       ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
                  "--reservations");
   run_app->add_flag("--calm", options.limits.calm, "Without faults");
+  run_app
+      ->add_flag("--stopping", options.limits.only_stopping,
+                 "Pause and signal every call of dex-lock run")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations", "--slow", "--calm");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");

@@ -187,7 +187,7 @@ bool LockCheckers::was_superseded(const std::string& who, FencingToken token) co
 
 void LockCheckers::on_chosen(const Record& value) {
   jobs.on_chosen(value, all_.now());
-  if (all_.scenario.pipelines != 0) {
+  if (all_.scenario.pipelines != 0 || all_.scenario.outcome_share != 0) {
     reservations.on_chosen(value, all_.now());
     outcomes.on_chosen(value);
     check_present_record();

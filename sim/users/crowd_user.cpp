@@ -7,7 +7,7 @@ namespace dexlock::sim {
 
 CrowdUser::CrowdUser(Host& host, Role role, std::shared_ptr<Pipeline> pipeline,
                      std::shared_ptr<std::weak_ptr<Process>> shared)
-    : LeaseHolder(host),
+    : RunUser(host),
       role_(role),
       pipeline_(std::move(pipeline)),
       shared_(std::move(shared)),
@@ -25,10 +25,10 @@ std::string CrowdUser::state_text() const {
   return role_ == Role::admitted ? "waiting for a free permit" : "waiting for the whole lock";
 }
 
-void CrowdUser::on_own_timer() {
+void CrowdUser::on_user_timer() {
   next_step_.reset();
   if (has_job_) {
-    finish();
+    finish_command();
   } else if (work_.on) {
     next_step_ = true_moment(work_.limit) + kAtOnce;  // The work of a killed job is still running.
   } else if (!sim_.healed || is_last_round_) {
@@ -52,22 +52,8 @@ void CrowdUser::on_granted() {
   if (is_last_round_ && !std::exchange(satisfied_, true) && role_ == Role::admitted) {
     --pipeline_->awaited;
   }
-  if (!lease_->holds() || must_stop() || is_paused()) {
-    finish();
-    return;
-  }
-  if (role_ != Role::namesake || sim_.healed) {
-    next_step_ = within(terms_.lease / 20);
-  }
-  begin_work(lease_->tokens());
-}
-
-void CrowdUser::finish() {
-  if (has_job_) {
-    end_work();
-    next_step_.reset();
-    release();
-  }
+  const bool is_endless = role_ == Role::namesake && !sim_.healed;
+  run_command({.duration = is_endless ? std::nullopt : std::optional(up_to(terms_.lease / 20))});
 }
 
 void CrowdUser::on_released() {

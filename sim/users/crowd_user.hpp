@@ -8,12 +8,12 @@
 #include <optional>
 #include <string>
 
-#include "sim/users/lease_holder.hpp"
 #include "sim/users/pipeline_runner.hpp"
+#include "sim/users/run_user.hpp"
 
 namespace dexlock::sim {
 
-class CrowdUser final : public LeaseHolder {
+class CrowdUser final : public RunUser {
  public:
   enum class Role {
     kept_out,  // It needs the whole lock.
@@ -26,20 +26,16 @@ class CrowdUser final : public LeaseHolder {
             std::shared_ptr<std::weak_ptr<Process>> shared);
 
  private:
-  std::optional<Nanoseconds> own_timer() const override { return next_step_; }
-  void on_own_timer() override;
+  std::optional<Nanoseconds> user_timer() const override { return next_step_; }
+  void on_user_timer() override;
   void on_granted() override;
   void on_refused(const Error&) override { on_released(); }
-  void on_lost(const std::string&) override { finish(); }
   void on_released() override;
   void on_process_lost() override { on_released(); }
-  void on_work_stopped() override { finish(); }
   void on_healed() override { next_step_ = sim_.now(); }
-  Nanoseconds work_limit() const override { return ladder().kill_at; }
   std::string state_text() const override;
 
   void start_job();
-  void finish();
 
   Role role_;
   std::shared_ptr<Pipeline> pipeline_;

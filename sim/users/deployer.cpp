@@ -7,7 +7,7 @@
 namespace dexlock::sim {
 
 Deployer::Deployer(Host& host, std::shared_ptr<Deployments> all)
-    : LeaseHolder(host), all_(std::move(all)), next_step_(within(sim_.scenario.think_max)) {
+    : RunUser(host), all_(std::move(all)), next_step_(within(sim_.scenario.think_max)) {
   use_locks({kLockName});
 }
 
@@ -15,15 +15,12 @@ std::string Deployer::state_text() const {
   return (is_waiting_ ? "waiting to deploy " : "past deploying ") + std::to_string(rank_);
 }
 
-std::optional<Nanoseconds> Deployer::own_timer() const {
+std::optional<Nanoseconds> Deployer::user_timer() const {
   return sim_.healed && !process_ ? std::nullopt : next_step_;
 }
 
-void Deployer::on_own_timer() {
-  if (process_) {
-    note_outcome(work_.on);
-    finish();
-  } else if (work_.on) {
+void Deployer::on_user_timer() {
+  if (work_.on) {
     next_step_ = true_moment(work_.limit) + kAtOnce;  // The work of a killed run is still running.
   } else {
     start_run();
@@ -64,7 +61,7 @@ void Deployer::on_wanted(const Wanted& wanted) {
     sim_.findings.add(sim_.now(), "replace", wanted.who + " uses --latest, but stops " + name_);
   }
   check_that_newer_run_exists();
-  finish();
+  deliver_request(wanted);
 }
 
 // A client derives its start time from the age of its run, which a drifting clock measures.
@@ -81,10 +78,12 @@ void Deployer::check_that_newer_run_exists() {
 
 void Deployer::on_granted() {
   is_waiting_ = false;
-  if (!lease_->holds() || must_stop() || is_paused()) {
-    finish();
-    return;
-  }
+  const bool completes = sim_.scenario.pipelines != 0 || chance(300'000);
+  run_command({.duration = completes ? std::optional(up_to(sim_.scenario.hold_max)) : std::nullopt,
+               .is_replaceable = true});
+}
+
+void Deployer::on_command_started() {
   if (rank_ + clock_error() < all_->newest_begun) {
     sim_.findings.add(sim_.now(), "replace", name_ + " deploys an older run over a newer one");
   }
@@ -93,10 +92,6 @@ void Deployer::on_granted() {
   }
   all_->newest_begun = std::max(all_->newest_begun, rank_);
   sim_.counts.add(Seen::latest_runs, all_->with_latest.count(who_));
-  if (sim_.scenario.pipelines != 0 || chance(300'000)) {
-    next_step_ = within(sim_.scenario.hold_max);
-  }
-  begin_work(lease_->tokens());
 }
 
 void Deployer::on_refused(const Error& error) {
@@ -105,18 +100,6 @@ void Deployer::on_refused(const Error& error) {
     check_that_newer_run_exists();
   }
   on_released();
-}
-
-void Deployer::on_work_stopped() {
-  if (lease_) {
-    finish();
-  }
-}
-
-void Deployer::finish() {
-  end_work();
-  next_step_.reset();
-  release();
 }
 
 void Deployer::on_released() {

@@ -10,7 +10,7 @@
 #include <set>
 #include <string>
 
-#include "sim/users/lease_holder.hpp"
+#include "sim/users/run_user.hpp"
 
 namespace dexlock::sim {
 
@@ -23,7 +23,7 @@ struct Deployments {
   std::set<std::string> with_latest;  // These runs must not stop a holder.
 };
 
-class Deployer final : public LeaseHolder {
+class Deployer final : public RunUser {
  public:
   Deployer(Host& host, std::shared_ptr<Deployments> all);
 
@@ -31,19 +31,16 @@ class Deployer final : public LeaseHolder {
   bool is_satisfied() const override { return !is_waiting_; }
 
  private:
-  std::optional<Nanoseconds> own_timer() const override;
-  void on_own_timer() override;
+  std::optional<Nanoseconds> user_timer() const override;
+  void on_user_timer() override;
   void on_granted() override;
+  void on_command_started() override;
   void on_refused(const Error& error) override;
-  void on_lost(const std::string&) override { finish(); }
   void on_released() override;
   void on_process_lost() override { on_released(); }
-  void on_work_stopped() override;
-  Nanoseconds work_limit() const override { return ladder().kill_at; }
   std::string state_text() const override;
 
   void start_run();
-  void finish();
   void on_wanted(const Wanted& wanted);
   void check_that_newer_run_exists();
   [[nodiscard]] std::int64_t clock_error() const;

@@ -159,13 +159,13 @@ void LeaseHolder::store_value() {
                           }));
 }
 
-void LeaseHolder::note_outcome(bool succeeded) {
+void LeaseHolder::note_outcome(int exit_status, bool succeeded) {
   if (!lease_ || is_releasing_ || !chance(sim_.scenario.outcome_share)) {
     return;
   }
   const std::chrono::milliseconds duration(sim_.random.below(1000));
   const auto ended = std::chrono::floor<WallTime>(host_.wall_now());
-  const JobOutcome outcome{.exit_status = succeeded ? 0 : 1,
+  const JobOutcome outcome{.exit_status = exit_status,
                            .succeeded = succeeded,
                            .started = ended - duration,
                            .duration = duration,
@@ -218,15 +218,6 @@ User::Tokens LeaseHolder::believed() const {
 
 Nanoseconds LeaseHolder::true_moment(Nanoseconds since_start) const {
   return host_.clock().when_holder_counts(work_.start, since_start, sim_.now());
-}
-
-bool LeaseHolder::must_stop() const {
-  return elapsed_for_holder(work_.start, host_.now()) >= ladder().signal_at;
-}
-
-Nanoseconds LeaseHolder::stop_end() const {
-  const Nanoseconds last = true_moment(work_.limit);
-  return sim_.scenario.work_to_the_limit ? last : between(sim_.random, sim_.now(), last);
 }
 
 }  // namespace dexlock::sim

@@ -1,5 +1,5 @@
-// A user that holds leases from the shipped library, and stops its work as `dex-lock run` does. A
-// subclass decides what the work is, and when to request and release the lock.
+// A user that holds leases from the shipped library. A subclass decides what the work is, and when
+// to request and release the lock.
 //
 // Threads: none.
 #pragma once
@@ -42,7 +42,7 @@ class LeaseHolder : public User {
   void release(bool job_done = false);
   void store_value();
   // Passes the outcome of the job to the lease, in the share of jobs that the scenario asks for.
-  void note_outcome(bool succeeded);
+  void note_outcome(int exit_status, bool succeeded);
 
   // Returns `function`, which does nothing once the process or the present request has ended.
   template <class Function>
@@ -58,10 +58,6 @@ class LeaseHolder : public User {
   [[nodiscard]] StopLadder ladder() const { return stop_ladder(terms_); }
   // Returns the true time at which the lease will be this old, unless it is renewed.
   [[nodiscard]] Nanoseconds true_moment(Nanoseconds since_start) const;
-  // Returns true once the lease is so old that the work has to be asked to stop.
-  [[nodiscard]] bool must_stop() const;
-  // Draws the time at which work that is asked to stop now will have ended.
-  [[nodiscard]] Nanoseconds stop_end() const;
 
   void track_lease() override;
 

@@ -7,31 +7,17 @@
 namespace dexlock::sim {
 
 LeaseUser::LeaseUser(Host& host, const std::vector<std::string>& names, SharedProcess shared)
-    : LeaseHolder(host), shared_(std::move(shared)) {
+    : RunUser(host), shared_(std::move(shared)) {
   use_locks(names);
   until_ = within(sim_.scenario.think_max);
 }
 
 std::string LeaseUser::state_text() const {
-  constexpr std::array kAims{"idle", "waiting", "holding", "stopping", "releasing", "done"};
+  constexpr std::array kAims{"idle", "waiting", "holding", "releasing", "done"};
   return kAims[static_cast<std::size_t>(aim_)];
 }
 
-Nanoseconds LeaseUser::work_limit() const {
-  if (sim_.planted(Plant::stopped_late)) {
-    return ladder().gone_by + Nanoseconds(terms_.lease) / 2;
-  }
-  return sim_.scenario.work_to_the_limit ? ladder().gone_by - kAtOnce : ladder().kill_at;
-}
-
-std::optional<Nanoseconds> LeaseUser::own_timer() const {
-  if (aim_ != Aim::holding) {
-    return until_;
-  }
-  return std::min({*until_, store_at_.value_or(*until_), true_moment(ladder().signal_at)});
-}
-
-void LeaseUser::on_own_timer() {
+void LeaseUser::on_user_timer() {
   if (aim_ == Aim::idle && work_.on) {
     until_ = true_moment(work_.limit) + kAtOnce;  // The work of a killed process is still running.
   } else if (aim_ == Aim::idle) {
@@ -40,13 +26,11 @@ void LeaseUser::on_own_timer() {
     aim_ = Aim::releasing;
     until_.reset();
     release();
-  } else if (aim_ == Aim::stopping || sim_.now() >= *until_) {
-    finish_work();
-  } else if (must_stop()) {
-    begin_stopping();
-  } else if (store_at_ && sim_.now() >= *store_at_) {
-    store_at_ = within(terms_.lease / 2);
+  } else if (is_running() && lease_->holds()) {
+    until_ = within(terms_.lease / 2);
     store_value();
+  } else {
+    until_.reset();
   }
 }
 
@@ -73,6 +57,8 @@ void LeaseUser::begin_asking() {
   choose_locks(asked);
   choose_job(asked);
   mark_work(asked.options);
+  asked.options.fences = scenario.modes == ModeKind::exclusive && asked.shape == Shape::one &&
+                         sim_.fault(scenario.disturbed_runs / 2);
   aim_ = Aim::waiting;
   until_.reset();
   if (!sim_.healed && !scenario.brief) {
@@ -89,9 +75,8 @@ void LeaseUser::begin_asking() {
   if (sim_.planted(Plant::ticket_taken_for_grant)) {
     asked.options.on_wait = while_current([this](const Waiting& waiting) {
       if (waiting.queues && waiting.before == 0 && !waiting.holders.empty() && !work_.on) {
-        work_.start = host_.now();
-        work_.limit = terms_.lease;
         begin_work({{waiting.name, waiting.holders.back() + 1}});
+        end_work();
       }
     });
   }
@@ -117,7 +102,7 @@ void LeaseUser::choose_job(LeaseRequest& asked) {
     return;
   }
   JobOptions& job = asked.job;
-  job.on_wanted = [tell = while_current([this](const Wanted& wanted) { on_wanted(wanted); }),
+  job.on_wanted = [tell = while_current([this](const Wanted& wanted) { deliver_request(wanted); }),
                    &process = *process_](const Wanted& wanted) {
     process.post([tell, wanted] { tell(wanted); });  // This comes after the report of the grant.
   };
@@ -152,24 +137,21 @@ void LeaseUser::mark_work(LeaseOptions& options) {
 
 void LeaseUser::on_granted() {
   served_ = served_ || sim_.healed;
-  if (!lease_->holds() || must_stop() || is_paused()) {
-    aim_ = Aim::releasing;
-    until_.reset();
-    release();
-    return;
-  }
   aim_ = Aim::holding;
-  until_ = within(sim_.healed ? Nanoseconds(terms_.lease) / 20 : sim_.scenario.hold_max);
-  store_at_.reset();
+  const Nanoseconds duration = up_to(sim_.healed ? terms_.lease / 20 : sim_.scenario.hold_max);
+  until_.reset();
   if (sharing_.mode == Sharing::Mode::exclusive && lease_->tokens().size() == 1 &&
       chance(sim_.scenario.store_share)) {
-    store_at_ = between(sim_.random, sim_.now(), *until_);
+    until_ = within(duration);
   }
+  run_command({.duration = duration, .once = job_, .is_replaceable = true});
+}
+
+void LeaseUser::on_command_started() {
   if (!job_.empty()) {
     sim_.checkers.lock(names_.front()).jobs.on_begun(job_, sim_.now());
   }
   sim_.counts.add(Seen::sets_held, lease_->tokens().size() > 1 ? 1 : 0);
-  begin_work(lease_->tokens());
 }
 
 void LeaseUser::on_refused(const Error& error) {
@@ -181,59 +163,6 @@ void LeaseUser::on_refused(const Error& error) {
     served_ = served_ || sim_.healed;
   }
   on_released();
-}
-
-void LeaseUser::on_wanted(const Wanted& wanted) {
-  if (!wanted.replace || aim_ != Aim::holding) {
-    return;
-  }
-  if (sim_.planted(Plant::replaced_at_work)) {
-    aim_ = Aim::releasing;
-    until_.reset();
-    release();
-  } else {
-    begin_stopping();
-  }
-}
-
-void LeaseUser::on_lost(const std::string&) {
-  if (aim_ == Aim::holding) {
-    begin_stopping();
-  }
-}
-
-void LeaseUser::begin_stopping() {
-  note("begins to stop");
-  aim_ = Aim::stopping;
-  track_lease();
-  until_ = stop_end();
-}
-
-void LeaseUser::on_work_stopped() {
-  if (aim_ == Aim::holding || aim_ == Aim::stopping) {
-    finish_work();
-  }
-}
-
-void LeaseUser::finish_work() {
-  bool is_done = false;
-  if (aim_ == Aim::holding && work_.on && !job_.empty()) {  // Otherwise the work was stopped.
-    is_done = chance(700'000);
-    if (is_done) {
-      const auto& [name, token] = *work_.tokens.begin();
-      sim_.checkers.lock(name).jobs.on_ended_well(job_, FencingToken{token});
-    }
-    is_done = is_done || sim_.planted(Plant::failed_job_done);
-  }
-  if (sim_.scenario.outcome_share != 0) {
-    note_outcome(aim_ == Aim::holding && work_.on && chance(600'000));
-  }
-  if (!sim_.planted(Plant::belief_until_released)) {
-    end_work();
-  }
-  aim_ = Aim::releasing;
-  until_.reset();
-  release(is_done);
 }
 
 void LeaseUser::on_released() {
@@ -261,8 +190,8 @@ void LeaseUser::on_healed() {
     until_ = sim_.now();
   } else if (aim_ == Aim::waiting) {
     until_.reset();
-  } else if (aim_ == Aim::holding) {
-    until_ = std::min(*until_, within(terms_.lease / 20));
+  } else if (is_running()) {
+    finish_command(up_to(terms_.lease / 20));
   }
 }
 

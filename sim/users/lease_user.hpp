@@ -8,29 +8,27 @@
 #include <string>
 #include <vector>
 
-#include "sim/users/lease_holder.hpp"
+#include "sim/users/run_user.hpp"
 
 namespace dexlock::sim {
 
-class LeaseUser final : public LeaseHolder {
+class LeaseUser final : public RunUser {
  public:
   // Users with the same `shared` slot run in one process, and therefore on one engine.
   using SharedProcess = std::shared_ptr<std::weak_ptr<Process>>;
   LeaseUser(Host& host, const std::vector<std::string>& names, SharedProcess shared = nullptr);
 
  private:
-  enum class Aim { idle, waiting, holding, stopping, releasing, done };
+  enum class Aim { idle, waiting, holding, releasing, done };
 
-  std::optional<Nanoseconds> own_timer() const override;
-  void on_own_timer() override;
+  std::optional<Nanoseconds> user_timer() const override { return until_; }
+  void on_user_timer() override;
   void on_granted() override;
+  void on_command_started() override;
   void on_refused(const Error& error) override;
-  void on_lost(const std::string& why) override;
   void on_released() override;
   void on_process_lost() override;
   void on_healed() override;
-  void on_work_stopped() override;
-  Nanoseconds work_limit() const override;
   std::string state_text() const override;
 
   void rest();
@@ -39,14 +37,10 @@ class LeaseUser final : public LeaseHolder {
   void choose_locks(LeaseRequest& asked);
   void choose_job(LeaseRequest& asked);
   void mark_work(LeaseOptions& options);
-  void on_wanted(const Wanted& wanted);
-  void begin_stopping();
-  void finish_work();
 
   SharedProcess shared_;
   Aim aim_ = Aim::idle;
-  std::optional<Nanoseconds> until_;  // The present aim ends by itself at this time.
-  std::optional<Nanoseconds> store_at_;
+  std::optional<Nanoseconds> until_;  // A holder stores a value then, and any other aim ends.
   std::string job_;
   bool served_ = false;
 };

@@ -235,6 +235,15 @@ void PackageHost::on_granted() {
   }
 }
 
+bool PackageHost::must_stop() const {
+  return elapsed_for_holder(work_.start, host_.now()) >= ladder().signal_at;
+}
+
+Nanoseconds PackageHost::stop_end() const {
+  const Nanoseconds last = true_moment(work_.limit);
+  return sim_.scenario.work_to_the_limit ? last : between(sim_.random, sim_.now(), last);
+}
+
 void PackageHost::begin_will(const std::string& why) {
   aim_ = Aim::will;
   doing_.reset();

@@ -61,6 +61,10 @@ class PackageHost : public LeaseHolder {
   void begin_will(const std::string& why);
   void end_will();
   void guard_timers();
+  // Returns true once the lease is so old that the work has to be asked to stop.
+  [[nodiscard]] bool must_stop() const;
+  // Draws the time at which work that is asked to stop now will have ended.
+  [[nodiscard]] Nanoseconds stop_end() const;
 
   [[nodiscard]] Nanoseconds share(std::int64_t of) const;  // of the lease, at random
   [[nodiscard]] bool goes_wrong() const;

@@ -10,9 +10,7 @@
 namespace dexlock::sim {
 
 PipelineRunner::PipelineRunner(Host& host, std::shared_ptr<Pipeline> pipeline)
-    : LeaseHolder(host),
-      pipeline_(std::move(pipeline)),
-      next_step_(within(sim_.scenario.think_max)) {
+    : RunUser(host), pipeline_(std::move(pipeline)), next_step_(within(sim_.scenario.think_max)) {
   use_locks(pipeline_->names);
   sharing_ = pipeline_->sharing.value_or(sharing_);
   pipeline_->sharing = sharing_;
@@ -28,10 +26,10 @@ std::string PipelineRunner::state_text() const {
   return kSteps[static_cast<std::size_t>(step_)] + (" as " + pipeline_->key);
 }
 
-void PipelineRunner::on_own_timer() {
+void PipelineRunner::on_user_timer() {
   next_step_.reset();
   if (step_ == Step::job) {
-    finish_job(chance(600'000));
+    finish_command();
   } else if (step_ == Step::reserve) {
     cancellation_.request_stop();
   } else if (work_.on) {
@@ -231,15 +229,13 @@ void PipelineRunner::on_granted() {
   if (pipeline_->stage == Pipeline::Stage::work) {
     pipeline_->stage = Pipeline::Stage::end;
   }
-  if (!lease_->holds() || must_stop() || is_paused()) {
-    release();
-    return;
-  }
+  run_command({.duration = up_to(sim_.healed ? terms_.lease / 20 : sim_.scenario.hold_max)});
+}
+
+void PipelineRunner::on_command_started() {
   const ReservationJudge& judge = sim_.checkers.lock(job_lock_).reservations;
   sim_.counts.add(Seen::reserved_jobs,
                   judge.is_reserved_since(pipeline_->key, sim_.now(), sim_.now()) ? 1 : 0);
-  next_step_ = within(sim_.healed ? Nanoseconds(terms_.lease) / 20 : sim_.scenario.hold_max);
-  begin_work(lease_->tokens());
 }
 
 void PipelineRunner::on_wanted(Nanoseconds asked_at) {
@@ -248,21 +244,12 @@ void PipelineRunner::on_wanted(Nanoseconds asked_at) {
     sim_.findings.add(sim_.now(), "reservations",
                       name_ + " has the key, but a client without it has stopped its job");
   }
-  finish_job(false);
-}
-
-void PipelineRunner::finish_job(bool succeeded) {
-  if (step_ == Step::job) {
-    next_step_.reset();
-    note_outcome(succeeded && work_.on);
-    end_work();
-    release();
-  }
+  finish_command();
 }
 
 // A job that waits for one lock could otherwise keep its pipeline from unreserving another one.
 void PipelineRunner::on_healed() {
-  if (step_ == Step::none || (step_ == Step::job && (work_.on || names_.size() > 1))) {
+  if (step_ == Step::none || (step_ == Step::job && (is_running() || names_.size() > 1))) {
     next_step_ = sim_.now();
   } else {
     next_step_.reset();

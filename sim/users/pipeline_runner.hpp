@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/users/lease_holder.hpp"
+#include "sim/users/run_user.hpp"
 
 namespace dexlock::sim {
 
@@ -32,7 +32,7 @@ struct Pipeline {
   std::optional<Nanoseconds> try_limit{};  // A `reserve --try` must finish within this time.
 };
 
-class PipelineRunner final : public LeaseHolder {
+class PipelineRunner final : public RunUser {
  public:
   PipelineRunner(Host& host, std::shared_ptr<Pipeline> pipeline);
 
@@ -41,16 +41,14 @@ class PipelineRunner final : public LeaseHolder {
  private:
   enum class Step { none, reserve, unreserve, force, job };
 
-  std::optional<Nanoseconds> own_timer() const override { return next_step_; }
-  void on_own_timer() override;
+  std::optional<Nanoseconds> user_timer() const override { return next_step_; }
+  void on_user_timer() override;
   void on_granted() override;
+  void on_command_started() override;
   void on_refused(const Error&) override { end_step(); }
-  void on_lost(const std::string&) override { finish_job(false); }
   void on_released() override { end_step(); }
   void on_process_lost() override { end_step(); }
-  void on_work_stopped() override { finish_job(false); }
   void on_healed() override;
-  Nanoseconds work_limit() const override { return ladder().kill_at; }
   std::string state_text() const override;
 
   [[nodiscard]] Step draw_step() const;
@@ -65,7 +63,6 @@ class PipelineRunner final : public LeaseHolder {
   void unreserve(Process& process);
   void start_job();
   void on_wanted(Nanoseconds asked_at);
-  void finish_job(bool succeeded);
 
   std::shared_ptr<Pipeline> pipeline_;
   Step step_ = Step::none;

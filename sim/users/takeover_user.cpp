@@ -5,24 +5,22 @@
 
 namespace dexlock::sim {
 
-TakeoverUser::TakeoverUser(Host& host, Role role) : LeaseHolder(host), role_(role) {
+TakeoverUser::TakeoverUser(Host& host, Role role) : RunUser(host), role_(role) {
   use_locks({kLockName});
   sharing_.permits = 1;
   host.keeps_state = is_service();
   next_step_ = is_service() ? kAtOnce : within(2 * terms_.lease);
 }
 
-void TakeoverUser::on_own_timer() {
+void TakeoverUser::on_user_timer() {
   next_step_.reset();
   if (!process_ && work_.on) {
     next_step_ = true_moment(work_.limit) + kAtOnce;  // The work of a killed job is still running.
   } else if (!process_) {
     start_job();
-  } else if (role_ == Role::victim) {
+  } else {  // Only the victim sets its timer while it has a process.
     satisfied_ = true;
     kill();
-  } else {
-    finish();
   }
 }
 
@@ -42,26 +40,10 @@ void TakeoverUser::start_job() {
 
 void TakeoverUser::on_granted() {
   satisfied_ = !is_service() && sim_.healed;
-  if (!lease_->holds() || must_stop() || is_paused()) {
-    finish();
-    return;
+  if (role_ == Role::victim) {
+    next_step_ = within(terms_.lease);
   }
-  if (role_ != Role::survivor) {
-    next_step_ = within(is_service() ? terms_.lease : terms_.lease / 20);
-  }
-  begin_work(lease_->tokens());
-}
-
-void TakeoverUser::on_work_stopped() {
-  if (lease_) {
-    finish();
-  }
-}
-
-void TakeoverUser::finish() {
-  end_work();
-  next_step_.reset();
-  release();
+  run_command({.duration = is_service() ? std::nullopt : std::optional(up_to(terms_.lease / 20))});
 }
 
 void TakeoverUser::on_released() {

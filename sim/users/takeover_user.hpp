@@ -7,11 +7,11 @@
 #include <optional>
 #include <string>
 
-#include "sim/users/lease_holder.hpp"
+#include "sim/users/run_user.hpp"
 
 namespace dexlock::sim {
 
-class TakeoverUser final : public LeaseHolder {
+class TakeoverUser final : public RunUser {
  public:
   enum class Role {
     survivor,     // It holds the lock or one permit for as long as it can.
@@ -26,20 +26,16 @@ class TakeoverUser final : public LeaseHolder {
   bool is_satisfied() const override { return satisfied_ || is_service(); }
 
  private:
-  std::optional<Nanoseconds> own_timer() const override { return next_step_; }
-  void on_own_timer() override;
+  std::optional<Nanoseconds> user_timer() const override { return next_step_; }
+  void on_user_timer() override;
   void on_granted() override;
   void on_refused(const Error&) override { on_released(); }
-  void on_lost(const std::string&) override { finish(); }
   void on_released() override;
   void on_process_lost() override { on_released(); }
-  void on_work_stopped() override;
-  Nanoseconds work_limit() const override { return ladder().kill_at; }
   std::string state_text() const override { return "trying to take over"; }
 
   [[nodiscard]] bool is_service() const { return role_ == Role::survivor || role_ == Role::victim; }
   void start_job();
-  void finish();
 
   Role role_;
   std::optional<Nanoseconds> next_step_;

@@ -50,9 +50,7 @@ void User::adopt(std::shared_ptr<Process> process) {
     }
     track_lease();
     process_.reset();
-    if (!chance(sim_.scenario.orphaned_work)) {
-      end_work();
-    }
+    on_orphaned(chance(sim_.scenario.orphaned_work));
     on_killed();
     rearm();
   });
@@ -125,6 +123,7 @@ void User::begin_work(Tokens tokens) {
 }
 
 void User::end_work() {
+  work_.frozen = false;
   if (std::exchange(work_.on, false)) {
     note("stops its work");
   }
@@ -139,15 +138,26 @@ void User::guard() {
   }
 }
 
+std::optional<Nanoseconds> User::guard_timer() const {
+  if (!work_.on || work_.frozen) {
+    return std::nullopt;
+  }
+  return host_.clock().when_holder_counts(work_.start, work_.limit, sim_.now());
+}
+
+void User::on_orphaned(bool work_goes_on) {
+  if (!work_goes_on) {
+    end_work();
+  }
+}
+
 void User::rearm() {
   std::optional<Nanoseconds> next = is_stalled() ? std::nullopt : own_timer();
   if (has_stopped_work_ && !is_stalled()) {
     next = sim_.now();
   }
-  if (work_.on && !work_.frozen) {
-    const Nanoseconds deadline =
-        host_.clock().when_holder_counts(work_.start, work_.limit, sim_.now());
-    next = std::min(next.value_or(deadline), deadline);
+  if (const auto deadline = guard_timer()) {
+    next = std::min(next.value_or(*deadline), *deadline);
   }
   if (next) {
     timer_.set(std::max(*next, sim_.now()));
@@ -177,6 +187,8 @@ void User::pause(bool work_goes_on) {
   note(work_goes_on ? "is paused, but its work continues" : "is paused with its work");
   sim_.counts.add(Seen::pauses);
   work_.frozen = work_.frozen || (work_.on && !work_goes_on);
+  ++stalls_;
+  freezes_ += work_.frozen ? 1 : 0;
   paused_process_ = process_;
   if (paused_process_) {
     paused_process_->pause();
@@ -209,6 +221,8 @@ void User::on_host_change(Host::Change change) {
   switch (change) {
     case Host::Change::suspended:
       work_.frozen = work_.on;
+      ++stalls_;
+      ++freezes_;
       break;
     case Host::Change::resumed:
       thaw();

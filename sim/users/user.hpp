@@ -1,6 +1,6 @@
 // A simulated user of the client: a program or a script on one host. A user calls only shipped
-// code. This base models the work that it does under a lock, and the guard that stops that work by
-// the clock, whatever has happened to the process.
+// code. This base tracks the work that it does under a lock. Scripts and failover packages are
+// assumed to stop that work in time. RunUser leaves that to the shipped logic of `run`.
 //
 // Threads: none.
 #pragma once
@@ -50,6 +50,12 @@ class User {
   virtual void on_rebooted() {}
   virtual void on_healed() {}
   virtual void on_work_stopped() {}
+  // Ends the work if its time is over. This is also called while the user is paused.
+  virtual void guard();
+  // Returns the true time at which guard() is due.
+  [[nodiscard]] virtual std::optional<Nanoseconds> guard_timer() const;
+  // This is called before on_killed(), and decides what happens to the work.
+  virtual void on_orphaned(bool work_goes_on);
   // Brings the deadline in `work_` up to date.
   virtual void track_lease() {}
   // Returns the locks that the client reports as held, whether or not there is work.
@@ -74,6 +80,7 @@ class User {
   void begin_work(Tokens tokens);
   void end_work();
 
+  [[nodiscard]] bool is_stalled() const { return is_paused_ || host_.is_suspended(); }
   [[nodiscard]] bool chance(std::uint32_t per_million) const {
     return happens(sim_.random, per_million);
   }
@@ -101,15 +108,15 @@ class User {
   Terms terms_;
   Work work_;
   bool satisfied_ = false;
+  std::uint64_t stalls_ = 0;   // This counts pauses and suspends.
+  std::uint64_t freezes_ = 0;  // This counts those that have also stopped the work.
 
  private:
-  [[nodiscard]] bool is_stalled() const { return is_paused_ || host_.is_suspended(); }
   [[nodiscard]] Hold hold_with(std::uint64_t token) const;
   [[nodiscard]] std::optional<Hold> hold_of(const std::string& name) const;
   void on_host_change(Host::Change change);
   void on_timer();
   void thaw();
-  void guard();
 
   bool is_paused_ = false;
   bool has_stopped_work_ = false;

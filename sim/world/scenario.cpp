@@ -81,6 +81,7 @@ void draw_extras(Scenario& scenario, Random& random) {
     scenario.far_delay =
         between(random, Nanoseconds(0), std::min<Nanoseconds>(scenario.lease / 6, seconds(1)));
   }
+  scenario.disturbed_runs = chance(random, 500'000);
 }
 
 void draw_network(Scenario& scenario, Random& random) {
@@ -258,6 +259,7 @@ std::string mix_text(const Scenario& scenario) {
          field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
          span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
          span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +
+         field("disturbed", scenario.disturbed_runs) +
          span("reconfigure", scenario.reconfigure_every) + field("idle", scenario.idle_locks) +
          span("far", scenario.far_delay) + field("forming", scenario.forming ? 1 : 0) +
          field("shifted", scenario.shifted) + span("delay_min", scenario.delay_min) +

@@ -151,7 +151,7 @@ void need_fast_ballots(Scenario& scenario) {
 }  // namespace
 
 void without_faults(Scenario& scenario) {
-  scenario.stall = 0;
+  scenario.stall = scenario.disturbed_runs = 0;
   scenario.far_delay = Nanoseconds(0);
   scenario.hang_every = scenario.reset_every = scenario.wipe_every = Nanoseconds(0);
   scenario.slow_message = scenario.lose_request = scenario.lose_reply = scenario.repeat = 0;

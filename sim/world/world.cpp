@@ -172,7 +172,9 @@ RunReport World::run() {
 
 void World::run_faulty_phase() {
   const auto has_budget = [&] {
-    return sim_.schedule.done() + kEventsPerProcess * sim_.counts.of(Seen::processes) <
+    // A run that stops its command wakes up very often, but that costs little.
+    return sim_.schedule.done() - sim_.counts.of(Seen::run_wakeups) +
+               kEventsPerProcess * sim_.counts.of(Seen::processes) <
            sim_.scenario.events_max;
   };
   while (!sim_.findings.first() && (sim_.ends_at || has_budget()) &&

@@ -1,0 +1,16 @@
+// Runs that concentrate on how `dex-lock run` stops its command, on any kind of server.
+//
+// Threads: none.
+#pragma once
+
+#include <cstdint>
+
+#include "sim/base/run_report.hpp"
+#include "sim/base/scenario.hpp"
+
+namespace dexlock::sim {
+
+[[nodiscard]] Scenario draw_stopping_mix(std::uint64_t seed, const MixLimits& limits);
+[[nodiscard]] RunReport run_stopping(std::uint64_t seed, const MixLimits& limits, bool tracing);
+
+}  // namespace dexlock::sim
