@@ -69,7 +69,7 @@ TEST_F(CasCalls, ASilentConnectionCostsAHolderOnlyOneRenewal) {
   EXPECT_TRUE(advance_until([&] { return server.read("lock/a").version != granted; }, 20s));
 }
 
-// The renewals of the other locks keep the connection busy, so each call of the release has to wait.
+// The renewals of the other locks keep the connection busy, so each call of the release must wait.
 TEST_F(CasCalls, ACallThatWaitsForOtherCallsIsNotMistakenForSilence) {
   route_cas_links(sim, server, CasCallOrder::one_at_a_time);
   for (const int locks : {2, 3, 5}) {

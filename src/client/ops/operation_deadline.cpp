@@ -41,7 +41,7 @@ nanoseconds time_for_slow_servers(const Cluster& cluster, SteadyTime began) {
                   kHandshakesPerOperation * slow_handshake_since(cluster, began));
 }
 
-// A host that knows no group follows a minority to other servers only after the rest of its list has
+// A host that knows no group follows a minority to other servers only once the rest of its list has
 // answered or timed out. If each call ended before that, the host would never find the group.
 bool waits_to_follow_group(const Cluster& cluster) {
   for (std::size_t server = 0; server < cluster.size() && cluster.may_learn_of_members();
