@@ -146,6 +146,20 @@ EOF
   [ "$(status_of holder)" -eq 123 ]
 }
 
+@test "if the sentinel dies after a stopped command has exited, its daemon is killed before the release" {
+  beside holder dex-lock run --no-cgroup --stop-timeout 600 --replaceable job -- with_daemon
+  eventually test -s ready -a -s ignored
+  local sentinel command
+  sentinel=$(sentinel_of holder)
+  command=$(pgrep -P "$sentinel" | grep -vx "$(cat daemon)" | head -1)
+  beside newer dex-lock run --replace job -- true
+  eventually test ! -e "/proc/$command"
+  kill -KILL "$sentinel"
+  [ "$(status_of holder)" -eq 120 ]
+  daemon_is_gone
+  [ "$(status_of newer)" -eq 0 ]
+}
+
 @test "a sentinel that was killed starts nothing, and that is said: 125" {
   get-lock --owner first job
   beside waiter dex-lock run --verbose job -- touch ran

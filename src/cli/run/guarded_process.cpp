@@ -178,9 +178,17 @@ ProgramReport GuardedProcess::take_report() {
   return report;
 }
 
-bool GuardedProcess::anything_left() const {
-  // Of the members of its control group /proc may hide some.
-  return !survivors().empty() || (group_ != nullptr && !group_->processes().empty());
+bool GuardedProcess::anything_left() {
+  // /proc may hide some members of the control group.
+  if (!survivors().empty() || (group_ != nullptr && !group_->processes().empty())) {
+    return true;
+  }
+  // If the sentinel has died since the command exited, that search has missed its orphans.
+  if (ended() && sentinel_.alive() && sentinel_.next(kAtOnce) && !sentinel_.alive()) {
+    report_.sentinel_died = has_new_report_ = true;
+    return !survivors().empty();
+  }
+  return false;
 }
 
 void GuardedProcess::give_terminal() const {

@@ -55,7 +55,7 @@ class GuardedProcess {
   [[nodiscard]] std::optional<ProcessStat> of_another_user() const;
 
   // True while anything of it runs.
-  [[nodiscard]] bool anything_left() const;
+  [[nodiscard]] bool anything_left();
 
   // The terminal follows the command, where the guardian was in its foreground.
   void give_terminal() const;
