@@ -69,6 +69,10 @@ void RunUser::perform(const GuardianStep& step) {
     case Kind::start:
       return start_program();
     case Kind::publish_deadlines:
+      if (elapsed_for_holder(machine.kill_deadline(), host_.now()) + ladder().kill_at <
+          elapsed_for_holder(work_.start, host_.now())) {
+        report_fault("gives its sentinel a later deadline than the lease permits");
+      }
       return processes_->set_deadline(machine.kill_deadline());
     case Kind::signal_all:
     case Kind::signal_command:
