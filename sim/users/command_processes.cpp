@@ -159,6 +159,7 @@ void CommandProcesses::note_exit(const Member& process) {
              .status = process.status,
              .ended_at = host_.now(),
              .was_overdue = history.was_killed_by_sentinel,
+             .left_processes = processes_.size() > 1,
              .sentinel_died = history.sentinel_died};
   has_new_report_ = true;
 }

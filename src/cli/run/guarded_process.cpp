@@ -164,6 +164,7 @@ bool GuardedProcess::reap() {
                                                : Termination{.code = WEXITSTATUS(status)},
                  .ended_at = news->at,
                  .was_overdue = news->overdue,
+                 .left_processes = news->left_processes,
                  .sentinel_died = !sentinel_.alive()};
     }
     has_new_report_ = true;

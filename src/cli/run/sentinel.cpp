@@ -194,6 +194,11 @@ class Watch {
     }
   }
 
+  static bool has_children() {
+    siginfo_t child{};
+    return ::waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 || errno != ECHILD;
+  }
+
   void reap() {
     int status = 0;
     for (pid_t pid = 0; (pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
@@ -203,7 +208,7 @@ class Watch {
       if (WIFSTOPPED(status)) {
         tell({Sentinel::News::Kind::stopped, pid, WSTOPSIG(status), now()});
       } else {
-        tell({Sentinel::News::Kind::ended, pid, status, now(), overdue_});
+        tell({Sentinel::News::Kind::ended, pid, status, now(), overdue_, has_children()});
         command_pid_ = 0;  // what it has left may get its number
       }
     }

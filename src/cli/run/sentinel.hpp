@@ -37,6 +37,7 @@ class Sentinel {
     // If the command was overdue, this is the time at which its last process was gone.
     Instant at{};
     bool overdue = false;  // ended: the deadline had passed, and all that was left was killed
+    bool left_processes = false;  // The sentinel still had children when the command ended.
   };
 
   // What it is to start, with `settings`, NAME=VALUE, on top of this process's environment.

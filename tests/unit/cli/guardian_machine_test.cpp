@@ -200,6 +200,16 @@ TEST(GuardianMachine, StopsTheDaemonsOfAProgramThatExitedAfterTheLease) {
   EXPECT_EQ(run.sent, Signals{kSigterm});
 }
 
+TEST(GuardianMachine, DoesNotAssumeThatTheDaemonsOfALateProgramStoppedInTime) {
+  for (const bool left_processes : {false, true}) {
+    Driver run({.terms = {.stop = 100s}});
+    run.run_at(0s);
+    run.exit_at(110s);
+    run.program.left_processes = left_processes;
+    EXPECT_EQ(run.fate_at(500s), left_processes ? Fate::lost_late : Fate::lost);
+  }
+}
+
 TEST(GuardianMachine, AppliesTheTimeLimitToTheCommandFirstIfAsked) {
   Driver run({.time_limit = 5s, .signals_command_alone = true});
   EXPECT_EQ(run.run_at(0s).until, 5s);

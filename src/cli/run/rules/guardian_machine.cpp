@@ -267,9 +267,10 @@ Nanoseconds GuardianMachine::time_to_wait() const {
 
 void GuardianMachine::finish() {
   using Fate = ProgramResult::Fate;
-  // A program that was being stopped has ended only when its last process is gone. The sentinel
+  // A program that had to be stopped has ended only when its last process is gone. The sentinel
   // reports that moment if it killed the program itself.
-  const bool is_end_known = program_.was_overdue || !is_stopping();
+  const bool had_to_stop = is_stopping() || (exited_after_lease() && program_.left_processes);
+  const bool is_end_known = program_.was_overdue || !had_to_stop;
   const Nanoseconds age = is_end_known ? lease_age_at_exit() : lease_age();
   result_.status = program_.status;
   if (is_lost_ || program_.was_overdue || age >= settings_.terms.lease) {

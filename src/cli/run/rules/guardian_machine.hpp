@@ -36,9 +36,10 @@ struct ProgramReport {
   bool has_ended = false;
   Termination status{};
   Instant ended_at{};
-  bool was_overdue = false;    // The sentinel killed all processes at its deadline.
-  bool sentinel_died = false;  // The kernel has killed only the main process.
-  bool was_suspended = false;  // Job control has stopped it since the previous report.
+  bool was_overdue = false;     // The sentinel killed all processes at its deadline.
+  bool left_processes = false;  // Other processes still existed when it exited.
+  bool sentinel_died = false;   // The kernel has killed only the main process.
+  bool was_suspended = false;   // Job control has stopped it since the previous report.
 };
 
 struct GuardianStep {
