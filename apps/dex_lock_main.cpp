@@ -6,7 +6,7 @@
 #include "cli/command_line.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "dexlock/exit_status.hpp"
-#include "server/line_server.hpp"
+#include "server/stream_server.hpp"
 
 int main(int argc, char** argv) {
   if (!dexlock::occupy_standard_streams()) {

@@ -1,8 +1,6 @@
 #include "server/job_gathering.hpp"
 
 #include <algorithm>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <iterator>
 #include <utility>
 #include <variant>
@@ -35,12 +33,12 @@ void JobGathering::add(StoreJob&& job) {
 // What is posted runs behind all handlers that are ready; the loop then looks for more that are. So
 // once a look has brought nothing, there is nothing.
 void JobGathering::wait(std::size_t before) {
-  boost::asio::post(loop_, [this, alive = alive_, before] {
+  defer_([this, alive = alive_, before] {
     if (!*alive) {
       return;
     }
     const std::size_t now = jobs_.size();
-    if (now > before && now < EmbeddedStore::kItemsMax) {
+    if (now > before && now < Storage::kItemsMax) {
       wait(now);
     } else {
       std::vector<StoreJob> jobs = next_turn();

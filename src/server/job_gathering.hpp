@@ -19,14 +19,12 @@
 
 #include "server/store_turns.hpp"
 
-namespace boost::asio {
-class io_context;
-}
-
 namespace dexlock {
 
 class JobGathering {
  public:
+  // This runs a task on the event loop, after all handlers that are ready.
+  using Defer = std::function<void(std::function<void()>)>;
   using Turn = std::function<void(std::vector<StoreJob>)>;
 
   // A turn takes this many jobs besides the renewals, which is four commits at most.
@@ -35,7 +33,7 @@ class JobGathering {
   static constexpr std::size_t kBacklogMax = 65'536;
 
   // `turn` is called from the loop, never from add() and never after the end of this.
-  JobGathering(boost::asio::io_context& loop, Turn turn) : loop_(loop), turn_(std::move(turn)) {}
+  JobGathering(Defer defer, Turn turn) : defer_(std::move(defer)), turn_(std::move(turn)) {}
   JobGathering(const JobGathering&) = delete;
   JobGathering& operator=(const JobGathering&) = delete;
   ~JobGathering() { *alive_ = false; }
@@ -47,7 +45,7 @@ class JobGathering {
   void wait(std::size_t before);
   [[nodiscard]] std::vector<StoreJob> next_turn();
 
-  boost::asio::io_context& loop_;
+  Defer defer_;
   Turn turn_;
   std::vector<StoreJob> jobs_;  // These have arrived since the latest turn.
   std::map<ConnectionId, std::deque<StoreJob>> backlog_;  // No queue in it is empty.

@@ -1,10 +1,6 @@
 #include "server/line_server.hpp"
 
-#include <poll.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <list>
 #include <utility>
 
@@ -18,30 +14,8 @@
 namespace dexlock {
 namespace {
 
-constexpr int kEnded = 0;
-constexpr int kFailed = 74;
-
 // Other requests wait while one slice of names is read.
 constexpr std::size_t kNamesInSlice = 1000;
-
-// What one read takes at most; requests that came together are answered together.
-constexpr std::size_t kReadBytes = 64 * 1024;
-
-bool write_all(int out, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t written = ::write(out, bytes.data(), bytes.size());
-    if (written < 0 && errno == EAGAIN) {
-      pollfd waiting{.fd = out, .events = POLLOUT, .revents = 0};
-      ::poll(&waiting, 1, -1);
-      continue;
-    }
-    if (written < 0 && errno != EINTR) {
-      return false;
-    }
-    bytes.remove_prefix(written < 0 ? 0 : static_cast<std::size_t>(written));
-  }
-  return true;
-}
 
 // How many of the first requests load records of the same place.
 std::size_t loads_in(std::span<const NumberedRequest> requests) {
@@ -51,44 +25,6 @@ std::size_t loads_in(std::span<const NumberedRequest> requests) {
     return first != nullptr && load != nullptr && load->where == first->where;
   });
   return static_cast<std::size_t>(other - requests.begin());
-}
-
-int serve_lines(LineServer& server, int in, int out) {
-  std::string buffer;
-  std::string chunk(kReadBytes, '\0');
-  bool skipping = false;  // the rest of a line that is too long
-  while (true) {
-    const ssize_t got = ::read(in, chunk.data(), chunk.size());
-    if (got < 0 && errno == EINTR) {
-      continue;
-    }
-    if (got < 0 && errno == EAGAIN) {
-      pollfd waiting{.fd = in, .events = POLLIN, .revents = 0};
-      ::poll(&waiting, 1, -1);
-      continue;
-    }
-    if (got <= 0) {
-      return got == 0 ? kEnded : kFailed;
-    }
-    buffer.append(chunk, 0, static_cast<std::size_t>(got));
-    std::string replies;
-    std::size_t from = 0;
-    for (std::size_t end = 0; (end = buffer.find('\n', from)) != std::string::npos;
-         from = end + 1) {
-      if (!std::exchange(skipping, false)) {
-        replies += server.answer(std::string_view(buffer).substr(from, end - from));
-      }
-    }
-    buffer.erase(0, from);
-    if (buffer.size() > kLineBytesMax) {
-      replies += skipping ? "" : server.answer(buffer);
-      skipping = true;
-      buffer.clear();
-    }
-    if (!write_all(out, replies)) {
-      return kEnded;  // nobody listens any more
-    }
-  }
 }
 
 }  // namespace
@@ -118,19 +54,23 @@ std::string LineServer::answer(std::string_view line) {
   if (!parsed) {
     return reply_line(refusal(parsed.error())) + '\n';
   }
-  if (const auto* one = std::get_if<KeyRequest>(&parsed->line)) {
+  return answer(*parsed);
+}
+
+std::string LineServer::answer(const NumberedRequest& request) {
+  if (const auto* one = std::get_if<KeyRequest>(&request.line)) {
     Reply reply = serve_with_overflow(acceptor_, one->where, one->key, one->request);
     if (auto* answered = std::get_if<Answer>(&reply); answered != nullptr && !one->brief) {
       answered->state.queue.reset();  // Older clients cannot read a summary.
     }
     return std::visit(
                [&](auto& said) {
-                 return reply_line({parsed->id, std::move(said)});
+                 return reply_line({request.id, std::move(said)});
                },
                reply) +
            '\n';
   }
-  return std::move(answer(std::span(&*parsed, 1)).front());
+  return std::move(answer(std::span(&request, 1)).front());
 }
 
 // Collects the requests about single locks, which the store runs in one transaction.
@@ -151,7 +91,7 @@ class LineServer::Batch {
                       other != nullptr ? replaced_.emplace_back(std::move(*other)) : request,
                       has_queue ? nullptr : &line, id});
     replies_.push_back({&line, &request, brief});
-    if (asked_.size() == EmbeddedStore::kItemsMax) {
+    if (asked_.size() == Storage::kItemsMax) {
       serve();
     }
   }
@@ -198,7 +138,7 @@ std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> req
   static const Request kLook = Read{};
   std::vector<std::string> lines(requests.size());
   Batch batch(acceptor_, queues_);
-  const Nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+  const Nanoseconds now = acceptor_.store().steady_now();
   const auto here = from.empty() ? std::nullopt : std::optional(acceptor_.place());
   for (std::size_t at = 0; at < requests.size(); ++at) {
     const auto& [id, line] = requests[at];
@@ -386,21 +326,6 @@ std::string trouble_line(const Error& error, bool passes) {
                        : error.code == Errc::store_damaged ? "corrupt"
                                                            : "unusable";
   return greeting_line(GreetingTrouble{reason, error.text}) + '\n';
-}
-
-int serve_streams(const std::filesystem::path& path, int in, int out) {
-  auto store = EmbeddedStore::open({.path = path});
-  if (!store) {
-    write_all(out, trouble_line(store.error()));
-    return kFailed;
-  }
-  EmbeddedAcceptor acceptor(*store, false);
-  LineServer server(acceptor);
-  const LineServer::Greeted greeted = server.greet(path);
-  if (!write_all(out, greeted.line)) {
-    return kEnded;
-  }
-  return greeted.usable ? serve_lines(server, in, out) : kFailed;
 }
 
 }  // namespace dexlock

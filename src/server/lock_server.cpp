@@ -24,6 +24,7 @@
 #include "server/lock_log.hpp"
 #include "server/status_thread.hpp"
 #include "server/store_turns.hpp"
+#include "store/embedded_store.hpp"
 
 namespace dexlock {
 namespace {
@@ -101,7 +102,8 @@ class Server final : public LockServer {
         stopping_(loop),
         resting_(loop),
         reminder_(loop),
-        gathered_(loop, [this](std::vector<StoreJob> jobs) { take_turn(std::move(jobs)); }),
+        gathered_([&loop](auto task) { asio::post(loop, std::move(task)); },
+                  [this](std::vector<StoreJob> jobs) { take_turn(std::move(jobs)); }),
         store_(options_.store, std::move(store),
                {.watches = options_.limits.watches,
                 .watches_of_one = options_.limits.watches / 2,

@@ -30,7 +30,7 @@ std::string_view failure_word(Errc code) {
 
 }  // namespace
 
-StoreTurns::StoreTurns(std::filesystem::path path, std::shared_ptr<EmbeddedStore> store,
+StoreTurns::StoreTurns(std::filesystem::path path, std::shared_ptr<Storage> store,
                        const Limits& limits, Logs logs, LineServer::Report report)
     : path_(std::move(path)),
       limits_(limits),

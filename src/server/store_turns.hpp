@@ -80,19 +80,20 @@ class StoreTurns {
     bool requests = false;
   };
 
-  StoreTurns(std::filesystem::path path, std::shared_ptr<EmbeddedStore> store, const Limits& limits,
+  StoreTurns(std::filesystem::path path, std::shared_ptr<Storage> store, const Limits& limits,
              Logs logs, LineServer::Report report = {});
   StoreTurns(const StoreTurns&) = delete;
   StoreTurns& operator=(const StoreTurns&) = delete;
   ~StoreTurns();
 
   [[nodiscard]] Done take(std::vector<StoreJob> jobs);
-  // As EmbeddedStore::has_failed().
+  // As Storage::has_failed().
   [[nodiscard]] bool has_failed() const { return acceptor_.store().has_failed(); }
-  // As EmbeddedStore::rest().
+  // As Storage::rest().
   bool rest() { return acceptor_.rest(); }
   // Returns where the store votes, if it does.
   [[nodiscard]] const std::optional<Where>& place() const { return place_; }
+  [[nodiscard]] const WaitQueues& queues() const { return queues_; }
   void note_expected(const Where& where) { server_.note_expected(where); }
   // Replies to `facts` on this connection will say why its client may not use any lock.
   // `why` is empty if it may.

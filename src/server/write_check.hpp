@@ -20,19 +20,18 @@ class WriteCheck {
   }
 
   [[nodiscard]] Result<void> check(EmbeddedAcceptor& acceptor) {
-    if (committed_ && Clock::now() - *committed_ < kRecent) {
+    if (committed_ && acceptor.store().steady_now() - *committed_ < kRecent) {
       return {};
     }
     auto tried = acceptor.try_commit();
-    committed_ = tried ? std::optional(Clock::now()) : std::nullopt;
+    committed_ = tried ? std::optional(acceptor.store().steady_now()) : std::nullopt;
     return tried;
   }
 
  private:
-  using Clock = std::chrono::steady_clock;
   static constexpr std::chrono::seconds kRecent{1};
 
-  std::optional<Clock::time_point> committed_;
+  std::optional<std::chrono::nanoseconds> committed_;
 };
 
 }  // namespace dexlock

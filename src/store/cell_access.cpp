@@ -27,15 +27,15 @@ Result<void> check_key(std::string_view key) {
   return check_size("key", key.size(), 1, kCellKeyBytesMax);
 }
 
-Result<void> check_change(const EmbeddedStore::Change& change) {
+Result<void> check_change(const Storage::Change& change) {
   const auto check = [](const std::optional<std::string>& text) {
     return check_size("value", text ? text->size() : 0, 0, kCellTextBytesMax);
   };
   return sequence([&] { return check(change.durable); }, [&] { return check(change.soft); });
 }
 
-Result<EmbeddedStore::Cell> cell_of(std::string_view key, LmdbEnv::Txn& records, LmdbEnv::Txn& soft,
-                                    const Generation& generation) {
+Result<Storage::Cell> cell_of(std::string_view key, KeyTable& records, KeyTable& soft,
+                              const Generation& generation) {
   auto durable = records.get(key);
   if (!durable) {
     return std::unexpected(durable.error());
@@ -51,12 +51,12 @@ Result<EmbeddedStore::Cell> cell_of(std::string_view key, LmdbEnv::Txn& records,
       return std::unexpected(closed.error());
     }
   }
-  return EmbeddedStore::Cell{.durable = std::move(*durable),
-                             .soft = std::move(*volatile_text),
-                             .boot = {},
-                             .generation = generation.number,
-                             .floor = generation.floor,
-                             .closed = *closed == "" ? std::nullopt : std::move(*closed)};
+  return Storage::Cell{.durable = std::move(*durable),
+                       .soft = std::move(*volatile_text),
+                       .boot = {},
+                       .generation = generation.number,
+                       .floor = generation.floor,
+                       .closed = *closed == "" ? std::nullopt : std::move(*closed)};
 }
 
 }  // namespace dexlock

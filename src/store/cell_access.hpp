@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "dexlock/error.hpp"
-#include "store/embedded_store.hpp"
+#include "store/storage.hpp"
 
 namespace dexlock {
 
@@ -25,9 +25,9 @@ inline constexpr std::string_view kClosedName = "closed";
 [[nodiscard]] Result<void> check_size(std::string_view what, std::size_t bytes, std::size_t least,
                                       std::size_t most);
 [[nodiscard]] Result<void> check_key(std::string_view key);
-[[nodiscard]] Result<void> check_change(const EmbeddedStore::Change& change);
+[[nodiscard]] Result<void> check_change(const Storage::Change& change);
 
-[[nodiscard]] Result<EmbeddedStore::Cell> cell_of(std::string_view key, LmdbEnv::Txn& records,
-                                                  LmdbEnv::Txn& soft, const Generation& generation);
+[[nodiscard]] Result<Storage::Cell> cell_of(std::string_view key, KeyTable& records, KeyTable& soft,
+                                            const Generation& generation);
 
 }  // namespace dexlock

@@ -21,13 +21,12 @@
 #include <string>
 #include <string_view>
 
+#include "store/key_table.hpp"
+
 struct MDB_cursor;
 struct MDB_txn;
 
 namespace dexlock {
-
-// Stands in for the text of an entry that is damaged or has disappeared. No parser accepts it.
-inline constexpr std::string_view kDamagedText = "!";
 
 class CheckedTable {
  public:

@@ -1,17 +1,11 @@
 #include "store/embedded_acceptor.hpp"
 
-#include <sys/statvfs.h>
-#include <time.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <iterator>
 #include <utility>
 
 #include "base/fields.hpp"
 #include "base/try.hpp"
-#include "os/platform/clock.hpp"
-#include "os/wall_time.hpp"
 #include "protocol/paxos/promise_ceiling.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/record.hpp"
@@ -54,7 +48,7 @@ StateTexts texts_of(Loaded& loaded, std::string_view boot) {
 }
 
 // Nothing if the texts are not what this program wrote.
-std::optional<Loaded> load(const EmbeddedStore::Cell& cell, Epoch epoch) {
+std::optional<Loaded> load(const Storage::Cell& cell, Epoch epoch) {
   Loaded loaded{absent_record(epoch, cell.floor), {}, {.lost = cell.generation > 0}};
   if (cell.durable) {
     auto kept = parse_kept(*cell.durable);
@@ -98,11 +92,12 @@ const Heartbeat* first_beat_in(const Request& request, const SoftState& soft) {
 
 // Adds that of `heartbeat`, which comes now, and drops those of who has left.
 std::function<std::string(std::string_view)> with_origin(const Heartbeat& heartbeat,
-                                                         const Durable& durable) {
-  return [heartbeat, value = durable.value](std::string_view kept) {
+                                                         const Durable& durable,
+                                                         std::chrono::milliseconds now) {
+  return [heartbeat, now, value = durable.value](std::string_view kept) {
     Moments origins = parse_moments(kept);
     std::erase_if(origins, [&](const auto& one) { return value->find(one.first) == nullptr; });
-    origins[heartbeat.token] = beat_origin(heartbeat, wall_time());
+    origins[heartbeat.token] = beat_origin(heartbeat, now);
     return moments_text(origins);
   };
 }
@@ -120,7 +115,7 @@ Fault corrupt(const std::string& name) {
 }
 
 // Returns when the current epoch was loaded. Version 0.2.0 wrote "1" instead of the time.
-std::optional<std::chrono::milliseconds> time_of_load(EmbeddedStore& store) {
+std::optional<std::chrono::milliseconds> time_of_load(Storage& store) {
   const auto mark = store.meta("loaded");
   const auto time = mark && *mark ? parse_number(**mark, std::uint64_t{1} << 60U) : std::nullopt;
   if (!time || *time <= 1) {
@@ -136,7 +131,7 @@ Reply EmbeddedAcceptor::serve(const Where& where, const std::string& name, const
   return std::move(serve(std::span(&asked, 1)).front());
 }
 
-std::optional<State> EmbeddedAcceptor::state_in(const EmbeddedStore::Cell& cell, Epoch epoch) {
+std::optional<State> EmbeddedAcceptor::state_in(const Storage::Cell& cell, Epoch epoch) {
   const auto loaded = load(cell, epoch);
   return loaded ? std::optional(state_of(loaded->durable, loaded->soft, {}, loaded->ceiling))
                 : std::nullopt;
@@ -162,12 +157,12 @@ std::vector<Reply> EmbeddedAcceptor::serve(std::span<const Asked> asked) {
 
 std::vector<Reply> EmbeddedAcceptor::serve_once(std::span<const Asked> asked) {
   std::vector<Reply> replies(asked.size(), Fault{FaultKind::refused, "not run"});
-  std::vector<EmbeddedStore::Item> items;
+  std::vector<Storage::Item> items;
   std::vector<std::size_t> changing;
   Transaction transaction;
   items.reserve(asked.size());
   changing.reserve(asked.size());
-  const auto change = [&](std::size_t at, const EmbeddedStore::Cell& cell, std::string_view boot) {
+  const auto change = [&](std::size_t at, const Storage::Cell& cell, std::string_view boot) {
     return change_of(asked[at], cell, boot, replies[at], transaction);
   };
   const auto here = place();
@@ -194,7 +189,7 @@ std::vector<Reply> EmbeddedAcceptor::serve_once(std::span<const Asked> asked) {
     return replies;
   }
   transaction.accepted.reserve(items.size());
-  const auto begun = std::chrono::steady_clock::now();
+  const auto begun = store_->steady_now();
   const auto done = store_->transact(items);
   if (!done) {
     // What was asked may or may not have been made durable: nothing is claimed about it.
@@ -207,8 +202,8 @@ std::vector<Reply> EmbeddedAcceptor::serve_once(std::span<const Asked> asked) {
     transaction.failed = done.error();
     transaction.accepted.clear();
   }
-  transaction.took = std::chrono::steady_clock::now() - begun;
-  const auto now = wall_time();
+  transaction.took = store_->steady_now() - begun;
+  const auto now = store_->wall_now();
   for (const Accepted& accepted : transaction.accepted) {
     holds_.note(accepted.name, accepted.before, record_of(accepted.after), now);
   }
@@ -221,7 +216,7 @@ std::vector<Reply> EmbeddedAcceptor::serve_once(std::span<const Asked> asked) {
 }
 
 std::variant<Fault, BeatsNoted> EmbeddedAcceptor::note(const BriefBeats& asked) {
-  static_assert(kBriefBeatsMax <= EmbeddedStore::kItemsMax);
+  static_assert(kBriefBeatsMax <= Storage::kItemsMax);
   const auto beats = parse_brief_beats(asked.list);
   if (!beats) {
     return Fault{FaultKind::refused,
@@ -307,12 +302,11 @@ std::optional<EmbeddedAcceptor::Tentative> EmbeddedAcceptor::take_tentative(cons
   return tentative;
 }
 
-EmbeddedStore::Change EmbeddedAcceptor::change_of(const Asked& asked,
-                                                  const EmbeddedStore::Cell& cell,
-                                                  std::string_view boot_text, Reply& reply,
-                                                  Transaction& transaction) {
+Storage::Change EmbeddedAcceptor::change_of(const Asked& asked, const Storage::Cell& cell,
+                                            std::string_view boot_text, Reply& reply,
+                                            Transaction& transaction) {
   const auto tentative = take_tentative(asked);
-  EmbeddedStore::Change change;
+  Storage::Change change;
   if (cell.closed && !std::holds_alternative<Read>(asked.request)) {
     reply = closed_to_new_names(*cell.closed);
     return change;
@@ -368,7 +362,7 @@ EmbeddedStore::Change EmbeddedAcceptor::change_of(const Asked& asked,
     change.soft = soft_text(beats, soft.promised, tickets);
   }
   if (first_beat != nullptr && step.verdict == Verdict::beating) {
-    change.aside = with_origin(*first_beat, durable);
+    change.aside = with_origin(*first_beat, durable, store_->wall_now());
   }
   change.unsynced = step.unsynced;
   if (told && step.durable_changed) {
@@ -389,8 +383,8 @@ Result<void> EmbeddedAcceptor::sync_promises() {
   if (!here) {
     return here.error().code == Errc::store_gone ? Result<void>() : std::unexpected(here.error());
   }
-  return store_->sync_all([&](const EmbeddedStore::Cell& cell, std::string_view) {
-    EmbeddedStore::Change change;
+  return store_->sync_all([&](const Storage::Cell& cell, std::string_view) {
+    Storage::Change change;
     auto loaded = load(cell, here->epoch);
     change.unsynced = !loaded;
     if (loaded && loaded->soft.promised > loaded->durable.promised) {
@@ -488,7 +482,7 @@ std::variant<Fault, Quiet> EmbeddedAcceptor::quiet(const Where& where, const std
     return Fault{FaultKind::refused,
                  "this server does not know when the holders of the lock last sent a heartbeat"};
   }
-  return Quiet{std::max(wall_time() - *latest, std::chrono::milliseconds(0))};
+  return Quiet{std::max(store_->wall_now() - *latest, std::chrono::milliseconds(0))};
 }
 
 std::string EmbeddedAcceptor::migration_target() {
@@ -498,28 +492,8 @@ std::string EmbeddedAcceptor::migration_target() {
 Fault fault_of(const Error& error) { return Fault{fault_kind(error.code), error.text}; }
 
 ServerFacts EmbeddedAcceptor::facts() const {
-  ServerFacts facts = facts_at(store_->path());
+  ServerFacts facts = store_->facts();
   add_closed_fact(facts, store_->meta(kClosedName).value_or(std::nullopt).value_or(""));
-  return facts;
-}
-
-ServerFacts facts_at(std::filesystem::path path) {
-  ServerFacts facts;
-  facts.uptime = boot_time();
-  struct statvfs space {};
-  int error = ::statvfs(path.c_str(), &space);
-  while (error != 0 && errno == ENOENT && path.has_relative_path()) {
-    path = path.parent_path();
-    error = ::statvfs(path.c_str(), &space);
-  }
-  if (error == 0) {
-    facts.free_bytes = std::uint64_t{space.f_bavail} * space.f_frsize;
-    facts.bytes = std::uint64_t{space.f_blocks} * space.f_frsize;
-    if (space.f_files > 0) {  // some file systems have no such limit
-      facts.free_inodes = space.f_favail;
-      facts.inodes = space.f_files;
-    }
-  }
   return facts;
 }
 

@@ -1,4 +1,4 @@
-// The acceptor over an embedded store: apply() inside one write transaction. Serves `dir:` in
+// The acceptor over a Storage: apply() inside one write transaction. Serves `dir:` in
 // process and the native acceptor over stdio.
 //
 // A sole acceptor (the only one of its group) need not make a promise durable before the value that
@@ -17,7 +17,6 @@
 #pragma once
 
 #include <chrono>
-#include <filesystem>
 #include <functional>
 #include <map>
 #include <memory>
@@ -34,9 +33,8 @@
 #include "protocol/wire/reply_line.hpp"
 #include "protocol/wire/request_line.hpp"
 #include "protocol/wire/server_facts.hpp"
-#include "store/embedded_store.hpp"
 #include "store/hold_file.hpp"
-#include "store/sealed_store.hpp"
+#include "store/storage.hpp"
 
 namespace dexlock {
 
@@ -61,12 +59,11 @@ class EmbeddedAcceptor {
   using OnTransaction = std::function<void(Transaction)>;
 
   // `sole`: promises on sight where the group has no other member.
-  EmbeddedAcceptor(std::shared_ptr<EmbeddedStore> store, bool sole,
-                   OnTransaction on_transaction = {})
+  EmbeddedAcceptor(std::shared_ptr<Storage> store, bool sole, OnTransaction on_transaction = {})
       : store_(std::move(store)),
         sole_(sole),
         on_transaction_(std::move(on_transaction)),
-        holds_(store_->path() / "history") {}
+        holds_(store_->open_history()) {}
 
   struct Asked {
     const Where& where;
@@ -130,7 +127,7 @@ class EmbeddedAcceptor {
   // loss of its volatile table lowers nothing.
   [[nodiscard]] Result<void> sync_promises();
   [[nodiscard]] Result<void> try_commit() { return store_->try_commit(); }
-  // As EmbeddedStore::rest().
+  // As Storage::rest().
   bool rest() { return store_->rest(); }
 
   // Where it votes; store_gone while it belongs to no group.
@@ -138,8 +135,8 @@ class EmbeddedAcceptor {
 
   // Returns where all locks are moving to. The result is empty if the store accepts new names.
   [[nodiscard]] std::string migration_target();
-  [[nodiscard]] const EmbeddedStore& store() const { return *store_; }
-  [[nodiscard]] EmbeddedStore& store() { return *store_; }
+  [[nodiscard]] const Storage& store() const { return *store_; }
+  [[nodiscard]] Storage& store() { return *store_; }
 
  private:
   struct Tentative {  // promised on sight, to be made true together with the value
@@ -149,7 +146,7 @@ class EmbeddedAcceptor {
   };
 
   // Returns nothing if the cell is damaged.
-  [[nodiscard]] static std::optional<State> state_in(const EmbeddedStore::Cell& cell, Epoch epoch);
+  [[nodiscard]] static std::optional<State> state_in(const Storage::Cell& cell, Epoch epoch);
   [[nodiscard]] std::vector<Reply> serve_once(std::span<const Asked> asked);
   // These are in embedded_pruning.cpp.
   Result<PruneReply> take_step(const Where& where, const ReadFloor& step);
@@ -159,32 +156,29 @@ class EmbeddedAcceptor {
   Result<PruneReply> take_step(const Where& where, const CompactStore& step);
   Result<PruneReply> take_step(const Where& where, const DropSealed& step);
   [[nodiscard]] std::optional<Tentative> take_tentative(const Asked& asked);
-  [[nodiscard]] EmbeddedStore::Change change_of(const Asked& asked, const EmbeddedStore::Cell& cell,
-                                                std::string_view boot_text, Reply& reply,
-                                                Transaction& transaction);
+  [[nodiscard]] Storage::Change change_of(const Asked& asked, const Storage::Cell& cell,
+                                          std::string_view boot_text, Reply& reply,
+                                          Transaction& transaction);
   [[nodiscard]] Reply look(const std::string& name, Epoch epoch, const Request& request);
   [[nodiscard]] Result<ServerIdentity> read_identity();
   [[nodiscard]] Result<void> check_place(const Where& where);
   [[nodiscard]] bool follow();
   [[nodiscard]] Result<Group> enter(const Group& group);
   [[nodiscard]] Result<Group> begin(const Group& group);
-  [[nodiscard]] Result<SealedStore*> sealed_store();
+  [[nodiscard]] Result<SealedStorage*> sealed_store();
 
-  std::shared_ptr<EmbeddedStore> store_;
+  std::shared_ptr<Storage> store_;
   bool sole_;
   OnTransaction on_transaction_;
   HoldFile holds_;
   std::optional<Where> place_;
   bool alone_ = false;  // the only member, and may promise on sight
-  std::unique_ptr<SealedStore> sealed_;
+  std::unique_ptr<SealedStorage> sealed_;
   // By name. Of each session of this process: another record may promise the very ballot, to an
   // heir.
   std::map<std::string, std::map<Ballot, Tentative>> tentative_;
 };
 
 [[nodiscard]] Fault fault_of(const Error& error);
-
-// What facts() tells, for a store that is not there yet.
-[[nodiscard]] ServerFacts facts_at(std::filesystem::path path);
 
 }  // namespace dexlock

@@ -6,8 +6,8 @@
 
 #include "base/fields.hpp"
 #include "base/invariant.hpp"
+#include "base/try.hpp"
 #include "protocol/record/change.hpp"
-#include "store/cell_access.hpp"
 #include "store/embedded_store.hpp"
 #include "store/sequence.hpp"
 
@@ -269,49 +269,24 @@ bool EmbeddedStore::rest() {
   return batch_ != nullptr;
 }
 
-Result<void> EmbeddedStore::transact(std::string_view key, const ChangeFunction& fn) {
-  const Item item{key, fn};
-  return transact(std::span(&item, 1));
+Result<void> EmbeddedStore::write_with(const Writer& writer) {
+  TRY_ASSIGN(auto writing, begin());
+  Changed changed;
+  TRY(writer(tables_of(writing), changed));
+  return finish(writing, changed.durable, changed.soft);
 }
 
-Result<void> EmbeddedStore::transact(std::span<const Item> items) {
-  INVARIANT(items.size() <= kItemsMax);
-  for (const Item& item : items) {
-    if (auto fit = check_key(item.key); !fit) {
-      return fit;
-    }
-  }
+Result<bool> EmbeddedStore::write_in_batch(const CellWriter& writer) {
   if (keeps_lock_) {
-    if (auto ready = begin_batch(); !ready) {
-      return ready;
-    }
-    if (batch_) {
-      return change_kept([&](WriteBatch& batch, Changed& changed) -> Result<void> {
-        for (const Item& item : items) {
-          if (auto done = change(batch.writing, batch.generation, &batch.parsed, item, changed);
-              !done) {
-            return done;
-          }
-        }
-        return {};
-      });
-    }
+    TRY(begin_batch());
   }
-  auto writing = begin();
-  if (!writing) {
-    return std::unexpected(writing.error());
+  if (!batch_) {
+    return false;
   }
-  auto generation = generation_of(writing->records, writing->table->id());
-  if (!generation) {
-    return std::unexpected(generation.error());
-  }
-  Changed changed;
-  for (const Item& item : items) {
-    if (auto done = change(*writing, *generation, nullptr, item, changed); !done) {
-      return done;
-    }
-  }
-  return finish(*writing, changed.durable, changed.soft);
+  TRY(change_kept([&](WriteBatch& batch, Changed& changed) {
+    return writer(tables_of(batch.writing), batch.generation, &batch.parsed, changed);
+  }));
+  return true;
 }
 
 Result<void> EmbeddedStore::edit_soft(std::span<const std::string_view> keys,
@@ -346,58 +321,6 @@ Result<void> EmbeddedStore::edit_soft(std::span<const std::string_view> keys,
     }
     return {};
   });
-}
-
-Result<void> EmbeddedStore::change(Writing& writing, Generation& generation, ParsedCells* parsed,
-                                   const Item& item, Changed& changed) {
-  auto known = parsed != nullptr ? parsed->find(item.key) : nullptr;
-  const auto cell = known ? Cell{.generation = generation.number,
-                                 .floor = generation.floor,
-                                 .parsed = std::move(known)}
-                          : cell_of(item.key, writing.records, writing.soft, generation);
-  if (!cell) {
-    return std::unexpected(cell.error());
-  }
-  const Change change = item.fn(*cell, writing.table->id());
-  if (auto fit = check_change(change); !fit) {
-    return fit;
-  }
-  if (parsed != nullptr && change.parsed != cell->parsed) {
-    parsed->keep(item.key, change.parsed);
-  }
-  // A page that was changed in this batch takes no more room when it is changed again.
-  if ((change.durable || change.soft) && (parsed == nullptr || parsed->is_first_put(item.key))) {
-    ++changed.texts;
-  }
-  changed.texts += change.aside ? 1U : 0U;
-  if (change.durable) {
-    changed.durable = true;
-    if (auto done = writing.records.put(item.key, *change.durable); !done) {
-      return done;
-    }
-  }
-  if (change.unsynced && !generation.unsynced) {
-    changed.durable = true;
-    if (auto done = note_unsynced(writing.records, generation.number, writing.table->id()); !done) {
-      return done;
-    }
-    generation.unsynced = true;
-  }
-  if (change.aside) {
-    changed.soft = true;
-    const std::string name = aside_name(item.key);
-    const auto before = writing.soft.get_own(name);
-    const auto done = before ? writing.soft.put_own(name, change.aside(before->value_or("")))
-                             : std::unexpected(before.error());
-    if (!done) {
-      return done;
-    }
-  }
-  if (change.soft) {
-    changed.soft = true;
-    return writing.soft.put(item.key, *change.soft);
-  }
-  return {};
 }
 
 // First what is durable: killed between the two commits, the table still has all that was ever

@@ -1,8 +1,6 @@
 // How an embedded acceptor joins a group, and goes from one epoch of it to the next.
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "protocol/paxos/abandonment.hpp"
@@ -38,21 +36,6 @@ std::string_view readable_tickets(const std::optional<std::string>& soft) {
   }
   const std::string_view tickets = std::string_view(*soft).substr(at + kTickets.size());
   return parse_tickets(tickets) ? tickets : "-";
-}
-
-// Each load sets the modification time of the records' directory, which commits do not change. The
-// time is a hint that saves other clients from repeating the work.
-void mark_as_loading(const std::filesystem::path& store) {
-  std::error_code ignored;
-  std::filesystem::last_write_time(store / "records", std::filesystem::file_time_type::clock::now(),
-                                   ignored);
-}
-
-bool is_being_loaded(const std::filesystem::path& store) {
-  std::error_code error;
-  const auto marked = std::filesystem::last_write_time(store / "records", error);
-  return !error && std::chrono::abs(std::filesystem::file_time_type::clock::now() - marked) <
-                       std::chrono::seconds(1);
 }
 
 }  // namespace
@@ -199,9 +182,9 @@ Result<Group> EmbeddedAcceptor::begin(const Group& group) {
   return stands ? Result<Group>(*known->proposed) : std::unexpected(stands.error());
 }
 
-Result<SealedStore*> EmbeddedAcceptor::sealed_store() {
+Result<SealedStorage*> EmbeddedAcceptor::sealed_store() {
   if (!sealed_) {
-    auto opened = SealedStore::open(store_->path());
+    auto opened = store_->open_sealed();
     if (!opened || !*opened) {
       return opened ? fail(Errc::store_gone,
                            "cannot copy the locks from this server, because its lock files from "
@@ -219,7 +202,7 @@ Result<EmbeddedAcceptor::Sealed> EmbeddedAcceptor::read_sealed(const ReadSealed&
     return std::unexpected(known.error());
   }
   if (known->proposed && known->proposed->epoch == asked.epoch && !known->active &&
-      is_being_loaded(store_->path())) {
+      store_->was_touched_within(std::chrono::seconds(1))) {
     return fail(Errc::store_busy, "another client is copying the locks");
   }
   if (!known->sealed || known->proposed->id != asked.group || *known->sealed != asked.epoch) {
@@ -266,7 +249,7 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
                 "cannot copy the locks to this server, because it is not part of the current "
                 "reconfiguration; run dex-lock reconfigure again");
   }
-  std::vector<EmbeddedStore::Put> puts;
+  std::vector<Storage::Put> puts;
   bool all = false;
   for (const LoadRecords* load : loads) {
     all |= load->all;
@@ -284,11 +267,10 @@ Result<void> EmbeddedAcceptor::load_records(std::span<const LoadRecords* const> 
   }
   const auto done = store_->put_all(puts, kActive);
   if (done && !known->active) {
-    mark_as_loading(store_->path());
+    store_->touch();  // This hint saves other clients from repeating the work.
   }
   // The mark is the time of the load. quiet() counts the silence of copied holders from there.
-  const auto loaded_at = std::chrono::floor<std::chrono::milliseconds>(
-      std::chrono::system_clock::now().time_since_epoch());
+  const auto loaded_at = store_->wall_now();
   const auto marked = done && all
                           ? store_->set_meta_once(kLoaded, std::to_string(loaded_at.count()))
                           : Result<std::string>();

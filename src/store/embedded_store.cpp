@@ -5,13 +5,13 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
 
 #include "base/fields.hpp"
 #include "base/invariant.hpp"
 #include "base/try.hpp"
 #include "os/platform/machine.hpp"
-#include "store/cell_access.hpp"
+#include "os/wall_time.hpp"
+#include "store/machine_facts.hpp"
 #include "store/open_stores.hpp"
 #include "store/sequence.hpp"
 #include "store/store_check.hpp"
@@ -65,7 +65,7 @@ Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open(Options options) {
   }
 }
 
-Result<std::shared_ptr<EmbeddedStore>> EmbeddedStore::open_again() const {
+Result<std::shared_ptr<Storage>> EmbeddedStore::open_again() const {
   // Else a blank store would be made in its place, or a copy taken for what has followed.
   const auto replaced = [&](const std::filesystem::path& away) {
     return directory_.still_there(away / "data.mdb", records_->identity());
@@ -238,7 +238,7 @@ Result<bool> EmbeddedStore::read_now(const Reader& reader) {
         return checkpoint ? Result<bool>(false) : std::unexpected(checkpoint.error());
       }
     }
-    if (auto done = reader(*records, *soft, table->id()); !done) {
+    if (auto done = reader({*records, *soft, table->id()}); !done) {
       return std::unexpected(done.error());
     }
   }
@@ -251,8 +251,7 @@ Result<bool> EmbeddedStore::read_now(const Reader& reader) {
 Result<void> EmbeddedStore::read_with(const Reader& reader) {
   if (batch_) {
     INVARIANT(batch_->thread == std::this_thread::get_id());
-    auto& [lock, table, records, soft] = batch_->writing;
-    return sequence([&] { return reader(records, soft, table->id()); },
+    return sequence([&] { return reader(tables_of(batch_->writing)); },
                     [&] { return still_there(); });
   }
   const auto done = read_now(reader);
@@ -266,161 +265,19 @@ Result<void> EmbeddedStore::read_with(const Reader& reader) {
   if (!writing) {
     return std::unexpected(writing.error());
   }
-  return sequence([&] { return reader(writing->records, writing->soft, writing->table->id()); },
-                  [&] { return still_there(); });
+  return sequence([&] { return reader(tables_of(*writing)); }, [&] { return still_there(); });
 }
 
-Result<EmbeddedStore::Cell> EmbeddedStore::read(std::string_view key) {
-  if (auto fit = check_key(key); !fit) {
-    return std::unexpected(fit.error());
-  }
-  Result<Cell> cell;
-  const auto done = read_with(
-      [&](LmdbEnv::Txn& records, LmdbEnv::Txn& soft, std::string_view boot) -> Result<void> {
-        const auto generation = generation_of(records, boot);
-        if (!generation) {
-          return std::unexpected(generation.error());
-        }
-        cell = cell_of(key, records, soft, *generation);
-        if (cell) {
-          cell->boot = boot;
-        }
-        return {};
-      });
-  return done ? std::move(cell) : std::unexpected(done.error());
+std::unique_ptr<HoldSlots> EmbeddedStore::open_history() const {
+  return hold_slots_in_file(path() / "history");
 }
 
-Result<std::string> EmbeddedStore::aside(std::string_view key) {
-  std::string text;
-  const auto done =
-      read_with([&](LmdbEnv::Txn&, LmdbEnv::Txn& soft, std::string_view) -> Result<void> {
-        auto found = soft.get_own(aside_name(key));
-        text = found ? std::move(*found).value_or("") : "";
-        return found ? Result<void>() : std::unexpected(found.error());
-      });
-  return done ? Result<std::string>(std::move(text)) : std::unexpected(done.error());
-}
+ServerFacts EmbeddedStore::facts() const { return facts_at(path()); }
 
-Result<std::vector<std::string>> EmbeddedStore::keys() {
-  std::set<std::string> found;
-  const auto done = read_with([&](LmdbEnv::Txn& records, LmdbEnv::Txn& soft, std::string_view) {
-    found.clear();
-    const auto add = [&](std::string_view key, std::string_view) { found.emplace(key); };
-    return sequence([&] { return records.walk(add); }, [&] { return soft.walk(add); });
-  });
-  if (!done) {
-    return std::unexpected(done.error());
-  }
-  return std::vector<std::string>(found.begin(), found.end());
-}
+std::chrono::milliseconds EmbeddedStore::wall_now() const { return wall_time(); }
 
-Result<std::vector<std::string>> EmbeddedStore::keys_after(std::string_view after,
-                                                           std::size_t most) {
-  std::set<std::string> found;
-  const auto walk = [&](LmdbEnv::Txn& table) {
-    std::size_t taken = 0;
-    return table.walk_after(after, [&](std::string_view key, std::string_view) {
-      found.emplace(key);
-      return ++taken < most;
-    });
-  };
-  const auto done = read_with([&](LmdbEnv::Txn& records, LmdbEnv::Txn& soft, std::string_view) {
-    found.clear();
-    return sequence([&] { return walk(records); }, [&] { return walk(soft); });
-  });
-  if (!done) {
-    return std::unexpected(done.error());
-  }
-  std::vector<std::string> keys(found.begin(), found.end());
-  keys.resize(std::min(keys.size(), most));
-  return keys;
-}
-
-Result<std::vector<EmbeddedStore::Named>> EmbeddedStore::cells_after(std::string_view after,
-                                                                     std::size_t most) {
-  std::vector<Named> found;
-  const auto done = read_with(
-      [&](LmdbEnv::Txn& records, LmdbEnv::Txn& soft, std::string_view boot) -> Result<void> {
-        found.clear();
-        const auto add = [&](std::string_view key, std::string_view text) {
-          found.push_back({std::string(key), {.durable = std::string(text)}});
-          return found.size() < most;
-        };
-        const auto generation = generation_of(records, boot);
-        if (!generation) {
-          return std::unexpected(generation.error());
-        }
-        if (auto walked = records.walk_after(after, add); !walked) {
-          return walked;
-        }
-        for (Named& named : found) {
-          auto cell = cell_of(named.key, records, soft, *generation);
-          if (!cell) {
-            return std::unexpected(cell.error());
-          }
-          named.cell = std::move(*cell);
-        }
-        return {};
-      });
-  return done ? Result<std::vector<Named>>(std::move(found)) : std::unexpected(done.error());
-}
-
-Result<std::optional<std::string>> EmbeddedStore::meta(std::string_view name) {
-  if (auto fit = check_size("name", name.size(), 1, kOwnKeyBytesMax); !fit) {
-    return std::unexpected(fit.error());
-  }
-  Result<std::optional<std::string>> text;
-  const auto done =
-      read_with([&](LmdbEnv::Txn& records, LmdbEnv::Txn&, std::string_view boot) -> Result<void> {
-        text = records.get_own(meta_name(name));
-        // No lock can be read without the generation, so handshakes and health checks fail too.
-        const auto generation = generation_of(records, boot);
-        return generation ? Result<void>() : std::unexpected(generation.error());
-      });
-  return done ? std::move(text) : std::unexpected(done.error());
-}
-
-Result<std::string> EmbeddedStore::set_meta_once(std::string_view name, std::string_view text) {
-  return put_meta(name, text, true);
-}
-
-Result<void> EmbeddedStore::close_to_new_keys(const std::string& why) {
-  const auto before = meta(kClosedName);
-  const bool stands = before && before->value_or("").empty() == why.empty();
-  if (!before || stands) {
-    return before ? Result<void>() : std::unexpected(before.error());
-  }
-  const auto done = put_meta(kClosedName, why, false);
-  return done ? Result<void>() : std::unexpected(done.error());
-}
-
-Result<std::string> EmbeddedStore::put_meta(std::string_view name, std::string_view text,
-                                            bool once) {
-  const auto fit = sequence([&] { return check_size("name", name.size(), 1, kOwnKeyBytesMax); },
-                            [&] { return check_size("value", text.size(), 0, kCellTextBytesMax); });
-  if (!fit) {
-    return std::unexpected(fit.error());
-  }
-  auto writing = begin();
-  if (!writing) {
-    return std::unexpected(writing.error());
-  }
-  const std::string own = meta_name(name);
-  const auto standing = writing->records.get_own(own);
-  if (!standing) {
-    return std::unexpected(standing.error());
-  }
-  if (!*standing || !once) {
-    const auto done = sequence([&] { return writing->records.put_own(own, text); },
-                               [&] { return writing->records.commit(); });
-    if (!done) {
-      return std::unexpected(done.error());
-    }
-  }
-  if (auto there = still_there(); !there) {
-    return std::unexpected(there.error());
-  }
-  return once ? standing->value_or(std::string(text)) : std::string(text);
+std::chrono::nanoseconds EmbeddedStore::steady_now() const {
+  return std::chrono::steady_clock::now().time_since_epoch();
 }
 
 // This takes the same path as a new lock, because the log or either table can be the first to fail.

@@ -14,7 +14,7 @@ constexpr std::string_view kUnsyncedName = "unsynced";
 constexpr std::string_view kNoTable = "-";
 constexpr std::string_view kFloorName = "floor";
 
-Result<TokenFloor> floor_in(LmdbEnv::Txn& records) {
+Result<TokenFloor> floor_in(KeyTable& records) {
   TRY_ASSIGN(const auto text, records.get_own(kFloorName));
   if (!text) {
     return TokenFloor{};
@@ -30,7 +30,7 @@ Result<TokenFloor> floor_in(LmdbEnv::Txn& records) {
 
 }  // namespace
 
-Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table) {
+Result<Generation> generation_of(KeyTable& records, std::string_view table) {
   TRY_ASSIGN(const auto floor, floor_in(records));
   const auto text = records.get_own(kUnsyncedName);
   if (!text) {
@@ -52,16 +52,15 @@ Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table) 
   return Generation{.number = *number + (lost ? 1 : 0), .unsynced = noted == table, .floor = floor};
 }
 
-Result<void> note_unsynced(LmdbEnv::Txn& records, std::uint64_t generation,
-                           std::string_view table) {
+Result<void> note_unsynced(KeyTable& records, std::uint64_t generation, std::string_view table) {
   return records.put_own(kUnsyncedName, fmt::format("{} {}", generation, table));
 }
 
-Result<void> note_floor(LmdbEnv::Txn& records, const TokenFloor& floor) {
+Result<void> note_floor(KeyTable& records, const TokenFloor& floor) {
   return records.put_own(kFloorName, floor_text(floor));
 }
 
-Result<void> note_all_synced(LmdbEnv::Txn& records, std::uint64_t generation) {
+Result<void> note_all_synced(KeyTable& records, std::uint64_t generation) {
   return note_unsynced(records, generation, kNoTable);
 }
 

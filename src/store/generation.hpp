@@ -14,7 +14,7 @@
 
 #include "dexlock/error.hpp"
 #include "protocol/paxos/token_floor.hpp"
-#include "store/lmdb_env.hpp"
+#include "store/key_table.hpp"
 
 namespace dexlock {
 
@@ -25,11 +25,11 @@ struct Generation {
 };
 
 // As these records have it. `table`: the id of the one that they name.
-[[nodiscard]] Result<Generation> generation_of(LmdbEnv::Txn& records, std::string_view table);
-[[nodiscard]] Result<void> note_unsynced(LmdbEnv::Txn& records, std::uint64_t generation,
+[[nodiscard]] Result<Generation> generation_of(KeyTable& records, std::string_view table);
+[[nodiscard]] Result<void> note_unsynced(KeyTable& records, std::uint64_t generation,
                                          std::string_view table);
 // Requires: all promises that the table in use holds are synced, at the latest with this.
-[[nodiscard]] Result<void> note_all_synced(LmdbEnv::Txn& records, std::uint64_t generation);
-[[nodiscard]] Result<void> note_floor(LmdbEnv::Txn& records, const TokenFloor& floor);
+[[nodiscard]] Result<void> note_all_synced(KeyTable& records, std::uint64_t generation);
+[[nodiscard]] Result<void> note_floor(KeyTable& records, const TokenFloor& floor);
 
 }  // namespace dexlock

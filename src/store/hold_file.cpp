@@ -1,9 +1,5 @@
 #include "store/hold_file.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -126,7 +122,7 @@ HoldFile::Noted& HoldFile::add(std::list<Noted>& of_lock, const Holder& holder) 
 }
 
 void HoldFile::flush() {
-  if (!noted_.empty() && open(O_CREAT)) {
+  if (!noted_.empty() && slots_->open(/*creates=*/true)) {
     std::map<std::size_t, std::vector<Named>> by_slot;
     for (const auto& [lock, of_lock] : noted_) {
       auto& of_slot = by_slot[slot_of(lock)];
@@ -149,7 +145,7 @@ void HoldFile::write(std::size_t slot, std::span<const Named> noted) const {
     std::string_view lock;
     PastHold hold;  // only of a new one
   };
-  const std::string old = read_slot(slot);
+  const std::string old = slots_->read(slot);
   std::deque<Line> lines;  // the newest first
   for (const std::string_view line : lines_of(old)) {
     lines.push_back({line, line.substr(0, line.find(' ')), {}});
@@ -190,18 +186,16 @@ void HoldFile::write(std::size_t slot, std::span<const Named> noted) const {
     }
   }
   text += '\0';  // what stands behind it is old
-  // Where it fails, there is no more history than there was.
-  static_cast<void>(
-      ::pwrite(fd_.get(), text.data(), text.size(), static_cast<off_t>(slot * kHoldSlotBytes)) < 0);
+  slots_->write(slot, text);
 }
 
 std::vector<PastHold> HoldFile::holds_of(std::string_view lock) {
   flush();
   std::vector<PastHold> holds;
-  if (!open(0)) {
+  if (!slots_->open(/*creates=*/false)) {
     return holds;
   }
-  const std::string slot = read_slot(slot_of(lock));
+  const std::string slot = slots_->read(slot_of(lock));
   const std::string of_outcomes = outcome_name(lock);
   for (const std::string_view line : lines_of(slot)) {
     auto hold = is_of(line, lock) ? hold_in(line, lock) : std::nullopt;
@@ -217,29 +211,6 @@ std::vector<PastHold> HoldFile::holds_of(std::string_view lock) {
     }
   }
   return holds;
-}
-
-bool HoldFile::open(int flags) {
-  struct stat facts {};
-  if (fd_.get() >= 0 && (::fstat(fd_.get(), &facts) != 0 || facts.st_nlink == 0)) {
-    fd_.reset();  // it was removed
-  }
-  if (fd_.get() < 0) {
-    fd_.reset(::open(path_.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | flags,
-                     S_IRUSR | S_IWUSR));
-    if (fd_.get() >= 0 && (::fstat(fd_.get(), &facts) != 0 || !S_ISREG(facts.st_mode))) {
-      fd_.reset();
-    }
-  }
-  return fd_.get() >= 0;
-}
-
-std::string HoldFile::read_slot(std::size_t slot) const {
-  std::string text(kHoldSlotBytes, '\0');
-  const ssize_t got =
-      ::pread(fd_.get(), text.data(), text.size(), static_cast<off_t>(slot * kHoldSlotBytes));
-  text.resize(got > 0 ? static_cast<std::size_t>(got) : 0);
-  return text;
 }
 
 }  // namespace dexlock

@@ -18,25 +18,26 @@
 #include <cstddef>
 #include <filesystem>
 #include <list>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
-#include "os/platform/unique_fd.hpp"
 #include "protocol/wire/past_hold.hpp"
+#include "store/hold_slots.hpp"
 
 namespace dexlock {
 
-inline constexpr std::size_t kHoldSlotBytes = 8192;
 inline constexpr std::size_t kHoldSlots = 256;
 inline constexpr std::size_t kHoldFileBytes = kHoldSlotBytes * kHoldSlots;
 
 class HoldFile {
  public:
   // Is made when there is something to keep.
-  explicit HoldFile(std::filesystem::path path) : path_(std::move(path)) {}
+  explicit HoldFile(std::filesystem::path path) : slots_(hold_slots_in_file(std::move(path))) {}
+  explicit HoldFile(std::unique_ptr<HoldSlots> slots) : slots_(std::move(slots)) {}
   HoldFile(HoldFile&&) = default;
   HoldFile& operator=(HoldFile&&) = default;
   ~HoldFile() { flush(); }
@@ -60,11 +61,8 @@ class HoldFile {
 
   Noted& add(std::list<Noted>& of_lock, const Holder& holder);
   void write(std::size_t slot, std::span<const Named> noted) const;
-  [[nodiscard]] bool open(int flags);
-  [[nodiscard]] std::string read_slot(std::size_t slot) const;
 
-  std::filesystem::path path_;
-  UniqueFd fd_;
+  std::unique_ptr<HoldSlots> slots_;
   // By lock: at most kPastHoldsMax, in their order.
   std::unordered_map<std::string, std::list<Noted>> noted_;
   std::size_t count_ = 0;  // of all locks

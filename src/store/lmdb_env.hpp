@@ -30,6 +30,7 @@
 #include "dexlock/error.hpp"
 #include "os/small_file.hpp"
 #include "store/checked_table.hpp"
+#include "store/key_table.hpp"
 #include "store/page_check.hpp"
 #include "store/redo_log.hpp"
 
@@ -37,11 +38,6 @@ struct MDB_env;
 struct MDB_txn;
 
 namespace dexlock {
-
-// The longest key, without the mark of the store's own ones, and the longest text.
-inline constexpr std::size_t kCellKeyBytesMax = 511;
-inline constexpr std::size_t kOwnKeyBytesMax = 200;
-inline constexpr std::size_t kCellTextBytesMax = std::size_t{256} * 1024;
 
 class LmdbEnv {
  public:
@@ -58,7 +54,7 @@ class LmdbEnv {
   };
 
   // One transaction. Without commit() nothing was changed, and nothing was synced.
-  class Txn {
+  class Txn final : public KeyTable {
    public:
     Txn(Txn&& other) noexcept;
     Txn(const Txn&) = delete;
@@ -66,15 +62,14 @@ class LmdbEnv {
     Txn& operator=(Txn&&) = delete;
     ~Txn();
 
-    Result<std::optional<std::string>> get(std::string_view key);
-    Result<std::optional<std::string>> get_own(std::string_view name);
-    Result<void> put(std::string_view key, std::string_view text);
-    Result<void> put_own(std::string_view name, std::string_view text);
+    Result<std::optional<std::string>> get(std::string_view key) override;
+    Result<std::optional<std::string>> get_own(std::string_view name) override;
+    Result<void> put(std::string_view key, std::string_view text) override;
+    Result<void> put_own(std::string_view name, std::string_view text) override;
     // The redo log does not record these two, so a batch must not use them.
-    Result<void> erase(std::string_view key);
-    Result<void> erase_own(std::string_view name);
-    // Returns the wall-clock time at which the text was put. It is only a hint.
-    [[nodiscard]] std::optional<std::chrono::seconds> written_at(std::string_view key) {
+    Result<void> erase(std::string_view key) override;
+    Result<void> erase_own(std::string_view name) override;
+    [[nodiscard]] std::optional<std::chrono::seconds> written_at(std::string_view key) override {
       return entries_.written_at(key);
     }
     // Fills an empty environment with all entries of `source`. Damaged entries stay damaged.
@@ -84,9 +79,8 @@ class LmdbEnv {
     // Calls `each` with every key of the callers' and its text, in order.
     Result<void> walk(const std::function<void(std::string_view key, std::string_view text)>& each);
     // The same from behind the key `after`, which may be empty, as long as `each` returns true.
-    Result<void> walk_after(
-        std::string_view after,
-        const std::function<bool(std::string_view key, std::string_view text)>& each);
+    Result<void> walk_after(std::string_view after, const Each& each) override;
+
     // For many keys of the callers': one that is near the key before is found in a few steps. It
     // must end before its transaction is moved or ends.
     class Cursor {

@@ -4,7 +4,6 @@
 #include <string_view>
 #include <variant>
 
-#include "os/wall_time.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/record/ticket_lists.hpp"
 #include "store/overflow_queue.hpp"
@@ -22,9 +21,9 @@ Result<std::string> post_to_overflow(EmbeddedAcceptor& acceptor, const std::stri
                                      const Post& post) {
   std::string text;
   const auto done = acceptor.store().transact(overflow_key(name), [&](const auto&, auto) {
-    EmbeddedStore::Change change;
+    Storage::Change change;
     change.aside = [&](std::string_view before) {
-      text = OverflowQueue(before, wall_time()).after(post);
+      text = OverflowQueue(before, acceptor.store().wall_now()).after(post);
       return text;
     };
     return change;
@@ -48,7 +47,7 @@ bool may_have_overflow(const Request& request, const Answer& answer) {
 Reply serve_post(EmbeddedAcceptor& acceptor, const Where& where, const std::string& name,
                  const Post& post) {
   std::string text = read_overflow(acceptor, name);
-  OverflowQueue queue(text, wall_time());
+  OverflowQueue queue(text, acceptor.store().wall_now());
   const bool reads_first = !post.remove && !queue.empty();
   Reply reply = acceptor.serve(where, name, reads_first ? Request(Read{}) : Request(post));
   if (const auto* read = std::get_if<Answer>(&reply);
@@ -68,7 +67,7 @@ Reply serve_post(EmbeddedAcceptor& acceptor, const Where& where, const std::stri
       return fault_of(next.error());
     }
     text = *next;
-    queue = OverflowQueue(text, wall_time());
+    queue = OverflowQueue(text, acceptor.store().wall_now());
   }
   if (overflows && !queue.has(client)) {
     return Fault{FaultKind::busy, "the queue of lock " + name +
@@ -90,7 +89,7 @@ Reply serve_with_overflow(EmbeddedAcceptor& acceptor, const Where& where, const 
   if (auto* answer = std::get_if<Answer>(&reply);
       answer != nullptr && may_have_overflow(request, *answer)) {
     const std::string text = read_overflow(acceptor, name);
-    OverflowQueue(text, wall_time()).show(answer->state);
+    OverflowQueue(text, acceptor.store().wall_now()).show(answer->state);
   }
   return reply;
 }

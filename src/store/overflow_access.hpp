@@ -13,7 +13,7 @@
 
 namespace dexlock {
 
-// Returns the key of the entry, for EmbeddedStore::aside(). A lock name cannot contain '#'.
+// Returns the key of the entry, for Storage::aside(). A lock name cannot contain '#'.
 [[nodiscard]] inline std::string overflow_key(const std::string& name) { return name + "#queue"; }
 
 // Works like EmbeddedAcceptor::serve(). The answer has a summary if it cannot list every waiter.

@@ -16,21 +16,17 @@
 
 #include "dexlock/error.hpp"
 #include "store/lmdb_env.hpp"
+#include "store/sealed_storage.hpp"
 
 namespace dexlock {
 
-class SealedStore {
+class SealedStore final : public SealedStorage {
  public:
   // Null where nothing was sealed.
   static Result<std::unique_ptr<SealedStore>> open(const std::filesystem::path& store);
 
-  // As EmbeddedStore::meta().
-  Result<std::optional<std::string>> meta(std::string_view name);
-  // Calls `each` with what is behind the key `after`, in order, as long as it returns true.
-  // A damaged or missing record has the text kDamagedText.
-  using Each = std::function<bool(std::string_view key, std::string_view durable,
-                                  const std::optional<std::string>& soft)>;
-  Result<void> walk_after(std::string_view after, const Each& each);
+  Result<std::optional<std::string>> meta(std::string_view name) override;
+  Result<void> walk_after(std::string_view after, const Each& each) override;
 
  private:
   SealedStore(std::unique_ptr<LmdbEnv> records, std::unique_ptr<LmdbEnv> soft)

@@ -9,38 +9,8 @@ namespace dexlock {
 namespace {
 
 constexpr std::string_view kCheckpointName = "log";  // in the records
-constexpr std::size_t kSlots = 8192;                 // about 10 MB, if all are in use
-
-std::size_t place_of(std::string_view key) { return std::hash<std::string_view>()(key) % kSlots; }
 
 }  // namespace
-
-std::shared_ptr<void> ParsedCells::find(std::string_view key) const {
-  if (slots_.empty()) {
-    return nullptr;
-  }
-  const Slot& slot = slots_[place_of(key)];
-  return slot.key == key ? slot.parsed : nullptr;
-}
-
-void ParsedCells::keep(std::string_view key, std::shared_ptr<void> parsed) {
-  slots_.resize(kSlots);
-  filled_.resize(kSlots);
-  const std::size_t place = place_of(key);
-  Slot& slot = slots_[place];
-  if (parsed || (filled_[place] && slot.key == key)) {
-    filled_[place] = parsed != nullptr;
-    slot.key = key;
-    slot.parsed = std::move(parsed);
-    slot.put_in = 0;
-  }
-}
-
-bool ParsedCells::is_first_put(std::string_view key) {
-  slots_.resize(kSlots);
-  Slot& slot = slots_[place_of(key)];
-  return slot.key != key || std::exchange(slot.put_in, batch_) != batch_;
-}
 
 Result<std::optional<std::uint64_t>> checkpoint_of(LmdbEnv::Txn& records) {
   const auto text = records.get_own(kCheckpointName);

@@ -15,6 +15,7 @@
 
 #include "store/generation.hpp"
 #include "store/lmdb_env.hpp"
+#include "store/parsed_cells.hpp"
 #include "store/soft_table.hpp"
 #include "store/write_lock.hpp"
 
@@ -29,37 +30,6 @@ struct Writing {
   std::shared_ptr<SoftTable> table;
   LmdbEnv::Txn records;
   LmdbEnv::Txn soft;
-};
-
-// What callers have made of the texts of keys that were changed lately.
-class ParsedCells {
- public:
-  // While these are the last commits there are, by whatever process, nothing else has changed.
-  struct Origin {
-    std::string table;
-    std::size_t records = 0;
-    std::size_t soft = 0;
-    friend bool operator==(const Origin&, const Origin&) = default;
-  };
-
-  [[nodiscard]] std::shared_ptr<void> find(std::string_view key) const;
-  void keep(std::string_view key, std::shared_ptr<void> parsed);  // or forget it, if it is null
-  // Notes that a text of `key` is put. False if that is known to have happened in this batch.
-  [[nodiscard]] bool is_first_put(std::string_view key);
-  void begin_batch() { ++batch_; }
-
-  Origin origin;
-
- private:
-  struct Slot {
-    std::string key;
-    std::shared_ptr<void> parsed;
-    std::uint64_t put_in = 0;  // the number of a batch
-  };
-
-  std::uint64_t batch_ = 1;
-  std::vector<bool> filled_;  // by slot: few bytes to look at for many keys that are not here
-  std::vector<Slot> slots_;   // each for the latest of the keys that lead there
 };
 
 struct WriteBatch {

@@ -26,6 +26,7 @@
 #include "protocol/wire/reply_line.hpp"
 #include "server/line_server.hpp"
 #include "store/embedded_acceptor.hpp"
+#include "store/embedded_store.hpp"
 #include "unit/scratch_directory.hpp"
 
 namespace dexlock::testing {

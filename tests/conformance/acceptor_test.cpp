@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "conformance/acceptor_homes.hpp"
+#include "store/embedded_store.hpp"
 
 namespace dexlock::testing::acceptor_test {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "os/config_file.hpp"
 #include "scratch_directory.hpp"
+#include "store/embedded_store.hpp"
 
 namespace dexlock::config_test {
 namespace {

@@ -15,6 +15,8 @@
 #include <optional>
 #include <vector>
 
+#include "store/embedded_store.hpp"
+
 namespace dexlock::job_gathering_test {
 namespace {
 
@@ -29,7 +31,7 @@ class JobGatheringTest : public ::testing::Test {
   asio::io_context loop_{1};
   std::vector<std::size_t> turns_;  // how many jobs each had
   std::optional<JobGathering> gathering_{
-      std::in_place, loop_,
+      std::in_place, [this](auto task) { asio::post(loop_, std::move(task)); },
       [this](const std::vector<StoreJob>& jobs) { turns_.push_back(jobs.size()); }};
 };
 

@@ -9,6 +9,7 @@
 #include "protocol/record/record.hpp"
 #include "scratch_directory.hpp"
 #include "server/line_server.hpp"
+#include "store/embedded_store.hpp"
 
 namespace dexlock::native_session_test {
 namespace {
