@@ -52,7 +52,6 @@ struct Scenario {
   bool work_to_the_limit = false;     // a loser's work ends at the last permitted moment
   bool sticky_promises = true;        // without: the order of the queue is strict
   bool fast_ballots = false;
-  bool unsynced_promises = false;  // servers leave them so, up to the ceiling
   bool queues = false;  // All servers are native. Otherwise at least one is an SSH server.
 
   bool jobs = false;              // clients come for jobs that are done once, and replace others

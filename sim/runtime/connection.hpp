@@ -23,8 +23,8 @@ namespace dexlock::sim {
 
 class Process;
 
-// Requests with a number from here on travel as values. The wire protocol has no such numbers.
-inline constexpr std::uint32_t kFirstValueId = 0x8000'0000;
+// Requests with a number from here on travel as values. No simulated session counts this far.
+inline constexpr std::uint32_t kFirstValueId = 0x4000'0000;
 
 class Connection : public std::enable_shared_from_this<Connection> {
  public:

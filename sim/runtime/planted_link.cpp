@@ -96,7 +96,7 @@ class PlantedLink final : public ForwardingLink {
     if (sim_.planted(Plant::majority_off_by_one) && shown.identity.proposed) {
       for (const auto& server : sim_.servers) {
         if (std::ranges::find(listed_, server->address()) == listed_.end()) {
-          std::erase(shown.identity.proposed->members, server->store().identity.incarnation);
+          std::erase(shown.identity.proposed->members, server->identity().incarnation);
         }
       }
     }

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "protocol/record/quorum.hpp"
-#include "protocol/wire/greeting_line.hpp"
-#include "sim/runtime/host.hpp"
+#include "sim/runtime/server_plants.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -24,108 +23,104 @@ std::vector<std::string> addresses_of(const std::vector<Server*>& servers) {
 }
 
 Server::Server(Simulation& sim, std::size_t index, ServerType kind)
-    : sim_(sim), index_(index), kind_(kind), name_("s" + std::to_string(index)) {
+    : sim_(sim),
+      index_(index),
+      kind_(kind),
+      name_("s" + std::to_string(index)),
+      disk_(sim),
+      observer_(sim, index),
+      plants_(sim.plant != Plant::none ? std::make_unique<ServerPlants>(sim, *this) : nullptr),
+      resume_(sim.schedule, [this] { run_ready_tasks(); }) {
   address_ = add_address(name_);
-  draw_boot_id();
-  if (kind == ServerType::native) {
-    create_store();
-  }
+  start();
 }
 
+Server::~Server() { disk_.kill_processes(); }
+
 std::string Server::add_address(const std::string& host_name) {
-  std::string address = kind_ == ServerType::ssh ? host_name : "tcp://" + host_name + ":7000";
+  std::string address = kind_ == ServerType::ssh     ? host_name
+                        : kind_ == ServerType::local ? "dir:/" + host_name
+                                                     : "tcp://" + host_name + ":7000";
   sim_.network.addresses[address].push_back(this);
   return address;
 }
 
-void Server::draw_boot_id() { boot_ = BootId{name_ + 'b' + std::to_string(sim_.next_number())}; }
-
-std::chrono::milliseconds Server::wall_time() const { return true_wall_time(sim_.now()); }
-
-Nanoseconds Server::sync_time() {
-  return between(sim_.random, std::chrono::microseconds(1), std::chrono::milliseconds(2));
-}
-
 void Server::create_store() {
-  if (store_.identity.incarnation.empty()) {
+  if (identity_.incarnation.empty()) {
     // The random part decides the order of the members.
     const std::string random_part = std::to_string(sim_.random.below(1000));
-    store_.identity.incarnation =
-        'i' + random_part + name_ + 'n' + std::to_string(sim_.next_number());
-    sim_.checkers.forming.on_store(index_, store_.identity.incarnation);
+    disk_.create('i' + random_part + name_ + 'n' + std::to_string(sim_.next_number()));
+    sim_.checkers.forming.on_store(index_, disk_.contents().incarnation);
+    read_identity();
   }
+}
+
+void Server::read_identity() {
+  if (std::exchange(identity_version_, disk_.metadata_version()) == disk_.metadata_version()) {
+    return;
+  }
+  const ServerIdentity before =
+      std::exchange(identity_, SshProcess(disk_).acceptor.identity().value_or(ServerIdentity()));
+  observer_.on_identity(before, identity_);
+  if (identity_.active && !before.active) {
+    is_impaired_ = is_lost_;
+  }
+}
+
+bool Server::is_closed_to_new_names() {
+  return !SshProcess(disk_).acceptor.migration_target().empty();
 }
 
 Result<Group> Server::change_group(const GroupStep& step) {
-  const ServerIdentity before = store_.identity;
-  if (sim_.planted(Plant::proposal_replaced) && step.kind == GroupStep::Kind::propose) {
-    store_.identity.proposed.reset();
-  }
-  if (step.kind == GroupStep::Kind::enter) {
-    plant_before_entering(step.group);
-  }
-  auto stands = store_.change_group(step);
-  if (!stands) {
-    return stands;
-  }
-  const Group& group = *store_.identity.proposed;
-  if (step.kind == GroupStep::Kind::propose) {
-    sim_.checkers.forming.on_proposal(index_, group, sim_.now());
-    if (sim_.planted(Plant::vote_while_proposed)) {
-      store_.identity.active = group.id;
-    }
-  } else if (step.kind == GroupStep::Kind::activate && !before.active) {
-    sim_.checkers.forming.on_active(index_, group, sim_.now());
-  } else if (step.kind == GroupStep::Kind::enter && before.proposed != group) {
-    if (!sim_.planted(Plant::boot_outlives_epoch)) {
-      draw_boot_id();
-    }
-    if (sim_.planted(Plant::begun_unloaded) && !before.proposed) {
-      store_.identity.active = group.id;
-    }
-    watches_.clear();
-    for (const std::uint64_t number : queues_.connections_with_tickets()) {
-      if (const auto connection = connections_.extract(number)) {
-        connection.mapped()->reset("closed the connection");
-      }
-    }
-    queues_.clear();
-  }
-  if (store_.identity.active && !before.active) {
-    is_impaired_ = false;
-    sim_.checkers.on_epoch(group);
-    member_ = sim_.checkers.peer_at({group.id, before.incarnation, group.epoch}).member;
-  }
-  return stands;
+  auto group = SshProcess(disk_).acceptor.change_group(step);
+  read_identity();
+  return group;
 }
 
-void Server::accept(const std::shared_ptr<Connection>& connection, bool creates) {
-  if (creates) {
+std::optional<Nanoseconds> Server::run_turn(const Action& work, const Action& report) {
+  disk_.begin_turn();
+  work();
+  const ServerDisk::Activity activity = disk_.end_turn();
+  read_identity();
+  for (const auto& [name, durable] : activity.removed) {
+    observer_.on_removed(name, durable);
+  }
+  report();
+  if (!activity.has_lost_power && !activity.has_failed) {
+    return activity.took;
+  }
+  tear(activity.torn);
+  activity.has_lost_power ? crash() : stop();
+  sim_.repair_later(sim_.scenario.down_max, [this] { start(); });
+  return std::nullopt;
+}
+
+void Server::tear(const std::string& name) {
+  if (name.empty() || !happens(sim_.random, sim_.scenario.tear_record) || !is_dispensable()) {
+    return;
+  }
+  sim_.counts.add(Seen::records_torn);
+  if (sim_.planted(Plant::torn_record_blank)) {
+    disk_.edit().records.entries.erase(name);
+    return;
+  }
+  damage(name);
+  is_lost_ = happens(sim_.random, 500'000);
+}
+
+void Server::start() {
+  is_up_ = !is_lost_;
+  if (is_up_ && kind_ == ServerType::native && !native_) {
     create_store();
+    native_ = std::make_shared<NativeProcess>(*this);
   }
-  connections_[connection->number()] = connection;
-  const ServerIdentity& identity = store_.identity;
-  Greeting greeting{.format = kind_ == ServerType::ssh ? "files" : "lmdb",
-                    .incarnation = identity.incarnation,
-                    .boot = boot_,
-                    .sync = "file",
-                    .proposed = identity.proposed,
-                    .active = std::nullopt,
-                    .sealed = identity.sealed,
-                    .directory = "/store",
-                    .queue = kind_ == ServerType::native && !is_released_version_};
-  if (identity.proposed && identity.active) {
-    greeting.active = Where{*identity.active, identity.incarnation, identity.proposed->epoch};
-  }
-  connection->write_back(greeting_line(greeting) + '\n', {});
 }
 
-void Server::forget(std::uint64_t connection) {
-  watches_.remove_all(connection);
-  queues_.disconnect(connection);
-  push_queue_changes();
-  // The client has closed it, but its requests may still arrive until the server resets it.
-  std::erase_if(connections_, [](const auto& one) { return one.second.use_count() == 1; });
+void Server::end_processes() {
+  native_.reset();
+  ssh_processes_.clear();
+  ready_.clear();
+  busy_until_ = {};
 }
 
 void Server::reset_connections() {
@@ -139,6 +134,10 @@ void Server::stop() {
   sim_.counts.add(Seen::process_restarts);
   is_up_ = false;
   refuses_connections_ = true;
+  if (disk_.is_full || happens(sim_.random, 500'000)) {
+    disk_.kill_processes();  // Otherwise a native server syncs its promises.
+  }
+  end_processes();
   reset_connections();
 }
 
@@ -151,12 +150,15 @@ void Server::crash() {
     connection->reset("connection timed out",
                       refuses_connections_ ? Nanoseconds(0) : kKeepAliveLimit);
   }
-  lose_volatile_state();
-}
-
-void Server::crash_while_writing() {
-  crash();
-  sim_.repair_later(sim_.scenario.down_max, [this] { start(); });
+  const std::string boot = disk_.contents().boot;
+  sim_.counts.add(Seen::promises_lost,
+                  generation_of(disk_.edit().records, boot).value().unsynced ? 1 : 0);
+  disk_.reboot();
+  end_processes();
+  if (plants_) {
+    plants_->after_crash(boot);
+    read_identity();
+  }
 }
 
 void Server::lose() {
@@ -177,36 +179,38 @@ void Server::wipe() {
   sim_.trace([&] { return name_ + " is wiped"; });
   sim_.counts.add(Seen::stores_wiped);
   is_impaired_ = true;
+  disk_.kill_processes();
+  end_processes();
+  const DiskContents former = std::exchange(disk_.edit(), {});
+  if (sim_.planted(Plant::wiped_member_votes)) {
+    disk_.create(former.incarnation);
+    disk_.edit().records.own = former.records.own;
+  }
+  read_identity();
+  sim_.checkers.forming.on_store(index_, identity_.incarnation);
+  if (is_up_) {
+    start();
+  }
   if (!sim_.planted(Plant::incarnation_ignored)) {
     reset_connections();
-  }
-  const ServerIdentity former = std::exchange(store_, {}).identity;
-  draw_boot_id();
-  if (sim_.planted(Plant::wiped_member_votes)) {
-    store_.identity = former;
-    sim_.checkers.forming.on_store(index_, former.incarnation);
-  } else if (kind_ == ServerType::native) {
-    create_store();
-  } else {
-    sim_.checkers.forming.on_store(index_, "");
   }
 }
 
 void Server::damage(const std::string& name) {
   sim_.trace([&] { return name_ + " has a damaged record of " + name; });
-  StoredLock& lock = lock_named(name);
-  lock.is_written = lock.is_damaged = is_impaired_ = true;
+  disk_.edit().records.entries[name].text = kDamagedText;
+  is_impaired_ = true;
 }
 
 bool Server::is_dispensable() const {
   return std::ranges::all_of(sim_.servers, [&](const auto& witness) {
-    const auto& group = witness->store_.identity.proposed;
-    if (!group || !std::ranges::binary_search(group->members, store_.identity.incarnation)) {
+    const auto& group = witness->identity_.proposed;
+    if (!group || !std::ranges::binary_search(group->members, identity_.incarnation)) {
       return true;
     }
     const auto others = std::ranges::count_if(sim_.servers, [&](const auto& other) {
       return other.get() != this && !other->is_impaired_ &&
-             std::ranges::binary_search(group->members, other->store_.identity.incarnation);
+             std::ranges::binary_search(group->members, other->identity_.incarnation);
     });
     return static_cast<std::size_t>(others) >= majority(group->members.size());
   });

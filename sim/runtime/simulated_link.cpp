@@ -11,6 +11,7 @@
 #include "protocol/wire/greeting_line.hpp"
 #include "sim/runtime/connection.hpp"
 #include "sim/runtime/process.hpp"
+#include "sim/runtime/simulated_local_link.hpp"
 #include "sim/runtime/simulation.hpp"
 
 namespace dexlock::sim {
@@ -172,6 +173,9 @@ class SimulatedLink final : public Link, private Connection::Client {
 
 std::unique_ptr<Link> make_simulated_link(Process& process, const ServerEntry& entry,
                                           Link::Handlers handlers) {
+  if (entry.capabilities.is_local) {
+    return make_simulated_local_link(process, entry, std::move(handlers));
+  }
   return std::make_unique<SimulatedLink>(process, entry, std::move(handlers));
 }
 

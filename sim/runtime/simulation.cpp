@@ -40,7 +40,7 @@ Group Simulation::form_group(const std::vector<Server*>& members) {
   Group group;
   for (Server* server : members) {
     server->create_store();
-    group.members.push_back(server->store().identity.incarnation);
+    group.members.push_back(server->identity().incarnation);
   }
   std::ranges::sort(group.members);
   std::string text;

@@ -30,7 +30,7 @@ class Host;
 class Process;
 class Server;
 
-enum class ServerType { native, ssh };
+enum class ServerType { native, ssh, local };
 
 class Simulation {
  public:

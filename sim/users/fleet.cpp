@@ -12,7 +12,7 @@ namespace dexlock::sim {
 Fleet::Servers Fleet::members() const {
   const Group* latest = nullptr;
   for (const auto& server : sim_.servers) {
-    const ServerIdentity& identity = server->store().identity;
+    const ServerIdentity& identity = server->identity();
     if (identity.active && (latest == nullptr || latest->epoch < identity.proposed->epoch)) {
       latest = &*identity.proposed;
     }
@@ -69,9 +69,9 @@ void Fleet::lose_member() {
   const Servers present = members();
   Server* server = present[sim_.random.below(present.size())];
   const bool all_vote = std::ranges::all_of(present, [&](const Server* one) {
-    const ServerIdentity& identity = one->store().identity;
+    const ServerIdentity& identity = one->identity();
     return lost_.contains(one) ||
-           (identity.active && identity.proposed == server->store().identity.proposed);
+           (identity.active && identity.proposed == server->identity().proposed);
   });
   if (all_vote && can_spare(server) && lost_.insert(server).second) {
     sim_.trace([&] { return server->name() + " is lost for good"; });
@@ -84,7 +84,7 @@ void Fleet::wipe_unused(const Servers& list) {
     return;  // A change that has sealed the old members may depend on these servers.
   }
   for (Server* server : list) {
-    if (!server->store().identity.proposed) {
+    if (!server->identity().proposed) {
       wiped_.insert(server);
       server->wipe();
     }

@@ -98,7 +98,7 @@ FormingUser::Due FormingUser::due() const {
   bool conflict = false;
   std::vector<std::string> incarnations;
   for (const Server* server : list_) {
-    const ServerIdentity& identity = server->store().identity;
+    const ServerIdentity& identity = server->identity();
     incarnations.push_back(identity.incarnation);
     if (identity.active) {
       conflict = conflict || (active && active != identity.proposed);
@@ -108,7 +108,7 @@ FormingUser::Due FormingUser::due() const {
   std::ranges::sort(incarnations);
   std::size_t members = 0;
   for (const Server* server : list_) {
-    const auto& proposed = server->store().identity.proposed;
+    const auto& proposed = server->identity().proposed;
     conflict =
         conflict || (proposed && (active ? proposed != active : proposed->members != incarnations));
     members += active && proposed == active ? 1U : 0U;

@@ -28,8 +28,7 @@ IdleLocks::IdleLocks(const std::vector<Server*>& members, std::size_t count,
     const std::size_t first = random.below(members.size());
     const std::size_t copies = lock % 4 == 1 ? majority(members.size()) : members.size();
     for (std::size_t copy = 0; copy < copies; ++copy) {
-      members[(first + copy) % members.size()]->store().records.emplace(
-          idle_name(lock), StoredLock{.durable = durable});
+      members[(first + copy) % members.size()]->disk().put_record(idle_name(lock), durable);
     }
   }
 }
@@ -49,11 +48,11 @@ std::optional<std::string> IdleLocks::find_loss(const std::vector<Server*>& memb
     const std::string value = value_of(lock);
     const bool may_be_frozen = has_damage_ && lock == 0;
     const auto copies = std::ranges::count_if(members, [&](const Server* server) {
-      const auto at = server->store().records.find(name);
-      if (at == server->store().records.end() || !at->second.durable.value) {
+      const auto stored = server->disk().record(name);
+      if (!stored || !stored->value) {
         return false;
       }
-      const Record& record = *at->second.durable.value;
+      const Record& record = *stored->value;
       return record.data == value && record.count == 1 &&
              (record.gate.state == GateState::open || may_be_frozen);
     });

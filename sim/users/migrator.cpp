@@ -98,7 +98,7 @@ void Migrator::plan_leg() {
 
 void Migrator::plan_raise() {
   for (Server* server : from().servers) {
-    if (const auto& group = server->store().identity.proposed) {
+    if (const auto& group = server->identity().proposed) {
       least_epoch_ = std::max(least_epoch_.value_or(Epoch{}), Epoch{group->epoch.value + 1});
     }
   }
@@ -231,7 +231,7 @@ void Migrator::on_begin_failed(Process& process, const Error& error) {
 }
 
 void Migrator::on_all_moved() {
-  const auto is_open = [](Server* server) { return server->store().closed_to.empty(); };
+  const auto is_open = [](Server* server) { return !server->is_closed_to_new_names(); };
   if (static_cast<std::size_t>(std::ranges::count_if(to().servers, is_open)) <
       majority(to().servers.size())) {
     sim_.findings.add(sim_.now(), "migration",

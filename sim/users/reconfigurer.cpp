@@ -42,7 +42,7 @@ Result<Reconfigured> run_reconfigure(Process& process, const Fleet::Servers& fro
   sim.trace([&] { return process.name() + ": " + (result ? "done" : result.error().text); });
   if (result) {
     const auto arrived = std::ranges::count_if(to, [&](const Server* server) {
-      const ServerIdentity& identity = server->store().identity;
+      const ServerIdentity& identity = server->identity();
       return identity.proposed &&
              identity.proposed->epoch.value >= result->epoch + (identity.active ? 0U : 1U);
     });
@@ -135,7 +135,7 @@ void Reconfigurer::plan_late_follower(Process& process) {
 
 void Reconfigurer::stop_joining_servers() {
   for (Server* server : list_) {
-    if (!server->store().identity.proposed && server->is_up()) {
+    if (!server->identity().proposed && server->is_up()) {
       server->stop();
       sim_.repair_later(sim_.scenario.lease, [server] { server->start(); });
     }

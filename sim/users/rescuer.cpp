@@ -15,7 +15,7 @@ namespace dexlock::sim {
 Rescuer::Rescuer(Host& host, Fleet::Servers members, Reconfigurer::Announce announce)
     : User(host),
       members_(std::move(members)),
-      group_(members_.front()->store().identity.proposed->id),
+      group_(members_.front()->identity().proposed->id),
       idle_lock_(members_, 1, 0, sim_.random),
       announce_(std::move(announce)),
       survivors_(members_),
@@ -93,7 +93,7 @@ void Rescuer::recover(Process& process) {
   options.from = fmt::format("{}", fmt::join(addresses_of(members_), " "));
   // Once a server has entered the recovery, a plain reconfigure must complete it.
   if (std::ranges::none_of(list_, [this](const Server* server) {
-        const auto& entered = server->store().identity.proposed;
+        const auto& entered = server->identity().proposed;
         return entered && std::ranges::count(entered->addresses, list_.back()->address()) > 0;
       })) {
     options.from_minority = group_;

@@ -80,7 +80,6 @@ void draw_etcd(Scenario& scenario, std::uint64_t seed, Plant plant) {
   scenario.servers = 1;
   scenario.queues = true;
   scenario.reconfigure_every = Nanoseconds(0);
-  scenario.unsynced_promises = false;
   scenario.tear_record = 0;
   scenario.members = kMemberCounts[random.below(kMemberCounts.size())];
   scenario.commit_max = between(random, std::chrono::microseconds(100), scenario.lease / 100);

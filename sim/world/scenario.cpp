@@ -57,7 +57,8 @@ void draw_behaviour(Scenario& scenario, Random& random) {
 // A run with an injected bug has none of these.
 void draw_extras(Scenario& scenario, Random& random) {
   scenario.fast_ballots = coin(random);
-  scenario.unsynced_promises = coin(random);
+  // A single server is often a local store.
+  scenario.queues = scenario.queues && (scenario.servers > 1 || coin(random));
   scenario.package_share = happens(random, 200'000) ? 600'000 : 0;
   if (happens(random, 150'000)) {
     // An engine renews eight or more leases in one request.
@@ -247,15 +248,14 @@ std::string mix_text(const Scenario& scenario) {
          field("packages", scenario.package_share) +
          field("to_the_limit", scenario.work_to_the_limit ? 1 : 0) +
          field("sticky", scenario.sticky_promises ? 1 : 0) +
-         field("fast", scenario.fast_ballots ? 1 : 0) +
-         field("unsynced", scenario.unsynced_promises ? 1 : 0) +
-         field("queues", scenario.queues ? 1 : 0) + field("ordered", scenario.ordered ? 1 : 0) +
-         field("brief", scenario.brief ? 1 : 0) + field("jobs", scenario.jobs ? 1 : 0) +
-         span("hold", scenario.hold_max) + span("think", scenario.think_max) +
-         span("patience", scenario.patience_max) + field("locks", scenario.locks) +
-         field("freezes", scenario.freezes ? 1 : 0) + field("prunes", scenario.prunes ? 1 : 0) +
-         field("marks", scenario.marks ? 1 : 0) + field("try", scenario.try_share) +
-         field("store", scenario.store_share) + field("neighbors", scenario.neighbor_share) +
+         field("fast", scenario.fast_ballots ? 1 : 0) + field("queues", scenario.queues ? 1 : 0) +
+         field("ordered", scenario.ordered ? 1 : 0) + field("brief", scenario.brief ? 1 : 0) +
+         field("jobs", scenario.jobs ? 1 : 0) + span("hold", scenario.hold_max) +
+         span("think", scenario.think_max) + span("patience", scenario.patience_max) +
+         field("locks", scenario.locks) + field("freezes", scenario.freezes ? 1 : 0) +
+         field("prunes", scenario.prunes ? 1 : 0) + field("marks", scenario.marks ? 1 : 0) +
+         field("try", scenario.try_share) + field("store", scenario.store_share) +
+         field("neighbors", scenario.neighbor_share) +
          field("containers", scenario.container_share) + field("text", scenario.text ? 1 : 0) +
          span("hang", scenario.hang_every) + span("reset", scenario.reset_every) +
          span("wipe", scenario.wipe_every) + field("stall", scenario.stall) +

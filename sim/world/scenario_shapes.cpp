@@ -234,12 +234,10 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::lost_promises_forgotten:
     case Plant::lost_promises_accepted_below:
       need_rivals_across_crashes(scenario);
-      scenario.unsynced_promises = true;
       break;
     case Plant::evict_promise_unsynced:
       need_server_crashes(scenario);
       need_silent_holders(scenario);
-      scenario.unsynced_promises = true;
       break;
     case Plant::fence_in_memory:
     case Plant::boot_kept:

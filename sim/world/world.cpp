@@ -21,6 +21,11 @@ constexpr std::uint64_t kEventsPerProcess = 40;
 }  // namespace
 
 ServerType World::draw_server_kind() {
+  const Scenario& scenario = sim_.scenario;
+  if (scenario.servers == 1 && !scenario.queues && scenario.reconfigure_every.count() == 0 &&
+      sim_.plant == Plant::none && happens(sim_.random, 800'000)) {
+    return ServerType::local;
+  }
   const bool is_ssh =
       !sim_.scenario.queues && (sim_.servers.empty() || happens(sim_.random, 700'000));
   return is_ssh ? ServerType::ssh : ServerType::native;
@@ -29,6 +34,9 @@ ServerType World::draw_server_kind() {
 void World::add_servers() {
   for (std::size_t i = 0; i < sim_.scenario.servers; ++i) {
     members_.push_back(&sim_.add_server(draw_server_kind()));
+    if (happens(sim_.random, 500'000)) {
+      members_.back()->install_program();
+    }
     // The injected bug needs the stale tickets that only a released server keeps over a restart.
     if (sim_.planted(Plant::ticket_of_one_server) ||
         (sim_.plant == Plant::none && happens(sim_.random, 100'000))) {

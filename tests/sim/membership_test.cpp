@@ -23,14 +23,14 @@ class Membership : public Scripted {
  protected:
   // Returns the change from a group in its first epoch to the members `to`.
   static Group change_to(const Servers& from, Servers to) {
-    Group next{.id = from.front()->store().identity.proposed->id,
+    Group next{.id = from.front()->identity().proposed->id,
                .epoch = Epoch{2},
                .members = {},
                .addresses = {},
                .before = addresses_of(from)};
-    std::ranges::sort(to, {}, [](Server* server) { return server->store().identity.incarnation; });
+    std::ranges::sort(to, {}, [](Server* server) { return server->identity().incarnation; });
     for (Server* server : to) {
-      next.members.push_back(server->store().identity.incarnation);
+      next.members.push_back(server->identity().incarnation);
       next.addresses.push_back(server->address());
     }
     return next;
@@ -60,7 +60,7 @@ class Membership : public Scripted {
 
   // Requires a member of the first epoch. It may have deleted its sealed records since.
   static bool has_sealed(const Server* server) {
-    return server->store().identity.proposed->epoch > Epoch{1};
+    return server->identity().proposed->epoch > Epoch{1};
   }
 };
 
@@ -84,7 +84,7 @@ TEST_F(Membership, AClientFinishesAChangeThatWasKilledAfterAnyMessage) {
     process.kill();
     advance(10ms);
     const bool has_ended = std::ranges::count_if(from, has_sealed) >= 2;
-    finished_by_client += has_ended && !from[0]->store().identity.active ? 1U : 0U;
+    finished_by_client += has_ended && !from[0]->identity().active ? 1U : 0U;
 
     Process& client = start_process(from);
     EXPECT_EQ(acquire_and_release(client), make_token(Epoch{has_ended ? 2U : 1U}, 1).value);
@@ -217,8 +217,8 @@ TEST_F(Membership, AHostFollowsAMemberThatNeverBeganAnOutdatedEpoch) {
   ASSERT_TRUE(run_reconfigure(process, second, third, true));
   ASSERT_TRUE(run_reconfigure(start_process(fourth), third, fourth, true));
   first[0]->start();
-  ASSERT_EQ(first[0]->store().identity.proposed->epoch, Epoch{3});
-  ASSERT_FALSE(first[0]->store().identity.active);
+  ASSERT_EQ(first[0]->identity().proposed->epoch, Epoch{3});
+  ASSERT_FALSE(first[0]->identity().active);
 
   LeaseOptions options{.name = "a"};
   options.try_once = true;

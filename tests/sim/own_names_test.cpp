@@ -23,16 +23,16 @@ class OwnNames : public Scripted {
 TEST_F(OwnNames, AHostCompletesAChangeThroughItsOwnNameForARetiredMember) {
   Server& retired = *start_group(1).front();
   Server& joining = *start_servers(1).front();
-  const Group next{.id = retired.store().identity.proposed->id,
+  const Group next{.id = retired.identity().proposed->id,
                    .epoch = Epoch{2},
-                   .members = {joining.store().identity.incarnation},
+                   .members = {joining.identity().incarnation},
                    .addresses = {joining.address()},
                    .before = {retired.address()}};
   Process& process = start_process(std::vector{&joining});
   OperationHandle change =
       start_membership_change(process, process.host().context().config, next,
                               {.decided_here = true}, [](const Result<ChangeReport>&) {});
-  ASSERT_TRUE(advance_until([&] { return retired.store().identity.sealed.has_value(); }));
+  ASSERT_TRUE(advance_until([&] { return retired.identity().sealed.has_value(); }));
   change.reset();
 
   Host& host = sim.add_host({retired.add_address("other")});
@@ -47,7 +47,7 @@ TEST_F(OwnNames, AHostUsesASavedListThatNamesOneMemberTwice) {
 
   const auto own_name = first[0]->add_address("other");
   Host& host = sim.add_host({own_name, first[1]->address(), first[2]->address()});
-  Group saved = *first[0]->store().identity.proposed;
+  Group saved = *first[0]->identity().proposed;
   saved.addresses = {first[0]->address(), own_name, first[1]->address()};
   ASSERT_TRUE(host.context().memory.remember_group(saved, true));
   expect_lease(host);

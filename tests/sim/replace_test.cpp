@@ -17,7 +17,7 @@ TEST_F(Replace, StopsTheHolderIfTheFreezeEndsBeforeTheRequestIsConfirmed) {
   Process& newer = new_client();
   request(newer, {.name = "a"}, {.replace = true});
   const auto has_request = [&](std::size_t index) {
-    return static_cast<bool>(servers[index]->store().records.at("a").durable.value->newer);
+    return static_cast<bool>(servers[index]->disk().record("a").value().value->newer);
   };
   ASSERT_TRUE(advance_until([&] { return has_request(0) || has_request(1); }));
   Server& other = *servers[has_request(0) ? 1 : 0];

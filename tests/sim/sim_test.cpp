@@ -32,33 +32,14 @@ TEST(Simulator, FindsNothingInTwoHundredSeeds) {
         << "seed " << seed << ": " << campaign.finding()->judge << ": " << campaign.finding()->text;
   }
   EXPECT_EQ(campaign.counts().of(Seen::check_gave_up), 0U);
-  for (const Seen what : {Seen::told_chosen,
-                          Seen::grants,
-                          Seen::beats_taken,
-                          Seen::evictions,
-                          Seen::losses,
-                          Seen::beats_fenced,
-                          Seen::beats_behind,
-                          Seen::machine_crashes,
-                          Seen::pauses,
-                          Seen::suspends,
-                          Seen::reboots,
-                          Seen::files_torn,
-                          Seen::promises_unsynced,
-                          Seen::promises_lost,
-                          Seen::hangs,
-                          Seen::resets,
-                          Seen::text_lines,
-                          Seen::values_stored,
-                          Seen::sets_held,
-                          Seen::handovers,
-                          Seen::freezes,
-                          Seen::records_pruned,
-                          Seen::turned_away,
-                          Seen::proven_dead,
-                          Seen::packages_started,
-                          Seen::records_torn,
-                          Seen::stores_wiped}) {
+  for (const Seen what :
+       {Seen::told_chosen,      Seen::grants,         Seen::beats_taken,  Seen::evictions,
+        Seen::losses,           Seen::beats_fenced,   Seen::beats_behind, Seen::machine_crashes,
+        Seen::pauses,           Seen::suspends,       Seen::reboots,      Seen::files_torn,
+        Seen::local_requests,   Seen::promises_lost,  Seen::hangs,        Seen::resets,
+        Seen::text_lines,       Seen::values_stored,  Seen::sets_held,    Seen::handovers,
+        Seen::freezes,          Seen::records_pruned, Seen::turned_away,  Seen::proven_dead,
+        Seen::packages_started, Seen::records_torn,   Seen::stores_wiped}) {
     EXPECT_GT(campaign.counts().of(what), 0U) << kSeenNames[static_cast<std::size_t>(what)];
   }
 }

@@ -13,7 +13,7 @@ class RaiseTokens : public EngineTest {
     return raise_epoch(process, process.host().context(), Epoch{epoch});
   }
   std::uint64_t epoch_of(std::size_t server) const {
-    return servers[server]->store().identity.proposed->epoch.value;
+    return servers[server]->identity().proposed->epoch.value;
   }
   // The last server stops just before it would enter the first jump.
   void raise_without_last_server() {
@@ -28,7 +28,7 @@ class RaiseTokens : public EngineTest {
     ReconfigurationOptions options;
     options.from =
         servers[0]->address() + ' ' + servers[1]->address() + ' ' + servers[2]->address();
-    options.from_minority = servers[2]->store().identity.active;
+    options.from_minority = servers[2]->identity().active;
     servers[0]->lose();
     servers[1]->lose();
     Process& process = start_process({servers[2]});

@@ -52,9 +52,8 @@ class Reserved : public EngineTest {
   }
   [[nodiscard]] bool is_stored_on_a_server() const {
     return std::ranges::any_of(servers, [](const Server* server) {
-      const auto found = server->store().records.find("a");
-      return found != server->store().records.end() &&
-             !found->second.durable.value->reservations.empty();
+      const auto found = server->disk().record("a");
+      return found && !found->value->reservations.empty();
     });
   }
 
@@ -303,7 +302,7 @@ TEST_F(LostReply, ARepeatedForcedUnreserveSparesTheNextReservation) {
       [&ended](auto result) { ended = std::move(result); });
   ASSERT_TRUE(advance_until([&] {
     return std::ranges::any_of(servers, [](const Server* server) {
-      return server->store().records.at("a").durable.value->reservations.empty();
+      return server->disk().record("a").value().value->reservations.empty();
     });
   }));
   for (const Server* server : servers) {
