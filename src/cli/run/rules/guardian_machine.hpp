@@ -1,7 +1,7 @@
 // Decides when `run` starts, signals and kills one program, and how that program has ended.
 //
-// The driver calls next() and carries out the step. Reading a clock is a step too, because the order
-// of the readings is what makes a decision safe. See docs/internals/guardian.md.
+// The driver calls next() and carries out the step. Reading a clock is a step too, because the
+// order of the readings is what makes a decision safe. See docs/internals/guardian.md.
 //
 // Invariants:  any amount of time may pass between two steps;
 //              a deadline is never later than the lease permits;
