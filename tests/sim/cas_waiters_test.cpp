@@ -73,6 +73,18 @@ TEST_F(CasWaiters, AReleaseThatKeepsLosingRacesIsNotGivenUp) {
   EXPECT_TRUE(parse_stored_lock(server.read("lock/a").text).value().durable.value->is_free());
 }
 
+TEST_F(CasWaiters, TheClaimTimeOnASlowStoreAllowsForLostRaces) {
+  request(2min);
+  request(2min);
+  sim.network.added_round_trip = 2s;
+  for (int second = 0; second < 120; ++second) {
+    advance(1s);
+    const auto lock = parse_stored_lock(server.read("lock/a").text).value();
+    // A successor may have only a quarter left. It needs five calls if it loses one race.
+    ASSERT_TRUE(second < 20 || lock.queue.at(0).ticket.terms.claim / 4 > 5 * 2s) << second;
+  }
+}
+
 // The parameters are the round trip in milliseconds, and how many of them fit into the timeout.
 class SlowCasWaiters : public CasWaiters,
                        public testing::WithParamInterface<std::tuple<int, int>> {};

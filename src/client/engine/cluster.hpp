@@ -166,6 +166,8 @@ class Cluster {
   void assume_delay(std::chrono::milliseconds delay);
   // Returns the time that the fastest majority has recently needed to answer a request.
   [[nodiscard]] std::chrono::nanoseconds reply_delay() const;
+  // Returns the delay that a waiter allows for when it chooses its claim time.
+  [[nodiscard]] std::chrono::nanoseconds handover_delay() const;
   // Returns the time after which a request to that majority is overdue. It is at least the
   // configured request_limit.
   [[nodiscard]] std::chrono::nanoseconds request_limit() const;

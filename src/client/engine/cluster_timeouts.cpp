@@ -69,6 +69,16 @@ std::chrono::nanoseconds Cluster::reply_delay() const {
   });
 }
 
+// A waiter's latest request may have taken one call, while claiming a lock takes several more if it
+// loses a race. Brief delays are ignored, because a dead waiter costs the others its claim time.
+std::chrono::nanoseconds Cluster::handover_delay() const {
+  constexpr std::chrono::seconds kIgnored{1};
+  constexpr int kFurtherCalls = 4;
+  const auto call =
+      of_fastest_majority([](const Server& server) { return server.call_delay->value(); });
+  return std::max(reply_delay(), call + kFurtherCalls * (call - kIgnored));
+}
+
 std::chrono::nanoseconds Cluster::request_limit() const {
   return of_fastest_majority(
       [this](const Server& server) { return limit_of(server, Traffic::ordinary); });

@@ -99,7 +99,7 @@ WallTime wall_time_of(const Runtime& runtime) {
 Instant LockDriver::input_time() {
   session_.set_wall_time(wall_time_of(cluster_.runtime()));
   if (session_.in_line()) {
-    session_.set_reply_delay(cluster_.reply_delay());
+    session_.set_reply_delay(cluster_.handover_delay());
   }
   return now_();
 }
