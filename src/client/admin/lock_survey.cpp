@@ -289,6 +289,34 @@ Result<void> check_capacity(BlockingQueries& target, const KnownLocks& locks) {
                                 fmt::join(problems, " | ")));
 }
 
+// Fails if a server does not reply, because it may be closed for a migration. It could then never
+// enter the new epoch. A server that refuses the request has no entry in the result.
+Result<std::map<std::size_t, ServerFacts>> facts_of_new_members(BlockingQueries& target) {
+  std::map<std::size_t, ServerFacts> found;
+  std::map<std::size_t, std::string> unanswered;
+  for (std::size_t index = 0; index < target.size(); ++index) {
+    unanswered[index] = target.server(index).shown + ": no answer";
+    target.ask(index, AskFacts{}, [&, index](const Told& reply) {
+      if (const auto* facts = std::get_if<ServerFacts>(&reply)) {
+        found.emplace(index, *facts);
+      }
+      const auto* fault = std::get_if<Fault>(&reply);
+      if (fault == nullptr || fault->kind != FaultKind::unreachable) {
+        unanswered.erase(index);
+      }
+    });
+  }
+  target.settle();
+  if (unanswered.empty()) {
+    return found;
+  }
+  std::string text = "some lock servers stopped replying during the checks, so nothing was changed";
+  for (const auto& [index, line] : unanswered) {
+    text += " | " + line;
+  }
+  return fail(Errc::no_quorum, text + " | check these servers, then run the command again");
+}
+
 // A change that seals only some of the old servers stops every lock, so this fails if a server is
 // closed for a migration, or if fewer than `needed` have the space to enter a new epoch.
 Result<void> check_can_be_sealed(BlockingQueries& present, std::span<const std::size_t> voters,
@@ -296,8 +324,10 @@ Result<void> check_can_be_sealed(BlockingQueries& present, std::span<const std::
                                  BlockingQueries& target) {
   std::set<std::string> closed;
   std::vector<std::string> full;
+  const auto old_facts = present.facts();
+  TRY_ASSIGN(const auto new_facts, facts_of_new_members(target));
   for (BlockingQueries* servers : {&present, &target}) {
-    for (const auto& [index, facts] : servers->facts()) {
+    for (const auto& [index, facts] : servers == &present ? old_facts : new_facts) {
       const Cluster::Connection& one = servers->server(index);
       if (const auto where_to = closed_fact_of(facts)) {
         closed.insert(fmt::format("{}: {}{}", one.shown, kRefusesNewNames, *where_to));
