@@ -33,9 +33,13 @@ class HoldSlotsInMemory final : public HoldSlots {
   HoldSlotsInMemory(DiskContents& contents, std::function<bool()> is_alive)
       : contents_(contents), is_alive_(std::move(is_alive)) {}
 
-  bool open(bool /*creates*/) override { return is_alive_(); }
+  bool open(bool creates) override {
+    return is_alive_() && (creates || !contents_.history.empty());
+  }
   std::string read(std::size_t slot) const override { return contents_.history[slot]; }
-  void write(std::size_t slot, std::string_view text) override { contents_.history[slot] = text; }
+  void write(std::size_t slot, std::string_view text) override {
+    contents_.history[slot].replace(0, text.size(), text);
+  }
 
  private:
   DiskContents& contents_;
@@ -68,6 +72,11 @@ Result<void> MemoryStorage::check_usable() const {
   return {};
 }
 
+Result<void> MemoryStorage::begin_writing() {
+  in_batch_ = false;
+  return check_usable();
+}
+
 Result<std::shared_ptr<Storage>> MemoryStorage::open_again() const {
   if (has_failed() || incarnation_ != contents_.incarnation ||
       replacements_ == contents_.replacements) {
@@ -97,13 +106,14 @@ Result<void> MemoryStorage::sync() {
 }
 
 Result<void> MemoryStorage::write_with(const Writer& writer) {
-  in_batch_ = false;
-  TRY(check_usable());
-  ++disk_.version_;
+  TRY(begin_writing());
   MemoryTable& records = contents_.records;
   records.begin(std::chrono::floor<std::chrono::seconds>(wall_now()));
   Changed changed;
   auto done = writer(tables(), changed);
+  if (!done || changed.durable || changed.soft) {
+    ++disk_.version_;
+  }
   if (done && changed.durable) {
     done = sync();
   }
@@ -130,9 +140,11 @@ Result<bool> MemoryStorage::write_in_batch(const CellWriter& writer) {
     parsed_ = ParsedCells(kFewSlots);
     TRY_ASSIGN(generation_, generation_of(contents_.records, contents_.boot));
   }
-  const std::uint64_t next_version = disk_.version_ + 1;
+  std::uint64_t next_version = disk_.version_;
   TRY(write_with([&](const Tables& both, Changed& changed) {
-    return writer(both, generation_, &parsed_, changed);
+    auto done = writer(both, generation_, &parsed_, changed);
+    next_version += changed.durable || changed.soft ? 1 : 0;
+    return done;
   }));
   cached_version_ = next_version;
   in_batch_ = true;
@@ -146,7 +158,8 @@ Result<void> MemoryStorage::edit_soft(std::span<const std::string_view> keys,
     for (std::size_t number = 0; number < keys.size(); ++number) {
       TRY_ASSIGN(const auto durable, both.records.get(keys[number]));
       TRY_ASSIGN(const auto soft, both.soft.get(keys[number]));
-      const std::string_view next = durable && soft ? edit(number, *durable, *soft) : "";
+      const bool has_both = durable && soft && !durable->empty() && !soft->empty();
+      const std::string_view next = has_both ? edit(number, *durable, *soft) : "";
       if (!next.empty()) {
         parsed->keep(keys[number], nullptr);
         changed.soft = true;
@@ -160,19 +173,18 @@ Result<void> MemoryStorage::edit_soft(std::span<const std::string_view> keys,
 }
 
 Result<void> MemoryStorage::try_commit() {
-  TRY(check_usable());
+  TRY(begin_writing());
   return sync();
 }
 
 void MemoryStorage::start_new_records() {
   ++contents_.replacements;
   disk_.lose_volatile_table();
-  in_batch_ = false;
   touch();
 }
 
 Result<bool> MemoryStorage::replace_with(const Replacer& replacer) {
-  TRY(check_usable());
+  TRY(begin_writing());
   TRY_ASSIGN(const auto successor, replacer(contents_.records));
   if (!successor) {
     return false;

@@ -24,14 +24,14 @@ class MemoryStorage final : public Storage {
   Result<void> edit_soft(std::span<const std::string_view> keys, const SoftEdit& edit) override;
   Result<void> try_commit() override;
   bool is_worth_compacting() override {
-    return check_usable() && contents_.is_pruned && disk_.is_fragmented();
+    return begin_writing() && contents_.is_pruned && disk_.is_fragmented();
   }
   Result<void> compact() override;
   Result<void> remove_sealed() override;
-  Result<void> remove_dropped() override { return check_usable(); }
+  Result<void> remove_dropped() override { return begin_writing(); }
   void touch() override { contents_.touched = wall_now(); }
   bool was_touched_within(std::chrono::milliseconds span) const override {
-    return wall_now() - contents_.touched < span;
+    return std::chrono::abs(wall_now() - contents_.touched) < span;
   }
   ServerFacts facts() const override { return disk_.facts(); }
   std::chrono::milliseconds wall_now() const override { return disk_.wall_now(); }
@@ -45,6 +45,8 @@ class MemoryStorage final : public Storage {
   Result<void> mark_as_pruned() override;
 
   [[nodiscard]] Result<void> check_usable() const;
+  // Ends the batch, as taking the write lock does on LMDB.
+  [[nodiscard]] Result<void> begin_writing();
   [[nodiscard]] Result<void> sync();
   void start_new_records();
   [[nodiscard]] Tables tables() { return {contents_.records, contents_.soft, contents_.boot}; }
