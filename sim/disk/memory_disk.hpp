@@ -1,4 +1,5 @@
-// The directory of one store, in memory. A subclass provides the clock and decides when the disk fails.
+// The directory of one store, in memory. A subclass provides the clock and decides when the disk
+// fails.
 //
 // Threads: none.
 #pragma once

@@ -11,6 +11,7 @@
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/record_text.hpp"
 #include "sim/runtime/server.hpp"
+#include "sim/users/false_start.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -80,6 +81,7 @@ Migrator::Migrator(Host& host, MigrationPlan plan)
       plan_(std::move(plan)),
       moves_all_(chance(600'000)),
       rehearses_(chance(300'000)),
+      makes_false_start_(chance(250'000)),
       next_call_(within(2 * sim_.scenario.think_max + sim_.scenario.lease)) {
   plan_leg();
 }
@@ -119,12 +121,27 @@ const Record& Migrator::record_in(const MigrationStop& stop, const std::string& 
 
 void Migrator::run_command(Process& process) {
   Nanoseconds pause = sim_.scenario.lease / 10;
-  if (least_epoch_) {
+  if (std::exchange(makes_false_start_, false)) {
+    note("begins a migration and abandons it");
+    plan_raise();
+    must_give_up_ = true;
+    run_false_start(process, from().servers, to().addresses);
+  } else if (must_give_up_) {
+    note("gives up the migration");
+    const auto reopened = give_up_migration(process, host_.context_for(from().addresses));
+    if (process.alive()) {
+      must_give_up_ = !reopened;
+      last_result_ = reopened ? "" : reopened.error().text;
+    }
+  } else if (least_epoch_) {
     note("raises the epoch of the old group");
     const auto raised = raise_epoch(process, host_.context_for(from().addresses), *least_epoch_);
     if (process.alive()) {
       least_epoch_ = raised ? std::nullopt : least_epoch_;
       last_result_ = raised ? "" : raised.error().text;
+      // A delayed request can close a server again after the migration was given up.
+      must_give_up_ = leg_ == 0 && (last_result_.contains("--give-up") ||
+                                    last_result_.contains("undo the migration"));
     }
   } else if (!without_history_.empty()) {
     add_history(process);

@@ -56,7 +56,9 @@ class Migrator final : public User {
   MigrationPlan plan_;
   std::size_t leg_ = 0;
   bool moves_all_;
-  bool rehearses_;        // One lock gets a value on the first destination before it moves there.
+  bool rehearses_;  // One lock gets a value on the first destination before it moves there.
+  bool makes_false_start_;
+  bool must_give_up_ = false;
   bool freezes_ = false;  // One lock is frozen before the migration.
   bool has_repaired_ = false;
   std::optional<Epoch> least_epoch_;  // The old group goes to this epoch first.
