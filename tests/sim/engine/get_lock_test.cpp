@@ -74,7 +74,7 @@ TEST_F(GetLockRules, ALoopOnANewHostFollowsARecoveryAlthoughLostServersAreSilent
     const auto old = start_group(5);
     ASSERT_TRUE(holds({add_host(old)}, terms(1s)));
     ReconfigurationOptions options;
-    options.from_minority = old[0]->store().identity.proposed->id;
+    options.from_minority = old[0]->identity().proposed->id;
     options.longest_timeout = 1s;
     std::string from = old[0]->address();
     for (std::size_t lost = 1; lost < old.size(); ++lost) {
