@@ -76,6 +76,10 @@ std::uint32_t Host::drift_ppm() const {
 }
 
 ClockRates Host::draw_rates() {
+  if (sim_.planted(Plant::wide_drift_not_declared)) {  // Only one clock is fast.
+    const std::int64_t rate = std::int64_t{drift_ppm()} * (index_ == 1 ? 1 : -1);
+    return {.boot_ppm = rate, .raw_ppm = rate};
+  }
   const auto within = [&](std::uint32_t ppm) {
     return static_cast<std::int64_t>(sim_.random.below(2 * std::uint64_t{ppm} + 1)) -
            std::int64_t{ppm};

@@ -90,6 +90,8 @@ std::optional<Nanoseconds> Server::run_turn(const Action& work, const Action& re
     return activity.took;
   }
   tear(activity.torn);
+  is_lost_ = is_lost_ || (!activity.torn.empty() && is_impaired_ &&
+                          sim_.scenario.tear_record != 0 && happens(sim_.random, 500'000));
   activity.has_lost_power ? crash() : stop();
   sim_.repair_later(sim_.scenario.down_max, [this] { start(); });
   return std::nullopt;
@@ -105,7 +107,6 @@ void Server::tear(const std::string& name) {
     return;
   }
   damage(name);
-  is_lost_ = happens(sim_.random, 500'000);
 }
 
 void Server::start() {
@@ -154,6 +155,9 @@ void Server::crash() {
   sim_.counts.add(Seen::promises_lost,
                   generation_of(disk_.edit().records, boot).value().unsynced ? 1 : 0);
   disk_.reboot();
+  if (sim_.fault(500'000)) {
+    disk_.edit().history.clear();  // The history is never synced.
+  }
   end_processes();
   if (plants_) {
     plants_->after_crash(boot);
@@ -200,6 +204,20 @@ void Server::damage(const std::string& name) {
   sim_.trace([&] { return name_ + " has a damaged record of " + name; });
   disk_.edit().records.entries[name].text = kDamagedText;
   is_impaired_ = true;
+}
+
+void Server::damage_somewhere() {
+  const auto& records = disk_.contents().records.entries;
+  if (records.empty()) {
+    return;
+  }
+  if (happens(sim_.random, 800'000)) {
+    sim_.trace([&] { return name_ + " replaces its damaged volatile table"; });
+    disk_.lose_volatile_table();
+  } else {
+    const auto skipped = static_cast<std::ptrdiff_t>(sim_.random.below(records.size()));
+    tear(std::string(std::next(records.begin(), skipped)->first));
+  }
 }
 
 bool Server::is_dispensable() const {

@@ -61,6 +61,8 @@ class Server {
   void wipe();
   // Makes the record of one lock unreadable.
   void damage(const std::string& name);
+  // Damages the volatile table, or a record that the group can do without.
+  void damage_somewhere();
 
   // This requires a native server that is running.
   [[nodiscard]] const WaitQueues& queues() const { return native_->turns.queues(); }

@@ -1,4 +1,5 @@
-// The disk of a simulated server. It can be full or slow, and a sync can fail or end in a power cut.
+// The disk of a simulated server. It can be full or slow, and a sync can fail or end in a power
+// cut.
 //
 // Threads: none.
 #pragma once

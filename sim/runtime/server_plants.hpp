@@ -1,5 +1,5 @@
-// The bugs that can be injected into a simulated server. The shipped code has no switch for them, so
-// they change its requests, its disk and its replies.
+// The bugs that can be injected into a simulated server. The shipped code has no switch for them,
+// so they change its requests, its disk and its replies.
 //
 // Threads: none.
 #pragma once

@@ -282,6 +282,8 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.slow_max = 20 * scenario.delay_max;
       break;
     case Plant::observed_from_sending:
+      scenario.queues = false;  // Only a waiter that polls can make this mistake.
+      [[fallthrough]];
     case Plant::belief_until_released:
     case Plant::lease_from_reply:
       need_orphaned_work(scenario);
@@ -291,6 +293,8 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::wide_drift_not_declared:
       need_orphaned_work(scenario);
       scenario.clocks = ClockFaults::drift;
+      scenario.clients = 5;  // Two of these hosts drift widely.
+      scenario.stop = scenario.lease;
       scenario.delay_min = scenario.delay_max = std::chrono::microseconds(100);
       break;
     case Plant::clock_stops_in_suspend:

@@ -27,6 +27,9 @@ void World::plan_server_faults() {
   const Scenario& scenario = sim_.scenario;
   repeat(scenario.machine_crash_every, [this] { interrupt_server(true); });
   repeat(scenario.process_restart_every, [this] { interrupt_server(false); });
+  if (sim_.plant == Plant::none) {
+    repeat(3 * scenario.machine_crash_every, [this] { any_server().damage_somewhere(); });
+  }
   repeat(scenario.full_every, [this] {
     Server& server = any_server();
     server.set_full(true);

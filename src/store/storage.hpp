@@ -199,7 +199,8 @@ class Storage {
 
   // `reader` may be called more than once.
   virtual Result<void> read_with(const Reader& reader) = 0;
-  // Excludes all other writers. Unless `writer` fails, commits the records and then the other table.
+  // Excludes all other writers. Unless `writer` fails, commits the records and then the other
+  // table.
   virtual Result<void> write_with(const Writer& writer) = 0;
   // Works like write_with(), but as part of a batch, so `writer` must not erase anything. Returns
   // false without calling `writer` if the storage cannot form a batch.

@@ -84,7 +84,7 @@ TEST(Simulator, FindsNothingWithReservationsOnAnyStore) {
         MixLimits{.cas = CasFlavor::kubernetes}}) {
     limits.only_reservations = true;
     Campaign campaign(limits);
-    for (std::uint64_t seed = 1; seed <= 25; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       ASSERT_TRUE(campaign.run(seed)) << "seed " << seed << ": " << campaign.finding()->text;
     }
     for (const Seen what : {Seen::reservations, Seen::reserved_jobs, Seen::reservations_ended,

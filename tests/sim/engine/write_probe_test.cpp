@@ -23,6 +23,7 @@ TEST_F(Inspection, AStoreThatCannotBeWrittenHasNoVoteButIsStillRead) {
   const auto status = inspector();
   EXPECT_TRUE(status->servers().has_majority());
   set_full(true);
+  advance(1s);  // A server reuses a successful test write for this long.
   EXPECT_EQ(status->servers().reachable(), 3U);
   EXPECT_EQ(status->servers().voting(), 0U);
   EXPECT_TRUE(status->locks("*")->servers.has_majority());
@@ -30,7 +31,9 @@ TEST_F(Inspection, AStoreThatCannotBeWrittenHasNoVoteButIsStillRead) {
   EXPECT_TRUE(status->servers().has_majority());
 }
 
+// A native server would report a full disk by itself, so this test uses a local store.
 TEST_F(Inspection, ADashboardRepeatsItsTestWriteEveryTenSeconds) {
+  servers = start_group(1, ServerType::local);
   ASSERT_TRUE(is_free("a"));
   const auto dashboard = inspector({.live = true});
   EXPECT_TRUE(dashboard->servers().has_majority());
