@@ -18,6 +18,16 @@ namespace {
 
 constexpr int kSteps = 200;
 
+// After an unsynced promise, a pruned lock shows its floor record only while it stays in the cache.
+// The cache in memory has just eight slots, so the locks of this test must not share one.
+std::string name_in_cache_slot(std::size_t slot) {
+  std::string name = "a";
+  while (std::hash<std::string_view>()(name) % 8 != slot) {
+    name += 'a';
+  }
+  return name;
+}
+
 // Each home has two of these, so that one often finds its records replaced by the other.
 struct Instance {
   Instance(StorageHome& home, bool forms_batches, bool is_sole)
@@ -51,8 +61,10 @@ class Comparison {
   }
 
   void step() {
-    current_ = below(4) == 0 ? 1 - current_ : current_;
-    const std::string name(1, "abc"[below(3)]);
+    if (below(4) == 0) {
+      switch_to(1 - current_);
+    }
+    const std::string name = name_in_cache_slot(below(3));
     const std::uint32_t draw = below(100);
     if (draw < 2) {
       restart(/*reboots=*/below(2) == 0);
@@ -81,6 +93,15 @@ class Comparison {
   Instance& real() { return *real_.at(current_); }
   Instance& simulated() { return *simulated_.at(current_); }
   [[nodiscard]] Where where() const { return {group_.id, group_.members.front(), group_.epoch}; }
+
+  // Unlike two processes, the instances on LMDB share a thread and a cache. A direct commit ends
+  // the batch, which the other instance would wait for, and empties the cache.
+  void switch_to(std::size_t next) {
+    const std::string name = "switch" + std::to_string(number_);
+    EXPECT_EQ(real().acceptor.store().set_meta_once(name, "").has_value(),
+              simulated().acceptor.store().set_meta_once(name, "").has_value());
+    current_ = next;
+  }
 
   void restart(bool reboots) {
     real_ = {};
@@ -189,7 +210,7 @@ class Comparison {
       }
       group_ = next;
     }
-    current_ = below(2);
+    switch_to(below(2));
     LoadRecords load{.where = where(), .all = true};
     const ServerReply reply = send({ReadSealed{group_.id, last, ""}});
     for (const SealedRecord& record : std::get<SealedRecords>(reply).records) {
@@ -197,7 +218,7 @@ class Comparison {
     }
     send({load});
     send({BeginEpoch{group_.id, group_.epoch}});
-    use_lock("a");
+    use_lock(name_in_cache_slot(0));
     send({load});
   }
 
