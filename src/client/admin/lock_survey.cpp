@@ -314,7 +314,8 @@ Result<std::map<std::size_t, ServerFacts>> facts_of_new_members(BlockingQueries&
   for (const auto& [index, line] : unanswered) {
     text += " | " + line;
   }
-  return fail(Errc::no_quorum, text + " | check these servers, then run the command again");
+  // The last check before sealing reports a lost server with the same code.
+  return fail(Errc::bad_config, text + " | check these servers, then run the command again");
 }
 
 // A change that seals only some of the old servers stops every lock, so this fails if a server is
