@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/admin.hpp"
 #include "client/ops/membership_change.hpp"
 #include "scripted.hpp"
 #include "sim/users/idle_locks.hpp"
@@ -63,6 +64,41 @@ class Membership : public Scripted {
     return server->identity().proposed->epoch > Epoch{1};
   }
 };
+
+TEST_F(Membership, AClientWhoseProposalArrivesAfterAChangeStillGetsItsLock) {
+  const Servers only{&sim.add_server(ServerType::ssh)};
+  only[0]->create_store();
+  Process& late = start_process(only);
+  // Other clients form the group and raise its epoch while the proposal is on its way.
+  late.on_group_step = [&](const GroupStep& step) {
+    if (step.kind == GroupStep::Kind::propose) {
+      sim.form_group(only);
+      const Group next = change_to(only, only);
+      EXPECT_TRUE(only[0]->change_group({.kind = GroupStep::Kind::enter, .group = next}));
+      EXPECT_TRUE(only[0]->disk().open(false)->set_meta_once("loaded", "1"));
+      EXPECT_TRUE(only[0]->change_group({.kind = GroupStep::Kind::begin, .group = next}));
+    }
+  };
+  EXPECT_EQ(acquire_and_release(late), make_token(Epoch{2}, 1).value);
+}
+
+TEST_F(Membership, ARecoveryIsRefusedIfASurvivorWasUnreachableWhileItWasPlanned) {
+  const Servers old = start_group(5);
+  Host& admin = add_host({old[0], old[1], &sim.add_server(ServerType::native)});
+  ReconfigurationOptions options;
+  options.from_minority = old[0]->identity().proposed->id;
+  options.longest_timeout = 1s;
+  // The old list has an address for the second survivor that leads nowhere.
+  options.from = old[0]->address() + " tcp://nowhere:7000";
+  for (Server* lost : {old[2], old[3], old[4]}) {
+    lost->stop();
+    *options.from += " " + lost->address();
+  }
+  const auto change = prepare_reconfiguration(start_process(admin), admin.context(), options);
+  ASSERT_FALSE(change);
+  EXPECT_TRUE(change.error().text.contains("has this group's locks, but did not answer"))
+      << change.error().text;
+}
 
 TEST_F(Membership, AClientFinishesAChangeThatWasKilledAfterAnyMessage) {
   std::size_t finished_by_client = 0;

@@ -350,6 +350,9 @@ void Cluster::take_steps(std::vector<GroupStep> steps) {
           --server.group_steps;
           if (!stands) {
             on_down(step.server, stands.error());
+          } else if (step.kind == GroupStep::Kind::propose && stands->epoch > Epoch{1}) {
+            // The group has formed and changed since the handshake, which is now outdated.
+            greet_anew(step.server, {});
           } else if (step.kind == GroupStep::Kind::propose) {
             take_steps(assembly_.on_proposed(step.server, *stands));
           } else if (step.kind == GroupStep::Kind::activate) {
