@@ -21,7 +21,8 @@
 namespace dexlock {
 namespace {
 
-// Forgetting a promise that was made on sight only makes its client try again.
+// A promise on sight must never be forgotten, because a newer record may promise the same ballot.
+// Promises for further names are stored instead.
 constexpr std::size_t kTentativeNamesMax = 65536;
 
 struct Loaded {
@@ -114,16 +115,6 @@ Fault corrupt(const std::string& name) {
                    "disk, then replace this server with dex-lock reconfigure"};
 }
 
-// Returns when the current epoch was loaded. Version 0.2.0 wrote "1" instead of the time.
-std::optional<std::chrono::milliseconds> time_of_load(Storage& store) {
-  const auto mark = store.meta("loaded");
-  const auto time = mark && *mark ? parse_number(**mark, std::uint64_t{1} << 60U) : std::nullopt;
-  if (!time || *time <= 1) {
-    return std::nullopt;
-  }
-  return std::chrono::milliseconds(static_cast<std::int64_t>(*time));
-}
-
 }  // namespace
 
 Reply EmbeddedAcceptor::serve(const Where& where, const std::string& name, const Request& request) {
@@ -177,7 +168,8 @@ std::vector<Reply> EmbeddedAcceptor::serve_once(std::span<const Asked> asked) {
                 "dex-lock status to see the current servers (this server's membership ID is " +
                     where_text(*here) + ", but the client expected " + where_text(where) + ")"};
     } else if ((std::holds_alternative<Read>(request) && !store_->in_batch()) ||
-               (alone_ && std::holds_alternative<Prepare>(request))) {
+               (alone_ && std::holds_alternative<Prepare>(request) &&
+                (tentative_.size() < kTentativeNamesMax || tentative_.contains(name)))) {
       replies[at] = look(name, where.epoch, request);
     } else {
       items.push_back(
@@ -271,9 +263,6 @@ Reply EmbeddedAcceptor::look(const std::string& name, Epoch epoch, const Request
   const Step step = apply(loaded->durable, loaded->soft, boot, request, cell->floor);
   if (const auto* prepare = std::get_if<Prepare>(&request);
       prepare != nullptr && step.verdict == Verdict::promise) {
-    if (tentative_.size() >= kTentativeNamesMax) {
-      tentative_.clear();
-    }
     auto& promised = tentative_[name];
     std::erase_if(promised, [&](const auto& entry) {  // too low, or passed by this very one
       return entry.first < before.promised || entry.first.proposer == prepare->ballot.proposer;
@@ -454,35 +443,6 @@ Result<std::vector<PastHold>> EmbeddedAcceptor::holds(const Where& where, const 
     return std::unexpected(here.error());
   }
   return holds_.holds_of(name);
-}
-
-std::variant<Fault, Quiet> EmbeddedAcceptor::quiet(const Where& where, const std::string& name) {
-  const Reply reply = serve(where, name, Read{});
-  if (const auto* fault = std::get_if<Fault>(&reply)) {
-    return *fault;
-  }
-  Moments granted;
-  for (const PastHold& hold : holds_.holds_of(name)) {
-    if (hold.from) {
-      granted[hold.token] = *hold.from;
-    }
-  }
-  const State& state = std::get<Answer>(reply).state;
-  // Heartbeats do not survive a membership change, so a holder from an earlier epoch was last known
-  // to be alive when this epoch was loaded.
-  for (const Holder& holder : record_of(state).holders) {
-    if (holder.token < make_token(where.epoch, 1)) {
-      if (const auto loaded_at = time_of_load(*store_)) {
-        granted[holder.token] = *loaded_at;
-      }
-    }
-  }
-  const auto latest = latest_sign(state, parse_moments(store_->aside(name).value_or("")), granted);
-  if (!latest) {
-    return Fault{FaultKind::refused,
-                 "this server does not know when the holders of the lock last sent a heartbeat"};
-  }
-  return Quiet{std::max(store_->wall_now() - *latest, std::chrono::milliseconds(0))};
 }
 
 std::string EmbeddedAcceptor::migration_target() {

@@ -81,7 +81,6 @@ bool EmbeddedAcceptor::follow() {
   store_ = std::move(*next);
   sealed_.reset();
   place_.reset();
-  tentative_.clear();
   return true;
 }
 

@@ -84,16 +84,22 @@ TEST_F(Membership, AClientWhoseProposalArrivesAfterAChangeStillGetsItsLock) {
 
 TEST_F(Membership, ARecoveryIsRefusedIfASurvivorWasUnreachableWhileItWasPlanned) {
   const Servers old = start_group(5);
-  Host& admin = add_host({old[0], old[1], &sim.add_server(ServerType::native)});
+  Server& joining = sim.add_server(ServerType::native);
+  Host& admin = add_host({old[0], old[1], &joining});
   ReconfigurationOptions options;
   options.from_minority = old[0]->identity().proposed->id;
   options.longest_timeout = 1s;
-  // The old list has an address for the second survivor that leads nowhere.
-  options.from = old[0]->address() + " tcp://nowhere:7000";
+  options.from = old[0]->address() + " " + old[1]->address();
   for (Server* lost : {old[2], old[3], old[4]}) {
     lost->stop();
     *options.from += " " + lost->address();
   }
+  // The second survivor answers as a server of the new list, and then takes no more connections.
+  joining.set_hung(true);
+  sim.after(100ms, [&] {
+    admin.unreachable.insert(old[1]->address());
+    joining.set_hung(false);
+  });
   const auto change = prepare_reconfiguration(start_process(admin), admin.context(), options);
   ASSERT_FALSE(change);
   EXPECT_TRUE(change.error().text.contains("has this group's locks, but did not answer"))
