@@ -111,7 +111,7 @@ std::unique_ptr<Link> Process::make_link(const Config& config, std::size_t serve
   const LinkFactory checked = [&](Link::Handlers own) {
     return make_checked_link(*this, sim().plant == Plant::none ? plain : planted, std::move(own));
   };
-  return sim().network.time_to_connect.count() == 0
+  return sim().network.time_to_connect.count() == 0 || config.servers[server].capabilities.is_local
              ? checked(std::move(handlers))
              : std::make_unique<SlowOpeningLink>(*this, checked, std::move(handlers));
 }

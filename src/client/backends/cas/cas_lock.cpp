@@ -85,7 +85,8 @@ void CasLock::spare_slow_store(Request& request) {
     return;
   }
   const auto is_endangered = [this](const Terms& terms) {
-    return place_.client.slowness.endangers(terms.lease, place_.runtime.steady_now());
+    return place_.client.slowness.endangers(terms.lease, known_ ? known_->lock.queue.size() : 0,
+                                            place_.runtime.steady_now());
   };
   const auto is_of_another = [&](const QueuedTicket& queued) {
     return queued.ticket.claim.client == post->ticket.claim.client &&

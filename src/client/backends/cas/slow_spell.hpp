@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 
 #include "client/engine/timer.hpp"
 
@@ -30,8 +31,12 @@ class SlowSpell {
     last_write_was_slow_ = slow;
   }
 
-  [[nodiscard]] bool endangers(std::chrono::milliseconds lease, SteadyTime now) const {
-    return now < until_ && kCallsPerLease * delay_ > lease;
+  [[nodiscard]] bool endangers(std::chrono::milliseconds lease, std::size_t waiters,
+                               SteadyTime now) const {
+    const int calls = delay_ > kSlowCall
+                          ? kCallsPerLease
+                          : std::min(kCallsPerLease, kCallsPerWaiter * static_cast<int>(waiters));
+    return now < until_ && calls * delay_ > lease;
   }
 
  private:
@@ -40,7 +45,8 @@ class SlowSpell {
   static constexpr int kAfterOneCall = 3;
   static constexpr int kAfterTwoWrites = 20;
 
-  // A shorter delay endangers a short lease, but it only counts if it persists.
+  // A shorter delay endangers a short lease, but only if it persists and many waiters write.
+  static constexpr int kCallsPerWaiter = 8;
   static constexpr std::chrono::milliseconds kDelayedCall{80};
   static constexpr int kDelayedCallsInARow = 3;
 
