@@ -90,18 +90,19 @@ StoreJob job_of(ConnectionId connection, std::uint32_t id, Request request) {
 TEST_F(JobGatheringTest, ServesRenewalsAndQuietConnectionsAheadOfABacklog) {
   constexpr std::uint32_t kFlood = 5000;
   std::vector<std::vector<std::uint32_t>> turns;
-  gathering_.emplace(loop_, [&](const std::vector<StoreJob>& jobs) {
-    auto& ids = turns.emplace_back();
-    for (const StoreJob& job : jobs) {
-      ids.push_back(std::get<NumberedRequest>(job.what).id);
-    }
-    if (turns.size() == 1) {
-      EXPECT_FALSE(gathering_->empty());
-      gathering_->add(job_of(2, kFlood + 1, Read{}));
-      gathering_->add(job_of(1, kFlood + 2, Heartbeat{}));
-      gathering_->add({1, NumberedRequest{kFlood + 3, BriefBeats{}}});
-    }
-  });
+  gathering_.emplace([this](auto task) { asio::post(loop_, std::move(task)); },
+                     [&](const std::vector<StoreJob>& jobs) {
+                       auto& ids = turns.emplace_back();
+                       for (const StoreJob& job : jobs) {
+                         ids.push_back(std::get<NumberedRequest>(job.what).id);
+                       }
+                       if (turns.size() == 1) {
+                         EXPECT_FALSE(gathering_->empty());
+                         gathering_->add(job_of(2, kFlood + 1, Read{}));
+                         gathering_->add(job_of(1, kFlood + 2, Heartbeat{}));
+                         gathering_->add({1, NumberedRequest{kFlood + 3, BriefBeats{}}});
+                       }
+                     });
   for (std::uint32_t id = 1; id <= kFlood; ++id) {
     gathering_->add(job_of(1, id, Read{}));
   }
