@@ -25,7 +25,7 @@ class HeldSet final : public BlockingLease {
     }
     std::erase_if(set_.members, [](const LeaseSet::Member& one) { return !one.lease->holds(); });
     if (!set_.members.empty()) {
-      const auto limit = TimeLimit::at_least(kTidyLimit * std::ssize(set_.members));
+      const auto limit = TimeLimit::at_least(kTidyLimit);
       static_cast<void>(wait([&](auto done) { release_members(set_, limit, std::move(done)); }));
     }
   }
