@@ -66,7 +66,7 @@ class SimulatedLocalLink final : public Link {
 
   void ask(const Question& question, ToldHandler handler) override {
     add([this, question, handler = std::move(handler)]() -> Action {
-      return [handler, told = session_->ask(question)] { handler(Told(told)); };
+      return [handler, told = session_->ask(question)] { handler(told); };
     });
   }
 
