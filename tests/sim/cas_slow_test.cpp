@@ -69,6 +69,26 @@ TEST_F(CasCalls, ASilentConnectionCostsAHolderOnlyOneRenewal) {
   EXPECT_TRUE(advance_until([&] { return server.read("lock/a").version != granted; }, 20s));
 }
 
+// The link always has a renewal of another lock in flight, whose reply precedes a new handshake.
+TEST_F(CasCalls, RepliesForOtherLocksDoNotKeepALinkWithALostCall) {
+  Process& process = start_process(host);
+  const auto acquire = [&](const std::string& name) {
+    return process.lease_source().acquire({.name = name, .timeout = 5s, .wait = 20s}, {}, {});
+  };
+  std::vector<LeasePointer> others;
+  while (others.size() < 20) {
+    others.push_back(acquire(std::to_string(others.size())).value());
+    advance(30ms);
+  }
+  const auto held = acquire("a").value();
+  server.write_delay = 1h;
+  sim.after(100us, [this] { server.write_delay = {}; });
+  sim.network.added_round_trip = 200ms;
+  EXPECT_FALSE(held->release(1s));
+  EXPECT_TRUE(acquire("a"));
+  EXPECT_TRUE(std::ranges::all_of(others, [](const auto& other) { return other->holds(); }));
+}
+
 // The renewals of the other locks keep the connection busy, so each call of the release must wait.
 TEST_F(CasCalls, ACallThatWaitsForOtherCallsIsNotMistakenForSilence) {
   route_cas_links(sim, server, CasCallOrder::one_at_a_time);

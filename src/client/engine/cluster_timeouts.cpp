@@ -7,6 +7,7 @@
 #include <array>
 #include <span>
 #include <utility>
+#include <variant>
 
 #include "client/engine/cluster.hpp"
 
@@ -160,7 +161,17 @@ std::optional<Cluster::Pending> Cluster::take_answered(std::size_t index, std::u
   if (!late) {
     fail_later(index, *taken, *taken->held_back);
   }
-  if (is_from_server && !server.connected && assembly_.votes(index)) {
+  // A lost call to an external store blocks only its own lock. If a reply for another lock brought
+  // the link back, that could cancel every new connection, and the lock would stay blocked.
+  const auto is_stuck = [&](const auto& one) {
+    const Pending& other = one.second;
+    const auto now = runtime_.steady_now();
+    // A ping has no kind, and stays in the list after its reply.
+    return other.link_id == taken->link_id && other.kind != std::variant_npos &&
+           now - other.sent_at > kCallsPerRequestMax * (now - taken->sent_at);
+  };
+  if (is_from_server && !server.connected && assembly_.votes(index) &&
+      (!capabilities(index).is_external || std::ranges::none_of(server.late, is_stuck))) {
     LinkGreeting greeting = *server.greeting;  // It may be older than the group.
     greeting.identity.proposed = group();
     greeting.identity.active = group()->id;
