@@ -85,6 +85,28 @@ TEST_F(CasWaiters, TheClaimTimeOnASlowStoreAllowsForLostRaces) {
   }
 }
 
+// Forty calls exceed the timeout, but eight calls for each waiter do not. With a short timeout, a
+// ticket could still expire during the pause after a lost race.
+TEST_F(CasWaiters, AShortQueueKeepsItsOrderOnADistantStore) {
+  sim.network.added_round_trip = 900ms;
+  const auto stored = [this] { return parse_stored_lock(server.read("lock/a").text).value(); };
+  request(30s);
+  advance(1min);
+  std::deque<ClientId> arrivals;
+  while (arrivals.size() < 3) {
+    request(30s);
+    advance(1min);
+    ASSERT_EQ(stored().queue.size(), arrivals.size() + 1);
+    arrivals.push_back(stored().queue.back().ticket.claim.client);
+  }
+  for (const ClientId& next : arrivals) {
+    const std::size_t served = granted->size();
+    ASSERT_TRUE(granted->back()->release(30s));
+    ASSERT_TRUE(advance_until([&] { return granted->size() > served; }, 30s));
+    EXPECT_EQ(stored().durable.value->holders.at(0).client, next);
+  }
+}
+
 // The parameters are the round trip in milliseconds, and how many of them fit into the timeout.
 class SlowCasWaiters : public CasWaiters,
                        public testing::WithParamInterface<std::tuple<int, int>> {};

@@ -46,6 +46,28 @@ TEST_F(LocalStore, RefusesAStaleValueAfterManyOtherPromises) {
   EXPECT_EQ(ask(first, stale, "66000"), Verdict::accepted);
 }
 
+TEST_F(LocalStore, ReusesItsEstimateOfAGrantsTimeAfterTheRecordIsRewritten) {
+  start_process({&server}).lease_source().acquire({.name = "a"}, {}, {}).value()->abandon();
+  advance(1s);
+  server.crash();
+  server.disk().edit().history.clear();
+  server.start();
+  const auto silence = [this] {
+    EmbeddedAcceptor reader{server.disk().open(false), true};
+    return std::get<Quiet>(reader.quiet(where, "a")).time;
+  };
+  advance(1min);
+  const auto before = silence();
+  ASSERT_GE(before, 59s);
+
+  EmbeddedAcceptor waiter{server.disk().open(false), true};
+  const Ballot later{1, 1000, {1, 7}, 0};
+  const auto promise = std::get<Answer>(waiter.serve(where, "a", Prepare{.ballot = later}));
+  ASSERT_EQ(ask(waiter, Accept{later, record_of(promise.state)}), Verdict::accepted);
+  advance(1min);
+  EXPECT_EQ(silence(), before + 1min);
+}
+
 TEST_F(Scripted, ANewHostTakesOverAlthoughAPowerCutHasLostTheHistory) {
   for (const ServerType kind : {ServerType::native, ServerType::ssh, ServerType::local}) {
     const auto servers = start_group(1, kind);
