@@ -141,7 +141,10 @@ std::optional<std::size_t> Cluster::place_for(const ServerIdentity& found) const
     // Sessions count votes by index, so a member keeps its index for the whole epoch.
     if (server.member == found.incarnation ||
         (server.greeting && server.greeting->identity.incarnation == found.incarnation)) {
-      return server.connected || server.replacement ? std::nullopt : std::optional(index);
+      // A member that is between two epochs is polled by reconnecting, so its address works even
+      // while it is disconnected. Replacing the address would postpone completing the change.
+      const bool answers = server.connected || (assembly_.is_between(index) && !server.down);
+      return answers || server.replacement ? std::nullopt : std::optional(index);
     }
     const bool is_free =
         (is_missing(index) || ((is_last_lead || precedes_change) && assembly_.is_between(index))) &&
