@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -197,6 +198,142 @@ TEST_F(Membership, NoMemberBeginsBeforeAMajorityHasEntered) {
     server->set_full(false);
   }
   EXPECT_EQ(acquire_and_release(start_process(from)), make_token(Epoch{2}, 1).value);
+}
+
+// The operator is killed when the change has been decided, before any server has entered it.
+class DecidedChange : public Membership {
+ protected:
+  void decide_earlier_change() {
+    Process& process = start_process(earlier);
+    process.on_group_step = [&](const GroupStep& step) {
+      if (step.kind == GroupStep::Kind::enter) {
+        process.kill();
+      }
+    };
+    process.run([&] { static_cast<void>(run_reconfigure(process, first, earlier, true)); });
+    ASSERT_TRUE(advance_until([&] { return !process.alive(); }));
+    advance(10ms);
+    ASSERT_TRUE(std::ranges::none_of(first, has_sealed));
+  }
+
+  Result<std::unique_ptr<Reconfiguration>> plan() {
+    Host& admin = add_host(wanted);
+    return prepare_reconfiguration(start_process(admin), admin.context(), {}, addresses_of(first));
+  }
+
+  const Servers first = start_group(3);
+  const Servers earlier = start_servers(3);
+  const Servers wanted = start_servers(3);
+  const IdleLocks idle{first, 3, 10, sim.random};
+};
+
+TEST_F(DecidedChange, ReconfigureCompletesItAsPlannedAndThenAppliesItsOwnList) {
+  decide_earlier_change();
+  const auto change = plan();
+  ASSERT_TRUE(change) << change.error().text;
+  ASSERT_TRUE((*change)->plan().notes.back().contains("completed first"));
+  const auto result = (*change)->run();
+  ASSERT_TRUE(result) << result.error().text;
+  EXPECT_EQ(result->epoch, 3U);
+  EXPECT_EQ(idle.find_loss(wanted), std::nullopt);
+}
+
+TEST_F(DecidedChange, ReconfigureStopsAfterItIfThePlanDidNotMentionIt) {
+  const auto change = plan();
+  ASSERT_TRUE(change) << change.error().text;
+  decide_earlier_change();
+  const auto result = (*change)->run();
+  ASSERT_FALSE(result);
+  EXPECT_EQ(result.error().code, Errc::bad_config);
+  EXPECT_EQ(idle.find_loss(earlier), std::nullopt);
+}
+
+// The parameter is true if the first operator is paused until the second one has finished.
+class TwoOperators : public Membership, public testing::WithParamInterface<bool> {};
+INSTANTIATE_TEST_SUITE_P(Membership, TwoOperators, testing::Bool());
+
+// All servers work, so neither operator may be sent to repair one.
+TEST_P(TwoOperators, NeitherSeesAnOutageWheneverTheSecondOneStarts) {
+  for (std::uint64_t sent = 0;; ++sent) {
+    SCOPED_TRACE("started after message " + std::to_string(sent));
+    const Servers from = start_group(3);
+    const IdleLocks idle(from, 1, 10, sim.random);
+    std::vector<Result<Reconfigured>> results;
+    const auto start_operator = [&](Server* kept) -> Process& {
+      const Servers to{from[1], kept, start_servers(1)[0]};
+      Process& process = start_process(to);
+      process.run([&, to] { results.push_back(run_reconfigure(process, from, to, true)); });
+      return process;
+    };
+    const std::uint64_t before = messages();
+    Process& first = start_operator(from[0]);
+    ASSERT_TRUE(advance_until([&] { return !results.empty() || messages() - before >= sent; }));
+    if (!results.empty()) {
+      break;
+    }
+    start_operator(from[2]);
+    if (GetParam()) {
+      first.pause();
+      ASSERT_TRUE(advance_until([&] { return !results.empty(); }));
+      first.resume();
+    }
+    ASSERT_TRUE(advance_until([&] { return results.size() == 2; }));
+    EXPECT_TRUE(results[0] || results[1]);
+    for (const auto& result : results) {
+      EXPECT_TRUE(result || result.error().code == Errc::bad_config) << result.error().text;
+      EXPECT_TRUE(result || !result.error().text.contains("--from-minority"))
+          << result.error().text;
+    }
+  }
+}
+
+// One of three members has begun the second epoch, one is waiting to begin, and one is lost.
+class PartlyBegunChange : public Membership {
+ protected:
+  PartlyBegunChange() {
+    const Group next = change_to(servers, servers);
+    for (Server* server : {servers[0], servers[1]}) {
+      EXPECT_TRUE(server->change_group({.kind = GroupStep::Kind::enter, .group = next}));
+    }
+    servers[2]->lose();
+    Process& process = start_process(servers);
+    process.on_group_step = [this](const GroupStep& step) {
+      if (step.kind == GroupStep::Kind::begin && servers[1]->is_up()) {
+        servers[1]->stop();
+      }
+    };
+    std::optional<Result<ChangeReport>> result;
+    const OperationHandle change = start_change(process, next, result);
+    EXPECT_TRUE(advance_until([&] { return result.has_value(); }));
+    servers[1]->start();
+    EXPECT_TRUE(servers[0]->identity().active);
+    EXPECT_FALSE(servers[1]->identity().active);
+  }
+
+  const Servers servers = start_group(3);
+};
+
+TEST_F(PartlyBegunChange, AClientThatHasTwoAddressesForTheWaitingMemberCompletesIt) {
+  sim.scenario.delay_min = sim.scenario.delay_max = 60ms;  // Timers expire during a handshake.
+  Host& host = sim.add_host(
+      {servers[0]->address(), servers[1]->add_address("other"), servers[2]->address()});
+  const Nanoseconds started = sim.now();
+  EXPECT_EQ(acquire_and_release(start_process(host)), make_token(Epoch{2}, 1).value);
+  EXPECT_LT(sim.now() - started, 10s);
+}
+
+TEST_F(PartlyBegunChange, AClientSwitchesAddressesIfTheWaitingMemberStopsAnsweringAtOne) {
+  const std::string other = servers[1]->add_address("other");
+  Host& host = sim.add_host({servers[0]->address(), other, servers[2]->address()});
+  sim.after(1s, [&] { host.unreachable.insert(other); });
+  EXPECT_EQ(acquire_and_release(start_process(host)), make_token(Epoch{2}, 1).value);
+}
+
+TEST_F(PartlyBegunChange, ReconfigureCompletesItAlthoughTheNewListOmitsTheWaitingMember) {
+  const Servers to = start_servers(1);
+  const auto result = run_reconfigure(start_process(to), servers, to, true);
+  ASSERT_TRUE(result) << result.error().text;
+  EXPECT_EQ(result->epoch, 3U);
 }
 
 // The operator wants to keep only the first server, and is killed when it has sealed the last one.

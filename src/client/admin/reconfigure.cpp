@@ -108,6 +108,35 @@ Result<void> check_all_support_epochs(BlockingQueries& members) {
                         " | check that these servers work and run dex-lock 0.2.0 or later");
 }
 
+// Returns true if one of the servers has entered or begun an epoch since its handshake.
+bool has_any_advanced(const BlockingQueries& servers) {
+  const auto stage_of = [](const ServerIdentity& one) {
+    return std::pair(one.proposed ? one.proposed->epoch : Epoch{0}, one.active.has_value());
+  };
+  Config config = servers.config();
+  config.servers.clear();
+  std::vector<ServerIdentity> before;
+  for (std::size_t server = 0; server < servers.size(); ++server) {
+    if (const auto& greeting = servers.server(server).greeting) {
+      config.servers.push_back(servers.config().servers[server]);
+      before.push_back(greeting->identity);
+    }
+  }
+  if (before.empty()) {
+    return false;
+  }
+  BlockingQueries now(servers.runtime(), config, std::nullopt, kPlanningLimits);
+  now.connect();
+  for (std::size_t server = 0; server < now.size(); ++server) {
+    if (const auto& greeting = now.server(server).greeting;
+        greeting && greeting->identity.incarnation == before[server].incarnation &&
+        stage_of(greeting->identity) > stage_of(before[server])) {
+      return true;
+    }
+  }
+  return false;
+}
+
 using std::chrono::milliseconds;
 using ChangeStage = ReconfigurationProgress::Stage;
 
@@ -146,7 +175,7 @@ class MemberChange final : public Reconfiguration {
       : request_(std::move(request)),
         target_(runtime_, context_.config, std::nullopt, kPlanningLimits) {}
 
-  // False: a change that somebody had left half-way is complete now; all is to be looked at anew.
+  // Returns false if planning must start over, because another change has finished or advanced.
   // `completed` lists the changes that earlier calls have completed.
   Result<bool> look(std::vector<ChangeReport>& completed) {
     if (context_.config.embedded_default) {
@@ -169,7 +198,8 @@ class MemberChange final : public Reconfiguration {
     TRY(all_answer());
     // Locks may be unavailable right now, so this comes before any wait for other servers.
     const auto latest = group_of_new_list(target_);
-    if (latest && *latest && !all_vote_in(**latest) && complete_earlier(**latest, completed)) {
+    if (latest && *latest && !all_vote_in(target_, **latest) &&
+        complete_earlier(**latest, completed)) {
       return false;
     }
     TRY_ASSIGN(auto present,
@@ -177,7 +207,19 @@ class MemberChange final : public Reconfiguration {
     if (present.unfinished && complete_earlier(*present.unfinished, completed)) {
       return false;
     }
-    TRY(make_plan(std::move(present)));
+    // The members that have yet to begin the current epoch need not be in the new list.
+    if (const auto& group = present.servers->assembly().group();
+        group && votes(*present.servers, *group) < majority(group->members.size()) &&
+        !all_vote_in(*present.servers, *group) && complete_earlier(*group, completed)) {
+      return false;
+    }
+    if (const auto planned = make_plan(present); !planned) {
+      // Servers refuse requests during another client's change, which looks like an outage.
+      if (planned.error().code == Errc::no_quorum && has_any_advanced(*present.servers)) {
+        return false;
+      }
+      return std::unexpected(planned.error());
+    }
     planned_at_ = runtime_.steady_now();
     for (const ChangeReport& earlier : completed) {
       if (earlier.pause.count() > 0) {
@@ -219,6 +261,9 @@ class MemberChange final : public Reconfiguration {
     const bool is_ours = same_change(decided, next);
     const auto started = runtime_.steady_now();
     auto report = complete_change(decided, is_ours);
+    if (!report && is_overtaken(decided)) {
+      return std::unexpected(changed_meanwhile());
+    }
     if (!report && !is_ours) {
       return abandon_and_restart(decided, report.error());
     }
@@ -227,7 +272,8 @@ class MemberChange final : public Reconfiguration {
                   report.error().text + " | fix the problem and run dex-lock reconfigure again");
     }
     if (!same_change(report->group, next)) {
-      return std::unexpected(changed_meanwhile());
+      return was_announced(report->group) ? restart_after(*report)
+                                          : std::unexpected(changed_meanwhile());
     }
     if (auto noted = context_.memory.remember_group(next); !noted) {
       report->troubles.push_back(noted.error().text);
@@ -243,6 +289,15 @@ class MemberChange final : public Reconfiguration {
       drop_sealed_records(runtime_, context_.config, next);
     }
     return done;
+  }
+
+  // Returns true if a server of the new list has moved past `change` since the plan was made.
+  [[nodiscard]] bool is_overtaken(const Group& change) const {
+    BlockingQueries now(runtime_, context_.config, std::nullopt, kPlanningLimits);
+    now.connect();
+    const auto latest = group_of_new_list(now).value_or(std::nullopt);
+    return latest && latest->id == change.id && latest->epoch > change.epoch &&
+           latest != group_of_new_list(target_).value_or(std::nullopt);
   }
 
   [[nodiscard]] SuccessorRule rule_for(const Group& change) const {
@@ -284,11 +339,12 @@ class MemberChange final : public Reconfiguration {
                                      " | start these servers, or remove them from lock_servers");
   }
 
-  // Returns false if a server of the new list has entered this epoch without beginning it.
-  [[nodiscard]] bool all_vote_in(const Group& epoch) const {
-    for (std::size_t server = 0; server < target_.size(); ++server) {
-      const ServerIdentity& one = identity(server);
-      if (one.proposed && same_change(*one.proposed, epoch) && !one.active) {
+  // Returns false if one of the servers has entered this epoch without beginning it.
+  [[nodiscard]] static bool all_vote_in(const BlockingQueries& servers, const Group& epoch) {
+    for (std::size_t server = 0; server < servers.size(); ++server) {
+      const auto& greeting = servers.server(server).greeting;
+      if (greeting && greeting->identity.proposed &&
+          same_change(*greeting->identity.proposed, epoch) && !greeting->identity.active) {
         return epoch.epoch.value == 1;
       }
     }
@@ -347,17 +403,39 @@ class MemberChange final : public Reconfiguration {
     if (!done) {
       return std::unexpected(cannot_complete(why));
     }
-    if (!same_change(done->group, *replacement)) {
+    if (!same_change(done->group, *replacement) && !was_announced(done->group)) {
       return std::unexpected(changed_meanwhile());
     }
+    return restart_after(*done);
+  }
+
+  // Returns true if `change` is the earlier change that the plan mentions, or its cancellation.
+  [[nodiscard]] bool was_announced(const Group& change) const {
+    return announced_ && change.epoch == announced_->epoch &&
+           (change.members == announced_->members || change.members == group_.members);
+  }
+
+  // Plans and runs this change again, starting from the epoch that `earlier` has begun.
+  Result<Reconfigured> restart_after(const ChangeReport& earlier) {
+    // This host may have its own names for the members that have stayed.
+    std::vector<std::string> from = earlier.group.addresses;
+    for (std::size_t member = 0; member < from.size(); ++member) {
+      const auto at = static_cast<std::size_t>(
+          std::ranges::find(group_.members, earlier.group.members[member]) -
+          group_.members.begin());
+      if (at < addresses_.size() && std::ranges::count(from, addresses_[at]) == 0) {
+        from[member] = addresses_[at];
+      }
+    }
     ChangeRequest again = request_;
-    again.follows_damage = request_.follows_damage || has_damaged_locks(result_of(*done));
-    again.options.from = fmt::format("{}", fmt::join(addresses_, " "));
+    again.follows_damage = request_.follows_damage || has_damaged_locks(result_of(earlier));
+    again.options.from = fmt::format("{}", fmt::join(from, " "));
     TRY_ASSIGN(const auto change, prepared(again));
+    change->announced_.reset();  // The operator does not see this plan.
     TRY_ASSIGN(auto changed, change->run());
-    changed.pause += done->pause;
-    std::ranges::copy(done->frozen, std::back_inserter(changed.frozen));
-    std::ranges::copy(done->unnamed, std::back_inserter(changed.lost));
+    changed.pause += earlier.pause;
+    std::ranges::copy(earlier.frozen, std::back_inserter(changed.frozen));
+    std::ranges::copy(earlier.unnamed, std::back_inserter(changed.lost));
     return changed;
   }
 
@@ -396,7 +474,7 @@ class MemberChange final : public Reconfiguration {
     return {};
   }
 
-  Result<void> make_plan(PresentGroup present) {
+  Result<void> make_plan(PresentGroup& present) {
     TRY(choose_group(present));
     TRY(check_stores_can_join(target_, group_));
     BlockingQueries& servers = *present.servers;
@@ -431,6 +509,7 @@ class MemberChange final : public Reconfiguration {
     TRY(survey_locks(servers, left, group_, target_, options_, plan_));
     if (const auto pending = plan_.changes ? pending_successor(servers) : std::nullopt;
         pending && pending->members != wanted().members) {
+      announced_ = pending;
       plan_.pause *= 2;
       plan_.notes.push_back(fmt::format(
           "an earlier reconfigure did not finish moving the locks to {}; that move will be "
@@ -634,6 +713,7 @@ class MemberChange final : public Reconfiguration {
   std::vector<std::string> addresses_;            // of its members, in their order
   std::optional<std::pair<Group, Error>> stuck_;  // An earlier change failed to complete.
   std::vector<std::string> survivors_;            // of its members, by their addresses
+  std::optional<Group> announced_;                // The plan mentions this earlier change.
   std::string jump_obstacle_;
   ReconfigurationPlan plan_;
   SteadyTime planned_at_;
