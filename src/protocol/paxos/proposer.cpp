@@ -348,12 +348,14 @@ ProposerOutput Proposer::propose(const Record& base, const std::vector<Ticket>& 
   if ((operation_.want_sticky || change.heir) && ballot_.round < kRoundMax) {
     next_ = Ballot{ballot_.epoch, ballot_.round + 1, change.heir.value_or(me_), 0};
   }
+  const Answer* promise = servers_ == 1 ? answer_of(replies_.front()) : nullptr;
+  const auto basis = promise != nullptr ? std::optional(promise->state.accepted) : std::nullopt;
   sent_ = now;
   ++attempt_;
   phase_ = Phase::accepting;
   replies_.assign(servers_, std::nullopt);
   ProposerOutput output;
-  send_all(output, Accept{ballot_, proposed_, next_, operation_.open});
+  send_all(output, Accept{ballot_, proposed_, next_, operation_.open, basis});
   return output;
 }
 

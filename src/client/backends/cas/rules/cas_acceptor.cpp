@@ -207,11 +207,12 @@ Verdict CasAcceptor::on_accept(StoredLock& lock, const Accept& accept, const Con
   // The promise is made again, so an eviction fails if a heartbeat has been written since. Another
   // record may promise the same ballot to a successor, but that promise is for another value.
   const bool is_promised =
-      promise == nullptr ? !is_superseded && accept.ballot == durable.promised
+      promise == nullptr ? !is_superseded && !accept.basis && accept.ballot == durable.promised
                          : promise->basis == durable &&
                                promise_on(durable, lock, promise->prepare) == Verdict::promise;
   const bool is_repeated = accept.ballot == lock.durable.accepted;
-  if (!is_repeated && (!is_promised || !descends_from(lock.durable.value, accept.value) ||
+  if (!is_repeated && (!is_promised || accept.is_stale_for(durable.accepted) ||
+                       !descends_from(lock.durable.value, accept.value) ||
                        hands_to_absent_waiter(lock, accept.value))) {
     return Verdict::low;
   }

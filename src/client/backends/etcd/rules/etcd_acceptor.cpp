@@ -126,7 +126,7 @@ EtcdAcceptor::Output EtcdAcceptor::evaluate(const EtcdSight& seen, bool fresh) {
     auto& tentatives = memory_->tentatives;
     std::erase_if(tentatives, [&](const auto& entry) {  // too low, or passed by this very one
       return entry.first < seen.durable.promised ||
-             entry.first.proposer == prepare->ballot.proposer;
+             (entry.first.proposer == prepare->ballot.proposer && entry.first < prepare->ballot);
     });
     tentatives.insert_or_assign(
         prepare->ballot, EtcdMemory::Tentative{*prepare, seen.record_revision, memory_->calls});
@@ -137,7 +137,7 @@ EtcdAcceptor::Output EtcdAcceptor::evaluate(const EtcdSight& seen, bool fresh) {
   if (const auto* accept = std::get_if<Accept>(&request_)) {
     // Another record may promise the very ballot that was promised on sight of this one: to an
     // heir.
-    const bool on_record = !tentative_ && accept->ballot == durable.promised;
+    const bool on_record = !tentative_ && !accept->basis && accept->ballot == durable.promised;
     if (tentative_ && tentative_->record_revision == seen.record_revision) {
       if (promise_on_sight(durable, soft, boot, tentative_->prepare).verdict != Verdict::promise) {
         return settle(Verdict::low, seen, fresh);
@@ -145,7 +145,7 @@ EtcdAcceptor::Output EtcdAcceptor::evaluate(const EtcdSight& seen, bool fresh) {
     } else if (!on_record && accept->ballot != durable.accepted) {
       return settle(Verdict::low, seen, fresh);  // a value is taken only on a promise
     }
-    if (hands_to_nobody(seen, accept->value)) {
+    if (accept->is_stale_for(durable.accepted) || hands_to_nobody(seen, accept->value)) {
       return settle(Verdict::low, seen, fresh);
     }
   }

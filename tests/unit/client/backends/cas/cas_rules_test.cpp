@@ -70,6 +70,15 @@ TEST_F(CasRules, APiggybackedPromiseCarriesNoValueFromALostRecord) {
   EXPECT_EQ(verdict(Accept{ballot(2, 1), held(8, "bob"), std::nullopt}), Verdict::accepted);
 }
 
+TEST_F(CasRules, AForgottenPromiseIsNotMistakenForAPiggybackedOne) {
+  const Accept stale{.ballot = ballot(6, 2), .value = held(9, "bob"), .basis = ballot(1, 1)};
+  ASSERT_EQ(verdict(Prepare{.ballot = stale.ballot}), Verdict::promise);
+  acceptor = {};
+  ASSERT_EQ(verdict(Prepare{.ballot = ballot(5, 1)}), Verdict::promise);
+  ASSERT_EQ(verdict(Accept{ballot(5, 1), held(8, "bob"), stale.ballot}), Verdict::accepted);
+  EXPECT_EQ(verdict(stale), Verdict::low);
+}
+
 TEST_F(CasRules, WritingTheSameRecordAgainIsNeitherActivityNorNews) {
   lock.active_at = 5s;
   const StoredLock before = lock;

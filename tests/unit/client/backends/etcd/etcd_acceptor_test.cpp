@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "protocol/paxos/proposer.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
 
@@ -161,6 +162,39 @@ TEST_F(EtcdAcceptorTest, TakesNoValueOnAPromiseThatIsForAnotherRecord) {
     output = acceptor.on_outcome(now);
   }
   EXPECT_EQ(verdict(output), Verdict::low);
+}
+
+// Another Prepare of the same client is delayed, repeated or early, or the link forgets the lock.
+// Meanwhile a handover promises the client the ballot that it is about to use for an older record.
+TEST_F(EtcdAcceptorTest, RefusesAStaleValueAfterItsPromiseWasReplacedOrForgotten) {
+  const Ballot mine = ballot(4, 1);
+  const EtcdOutcome before = told(6, {{"/p/lock/x", text_after(ballot(1, 2), kFree), 6}});
+  Durable granted = parse_durable(text_after(ballot(3, 2), held(5))).value();
+  granted.promised = mine;
+  const EtcdOutcome after = told(8, {{"/p/lock/x", durable_text(granted), 8}});
+  const auto reply_to = [this](const Request& request, const EtcdOutcome& seen) {
+    EtcdAcceptor acceptor = serve(request);
+    const auto output = acceptor.start();
+    return output.reply ? output.reply : acceptor.on_outcome(seen).reply;
+  };
+  for (const std::uint32_t other_round : {0U, 3U, 4U, 5U}) {
+    SCOPED_TRACE(other_round);
+    *memory_ = {};
+    Proposer proposer(1, Epoch{1}, mine.proposer);
+    proposer.start_above(3);
+    Operation rewrite{};
+    rewrite.change = [](const Record& base, const auto&) { return Change{.next = base}; };
+    const Send prepare = proposer.start(rewrite, {}, {}).sends.at(0);
+    const Reply promise = reply_to(prepare.request, before).value();
+    const Send accept = proposer.on_reply(0, prepare.attempt, promise, {}).sends.at(0);
+    if (other_round == 0) {
+      *memory_ = {};
+    } else {
+      reply_to(Prepare{.ballot = ballot(other_round, 1)}, other_round == 4 ? after : before);
+    }
+    const auto reply = reply_to(accept.request, after);
+    EXPECT_TRUE(reply && std::get<Answer>(*reply).verdict == Verdict::low);
+  }
 }
 
 TEST_F(EtcdAcceptorTest, EvictsOnlyOverTheHeartbeatItSaw) {
