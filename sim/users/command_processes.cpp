@@ -67,13 +67,14 @@ void CommandProcesses::react_to_signal(Member& process, int signal) {
 }
 
 void CommandProcesses::kill_all(bool as_slowly_as_possible) {
+  // With skewed clocks, the checker's estimate of the lease's start can move after the first call.
+  remove_by(instant_after(lease_start_, limit_));
   if (std::exchange(are_killed_, true)) {
     return;
   }
   for (Member& process : processes_) {
     process = {process.is_main, Nanoseconds::max(), {.signal = kSigkill}, true};
   }
-  remove_by(instant_after(lease_start_, limit_));
   if (!as_slowly_as_possible) {
     remove_by(instant_after(host_.now(), between(sim_.random, {}, limit_ / 50)));
   }
