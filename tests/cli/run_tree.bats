@@ -192,6 +192,23 @@ EOF
   daemon_is_gone
 }
 
+@test "run explains the loss if the command exited after the lease while run was paused" {
+  beside holder dex-lock run --timeout 2 --stop-timeout 600 job -- \
+    sh -c 'echo $$ >command; until [ -e go ]; do sleep 0.02; done'
+  eventually test -s command
+  kill -STOP "${PID[holder]}"
+  stopped_at=$(now_ms)
+  lease_is_over() {
+    [ "$(now_ms)" -gt $((stopped_at + 2000)) ]
+  }
+  eventually lease_is_over
+  touch go
+  eventually test ! -e "/proc/$(cat command)"
+  kill -CONT "${PID[holder]}"
+  [ "$(status_of holder)" -eq 121 ]
+  grep -q 'lock job is lost: ' holder.err
+}
+
 # another_user: `as_other COMMAND...` runs it as one whose lock server is a store in $other, the current directory;
 # ./become is there for what sudo is elsewhere.
 another_user() {

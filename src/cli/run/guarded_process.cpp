@@ -181,15 +181,13 @@ ProgramReport GuardedProcess::take_report() {
 
 bool GuardedProcess::anything_left() {
   // /proc may hide some members of the control group.
-  if (!survivors().empty() || (group_ != nullptr && !group_->processes().empty())) {
-    return true;
-  }
-  // If the sentinel has died since the command exited, that search has missed its orphans.
+  const bool found = !survivors().empty() || (group_ != nullptr && !group_->processes().empty());
+  // If the sentinel has died since the command exited, that search may have missed its orphans.
   if (ended() && sentinel_.alive() && sentinel_.next(kAtOnce) && !sentinel_.alive()) {
     report_.sentinel_died = has_new_report_ = true;
-    return !survivors().empty();
+    return found || !survivors().empty();
   }
-  return false;
+  return found;
 }
 
 void GuardedProcess::give_terminal() const {

@@ -104,6 +104,10 @@ class Guardian {
         return complain_at_once("lock " + options_.lease.name +
                                 " is lost: this process was paused for too long (by a suspend, "
                                 "SIGSTOP or overload); the command was killed during the pause");
+      case Kind::report_late_exit:
+        return complain_at_once("lock " + options_.lease.name +
+                                " is lost: this process was paused for too long (by a suspend, "
+                                "SIGSTOP or overload); the command may have outlasted its lease");
       case Kind::report_dead_sentinel:
         return complain_at_once(
             "a dex-lock helper process died, so the command could no longer be supervised and was "

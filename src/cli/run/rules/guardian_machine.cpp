@@ -275,8 +275,8 @@ void GuardianMachine::finish() {
   result_.status = program_.status;
   if (is_lost_ || program_.was_overdue || age >= settings_.terms.lease) {
     result_.fate = age > ladder_.gone_by ? Fate::lost_late : Fate::lost;
-    if (program_.was_overdue && !is_lost_) {
-      add(Kind::report_overdue);
+    if (!is_lost_) {
+      add(program_.was_overdue ? Kind::report_overdue : Kind::report_late_exit);
     }
   } else {
     if (is_over_limit_) {

@@ -67,6 +67,7 @@ struct GuardianStep {
     start_wanted_hook,  // The hook receives the latest request.
     report_loss,
     report_overdue,
+    report_late_exit,
     report_dead_sentinel,
     wait,   // Wait until the boot clock shows `until`, or until there is something new to read.
     finish  // result() is final.
