@@ -19,6 +19,7 @@
 #include "cli/dashboard/dashboard_command.hpp"
 #include "cli/database_command.hpp"
 #include "cli/failover/failover_command.hpp"
+#include "cli/gateway_command.hpp"
 #include "cli/guard/guard_command.hpp"
 #include "cli/health_command.hpp"
 #include "cli/inspect/check_command.hpp"
@@ -86,6 +87,7 @@ constexpr std::array kCommands{
     Command{"health", health_command, false, "check whether a lock server is healthy"},
     Command{"lock-server-init", server_init_command, true, "check a lock server's store at boot"},
     Command{"manual", manual_command, false, "generate manual pages or shell completion"},
+    Command{"gateway", gateway_command, false, kHidden},
     Command{"complete", complete_command, false, kHidden},
 };
 

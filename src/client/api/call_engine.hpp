@@ -39,6 +39,7 @@ class CallEngine {
   }
   // Runs the operation that changes the lock's record.
   [[nodiscard]] Result<AmendOutcome> amend(const Amendment& amendment);
+  [[nodiscard]] EngineHandle& handle() { return *handle_; }
   [[nodiscard]] Engine& engine() { return handle_->engine(); }
 
  private:

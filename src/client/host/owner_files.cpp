@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/host/owner.hpp"
+#include "client/host/owner_state.hpp"
 #include "client/host/state_file.hpp"
 #include "client/host/try_flock.hpp"
 #include "protocol/session/saved.hpp"
@@ -49,6 +50,11 @@ OwnerUse use_of_owner_file(const OwnerFile& file, const FileMoment& now, const P
   }
   const auto age = now.wall - file.written;
   const auto saved = state ? saved_in(state->content) : std::nullopt;
+  // A shell client may have moved to another gateway, and it survives the loss of this file.
+  if (owner.starts_with(kGatewayOwner) &&
+      age > kNameKept + (saved ? saved->lease : Nanoseconds())) {
+    return OwnerUse::expired;
+  }
   if (saved && saved->token.value == 0 && !saved->maybe_listed && !saved->place) {
     return owner.starts_with("env-") && age > kNameKept ? OwnerUse::expired : OwnerUse::idle;
   }

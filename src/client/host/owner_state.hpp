@@ -21,6 +21,9 @@
 
 namespace dexlock {
 
+// The keys of the owners that a gateway acts for begin with this.
+inline constexpr const char* kGatewayOwner = "gateway-";
+
 class OwnerState {
  public:
   // `lock_file`: key_file_name() of the lock; `owner`: OwnerIdentity::key.
@@ -37,6 +40,7 @@ class OwnerState {
   [[nodiscard]] Result<void> save(const Saved& saved) const;
   // The owner holds nothing, and has no place in line. It uses the ID `fresh` from now on.
   void forget(const ClientId& fresh) const;
+  void remove() const { file_.remove(); }
   // False: it has never called for this lock.
   [[nodiscard]] bool is_known() const;
 

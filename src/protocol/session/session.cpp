@@ -294,7 +294,7 @@ void Session::on_chosen(SessionOutput& output, const Chosen& chosen, Instant now
     }
   } else if (const auto* amending = std::get_if<Amending>(&task_)) {
     newer_ = chosen.value->newer ? chosen.value->newer->op : OpId{};
-    output.events.emplace_back(Amended{chosen.value, amending->sent});
+    output.events.emplace_back(Amended{chosen.value, amending->sent, chosen.ballot});
     task_ = Nothing{};
   } else {
     on_confirmed(output, chosen, now);

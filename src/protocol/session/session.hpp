@@ -93,6 +93,7 @@ struct Viewed {};  // a majority has answered
 struct Amended {   // a majority has `record`
   Record record;
   bool sent = false;  // with the change, or after this session has sent it; else it was so already
+  Ballot ballot{};    // The record was chosen at this ballot.
 };
 struct NotAmended {  // nor will it be
   Declined declined{};

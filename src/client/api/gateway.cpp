@@ -1,0 +1,96 @@
+#include "client/api/gateway.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/try.hpp"
+#include "client/api/call_engine.hpp"
+#include "client/api/gateway_request.hpp"
+#include "client/host/owner_state.hpp"
+#include "protocol/record/key_file_name.hpp"
+
+namespace dexlock {
+namespace {
+
+std::set<std::string> lock_places(const Config& config) {
+  std::set<std::string> places;
+  for (const ServerEntry& entry : config.servers) {
+    const ServerPlace place = entry.backend->place(entry, config);
+    places.insert(place.key + '\n' + place.directory.value_or(""));
+  }
+  return places;
+}
+
+// The client's list is only compared. Connecting to it would let a restricted key reach any address
+// or directory.
+Result<void> check_same_locks(const ClientContext& context, const GatewayRequest& request) {
+  if (context.config.embedded_default) {
+    return fail(Errc::bad_config,
+                "this gateway has no lock servers configured, and would use its local locks | copy "
+                "the client's lock_servers and remote_path to /etc/dex-lock/ on the gateway");
+  }
+  const auto is_path = [](const ServerEntry& entry) {
+    return entry.capabilities.is_local || !entry.socket.path.empty();
+  };
+  if (request.has_other_gateways && std::ranges::any_of(context.config.servers, is_path)) {
+    return fail(Errc::bad_config,
+                "this gateway keeps its locks behind a local path, which is a different place on "
+                "each gateway | use lock servers on the network, or list only one gateway");
+  }
+  Config wanted = context.config;
+  TRY_ASSIGN(wanted.servers, parse_servers("the client's lock_servers", request.lock_servers));
+  TRY_ASSIGN(wanted.remote_path,
+             request.remote_path.empty()
+                 ? Result<RemotePath>()
+                 : parse_remote_path_file("the client's remote_path", request.remote_path));
+  // Once the client knows its group, that ID decides. The lists differ during a membership change.
+  const auto places = lock_places(wanted);
+  if (!request.call.group.empty() || places == lock_places(context.config) ||
+      places == lock_places(context.present_config())) {
+    return {};
+  }
+  const auto describe = [differs = wanted.remote_path !=
+                                   context.config.remote_path](const Config& config) {
+    return fmt::format("{}{}", fmt::join(shown_names(config), " "),
+                       differs ? " with remote_path " + config.remote_path.path : "");
+  };
+  return fail(Errc::bad_config,
+              fmt::format("this gateway would use other locks than the client | gateway: {} | "
+                          "client: {} | use the same lock_servers and remote_path on both",
+                          describe(context.config), describe(wanted)));
+}
+
+}  // namespace
+
+Result<void> answer_shell_client(std::string_view text, const std::optional<KeeperUse>& keeper,
+                                 const std::function<bool(const std::string&)>& send,
+                                 Remarks& remarks) {
+  TRY_ASSIGN(auto request, parse_gateway_request(text));
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY(check_same_locks(context, request));
+  GatewayCall& call = request.call;
+  const bool acquires =
+      call.kind == GatewayCall::Kind::acquire || call.kind == GatewayCall::Kind::restart;
+  if (acquires || call.kind == GatewayCall::Kind::transfer) {
+    OwnerState(context.paths.state(), key_file_name(call.name), kGatewayOwner).remove_stale();
+  }
+  Remarks about_servers;
+  CallEngine engine(context, call.name, {.keeper = keeper, .remarks = &about_servers});
+  TRY_ASSIGN(const auto reply, run_gateway_call(engine.handle(), call, about_servers));
+  remarks.warnings = about_servers.warnings;
+  if (!reply.reason.empty()) {
+    remarks.notes.push_back(reply.reason);
+  }
+  if (!send(gateway_reply_text(reply)) && acquires) {
+    // The client cannot have started its work, so other clients need not wait for a whole lease.
+    call.kind = GatewayCall::Kind::release;
+    call.hold = {reply.hold};
+    TRY(run_gateway_call(engine.handle(), call, about_servers));
+  }
+  return {};
+}
+
+}  // namespace dexlock

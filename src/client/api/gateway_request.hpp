@@ -1,0 +1,23 @@
+// The text that a shell client and a gateway exchange. See docs/internals/wire.md.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "client/ops/gateway_call.hpp"
+
+namespace dexlock {
+
+struct GatewayRequest {
+  GatewayCall call;
+  std::string lock_servers;  // These two are the contents of the client's configuration files.
+  std::string remote_path;
+  bool has_other_gateways = false;
+};
+
+[[nodiscard]] Result<GatewayRequest> parse_gateway_request(std::string_view text);
+[[nodiscard]] std::string gateway_reply_text(const GatewayReply& reply);
+
+}  // namespace dexlock
