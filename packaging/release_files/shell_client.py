@@ -1,0 +1,37 @@
+"""The archive of the shell client, which suits every system."""
+
+import io
+import pathlib
+import re
+import tarfile
+
+from .sources import File, Release, below, source, sources, timestamp
+
+README_END = """
+## Check this machine
+
+Run `sh verify-port --client conf` to check the client and your gateways, or `sh verify-port --server` to check this machine
+as a lock server. The pages under `docs/` that this file mentions are in the source and in the archives for Linux.
+"""
+
+
+def _readme() -> File:
+    """The other pages are not in the archive, so links to them become plain references."""
+    page = source("docs/shell-client.md").data.decode()
+    return File((re.sub(r"\[([^\]]+)\]\(([\w/.-]+\.md)[^)]*\)", r"\1 (docs/\2)", page) + README_END).encode())
+
+
+def archive(release: Release) -> pathlib.Path:
+    """Old systems lack gzip and the newer tar formats, and some file systems lack links, so this uses none of them."""
+    tree = {"LICENSE": source("LICENSE"), "README.md": _readme(), "verify-port": source("tests/verify-port", 0o755),
+            **sources("tests", "port/*.sh"), **below("port/store", sources("src/client/backends/ssh/shell", "*.sh"))}
+    for command in ("init-lock", "get-lock", "release-lock"):
+        tree["bin/" + command] = source("bindings/sh/bin/" + command, 0o755)
+    name = "dex-lock-sh-" + release.version
+    path = release.output / (name + ".tar")
+    with tarfile.open(path, "w", format=tarfile.USTAR_FORMAT) as tar:
+        for member, file in sorted(below(name, tree).items()):
+            entry = tarfile.TarInfo(member)
+            entry.size, entry.mode, entry.mtime = len(file.data), file.mode, timestamp()
+            tar.addfile(entry, io.BytesIO(file.data))
+    return path
