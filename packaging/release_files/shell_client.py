@@ -10,8 +10,8 @@ from .sources import File, Release, below, source, sources, timestamp
 README_END = """
 ## Check this machine
 
-Run `sh verify-port --client conf` to check the client and your gateways, or `sh verify-port --server` to check this machine
-as a lock server. The pages under `docs/` that this file mentions are in the source and in the archives for Linux.
+Run `sh verify-port --client conf` to check the client and your gateways, or `sh verify-port --server` to check
+this machine as a lock server. The pages under `docs/` are in the source and in the archives for Linux.
 """
 
 

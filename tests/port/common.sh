@@ -5,7 +5,7 @@
 set -f
 LC_ALL=C
 export LC_ALL
-place=''
+place='' code=0
 
 # enter_scratch PARENT creates $place, which is removed at the end.
 enter_scratch() {
