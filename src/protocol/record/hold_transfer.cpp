@@ -49,11 +49,16 @@ Change transfer_hold(const Record& base, const RemoteHold& hold, FencingToken to
   if (next.count >= kTokenCountMax) {
     return Change::decline(Declined::used_up);
   }
+  if (make_token(spec.epoch, next.count + 1) <= token) {
+    return Change::decline(Declined::set_back);
+  }
   next.last = Departed{holder->token, holder->client, EndKind::released, false, holder->who};
   next.op = spec.op;
   holder->token = make_token(spec.epoch, ++next.count);
   holder->client = hold.client();
   holder->op = spec.op;
+  // With a ticket and no heartbeat, the new token would have only the short lease of a handover.
+  holder->ticket.reset();
   return Change::write_if_room(std::move(next));
 }
 
