@@ -7,6 +7,7 @@
 #include "sim/world/etcd_world.hpp"
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
+#include "sim/world/gateway_runs.hpp"
 #include "sim/world/membership_world.hpp"
 #include "sim/world/recovery_world.hpp"
 #include "sim/world/reservation_runs.hpp"
@@ -22,6 +23,9 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 }  // namespace
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (limits.only_gateways || is_gateway_plant(limits.plant)) {
+    return run_gateways(seed, limits, tracing);
+  }
   if (limits.only_stopping) {
     return run_stopping(seed, limits, tracing);
   }
@@ -58,6 +62,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (limits.only_gateways || is_gateway_plant(limits.plant)) {
+    return "feature=gateways " + mix_text(draw_gateway_mix(seed, limits));
+  }
   if (limits.only_stopping) {
     return "feature=stopping " + mix_text(draw_stopping_mix(seed, limits));
   }

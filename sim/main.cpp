@@ -84,6 +84,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_pruning ? " --pruning" : "";
   command += limits.only_slow ? " --slow" : "";
   command += limits.only_stopping ? " --stopping" : "";
+  command += limits.only_gateways ? " --gateways" : "";
   command += limits.only_reservations ? " --reservations" : "";
   command += limits.only_recovery ? " --recovery" : "";
   command += limits.only_migration ? " --migration" : "";
@@ -322,6 +323,9 @@ int main_or_throw(int argc, char** argv) {
                  "Pause and signal every call of dex-lock run")
       ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
                  "--reservations", "--slow", "--calm");
+  run_app->add_flag("--gateways", options.limits.only_gateways, "Add shell clients to every run")
+      ->excludes("--forming", "--absences", "--brief", "--recovery", "--migration",
+                 "--reservations", "--slow", "--calm", "--stopping", "--unbounded-clocks");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");

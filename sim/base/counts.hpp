@@ -117,6 +117,9 @@ enum class Seen : std::size_t {
   cas_deletions,
   cas_failovers,
   cas_restores,
+  gateway_calls,
+  gateway_renewals,
+  hold_transfers,
   count,
 };
 
@@ -227,7 +230,10 @@ inline constexpr std::array<const char*, static_cast<std::size_t>(Seen::count)> 
     "cas-late-calls",
     "cas-deletions",
     "cas-failovers",
-    "cas-restores"};
+    "cas-restores",
+    "gateway-calls",
+    "gateway-renewals",
+    "hold-transfers"};
 
 class Counts {
  public:

@@ -129,6 +129,11 @@ enum class Plant : std::uint32_t {
   cas_floor_ignored,
   cas_timeline_ignored,
   cas_settled_early,
+  // These are bugs of shell clients and gateways.
+  shell_lease_from_reply,
+  transfer_acquires,
+  hold_id_reused,
+  old_generation_trusted,
   // what is done wrong when a group is formed
   group_activated_unseen,
   vote_while_proposed,
@@ -141,6 +146,11 @@ enum class Plant : std::uint32_t {
 // These need pipelines that reserve the lock.
 [[nodiscard]] constexpr bool is_reservation_plant(Plant plant) {
   return plant >= Plant::reservation_forgotten && plant <= Plant::latest_stops_holder;
+}
+
+// These need shell clients.
+[[nodiscard]] constexpr bool is_gateway_plant(Plant plant) {
+  return plant >= Plant::shell_lease_from_reply && plant <= Plant::old_generation_trusted;
 }
 
 // These need an operator who prunes locks.

@@ -73,6 +73,10 @@ struct Scenario {
   std::uint32_t outcome_share = 0;         // These jobs store their outcome.
   std::chrono::milliseconds wall_error{};  // A host's wall clock is wrong by up to this much.
 
+  std::size_t gateways = 0;
+  std::size_t shell_scripts = 0;    // These come in addition to `clients`.
+  std::uint32_t gateway_fault = 0;  // Each kind of fault strikes this share of their calls.
+
   Nanoseconds hold_max{};
   Nanoseconds think_max{};
   Nanoseconds patience_max{};
@@ -173,6 +177,7 @@ struct MixLimits {
   bool only_migration = false;     // Every seed moves its locks to another group.
   bool only_slow = false;          // Every seed has slow replies or slow connections.
   bool only_stopping = false;      // Every seed disturbs the calls of `run`.
+  bool only_gateways = false;      // Every seed has shell clients.
   std::string only_judge;
   Plant plant = Plant::none;
 

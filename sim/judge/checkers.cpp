@@ -173,6 +173,9 @@ const Record& LockCheckers::newest() const {
 
 // An overruled proposal can have an outdated request, so all votes for the grant have to agree.
 void LockCheckers::on_vote(const Record& value) {
+  if (all_.scenario.gateways != 0) {
+    transfers.on_vote(value);
+  }
   if (all_.scenario.deploys && !value.is_free()) {
     const Holder& holder = value.holders.front();
     bool& superseded = superseded_.try_emplace({holder.who, holder.token}, true).first->second;

@@ -27,6 +27,7 @@
 #include "sim/judge/proposal_watch.hpp"
 #include "sim/judge/queue_judge.hpp"
 #include "sim/judge/reservation_judge.hpp"
+#include "sim/judge/transfer_log.hpp"
 
 namespace dexlock::sim {
 
@@ -87,6 +88,7 @@ class LockCheckers {
   JobJudge jobs;
   ReservationJudge reservations;
   OutcomeJudge outcomes;
+  TransferLog transfers;
   // Each of these returns what one user holds at the moment.
   std::map<std::size_t, std::function<std::optional<Hold>()>> users;
   std::vector<RegisterCheckers*> groups;

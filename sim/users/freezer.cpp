@@ -16,8 +16,8 @@ std::optional<Nanoseconds> Freezer::own_timer() const {
 
 void Freezer::on_own_timer() {
   const Record& record = sim_.checkers.lock(lock_).newest();
-  if (const auto before = std::exchange(grants_when_frozen_, std::nullopt);
-      before && record.count != *before) {
+  if (const auto before = std::exchange(frozen_record_, std::nullopt);
+      before && !sim_.checkers.lock(lock_).transfers.explains(*before, record)) {
     sim_.findings.add(sim_.now(), "freeze", "the lock was granted while it was frozen");
   } else if (before && record.gate.state == GateState::open) {
     sim_.findings.add(sim_.now(), "freeze", "the freeze has ended without an unfreeze");
@@ -39,7 +39,7 @@ void Freezer::run_command(Process& process) {
   const auto* amended = outcome ? std::get_if<Amended>(&*outcome) : nullptr;
   if (process.alive() && freezes_ && amended != nullptr) {
     sim_.counts.add(Seen::freezes);
-    grants_when_frozen_ = amended->record.count;
+    frozen_record_ = amended->record;
     if (chance(300'000)) {
       const auto drained = engine.run<ChangeOutcome>([&](Engine& on, auto done) {
         return start_drain(on, lock_, 2 * sim_.scenario.lease, {}, std::move(done));

@@ -27,7 +27,7 @@ class Freezer final : public User {
   std::string lock_;
   bool freezes_ = false;
   Nanoseconds next_call_{};
-  std::optional<std::uint64_t> grants_when_frozen_;
+  std::optional<Record> frozen_record_;
 };
 
 }  // namespace dexlock::sim

@@ -467,6 +467,10 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::cas_floor_ignored:
     case Plant::cas_timeline_ignored:
     case Plant::cas_settled_early:
+    case Plant::shell_lease_from_reply:
+    case Plant::transfer_acquires:
+    case Plant::hold_id_reused:
+    case Plant::old_generation_trusted:
     case Plant::group_activated_unseen:
     case Plant::vote_while_proposed:
     case Plant::incarnation_ignored:

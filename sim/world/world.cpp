@@ -78,6 +78,7 @@ void World::add_users() {
   for (std::size_t left = scenario.pipelines; left > 0; --left) {
     add_pipeline(happens(sim_.random, 700'000) ? names : std::vector{names.front()});
   }
+  add_shell_scripts();
   if (scenario.freezes) {
     users_.push_back(std::make_unique<Freezer>(sim_.add_host(list_for_host()), kLockName));
   }

@@ -61,6 +61,7 @@ class World {
 
  private:
   void add_users_to(Host& host, const std::vector<std::string>& names);
+  void add_shell_scripts();
   void set_wall_clocks();
   void plan_client_faults();
   void cut_somewhere();

@@ -1,0 +1,79 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+
+#include "client/ops/gateway_call.hpp"
+#include "tests/sim/scripted.hpp"
+
+namespace dexlock::sim::gateway_test {
+namespace {
+
+using namespace std::chrono_literals;
+using Call = GatewayCall::Kind;
+using Said = GatewayReply::Kind;
+
+class Gateways : public Scripted {
+ protected:
+  // Makes a call for `client`, which remembers the hold and the token of the reply.
+  Said call(Host& gateway, GatewayCall& client, Call kind) {
+    client.kind = kind;
+    client.hold.generation += kind == Call::transfer ? 1 : 0;
+    Process& process = start_process(gateway);
+    Remarks remarks;
+    DrivenEngine engine(process, gateway.context(), Process::call_options());
+    const GatewayReply reply = run_gateway_call(engine, client, remarks).value();
+    process.exit();
+    client.hold.id = reply.hold;
+    client.token = reply.token;
+    return reply.kind;
+  }
+
+  bool rival_wins_within(Nanoseconds span) {
+    for (const auto end = sim.now() + span; sim.now() < end; advance(1s)) {
+      if (call(second, rival, Call::acquire) == Said::held) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  std::vector<Server*> servers = start_group(3);
+  Host& first = add_host(servers);
+  Host& second = add_host(servers);
+  GatewayCall holder{.name = "a", .timeout = 30s, .stop_timeout = 10s, .step = 1s, .limit = 5s};
+  GatewayCall rival = holder;
+};
+
+TEST_F(Gateways, AHolderSurvivesItsGateway) {
+  ASSERT_EQ(call(first, holder, Call::restart), Said::held);
+  const FencingToken before = holder.token;
+  first.suspend();
+  EXPECT_FALSE(rival_wins_within(25s));
+  ASSERT_EQ(call(second, holder, Call::transfer), Said::held);
+  EXPECT_GT(holder.token, before);
+  EXPECT_FALSE(rival_wins_within(25s));
+  ASSERT_EQ(call(second, holder, Call::renew), Said::held);
+  EXPECT_FALSE(rival_wins_within(39s));
+  ASSERT_EQ(call(second, holder, Call::release), Said::done);
+  EXPECT_TRUE(rival_wins_within(1s));
+}
+
+TEST_F(Gateways, ATransferKeepsTheTermsAndNeverTakesAFreeLock) {
+  ASSERT_EQ(call(first, holder, Call::restart), Said::held);
+  ASSERT_EQ(call(second, holder, Call::transfer), Said::held);
+  EXPECT_FALSE(rival_wins_within(39s));
+  ASSERT_TRUE(rival_wins_within(5s));
+  ASSERT_EQ(call(second, rival, Call::release), Said::done);
+  EXPECT_EQ(call(first, holder, Call::transfer), Said::lost);
+}
+
+TEST_F(Gateways, ALateReleaseDoesNotEndTheNextHold) {
+  ASSERT_EQ(call(first, holder, Call::restart), Said::held);
+  GatewayCall late = holder;
+  ASSERT_EQ(call(first, holder, Call::restart), Said::held);
+  ASSERT_EQ(call(first, late, Call::release), Said::done);
+  EXPECT_FALSE(rival_wins_within(5s));
+}
+
+}  // namespace
+}  // namespace dexlock::sim::gateway_test
