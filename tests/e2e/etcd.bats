@@ -6,6 +6,7 @@ setup() {
   load ../cli/json.bash
   load night.bash
   load kept_state.bash
+  load shell_client.bash
   etcd_setup
 }
 
@@ -28,6 +29,11 @@ within() {
   [ "$(on_host other get-lock --print-token x)" = $((token + 1)) ]
   run -1 get-lock x
   [[ $(ctl get --print-value-only /dex-lock/v1/lock/x) == *"n=$((token + 1))"* ]]
+}
+
+@test "the shell client changes its gateway" {
+  within 60 init-lock x
+  check_shell_client
 }
 
 @test "what others see: show-lock, list, history, status" {

@@ -5,6 +5,7 @@ load ../cli/json.bash
 load cas_commands.bash
 load kept_state.bash
 load round_trip.bash
+load shell_client.bash
 load postgresql.bash
 
 setup_file() { postgresql_setup_file; }
@@ -27,6 +28,7 @@ teardown() {
 @test "freeze" { check_freeze; }
 @test "get-lock and release-lock" { check_one_shot_commands; }
 @test "status, list, show, history and doctor" { check_inspection; }
+@test "the shell client changes its gateway" { check_shell_client; }
 @test "break" { check_break; }
 @test "prune keeps tokens increasing" { check_prune; }
 @test "migrate moves locks in both directions" { check_migrate; }
