@@ -12,6 +12,8 @@ import re
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
+import shell_holds
+
 SECOND = 1_000_000_000
 GRACE = SECOND // 2  # to be scheduled again, and to kill
 STEP_GRACE = SECOND  # the same, and to start the program that does the step
@@ -40,6 +42,8 @@ class Verdict:
     hangs: int = 0
     reservations: int = 0      # This many were confirmed.
     reserved_grants: int = 0   # This many went to the owner of a confirmed reservation.
+    shell_holds: int = 0
+    transfers: set[int] = field(default_factory=set)  # These tokens continued the hold of a shell client.
 
 
 @dataclass
@@ -180,10 +184,25 @@ def reservations_of(lock: str, facts: dict[str, Any]) -> list[Reservation]:
     return found
 
 
+def judge_shell_clients(holders: list[Holder], facts: dict[str, Any], verdict: Verdict) -> None:
+    events = shell_holds.parse(facts["shell_calls"])
+    holds = shell_holds.holds_of(events)
+    verdict.shell_holds = len(holds)
+    verdict.transfers = shell_holds.transferred_tokens(holds)
+    verdict.findings += shell_holds.findings(events, {one.token: one.first for one in holders}, facts["pauses"])
+    if not holds:
+        verdict.findings.append("no shell client ever held the lock")
+
+
+def is_transfer(holder: Holder, verdict: Verdict) -> bool:
+    return holder.lives[0].lock == shell_holds.LOCK and holder.token in verdict.transfers
+
+
 def judge_gaps(lock, holders, facts, verdict):
     reservations = reservations_of(lock, facts)
     held = [(holder.first, holder.last) for holder in holders]
     came = {run["pid"]: run["from"] for run in facts["runs"]}
+    grants = [holder for holder in holders if not is_transfer(holder, verdict)]
     for run in facts["runs"]:
         if run["lock"] != lock or run["kind"] not in ("wait", "limited"):
             continue
@@ -194,7 +213,7 @@ def judge_gaps(lock, holders, facts, verdict):
             facts["clients"].index(run["client"]), facts) + moving_locks(facts)
         away += [(one.requested, one.ended) for one in reservations if one.key != run["key"]]
         ready = subtract(waits, away)
-        passed = sum(1 for holder in holders if came.get(holder.lives[0].guardian, 0) > run["from"] and
+        passed = sum(1 for holder in grants if came.get(holder.lives[0].guardian, 0) > run["from"] and
                      any(start <= holder.first < end for start, end in ready))
         if passed > PASSED_MAX and facts.get("queues", True):
             verdict.findings.append("lock %s: %d who came later got it before run %d of %s" % (
@@ -352,12 +371,15 @@ def judge_changes(facts, verdict):
 def judge(lives, facts):
     """facts: runs, pauses (pid -> spans), faults, clients (names), members (from when on which servers), changes of
     these, calls of reconfigure for them, end, longest_lease (seconds), hangs, left_behind and crashes (texts).
-    Optional: names (how many locks were created beforehand) and queues (false if some servers keep no queue)."""
+    Optional: names (how many locks were created beforehand) and queues (false if some servers keep no queue).
+    A run with shell clients also has shell_calls, the log of their scripts."""
     verdict = Verdict()
     late = set()
     for lock in sorted({run["lock"] for run in facts["runs"]} | {life.lock for life in lives}):
         holders = holders_of(lock, lives, facts["pauses"], verdict)
-        verdict.grants += len(holders)
+        if lock == shell_holds.LOCK:
+            judge_shell_clients(holders, facts, verdict)
+        verdict.grants += sum(not is_transfer(holder, verdict) for holder in holders)
         judge_overlaps(lock, holders, verdict)
         judge_gaps(lock, holders, facts, verdict)
         judge_jobs(lock, holders, facts, verdict)

@@ -35,6 +35,9 @@ _ANY_STORE = {"cut-server": 2, "cut-client": 3, "slow": 3, "lossy": 2, "kill-gua
               "stop-tree": 4, "suspend-client": 3, "jump-clock": 2, "stop-server": 1.5}
 STORE_KINDS = {"postgresql": {**_ANY_STORE, "kill-server": 1.5, "promote-standby": 1.5},
                "kubernetes": {**_ANY_STORE, "kill-server": 1, "delete-lease": 3}}
+GATEWAY_KINDS = {"gateway-kill": 3, "gateway-pause": 3, "gateway-cut": 1,
+                 "gateway-late-request": 3, "gateway-late-reply": 2}
+GATEWAY_GAP = (2.0, 8.0)
 DIRECTIONS = ("both", "in", "out")
 
 
@@ -108,3 +111,15 @@ def make_plan(seed, seconds, servers, clients, small, only=None, damage=True, we
     victim = Fault(seconds * draw.uniform(0.67, 0.95), "damage", 0.0, draw.random(),
                    [draw.randrange(servers)], [], {"what": draw.choice(DAMAGES)})
     return sorted(faults + [victim], key=lambda fault: fault.at)
+
+
+def with_gateway_faults(faults: list[Fault], seed: int, seconds: float) -> list[Fault]:
+    """These faults come on top of the others, which therefore do not become rarer."""
+    draw = random.Random("gateways %d" % seed)
+    added = []
+    at = 0.0
+    while (at := at + draw.uniform(*GATEWAY_GAP)) < seconds:
+        kind = draw.choices(list(GATEWAY_KINDS), list(GATEWAY_KINDS.values()))[0]
+        how = {"holder": draw.random() < HOLDER_SHARE, "direction": draw.choice(DIRECTIONS), "by": "switch"}
+        added.append(Fault(at, kind, draw.uniform(*LENGTH), draw.random(), how=how))
+    return sorted(faults + added, key=lambda fault: fault.at)

@@ -43,6 +43,8 @@ def show(seed, verdict, chaos, facts, frames, stall):
     print("reservations: %d confirmed, with %d grants to their owners; options: %s" % (
         verdict.reservations, verdict.reserved_grants,
         counted(Counter(option for run in facts["runs"] for option in run["options"]))))
+    if verdict.shell_holds:
+        print("shell clients: %d holds, %d transfers" % (verdict.shell_holds, len(verdict.transfers)))
     print("%s: seed %d: %d grants, %d faults, largest overlap %d ms, of stopped guardians %d ms "
           "(%d ticks that a resource refuses by their token), longest gap %.1f s, hangs %d, "
           "findings %d" % (
