@@ -68,12 +68,12 @@ is_free() {
 # check_transfer COMMAND...: a hold continues with a higher token after COMMAND has made its gateway fail.
 check_transfer() {
   local first second
-  first=$(get)
-  [ "$(get)" -eq "$first" ]
+  first=$(get x)
+  [ "$(get x)" -eq "$first" ]
   "$@"
-  second=$(get)
+  second=$(get x)
   [ "$second" -gt "$first" ]
-  [ "$(get)" -eq "$second" ]
+  [ "$(get x)" -eq "$second" ]
   is_taken
   client release-lock x
   is_free
