@@ -35,6 +35,10 @@ daemon_is_gone() {
   ! daemon_runs
 }
 
+lease_is_over() {
+  [ "$(now_ms)" -gt $(($1 + 2000)) ]
+}
+
 # sentinel_of NAME: the process between `run` and its command.
 sentinel_of() {
   pgrep -P "${PID[$1]}"
@@ -181,10 +185,7 @@ EOF
   eventually test -s daemon
   kill -STOP "${PID[holder]}"
   stopped_at=$(now_ms)
-  lease_is_over() {
-    [ "$(now_ms)" -gt $((stopped_at + 2000)) ]
-  }
-  eventually lease_is_over
+  eventually lease_is_over "$stopped_at"
   touch go
   eventually test -e ended
   kill -CONT "${PID[holder]}"
@@ -198,10 +199,7 @@ EOF
   eventually test -s command
   kill -STOP "${PID[holder]}"
   stopped_at=$(now_ms)
-  lease_is_over() {
-    [ "$(now_ms)" -gt $((stopped_at + 2000)) ]
-  }
-  eventually lease_is_over
+  eventually lease_is_over "$stopped_at"
   touch go
   eventually test ! -e "/proc/$(cat command)"
   kill -CONT "${PID[holder]}"
