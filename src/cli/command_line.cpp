@@ -26,6 +26,7 @@
 #include "cli/inspect/doctor_command.hpp"
 #include "cli/inspect/history_command.hpp"
 #include "cli/inspect/list_command.hpp"
+#include "cli/inspect/metrics_command.hpp"
 #include "cli/inspect/show_command.hpp"
 #include "cli/inspect/status_command.hpp"
 #include "cli/inspect/top_command.hpp"
@@ -76,6 +77,7 @@ constexpr std::array kCommands{
     Command{"list", list_command, false, "list locks with their holders and waiters"},
     Command{"history", history_command, false, "show the latest holders of a lock"},
     Command{"check", check_command, false, "check that a job has succeeded recently"},
+    Command{"metrics", metrics_command, false, "print Prometheus metrics for jobs and locks"},
     Command{"doctor", doctor_command, false, "diagnose problems and suggest fixes"},
     Command{"top", top_command, false, "monitor locks and servers in a full-screen view"},
     Command{"dashboard", dashboard_command, false,

@@ -19,8 +19,8 @@
 #include "cli/args/closest_word.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/failover/failover_change.hpp"
-#include "cli/failover/failover_metrics.hpp"
 #include "cli/failover/failover_text.hpp"
+#include "cli/inspect/metrics_command.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
@@ -257,19 +257,6 @@ int show_status(const FailoverOptions& options) {
   return kNotDone;
 }
 
-int print_metrics() {
-  const auto inspector = Inspector::open({.majority_is_enough = true});
-  if (!inspector) {
-    return failed_by(inspector.error());
-  }
-  const ServersStatus servers = (*inspector)->servers();
-  const auto locks = (*inspector)->locks("*");
-  if (!locks) {
-    return failed_by(locks.error());
-  }
-  return print(failover_metrics(servers, locks->locks));
-}
-
 int list_packages() {
   std::string text;
   for (const std::string& name : packages_here()) {
@@ -347,9 +334,8 @@ constexpr std::array kActions{
            forget},
     Action{"list", "", "list the packages that are configured on this host", 0, 0,
            [](const FailoverOptions&) { return list_packages(); }},
-    Action{"metrics", "",
-           "print Prometheus metrics for packages, locks, jobs and servers, even without a quorum",
-           0, 0, [](const FailoverOptions&) { return print_metrics(); }},
+    Action{"metrics", "", "same as dex-lock metrics", 0, 0,
+           [](const FailoverOptions&) { return print_metrics(); }},
     Action{"check-conf", "[PACKAGE...]",
            "check the settings and programs, and compare them with the other hosts", 0, 1000,
            check_packages},
@@ -425,8 +411,6 @@ examples:
   # pause supervision while you work on the service, then resume it
   dex-lock failover maintenance web on
   dex-lock failover maintenance web off
-  # write metrics for the node_exporter textfile collector
-  dex-lock failover metrics > dexlock.new && mv dexlock.new dexlock.prom
 )");
   FailoverOptions options;
   app.add_option("ACTION", options.action, "one of the actions listed below")->required();

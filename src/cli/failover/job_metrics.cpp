@@ -6,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "cli/text/job_state.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 
@@ -14,7 +15,7 @@ namespace {
 
 struct ExportedJob {
   const LockStatus* lock;
-  const LastJob* run;
+  const LastJob* run;  // This is null if the first run crashed.
 };
 
 struct ExportedReservations {
@@ -41,8 +42,8 @@ void write_lock_gauge(MetricsWriter& out, std::string_view name, std::string_vie
 void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks) {
   std::vector<ExportedJob> jobs;
   for (const LockStatus& lock : locks) {
-    if (lock.last_run) {
-      jobs.push_back({&lock, &*lock.last_run});
+    if (is_job_lock(lock)) {
+      jobs.push_back({&lock, lock.last_run ? &*lock.last_run : nullptr});
     }
   }
   // A recurring job has a higher token than the many locks that are used only once.
@@ -50,18 +51,24 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks)
     return std::tie(b.lock->last_token, a.lock->name) < std::tie(a.lock->last_token, b.lock->name);
   });
   const std::size_t exported = std::min(jobs.size(), kJobsExportedMax);
-  out.single("jobs_omitted", MetricKind::gauge,
-             "Number of locks with a stored outcome that have no job series.",
+  out.single("jobs_omitted", MetricKind::gauge, "Number of jobs that have no series of their own.",
              jobs.size() - exported);
   jobs.resize(exported);
-  write_lock_gauge(out, "job_last_success_time_seconds",
-                   "Unix time at which the last successful run ended, or 0 if none has succeeded.",
-                   jobs, [](const ExportedJob& job) {
-                     return job.run->last_success.transform(unix_seconds).value_or(0);
-                   });
+  write_lock_gauge(
+      out, "job_last_success_time_seconds",
+      "Unix time at which the last successful run ended, or 0 if none has succeeded.", jobs,
+      [](const ExportedJob& job) {
+        return job.run == nullptr ? 0 : job.run->last_success.transform(unix_seconds).value_or(0);
+      });
   write_lock_gauge(out, "job_last_run_failed",
-                   "1 if the latest run failed, was interrupted or was lost.", jobs,
+                   "1 if the latest run failed, crashed, was interrupted or lost its lock.", jobs,
                    [](const ExportedJob& job) { return has_failed_run(*job.lock) ? 1 : 0; });
+  write_lock_gauge(out, "job_last_run_crashed",
+                   "1 if the latest run stopped renewing its lease without releasing the lock.",
+                   jobs, [](const ExportedJob& job) {
+                     return latest_ended_run(*job.lock).result == RunResult::crashed ? 1 : 0;
+                   });
+  std::erase_if(jobs, [](const ExportedJob& job) { return job.run == nullptr; });
   write_lock_gauge(out, "job_last_run_exit_status",
                    "Exit status of the last run that stored an outcome.", jobs,
                    [](const ExportedJob& job) { return job.run->outcome.exit_status; });

@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "cli/text/job_state.hpp"
 #include "os/moment_text.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock {
 
 bool has_failed_run(const LockStatus& lock) {
-  return lock.last_run && (!lock.last_run->outcome.succeeded || lock.is_latest_run_lost());
+  return is_job_lock(lock) && latest_ended_run(lock).result != RunResult::succeeded;
 }
 
 std::string last_run_summary(const LockStatus& lock) {
@@ -19,8 +20,10 @@ std::string last_run_summary(const LockStatus& lock) {
     return "";
   }
   const JobOutcome& outcome = lock.last_run->outcome;
+  const RunResult result = latest_ended_run(lock).result;
   std::string text =
-      lock.is_latest_run_lost()
+      result == RunResult::crashed ? "lost in a crash"
+      : result == RunResult::broken
           ? "lost"
           : fmt::format("{} on {} at {}", outcome_result(outcome), outcome.host,
                         moment_text(unix_time_of(outcome.started + outcome.duration)));

@@ -10,7 +10,7 @@
 
 namespace dexlock {
 
-// Returns true if the latest run failed, was interrupted or was lost.
+// Returns true if the latest run failed, crashed, was interrupted or lost its lock.
 [[nodiscard]] bool has_failed_run(const LockStatus& lock);
 
 // Returns "failed with exit status 3 on HOST at TIME; last success: TIME", or a similar text. The
