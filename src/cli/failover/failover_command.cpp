@@ -20,7 +20,7 @@
 #include "cli/args/parse.hpp"
 #include "cli/failover/failover_change.hpp"
 #include "cli/failover/failover_text.hpp"
-#include "cli/inspect/metrics_command.hpp"
+#include "cli/failover/metrics_command.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"

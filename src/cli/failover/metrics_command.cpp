@@ -1,4 +1,4 @@
-#include "cli/inspect/metrics_command.hpp"
+#include "cli/failover/metrics_command.hpp"
 
 #include <CLI/CLI.hpp>
 
