@@ -1,4 +1,4 @@
-"""The rows of bench/peers that measure one lock with many waiters.  docs/benchmarks.md describes the methods."""
+"""The rows of bench/peers that measure one lock with many waiters.  bench/README.md describes the methods."""
 
 import contextlib
 import os

@@ -1,5 +1,5 @@
-# Checks that the tests named in docs/compare.md and docs/internals/verification.md exist, and covers
-# the situations from docs/compare.md that no other file tests.
+# Checks that the tests named in docs/internals/comparison.md and docs/internals/verification.md exist, and covers
+# the situations from docs/internals/comparison.md that no other file tests.
 
 bats_require_minimum_version 1.5.0
 load place.bash
@@ -30,8 +30,8 @@ check_named_tests() {
   done <"$PLACE/named"
 }
 
-@test "each row of docs/compare.md names a test that exists" {
-  check_named_tests docs/compare.md
+@test "each row of docs/internals/comparison.md names a test that exists" {
+  check_named_tests docs/internals/comparison.md
 }
 
 @test "each row of docs/internals/verification.md names a test that exists" {

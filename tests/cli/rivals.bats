@@ -1,4 +1,4 @@
-# What docs/compare.md says of flock, timeout and etcdctl lock, by running them.
+# What docs/internals/comparison.md says of flock, timeout and etcdctl lock, by running them.
 
 bats_require_minimum_version 1.5.0
 load place.bash
