@@ -1,5 +1,6 @@
 #include "cli/command_line.hpp"
 
+#include <algorithm>
 #include <array>
 #include <boost/system/system_error.hpp>
 #include <cstdio>
@@ -73,15 +74,14 @@ constexpr std::array kCommands{
     Command{"retire", retire_command, false, "mark a removed lock server as retired"},
     Command{"restored", restored_command, false, "make locks safe after a database restore"},
     Command{"database", database_command, false, "set what happens after a database failover"},
-    Command{"show", show_command, false, "same as show-lock, with optional JSON output"},
+    Command{"show", show_command, false, "show the holder, waiters and last run of a lock"},
     Command{"list", list_command, false, "list locks with their holders and waiters"},
     Command{"history", history_command, false, "show the latest holders of a lock"},
     Command{"check", check_command, false, "check that a job has succeeded recently"},
     Command{"metrics", metrics_command, false, "print Prometheus metrics for jobs and locks"},
     Command{"doctor", doctor_command, false, "diagnose problems and suggest fixes"},
     Command{"top", top_command, false, "monitor locks and servers in a full-screen view"},
-    Command{"dashboard", dashboard_command, false,
-            "serve a web page that shows packages and locks"},
+    Command{"dashboard", dashboard_command, false, "serve a web page that shows locks and jobs"},
     Command{"status", status_command, false, "show the status of the lock servers"},
     Command{"failover", failover_command, false, "keep a service running on one of several hosts"},
     Command{"keeper", keeper_command, false, "keep SSH connections open for later commands"},
@@ -108,6 +108,26 @@ int carry_out(const Command& command, std::span<const std::string> words) {
   return static_cast<int>(runs_another ? ExitStatus::failed : ExitStatus::damaged);
 }
 
+bool is_help_word(const std::string& word) {
+  return word == "--help" || word == "-h" || word == "help";
+}
+
+// Suggests a command for a word that other tools use, or else for a typing mistake.
+std::string command_suggestion(const std::string& word) {
+  if (word == "lock" || word == "acquire") {
+    return "; use `run` to hold a lock while a command runs, or `reserve` to keep it afterward";
+  }
+  if (word == "unlock" || word == "release") {
+    return "; `run` releases its lock when its command exits; use `unreserve` after `reserve`, "
+           "`release-lock` after `get-lock`, or `unfreeze` after `freeze`";
+  }
+  std::vector<std::string> names;
+  for (const Command& command : kCommands) {
+    names.emplace_back(command.summary == kHidden ? "" : command.name);
+  }
+  return did_you_mean(word == "ls" ? "list" : word, names);
+}
+
 }  // namespace
 
 std::span<const Command> all_commands() { return kCommands; }
@@ -123,8 +143,12 @@ int run_command_line(int argc, char** argv) {
     }
   }
   if (rest.empty()) {
-    static_cast<void>(print(overview_text(all_command_texts()), stderr));
+    static_cast<void>(print(short_overview_text(kCommands), stderr));
     return static_cast<int>(ExitStatus::usage);
+  }
+  if (rest.size() == 2 && std::ranges::any_of(rest, is_help_word) &&
+      std::ranges::count(rest, "--all") == 1) {
+    return print(overview_text(all_command_texts()));
   }
   const std::vector<std::string> help_of{rest.size() > 1 ? rest[1] : "", "--help"};
   if (rest.size() > 1 && rest.front() == "help") {
@@ -135,18 +159,14 @@ int run_command_line(int argc, char** argv) {
       return carry_out(command, rest.subspan(1));
     }
   }
-  if (rest.front() == "--help" || rest.front() == "-h" || rest.front() == "help") {
-    return print(overview_text(all_command_texts()));
+  if (is_help_word(rest.front())) {
+    return print(short_overview_text(kCommands));
   }
   if (rest.front() == "--version" || rest.front() == "-V") {
     return print("dex-lock " DEXLOCK_VERSION "\n");
   }
-  std::vector<std::string> names;
-  for (const Command& command : kCommands) {
-    names.emplace_back(command.summary == kHidden ? "" : command.name);
-  }
   complain("unknown command \"" + with_passwords_hidden(rest.front()) + '"' +
-           did_you_mean(rest.front(), names) + "; see dex-lock --help");
+           command_suggestion(rest.front()) + "; see dex-lock --help --all");
   return static_cast<int>(ExitStatus::usage);
 }
 

@@ -16,6 +16,7 @@
 #include "dexlock/inspection.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/value.hpp"
+#include "os/moment_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -57,16 +58,17 @@ std::optional<milliseconds> since_1970(const JobDone& job) {
 
 std::string table(const JobList& jobs, const std::string& key) {
   std::string text = fmt::format("{:<24}  {:>6}  {:<19}  {}\n", "KEY", "TOKEN", "AT", "WHO");
+  TableTimes times;
   for (const JobDone& job : jobs.latest) {
     text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(job.key), job.token,
-                        shown_moment(since_1970(job)), shown_text(job.who));
+                        times.cell(since_1970(job)), shown_text(job.who));
   }
   if (jobs.older > 0 && key.empty()) {
     text += fmt::format("(and {} older jobs; pass a KEY to check one)\n", jobs.older);
   } else if (jobs.older > 0) {
     text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(key), "-", "-", "-");
   }
-  return text;
+  return times.with_zone(text);
 }
 
 std::string json_of(const std::string& name, const JobList& jobs) {

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/fields.hpp"
 #include "base/quoted_text.hpp"
 
 namespace dexlock {
@@ -15,9 +14,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Digits behind the point that are counted: 10 of them times a day in ms stay below 2^63.
+// Digits behind the point that are counted: 10 of them times a week in ms stay below 2^63.
 constexpr std::size_t kFractionDigitsMax = 10;
 constexpr std::uint64_t kDayMs = 86'400'000;
+constexpr milliseconds kLongDurationMax = std::chrono::days(3650);
 
 constexpr bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
@@ -29,25 +29,38 @@ std::string_view take_digits(std::string_view& text) {
   return digits;
 }
 
+void skip_spaces(std::string_view& text) {
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+}
+
 std::optional<std::uint64_t> unit_ms(std::string_view unit) {
   struct Unit {
-    std::string_view text;
+    std::string_view names;  // Each name has a space on both sides.
     std::uint64_t ms;
   };
-  static constexpr std::array<Unit, 6> kUnits{
-      {{"", 1000}, {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", kDayMs}}};
-  const auto* const found = std::ranges::find(kUnits, unit, &Unit::text);
+  static constexpr std::array<Unit, 6> kUnits{{{" ms msec msecs millisecond milliseconds ", 1},
+                                               {" s sec secs second seconds ", 1000},
+                                               {" m min mins minute minutes ", 60'000},
+                                               {" h hr hrs hour hours ", 3'600'000},
+                                               {" d day days ", kDayMs},
+                                               {" w week weeks ", 7 * kDayMs}}};
+  std::string name = fmt::format(" {} ", unit.empty() ? "s" : unit);
+  for (char& c : name) {
+    c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  const auto* const found =
+      std::ranges::find_if(kUnits, [&](const Unit& one) { return one.names.contains(name); });
   return found == kUnits.end() ? std::nullopt : std::optional(found->ms);
 }
 
-// Larger than any duration in any unit once the value is: no overflow, however many digits follow.
-std::uint64_t saturated_number(std::string_view digits) {
-  constexpr auto kTooMany = static_cast<std::uint64_t>(kDurationMax.count()) + 1;
-  std::uint64_t value = 0;
+// The result stops growing just above the longest duration, so it cannot overflow.
+std::uint64_t whole_units_ms(std::string_view digits, std::uint64_t unit) {
+  constexpr auto kTooLong = static_cast<std::uint64_t>(kLongDurationMax.count()) + 1;
+  std::uint64_t ms = 0;
   for (const char c : digits) {
-    value = std::min(value * 10 + static_cast<std::uint64_t>(c - '0'), kTooMany);
+    ms = std::min(ms * 10 + static_cast<std::uint64_t>(c - '0') * unit, kTooLong);
   }
-  return value;
+  return ms;
 }
 
 // `digits` stand behind the point; the result is rounded to the nearest millisecond.
@@ -83,28 +96,30 @@ std::optional<Part> take_part(std::string_view& text) {
       return std::nullopt;
     }
   }
-  const std::string_view unit = text.substr(0, text.find_first_of("0123456789"));
+  skip_spaces(text);
+  const std::string_view unit = text.substr(0, text.find_first_of("0123456789 "));
   text.remove_prefix(unit.size());
+  skip_spaces(text);
   const auto each = unit_ms(unit);
   if ((whole.empty() && fraction.empty()) || !each) {
     return std::nullopt;
   }
-  // Both factors are bounded (2^31 and a day in ms), so the product cannot overflow.
   return Part{.unit = unit,
               .unit_ms = *each,
-              .ms = saturated_number(whole) * *each + fraction_ms(fraction, *each),
+              .ms = whole_units_ms(whole, *each) + fraction_ms(fraction, *each),
               .was_zero = !has_nonzero(whole) && !has_nonzero(fraction)};
 }
 
-}  // namespace
-
-Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits,
-                                    std::string_view what) {
+Result<milliseconds> duration_within(std::string_view text, DurationLimits limits,
+                                     std::string_view what) {
   const auto refuse = [&](std::string_view why) {
     return fail(Errc::bad_argument, fmt::format("{} {}: {}", what, quoted_text(text), why));
   };
   constexpr std::string_view kHow =
-      "not a duration; use seconds (30, 2.5) or units (500ms, 30s, 2m, 1h, 1d, 1h30m)";
+      "not a duration; use seconds (30, 2.5) or units (500ms, 30s, 90min, 1h30m, 2d, 1w)";
+  if (text.ends_with(' ')) {
+    return refuse(kHow);
+  }
   std::uint64_t ms = 0;
   bool was_zero = true;
   std::uint64_t smallest = 0;  // unit so far; none yet
@@ -115,13 +130,18 @@ Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits
     if (!part || (!alone && (part->unit.empty() || (smallest != 0 && part->unit_ms >= smallest)))) {
       return refuse(kHow);
     }
+    // In systemd, 1M is a month. Reading it as a minute would make `prune --idle 1M` remove too much.
+    if (alone && text.ends_with('M')) {
+      return refuse(
+          "M could mean minutes or months; write min for minutes, or give the number of days, as "
+          "in 30d");
+    }
     smallest = part->unit_ms;
     ms += part->ms;
     was_zero = was_zero && part->was_zero;
   } while (!rest.empty());
-  const milliseconds max = std::min(limits.max, kDurationMax);
-  if (ms > static_cast<std::uint64_t>(kDurationMax.count()) || milliseconds(ms) > max) {
-    return refuse("too long; the maximum is " + duration_text(max));
+  if (milliseconds(ms) > limits.max) {
+    return refuse("too long; the maximum is " + duration_text(limits.max));
   }
   if (ms == 0 && !was_zero) {
     return refuse("shorter than a millisecond; use 0 or at least 1ms");
@@ -132,20 +152,17 @@ Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits
   return milliseconds(ms);
 }
 
+}  // namespace
+
+Result<milliseconds> parse_duration(std::string_view text, DurationLimits limits,
+                                    std::string_view what) {
+  return duration_within(text, {.min = limits.min, .max = std::min(limits.max, kDurationMax)},
+                         what);
+}
+
 Result<std::chrono::seconds> parse_idle_time(std::string_view text, std::chrono::seconds min,
                                              std::string_view what) {
-  constexpr std::uint64_t kDaysMax = 3650;
-  if (text.ends_with('d') || text.ends_with('h')) {
-    const std::uint64_t unit = text.ends_with('d') ? 24 : 1;
-    const auto count = parse_number(text.substr(0, text.size() - 1), 24 * kDaysMax / unit);
-    if (count && *count > 0) {
-      return std::chrono::hours(unit * *count);
-    }
-  }
-  auto idle = parse_duration(text, {.min = min}, what);
-  if (!idle && idle.error().text.ends_with(duration_text(kDurationMax))) {
-    idle.error().text += ", or 3650d if you give only whole days or hours";
-  }
+  const auto idle = duration_within(text, {.min = min, .max = kLongDurationMax}, what);
   return idle ? Result<std::chrono::seconds>(std::chrono::ceil<std::chrono::seconds>(*idle))
               : std::unexpected(idle.error());
 }

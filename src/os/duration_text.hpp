@@ -1,7 +1,8 @@
-// Durations as people write them: 30, 2.5, 500ms, 30s, 2m, 1h, 1d, 1h30m. Without a unit: seconds.
+// Durations as people write them and as dex-lock prints them: 500ms, 90min, 2H, 1h 30m, 2 hours, 1w.
+// A number without a unit means seconds.
 //
-// Invariants:  whatever is accepted lies within the given limits and within 2^31-1 ms, and is zero
-//              only if zero was written.
+// Invariants:  whatever is accepted lies within the given limits, and is zero only if zero was
+//              written.
 // Threads:     pure functions.
 #pragma once
 
@@ -25,8 +26,7 @@ struct DurationLimits {
 Result<std::chrono::milliseconds> parse_duration(std::string_view text, DurationLimits limits,
                                                  std::string_view what);
 
-// Parses a duration that may be long. Above the usual limit, it accepts a whole number of days or
-// hours, up to ten years. The result is rounded up to seconds.
+// Parses a duration of up to ten years. The result is rounded up to seconds.
 Result<std::chrono::seconds> parse_idle_time(std::string_view text, std::chrono::seconds min,
                                              std::string_view what);
 

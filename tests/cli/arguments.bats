@@ -76,7 +76,7 @@ nothing_was_written() {
 }
 
 @test "durations are seconds or have a unit" {
-  for timeout in 2.5 2500ms 2.5s; do
+  for timeout in 2.5 2500ms 2.5s '2.5 Seconds' '2 s 500 ms'; do
     get-lock x "$timeout"
     run -0 show-lock x
     [[ $output == *"timeout 2500 ms + 0 ms"* ]]
@@ -107,7 +107,7 @@ nothing_was_written() {
 
 @test "a command or an option that is nearly right is named" {
   refused dex-lock runn x -- touch "$PLACE/ran"
-  [ "$stderr" = 'dex-lock: unknown command "runn"; did you mean `run`?; see dex-lock --help' ]
+  [ "$stderr" = 'dex-lock: unknown command "runn"; did you mean `run`?; see dex-lock --help --all' ]
   refused dex-lock gte-lock x
   [[ $stderr == *'did you mean `get-lock`?'* ]]
   refused dex-lock xyz
@@ -116,6 +116,39 @@ nothing_was_written() {
   [[ $stderr == *'--timout=5; did you mean `--timeout`?; see dex-lock run --help' ]]
   refused dex-lock run --no-such-option x -- touch "$PLACE/ran"
   [[ $stderr != *"did you mean"* ]]
+}
+
+@test "the commands of other tools lead to the right command" {
+  refused dex-lock lock job
+  [[ $stderr == *'`run`'*'`reserve`'* ]]
+  refused dex-lock unlock job
+  [[ $stderr == *'`unreserve`'*'`release-lock`'* ]]
+  refused dex-lock ls
+  [[ $stderr == *'did you mean `list`?'* ]]
+}
+
+@test "a mistyped option is reported instead of the arguments that follow it" {
+  local words
+  for words in 'run --wiat 5 demo -- true' 'run --wiat 5 demo true' 'run demo --wiat 5 -- true' \
+    'reserve --wiat 5 demo --as me' 'ask --wiat 5 demo'; do
+    # shellcheck disable=SC2086
+    refused dex-lock $words
+    [[ $stderr == 'dex-lock: unknown option --wiat; did you mean `--wait`?'* && $stderr != *demo* ]]
+  done
+  refused dex-lock run -Z 5 demo -- true
+  [[ $stderr == 'dex-lock: unknown option -Z;'* ]]
+  run -3 dex-lock check demo --succeded-within 1d
+  [[ $output == *'unknown option --succeded-within; did you mean `--succeeded-within`?'* ]]
+}
+
+@test "a duration with spaces needs quotes on the command line, but not in the options file" {
+  refused dex-lock run --wait 2 hours demo -- true
+  [[ $stderr == *"needs quotes: --wait '2 hours';"* ]]
+  refused dex-lock ask demo --wait=1 h 30 min
+  [[ $stderr == *"needs quotes: --wait '1 h 30 min';"* ]]
+  one_store
+  echo 'etcd_idle 4 weeks 2 days' >>"$DEXLOCK_CONF/options"
+  dex-lock reserve demo --for '40 d 12 h' --as me
 }
 
 @test "a name in the place of a time, and a long dash, are named" {
@@ -197,7 +230,7 @@ nothing_was_written() {
 }
 
 @test "help goes to stdout and lists every exit status" {
-  run --separate-stderr -0 dex-lock --help
+  run --separate-stderr -0 dex-lock --help --all
   [ -z "$stderr" ]
   for status in 0 1 64 74 78 121 122 123 124 125 126 127; do
     [[ $output =~ (^|$'\n')" "*"$status  " ]]

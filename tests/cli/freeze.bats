@@ -181,7 +181,7 @@ teardown() {
 }
 
 @test "help, manual and completion show the new names only" {
-  run -0 dex-lock --help
+  run -0 dex-lock --help --all
   [[ $output == *$'\n  freeze '*$'\n  unfreeze '* && $output != *$'\n  hold '* ]]
   mkdir man
   dex-lock manual --man man

@@ -145,7 +145,7 @@ waiting_or_ended() {
 @test "--try and --once on a frozen lock end at once" {
   dex-lock freeze x
   run -124 within 60 dex-lock run --try --once today x -- true
-  [[ $output == *"lock x is on hold; to allow it to be acquired again, run dex-lock unfreeze x"* ]]
+  [[ $output == *"lock x is frozen, on hold; to allow it to be acquired again, run dex-lock unfreeze x"* ]]
 }
 
 @test "the newest deploy wins, and begins only when the one before it has ended" {

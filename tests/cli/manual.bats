@@ -15,7 +15,7 @@ teardown() {
 
 # The commands, as the overview lists them.
 commands() {
-  dex-lock --help | sed -nE 's/^  ([a-z][a-z-]*)(  .*)?$/\1/p'
+  dex-lock --help --all | sed -nE 's/^  ([a-z][a-z-]*)(  .*)?$/\1/p'
 }
 
 page_of() {
@@ -50,7 +50,7 @@ options_in_page() {
   for command in $(commands); do
     dex-lock "$command" --help >/dev/null
   done
-  run -0 dex-lock --help
+  run -0 dex-lock --help --all
   [[ $output == *$'\nHold a lock:\n  run '* ]]
   [[ $output != *$'\nmore:\n'* ]]
 }
@@ -78,12 +78,22 @@ example_calls() {
 
 @test "help fits a terminal of 80 columns" {
   local command
-  for command in '' $(commands); do
-    # shellcheck disable=SC2086  # none for the overview
-    dex-lock $command --help
+  for command in --all $(commands); do
+    dex-lock "$command" --help
   done >"$PLACE/help"
   run -1 grep -E '^.{81}' "$PLACE/help"
   [ "$output" = "" ]
+}
+
+@test "the short help fits on one screen, and points to the full list" {
+  dex-lock --help >short
+  [ "$(wc -l <short)" -le 22 ] # The command line and the next prompt take the other two lines.
+  [ "$(wc -L <short)" -le 80 ]
+  [ "$(awk '/^  / { print $1 }' short | xargs)" = "run reserve unreserve list show history dashboard doctor check metrics" ]
+  grep -q 'dex-lock --help --all' short
+  run -64 dex-lock
+  [ "$output" = "$(<short)" ]
+  [ "$(dex-lock help --all)" = "$(dex-lock --help --all)" ]
 }
 
 @test "the help of run groups its options, with the common ones first" {
@@ -112,7 +122,7 @@ hooks:" ]
   # One line each: STATUS COMMANDS: MEANING.
   sed -nE 's/^\| ([0-9]+) \| ([^|]*) \| ([^|]*) \|$/\1 \2: \3/p' \
     "$BATS_TEST_DIRNAME/../../docs/exit-status.md" >"$PLACE/table"
-  dex-lock --help | sed '1,/^exit status:/d' | tr '\n' ' ' |
+  dex-lock --help --all | sed '1,/^exit status:/d' | tr '\n' ' ' |
     sed -E 's/ {3,}/ /g; s/ ([0-9]+)  /\n\1 /g; s/$/\n/' | sed '/^ *$/d; s/  */ /g; s/ $//' >"$PLACE/help"
   sed -n '/^\.SH "EXIT STATUS"/,/^\.SH "ENV/p' "$PLACE/man/dex-lock.1" | sed '1d;$d' | tr '\n' ' ' |
     sed -E 's/\.TP/\n/g; s/\\fB|\\fR//g; s/\\\(aq/'"'"'/g; s/\\//g' |

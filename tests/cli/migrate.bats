@@ -128,7 +128,7 @@ END
 @test "another hold, wrong words and the same servers are refused in one message" {
   dex-lock freeze --note disks job
   run -1 --separate-stderr dex-lock migrate --to new job
-  [[ $stderr == *"on the old lock servers it is on hold: disks" ]]
+  [[ $stderr == *"on the old lock servers it is frozen, on hold: disks" ]]
   [ "$(with_new token_of_run)" = 1 ]
   run -64 --separate-stderr dex-lock migrate --to old job
   [[ $stderr == *"refer to the same lock servers"* ]]

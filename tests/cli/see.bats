@@ -80,10 +80,10 @@ held() {
   get-lock --owner me job 30
   dex-lock freeze job --note 'disk swap'
   run -0 fields dex-lock list
-  [[ $output == "job held 1 "*" (on hold: disk swap)" ]]
+  [[ $output == "job held 1 "*" (frozen, on hold: disk swap)" ]]
   release-lock --owner me job
   run -0 fields dex-lock list
-  [[ $output == "job closed 1 - 0 (on hold: disk swap)" ]]
+  [[ $output == "job closed 1 - 0 (frozen, on hold: disk swap)" ]]
   [ "$(dex-lock show --json job | json 'd["lock"]["closed"]')" = "on hold: disk swap" ]
 }
 
@@ -103,7 +103,7 @@ held() {
   release-lock --owner me staging
   dex-lock freeze staging --note disks
   run -0 fields dex-lock list
-  [[ ${lines[0]} == "staging closed 2 - 0 (on hold: disks)" && ${lines[1]} == *$reservation ]]
+  [[ ${lines[0]} == "staging closed 2 - 0 (frozen, on hold: disks)" && ${lines[1]} == *$reservation ]]
   run -0 dex-lock show staging
   [[ ${lines[0]} == "lock staging is closed and "$reservation && $output == *"on hold: disks"* ]]
   run -0 dex-lock doctor --clock-time 0

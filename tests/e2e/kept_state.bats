@@ -48,7 +48,7 @@ check_reconfigure() {
 @test "history shows the outcomes in a directory, as its last column" {
   check_outcomes_in_history
   run -0 --separate-stderr dex-lock history nightly
-  [[ ${lines[0]} == *" WHO "*" OUTCOME" && ${lines[1]} != *exit* ]]
+  [[ ${lines[0]} == *" WHO "*" OUTCOME  (times in "*")" && ${lines[1]} != *exit* ]]
   [[ ${lines[3]} == *" released "*"  exit 3 on $(uname -n | cut -d. -f1)"*", started 2"*", took "*s ]]
   run -0 dex-lock history --json nightly
   [ "$(json '[hold["outcome"]["succeeded"] for hold in d["holds"][1:]]' <<<"$output")" = '[false, false, true]' ]

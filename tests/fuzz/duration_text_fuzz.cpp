@@ -5,6 +5,11 @@
 void dexlock::fuzz::consume(std::string_view text) {
   const DurationLimits limits{std::chrono::milliseconds(0), kDurationMax};
   const auto value = parse_duration(text, limits, "TIMEOUT");
+  const auto idle = parse_idle_time(text, {}, "--idle");
+  if (idle) {
+    INVARIANT(idle->count() >= 0 && *idle <= std::chrono::days(3650));
+    INVARIANT(parse_idle_time(duration_text(*idle), {}, "") == *idle);
+  }
   if (!value) {
     INVARIANT(value.error().code == Errc::bad_argument);
     INVARIANT(is_one_line(value.error().text));
@@ -14,4 +19,6 @@ void dexlock::fuzz::consume(std::string_view text) {
   INVARIANT((value->count() == 0) == (text.find_first_of("123456789") == std::string_view::npos));
   INVARIANT(parse_duration(std::to_string(value->count()) + "ms", limits, "") == *value);
   INVARIANT(is_one_line(duration_text(*value)));
+  INVARIANT(parse_duration(duration_text(*value), limits, "") == *value);
+  INVARIANT(idle == std::chrono::ceil<std::chrono::seconds>(*value));
 }

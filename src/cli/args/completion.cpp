@@ -185,7 +185,8 @@ std::string commands_answer() {
                ? ""
                : offer(std::string(command.name), std::string(command.summary));
   }
-  return out + offer("--help", "show all commands") + offer("--version", "show the version");
+  return out + offer("--help", "show the everyday commands") +
+         offer("--version", "show the version");
 }
 
 // By the name that stands in the line, perhaps as a path; or null.

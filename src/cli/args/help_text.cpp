@@ -121,10 +121,32 @@ std::string help_text(const CommandText& command) {
   return out;
 }
 
+std::string short_overview_text(std::span<const Command> commands) {
+  const auto rows = [&](std::initializer_list<std::string_view> names) {
+    std::string out;
+    for (const std::string_view name : names) {
+      const auto command = std::ranges::find(commands, name, &Command::name);
+      if (command != commands.end()) {
+        out += wrapped("  " + std::string(name), 13, command->summary);
+      }
+    }
+    return out;
+  };
+  return "usage: dex-lock COMMAND [OPTION]... [ARGUMENT]...\n"
+         "\nRun a job on one host at a time:\n" +
+         rows({"run", "reserve", "unreserve"}) + "\nSee what is going on:\n" +
+         rows({"list", "show", "history", "dashboard", "doctor"}) +
+         "\nFind out when a job did not run:\n" + rows({"check", "metrics"}) +
+         "\nExample: dex-lock run nightly-backup -- ./backup.sh\n"
+         "\nRun `dex-lock COMMAND --help` for the options of a command.\n"
+         "Run `dex-lock --help --all` for all commands and the exit statuses.\n";
+}
+
 std::string overview_text(std::span<const CommandText> commands) {
   std::string out =
       "usage: dex-lock COMMAND [OPTION]... [ARGUMENT]...\n"
       "       dex-lock COMMAND --help\n"
+      "       dex-lock --help [--all]\n"
       "       dex-lock --version\n";
   std::vector<std::string> groups;
   for (const CommandText& command : commands) {

@@ -13,7 +13,10 @@ namespace dexlock {
 
 [[nodiscard]] std::string help_text(const CommandText& command);
 
-// Of dex-lock itself: the commands by purpose, and the exit statuses.
+// Returns the text of `dex-lock --help`, which fits on a screen of 24 lines and 80 columns.
+[[nodiscard]] std::string short_overview_text(std::span<const Command> commands);
+
+// Returns the text of `dex-lock --help --all`: the commands by purpose, and the exit statuses.
 [[nodiscard]] std::string overview_text(std::span<const CommandText> commands);
 
 // `[OPTION]... NAME [COMMAND]...`

@@ -36,13 +36,19 @@ std::optional<std::string> wrong_word(const CLI::App& app, std::span<const std::
   return std::nullopt;
 }
 
+bool has_duration(const CLI::Option& option) {
+  return (option.get_type_name() == "SECONDS" || option.get_type_name() == "DURATION") &&
+         !option.results().empty();
+}
+
 // `--wait NAME -- COMMAND`: what is missing is the time, whatever CLI11 misses then.
 std::optional<std::string> wrong_duration(const CLI::App& app) {
   for (const CLI::Option* option : app.get_options()) {
-    if (option->get_type_name() != "SECONDS" || option->results().empty()) {
+    if (!has_duration(*option)) {
       continue;
     }
-    if (const auto time = parse_duration(option->results().back(), {}, option->get_name()); !time) {
+    if (const auto time = parse_idle_time(option->results().back(), {}, option->get_name());
+        !time) {
       return time.error().text;
     }
   }
@@ -60,18 +66,23 @@ std::optional<std::string> empty_option(const CLI::App& app) {
   return std::nullopt;
 }
 
-// Of the first option that there is not.
-std::string nearest_option(const CLI::App& app) {
+// The value of an unknown option shifts the other arguments, so only the option is reported.
+std::optional<std::string> unknown_option_in(const CLI::App& app) {
   const auto left = app.remaining();
-  const auto wrong =
-      std::ranges::find_if(left, [](const std::string& word) { return word.starts_with("--"); });
+  const auto wrong = std::ranges::find_if(left, [](const std::string& word) {
+    return word.starts_with('-') && word.find_first_not_of(".0123456789", 1) != std::string::npos;
+  });
+  if (wrong == left.end() || *wrong == "--") {
+    return std::nullopt;
+  }
   std::vector<std::string> names;
   for (const CLI::Option* option : app.get_options()) {
     for (const std::string& name : option->get_lnames()) {
       names.push_back("--" + name);
     }
   }
-  return wrong == left.end() ? "" : did_you_mean(wrong->substr(0, wrong->find('=')), names);
+  return "unknown option " + with_passwords_hidden(*wrong) +
+         did_you_mean(wrong->substr(0, wrong->find('=')), names);
 }
 
 // CLI11 quotes the arguments that it does not expect, such as the URL after --servers.
@@ -106,11 +117,38 @@ std::optional<int> parse_words(CLI::App& app, std::span<const std::string> words
   } catch (const CLI::CallForHelp&) {
     return print(help_text(command_text(app)));
   } catch (const CLI::ParseError& error) {
-    complain(wrong_duration(app).value_or(without_passwords_of(words, error.what()) +
-                                          nearest_option(app)) +
-             "; see " + app.get_name() + " --help");
+    const auto cause =
+        unknown_option_in(app).or_else([&] { return wrong_duration(app); }).or_else([&] {
+          return unquoted_duration(app, words);
+        });
+    complain(cause.value_or(without_passwords_of(words, error.what())) + "; see " + app.get_name() +
+             " --help");
     return static_cast<int>(ExitStatus::usage);
   }
+}
+
+std::optional<std::string> unquoted_duration(const CLI::App& app,
+                                             std::span<const std::string> words) {
+  for (const CLI::Option* option : app.get_options()) {
+    if (!has_duration(*option)) {
+      continue;
+    }
+    std::string text = option->results().back();
+    const std::string joined = option->get_name() + '=' + text;
+    auto word = std::ranges::find_if(
+        words, [&](const std::string& one) { return one == text || one == joined; });
+    std::optional<std::string> advice;
+    while (word != words.end() && ++word != words.end()) {
+      text += ' ' + *word;
+      if (parse_idle_time(text, {}, "")) {
+        advice = "a duration with spaces needs quotes: " + option->get_name() + " '" + text + "'";
+      }
+    }
+    if (advice) {
+      return advice;
+    }
+  }
+  return std::nullopt;
 }
 
 std::string with_plain_dashes(const std::string& word) {

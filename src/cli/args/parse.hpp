@@ -50,4 +50,9 @@ void see_app(int (*run)(std::span<const std::string> words),
 CLI::Option* add_key_option(CLI::App& app, const std::string& description);
 [[nodiscard]] std::string reservation_key_in(const CLI::Option* option);
 
+// Returns advice if the parsed words contain a duration that the shell has split, as in
+// `--wait 2 hours`. A command that takes several names would otherwise take "hours" for a name.
+[[nodiscard]] std::optional<std::string> unquoted_duration(const CLI::App& app,
+                                                           std::span<const std::string> words);
+
 }  // namespace dexlock

@@ -10,6 +10,7 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
+#include "os/moment_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -70,11 +71,12 @@ std::string wanted_text(const ControlRecord& control) {
 
 std::string failover_table(const PackageViews& views) {
   std::vector<Row> rows{{"PACKAGE", "WANTED", "HOST", "STATE", "SINCE", "ERROR"}};
+  TableTimes times;
   for (const auto& [name, view] : views) {
     for (const HostView& host : view.hosts) {
       rows.push_back({shown_text(name), wanted_text(view.control), shown_text(host.name),
                       shown_text(state_text(host) + doubt_text(host)),
-                      shown_moment(std::chrono::seconds(host.report.since)),
+                      times.cell(std::chrono::seconds(host.report.since)),
                       shown_text(host.report.error)});
     }
     if (view.hosts.empty()) {
@@ -91,7 +93,7 @@ std::string failover_table(const PackageViews& views) {
   for (const Row& row : rows) {
     text += row_text(row, widths);
   }
-  return text;
+  return times.with_zone(text);
 }
 
 std::string failover_json(const PackageViews& views) {

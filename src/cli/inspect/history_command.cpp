@@ -10,6 +10,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "os/moment_text.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock {
@@ -42,13 +43,14 @@ std::string table(const std::vector<HoldStatus>& holds) {
     text += outcome.empty() ? fmt::format("{}\n", who)
                             : fmt::format("{:<{}}  {}\n", who, who_width, outcome);
   };
+  TableTimes times;
   row("TOKEN", "FROM", "TO", "HOW", "WHO", "OUTCOME");
   for (const HoldStatus& hold : holds) {
-    row(std::to_string(hold.token), shown_moment(hold.from), shown_moment(hold.to),
-        how_text(hold.how), hold.who.empty() ? "-" : shown_text(hold.who),
+    row(std::to_string(hold.token), times.cell(hold.from), times.cell(hold.to), how_text(hold.how),
+        hold.who.empty() ? "-" : shown_text(hold.who),
         hold.outcome ? hold_outcome_text(*hold.outcome) : "");
   }
-  return text;
+  return times.with_zone(text);
 }
 
 }  // namespace

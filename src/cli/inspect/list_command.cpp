@@ -12,6 +12,7 @@
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "protocol/record/explained_gate.hpp"
 
 namespace dexlock {
 namespace {
@@ -34,7 +35,8 @@ std::string table(const std::vector<LockStatus>& locks) {
   row("LOCK", "STATE", "TOKEN", "BEAT", "WAIT", "HOLDER");
   for (const LockStatus& lock : locks) {
     const std::string waiting = std::to_string(lock.waiter_count());
-    const std::string closed = lock.closed.empty() ? "" : "(" + shown_text(lock.closed) + ")";
+    const std::string closed =
+        lock.closed.empty() ? "" : "(" + shown_text(explained_gate(lock.closed)) + ")";
     for (const HolderStatus& holder : lock.holders) {
       const std::string lapse = holder.lapsed ? " (" + holder.lapse() + ")" : "";
       row(lock.name, holder.lapsed ? "lapsed" : "held", std::to_string(holder.token),

@@ -16,6 +16,7 @@
 #include "os/moment_text.hpp"
 #include "os/one_line.hpp"
 #include "os/wall_time.hpp"
+#include "protocol/record/explained_gate.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "store/embedded_store.hpp"
 
@@ -39,7 +40,7 @@ std::string lock_text(const LockStatus& lock) {
     text += "    " + one_line(reservation_text(reservation)) + '\n';
   }
   if (!lock.closed.empty()) {
-    text += "    " + one_line(lock.closed) + '\n';
+    text += "    " + one_line(explained_gate(lock.closed)) + '\n';
   }
   if (!lock.waiters.empty()) {
     text += fmt::format("    waiting: {}\n", lock.waiter_count());

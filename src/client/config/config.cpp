@@ -174,7 +174,11 @@ Result<void> parse_options(const path& file, std::string_view text, Config& conf
   TRY_ASSIGN(const auto lines, config_lines(file, text));
   std::set<std::string> seen;
   for (const ConfigLine& line : lines) {
-    TRY_ASSIGN(const auto words, config_words(file, line));
+    TRY_ASSIGN(auto words, config_words(file, line));
+    while (words.size() > 2 && words.front() == "etcd_idle") {  // A duration may contain spaces.
+      words[1] += ' ' + words[2];
+      words.erase(words.begin() + 2);
+    }
     const auto refuse_line = [&](std::string_view why) {
       return refuse_config(file, line, fmt::format("{}; {}", why, kKnownOptions));
     };

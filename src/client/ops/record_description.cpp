@@ -9,6 +9,7 @@
 #include "base/invariant.hpp"
 #include "client/ops/silence.hpp"
 #include "os/moment_text.hpp"
+#include "protocol/record/explained_gate.hpp"
 
 namespace dexlock {
 namespace {
@@ -121,7 +122,7 @@ std::string sharing_text(const Sharing& sharing) {
 std::string held_text(const Record& record, const std::optional<Sharing>& asked) {
   const std::string reserved = reserved_text(record, asked);
   if (record.holders.empty()) {
-    return record.gate.state != GateState::open ? gate_text(record.gate) + reserved
+    return record.gate.state != GateState::open ? explained_gate(gate_text(record.gate)) + reserved
            : reserved.empty()                   ? "free"
                                                 : reserved.substr(2);
   }
@@ -144,7 +145,9 @@ std::string held_text(const Record& record, const std::optional<Sharing>& asked)
     text += mismatch_text(sharing_of(record, first.token), *asked);
   }
   text += reserved;
-  return record.gate.state == GateState::open ? text : text + "; " + gate_text(record.gate);
+  return record.gate.state == GateState::open
+             ? text
+             : text + "; " + explained_gate(gate_text(record.gate));
 }
 
 std::string closed_text(const Closed& closed) {
@@ -170,7 +173,7 @@ std::string closed_text(const Closed& closed) {
     case Declined::not_held:
       break;
   }
-  return gate_text(closed.record.gate) +
+  return explained_gate(gate_text(closed.record.gate)) +
          (closed.record.gate.state == GateState::moved
               ? "; configure this client to use the new lock servers"
               : "");

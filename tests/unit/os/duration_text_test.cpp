@@ -52,11 +52,42 @@ TEST(ParseDuration, ReadsSeveralUnitsFromTheLargestOn) {
   EXPECT_EQ(ms_of("1d2h3m4s5ms"), 93'784'005);
   EXPECT_EQ(ms_of("0h0s"), 0);
   EXPECT_EQ(ms_of("1m.5s"), -1);  // "m." is no unit
-  for (const char* text : {"1h30", "1m1m", "1s1m", "1h 30m", "1h30m-1s", "1h30x", "h30m"}) {
+  for (const char* text : {"1h30", "1m1m", "1s1m", "1h 30", "1h30m-1s", "1h30x", "h30m"}) {
     EXPECT_TRUE(refusal(text).contains("not a duration")) << text;
   }
   EXPECT_TRUE(refusal("24d24h").contains("too long"));
   EXPECT_TRUE(refusal("0s0.1ms").contains("shorter than a millisecond"));
+}
+
+TEST(ParseDuration, ReadsWordsCapitalsAndSpaces) {
+  for (const char* text :
+       {"90min", "90 minutes", "1h 30m", "1H30M", "1.5 Hours", "1 hr  30 mins", "5400 sec"}) {
+    EXPECT_EQ(ms_of(text), 5'400'000) << text;
+  }
+  EXPECT_EQ(ms_of("2H"), 7'200'000);
+  EXPECT_EQ(ms_of("1w"), ms_of("168h"));
+  EXPECT_EQ(ms_of("2 weeks 1 day"), ms_of("15d"));
+}
+
+TEST(ParseDuration, RefusesACapitalMThatCouldMeanMonths) {
+  EXPECT_TRUE(refusal("6M").contains("minutes or months"));
+}
+
+TEST(ParseIdleTime, ReadsEveryFormUpToTenYears) {
+  using std::chrono::hours;
+  EXPECT_EQ(parse_idle_time("5w", {}, ""), hours(35 * 24));
+  EXPECT_EQ(parse_idle_time("31 days 2 hours", {}, ""), hours(31 * 24 + 2));
+  EXPECT_EQ(parse_idle_time("315360000000ms", {}, ""), hours(3650 * 24));
+  EXPECT_FALSE(parse_idle_time("3650d 1ms", {}, ""));
+  EXPECT_FALSE(parse_idle_time("99999999999999999999.9999999999w", {}, ""));
+}
+
+TEST(DurationText, CanBeReadBack) {
+  for (milliseconds time{0}; time < std::chrono::days(3650); time += time / 7 + milliseconds(1)) {
+    const std::string text = duration_text(time);
+    EXPECT_EQ(ms_of(text), time <= kDurationMax ? time.count() : -1) << text;
+    EXPECT_EQ(parse_idle_time(text, {}, ""), std::chrono::ceil<std::chrono::seconds>(time)) << text;
+  }
 }
 
 TEST(ParseDuration, RoundsToTheNearestMillisecond) {
@@ -74,10 +105,10 @@ TEST(ParseDuration, RefusesWhatWouldSilentlyBecomeZero) {
 
 TEST(ParseDuration, RefusesWhatIsNoPlainDecimal) {
   for (const char* text :
-       {"",     ".",   "5.",   "s",   "nan",  "NaN",   "inf", "infinity", "0x10",
-        "1e3",  "-1",  "+1",   " 1",  "1 ",   "1 s",   "1\n", "1,5",      "1.2.3",
-        "1..2", "5.s", "1S",   "1M",  "1sec", "30m1h", "--1", "1_000",    "\x80",
-        "1min", "ms",  "1mss", "1 0", "-0.5", "1w",    "1us", "0b11",     "٣"}) {
+       {"",     ".",   "5.",    "s",      "nan",  "NaN",      "inf", "infinity", "0x10",
+        "1e3",  "-1",  "+1",    " 1",     "1 ",   "1 s ",     "1\n", "1,5",      "1.2.3",
+        "1..2", "5.s", "1 m s", "1month", "1se",  "30m1h",    "--1", "1_000",    "\x80",
+        "1y",   "ms",  "1mss",  "1 0",    "-0.5", "1 hour s", "1us", "0b11",     "٣"}) {
     EXPECT_TRUE(refusal(text).contains("not a duration")) << text;
   }
   EXPECT_TRUE(refusal(std::string_view("1\0", 2)).contains("\\x00"));
@@ -89,7 +120,7 @@ TEST(ParseDuration, RefusesWhatDoesNotFit31Bits) {
   EXPECT_TRUE(refusal("2147483648ms").contains("too long"));
   EXPECT_TRUE(refusal("2147483647.6ms").contains("too long"));
   EXPECT_TRUE(refusal("25d").contains("too long"));
-  for (const char* unit : {"", "ms", "s", "m", "h", "d"}) {
+  for (const char* unit : {"", "ms", "s", "m", "h", "d", "w"}) {
     EXPECT_TRUE(refusal("18446744073709551616" + std::string(unit)).contains("too long")) << unit;
     EXPECT_TRUE(refusal("9223372036854775807.9" + std::string(unit)).contains("too long")) << unit;
     EXPECT_TRUE(refusal(std::string(100'000, '9') + unit).contains("too long")) << unit;
