@@ -276,8 +276,14 @@ END
   for name in '' 'a b' '$(touch made)' 'a;b' '*' $'a\ncall release'; do
     run -64 get "$name"
   done
-  for timeout in 4 -1 1+9 2d 99999999999 ''; do
+  for timeout in 4 -1 1+9 2d 99999999999 '' 6M '1h 30' 30m1h '1d 1s' 1w; do
     run -64 client get-lock x "$timeout"
   done
   [ ! -e "$GATEWAYS/arguments" ]
+}
+
+@test "durations may have words, capitals and several units, and are rounded to the safe side" {
+  client get-lock x '1H 30 minutes 2.5 s' 1500ms 1min
+  run -0 show-lock x
+  [[ $output == *'timeout 5402000 ms + 2000 ms'* ]]
 }
