@@ -14,7 +14,7 @@ teardown() {
 
 # made_here UNIT: a copy of it in $PLACE whose programs are those of this test.
 made_here() {
-  sed -E "s,/usr/bin/(dex-lock|lock-server-init),$DEXLOCK_BIN/\1,
+  sed -E "s,^(Exec\w+=)(/usr/bin/)?(dex-lock|lock-server-init),\1$DEXLOCK_BIN/\3,
     s,/usr/local/bin/,$PLACE/bin/," "$1" >"$PLACE/$(basename "$1")"
 }
 
@@ -36,6 +36,10 @@ made_here() {
   [ "$(status_of a) $(status_of b)" = "0 0" ]
   run -0 on_host c /bin/sh -c "$command"
   [ "$(cat "$PLACE/reports")" = 1 ]
+}
+
+@test "the examples do not depend on where dex-lock is installed" {
+  run -1 grep -r /bin/dex-lock "$TOP"/examples/{cron,systemd} "$TOP/docs/recipes.md"
 }
 
 @test "systemd finds nothing wrong with the examples and with the units that are installed" {

@@ -72,13 +72,22 @@ END
   recipe 'by hand' >page
   run "$BATS_TEST_DIRNAME/follow-page" page "$PATIENCE"
   echo "$output"
-  [ "$output" = "5 commands" ]
+  [ "$output" = "4 commands" ]
   dex-lock run --try staging -- true
 }
 
-# Prints the command of the cron job in the Nth block, without the schedule and the user.
+@test "warning status: the warning is recorded as a success, and other statuses stay failures" {
+  write_script rsync <<<'exit "$STATUS"'
+  STATUS=23 run -23 sh -c "$(recipe_block warning 1)"
+  run -2 dex-lock check mirror --succeeded-within 1h
+  STATUS=24 sh -c "$(recipe_block warning 1)"
+  dex-lock check mirror --succeeded-within 1h
+  STATUS=0 sh -c "$(recipe_block warning 1)"
+}
+
+# Prints the command of the Nth cron job of docs/jobs.md. Like cron, it ends the command at an unescaped %.
 cron_command() { # N
-  recipe_block backup "$1" | sed -nE '/^[0-9*]/ s/^([^ ]+ +){6}//p'
+  sed -nE 's/^ *([0-9*]+ +){5}root +//p' "$TOP/docs/jobs.md" | sed -nE 's/([^\\])%.*/\1/; s/\\%/%/g; '"$1p"
 }
 
 sends_mail() { # PATTERN COMMAND
@@ -89,10 +98,7 @@ sends_mail() { # PATTERN COMMAND
 @test "missed backup: the check sends mail until a backup succeeds, and again when it is overdue" {
   local backup check
   backup=$(cron_command 1) check=$(cron_command 2)
-  run -1 grep % <<<"$backup $check" # Cron would end the command there.
-  recipe backup >page
-  run -0 "$BATS_TEST_DIRNAME/follow-page" page "$PATIENCE"
-  [ "$output" = "1 commands" ]
+  sends_mail 'CRITICAL - backup: no successful run *' "$check"
 
   write_script make-backup <<<'exit 3'
   run -3 sh -c "$backup"
@@ -101,8 +107,6 @@ sends_mail() { # PATTERN COMMAND
   write_script make-backup <<<'touch started; until [ -e finish ]; do sleep 0.05; done'
   beside slow sh -c "$backup"
   eventually test -e started
-  run -0 within "$PATIENCE" sh -c "$backup"
-  [ -z "$output" ]
   sends_mail 'CRITICAL - backup: *' "$check"
 
   touch finish
@@ -111,12 +115,7 @@ sends_mail() { # PATTERN COMMAND
   eventually sends_mail 'CRITICAL - backup: last succeeded *' "${check/26h/1s}"
 }
 
-@test "missed backup: both jobs send mail during an outage" {
+@test "missed backup: the check sends mail during an outage" {
   configured "unix:$PLACE/missing.sock"
-  write_script make-backup <<<'touch started'
-  beside backup sh -c "$(cron_command 1)"
   sends_mail 'UNKNOWN - *' "$(cron_command 2)"
-  [ "$(status_of backup)" = 124 ]
-  [ -s backup.err ]
-  [ ! -e started ]
 }

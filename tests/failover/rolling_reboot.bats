@@ -13,9 +13,10 @@ install_units() { # HOST
   local name
   on "$1" hostname "host-$1"
   printf '%s\n' '[Unit]' 'Description=multi-user' | unit "$1" multi-user.target
+  on "$1" mount -t tmpfs programs /usr/local/bin # The README installs dex-lock here.
+  on "$1" ln -s "$DEXLOCK_BIN/dex-lock" /usr/local/bin
   for name in rolling-reboot rolling-reboot-done; do
-    sed "s,/usr/bin/dex-lock,$DEXLOCK_BIN/dex-lock,
-      s,/usr/bin/systemctl reboot,/bin/touch $PLACE/rebooting-$1,
+    sed "s,systemctl reboot,/bin/touch $PLACE/rebooting-$1,
       /^\[Service\]/a Environment=DEXLOCK_CONF=$DEXLOCK_CONF DEXLOCK_STATE=$PLACE/host-$1
       /^\[Service\]/a StandardOutput=append:$PLACE/$name-$1.log" "$TOP/examples/systemd/$name.service" |
       unit "$1" "$name.service"
