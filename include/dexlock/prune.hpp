@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,6 +27,11 @@ struct PruneOptions {
   std::function<void(std::size_t done, std::size_t total)> on_progress = {};
 };
 
+struct PrunedOutcome {
+  std::string name;  // This is the name of the lock.
+  std::optional<std::chrono::system_clock::time_point> last_success = {};
+};
+
 struct PrunePlan {
   std::size_t unused = 0;      // These locks will be removed.
   std::size_t recent = 0;      // These are free, but have not been idle for long enough.
@@ -36,6 +42,9 @@ struct PrunePlan {
   // Pruning changes the store format. Afterwards, versions 0.1.0 and 0.2.0 cannot open the stores.
   bool changes_format = false;
   std::vector<std::string> warnings = {};
+  std::size_t unmatched = 0;  // These match none of the patterns, and are not counted above.
+  // These job outcomes will be removed with their locks. They are sorted by name.
+  std::vector<PrunedOutcome> outcomes = {};
 };
 
 struct Pruned {
@@ -50,6 +59,10 @@ class DEXLOCK_API Pruning {
   //   no_quorum   a server cannot be reached or has no vote
   //   bad_config  a server is too old, or denies access to the list of locks
   [[nodiscard]] static Result<std::unique_ptr<Pruning>> prepare(const PruneOptions& options);
+  // Removes only locks that match one of the patterns, which work as in Inspector::locks(). An
+  // empty list matches no lock. An empty pattern fails with bad_argument.
+  [[nodiscard]] static Result<std::unique_ptr<Pruning>> prepare(
+      const PruneOptions& options, const std::vector<std::string>& patterns);
 
   Pruning() = default;
   Pruning(const Pruning&) = delete;

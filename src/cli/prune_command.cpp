@@ -11,6 +11,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/confirmation.hpp"
 #include "cli/text/progress_line.hpp"
+#include "cli/text/pruned_outcomes_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/prune.hpp"
@@ -29,10 +30,12 @@ std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) 
     text += fmt::format(" ({}{})", fmt::join(plan.examples, " "),
                         plan.unused > plan.examples.size() ? " ..." : "");
   }
+  text += '\n' + pruned_outcomes_text(plan.outcomes);
   text += fmt::format(
-      "\nto keep:   {} held or awaited, {} with a value, done keys or other state, {} used in the "
-      "last {}\n",
-      plan.in_use, plan.with_state, plan.recent, duration_text(options.idle));
+      "to keep:   {} held or awaited, {} with a value, done keys or other state, {} used in the "
+      "last {}{}\n",
+      plan.in_use, plan.with_state, plan.recent, duration_text(options.idle),
+      plan.unmatched == 0 ? "" : fmt::format(", {} with other names", plan.unmatched));
   if (const std::size_t servers = plan.servers_with_old_copies; servers > 0) {
     text += fmt::format(
         "{} the old copies of all locks from before the last reconfigure, on {} {}\n"
@@ -51,12 +54,33 @@ std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) 
   return text;
 }
 
-int prune_locks(PruneOptions options, bool yes, bool dry_run) {
+// CLI11 would read a pattern such as [ab] as a list, and [] as no pattern at all. A trailing space,
+// which no lock name has, prevents that.
+std::vector<std::string> with_padded_patterns(std::span<const std::string> words) {
+  std::vector<std::string> padded(words.begin(), words.end());
+  for (std::string& word : padded) {
+    word += word.ends_with(']') ? " " : "";
+  }
+  return padded;
+}
+
+std::vector<std::string> prune_patterns_in(const CLI::Option& option) {
+  std::vector<std::string> patterns = option.results();
+  for (std::string& pattern : patterns) {
+    if (pattern.ends_with("] ")) {
+      pattern.pop_back();
+    }
+  }
+  return patterns.empty() ? std::vector<std::string>{"*"} : patterns;
+}
+
+int prune_locks(PruneOptions options, const std::vector<std::string>& patterns, bool yes,
+                bool dry_run) {
   ProgressLine progress;
   options.on_progress = [&progress](std::size_t done, std::size_t total) {
     progress.show("removing", done, total);
   };
-  const auto pruning = Pruning::prepare(options);
+  const auto pruning = Pruning::prepare(options, patterns);
   if (!pruning) {
     return failed_by(pruning.error());
   }
@@ -93,22 +117,29 @@ int prune_locks(PruneOptions options, bool yes, bool dry_run) {
 int prune_command(std::span<const std::string> words) {
   CLI::App app(
       "Removes unused locks from the lock servers. A lock is kept if it has a holder, waiters, a "
-      "value, done keys, a reservation, a freeze or a holder that still has to be fenced. You can "
-      "use a removed "
-      "name again, and its fencing tokens keep increasing. All servers must be reachable, and "
+      "value, done keys, a reservation, a freeze or a holder that still has to be fenced. A "
+      "removed lock loses the outcome of its last run, which `dex-lock check` needs. You can use a "
+      "removed name again, and its fencing tokens keep increasing. All servers must be reachable, "
+      "and "
       "locks keep working while the command runs. If it is interrupted, run it again.",
       "dex-lock prune");
   app.group("Manage locks and servers");
   app.footer(R"(examples:
   # show how many locks have not been used for a week
   dex-lock prune --dry-run
-  # remove the locks that have not been used for a day, for example from cron
-  dex-lock prune --idle 1d --yes
+  # remove the locks under files/ that have not been used for a day
+  dex-lock prune 'files/*' --idle 1d --yes
 )");
   PruneOptions options;
   std::string idle;
   bool yes = false;
   bool dry_run = false;
+  const auto* patterns = app.add_option("PATTERN",
+                                        "remove only names that match one of these shell patterns, "
+                                        "such as 'files/*'; * also matches slashes")
+                             ->type_name("PATTERN")
+                             ->expected(1, -1)
+                             ->allow_extra_args();
   const auto* idle_option =
       app.add_option("--idle", idle, "keep locks that were used within this time (default: 7d)")
           ->type_name("DURATION");
@@ -116,7 +147,7 @@ int prune_command(std::span<const std::string> words) {
                "also delete the old copies of the locks that reconfigure has kept");
   app.add_flag("--dry-run", dry_run, "show the plan without changing anything");
   app.add_flag("--yes", yes, "do not ask for confirmation");
-  if (const auto status = parse_words(app, words)) {
+  if (const auto status = parse_words(app, with_padded_patterns(words))) {
     return *status;
   }
   if (idle_option->count() > 0) {
@@ -127,7 +158,7 @@ int prune_command(std::span<const std::string> words) {
     }
     options.idle = *given;
   }
-  return prune_locks(options, yes, dry_run);
+  return prune_locks(options, prune_patterns_in(*patterns), yes, dry_run);
 }
 
 }  // namespace dexlock

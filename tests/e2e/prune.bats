@@ -90,6 +90,29 @@ keeps_tokens_through_reconfigure() {
   keeps_tokens_through_reconfigure d1 d2 d4
 }
 
+@test "the plan names the outcomes that it removes, and patterns leave other jobs alone" {
+  group_of d1
+  for name in files/{a..e} files/deep/f monthly ab; do dex-lock run "$name" -- true; done
+  run -1 dex-lock run failing -- false
+  dex-lock run --once today kept -- true
+  run -0 dex-lock prune --dry-run
+  [[ $output != *outcomes* ]]
+  run -0 dex-lock prune --idle 0 --dry-run
+  [[ $output == *"dex-lock check"*"failing (last success: never)"*"files/* (6 locks)"*"monthly (last success: 2"* ]]
+  [[ $output != *"kept ("* ]]
+  run -64 dex-lock prune '' --idle 0 --yes
+  for pattern in '[]' '{}' '[ab]' files; do
+    run -0 dex-lock prune "$pattern" --idle 0 --yes
+    [[ $output == *"no lock matches \"$pattern\""*"removed 0 locks" ]]
+  done
+  run -0 dex-lock prune 'files/*' --idle 0 '[a-c][a-c]' files/a kept --yes
+  [[ $output == *"2 with other names"*"removed 7 locks" && $output != *monthly* && $output != *"no lock matches"* ]]
+  [ "$(names)" = 'failing kept monthly' ]
+  dex-lock check monthly --succeeded-within 31d
+  [ "$(token_of files/a)" -eq 2 ]
+  [ "$(token_of monthly)" -eq 2 ]
+}
+
 @test "the local store removes unused locks, and is not created by prune" {
   unset DEXLOCK_CONF
   run -0 dex-lock prune --idle 90d --yes

@@ -3,14 +3,17 @@
 #include "dexlock/prune.hpp"
 
 #include <fmt/format.h>
+#include <fnmatch.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <span>
 #include <utility>
 #include <variant>
 
+#include "base/quoted_text.hpp"
 #include "base/try.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
@@ -30,9 +33,11 @@ constexpr std::size_t kExampleNames = 5;
 class PruneRun final : public Pruning {
  public:
   PruneRun(Runtime& runtime, const ClientContext& context, PruneOptions options,
-           std::shared_ptr<void> resources)
+           const std::vector<std::string>& patterns, std::shared_ptr<void> resources)
       : resources_(std::move(resources)),
         options_(std::move(options)),
+        patterns_(patterns),
+        unmatched_patterns_(patterns.begin(), patterns.end()),
         queries_(runtime, context.present_config(), context.memory,
                  {.answer = kPruneConnectLimit, .connect = kPruneConnectLimit}) {}
 
@@ -62,6 +67,13 @@ class PruneRun final : public Pruning {
     plan_.changes_format = !unused_.empty() && sets_first_floor;
     for (std::size_t at = 0; at < std::min(unused_.size(), kExampleNames); ++at) {
       plan_.examples.push_back(unused_[at].name);
+    }
+    std::erase_if(plan_.outcomes, [this](const PrunedOutcome& one) {
+      return !std::ranges::binary_search(unused_, one.name, {}, &UnusedLock::name);
+    });
+    unmatched_patterns_.erase("*");
+    for (const std::string& pattern : unmatched_patterns_) {
+      plan_.warnings.push_back("no lock matches " + quoted_text(pattern));
     }
     return {};
   }
@@ -169,23 +181,40 @@ class PruneRun final : public Pruning {
         .floor;
   }
 
+  bool match_patterns(const std::string& name) {
+    bool matches = false;
+    for (const std::string& pattern : patterns_) {
+      if (::fnmatch(pattern.c_str(), name.c_str(), 0) == 0) {
+        unmatched_patterns_.erase(pattern);
+        matches = true;
+      }
+    }
+    return matches;
+  }
+
   void classify(const std::string& name, const std::vector<ShownState>& shown) {
     std::vector<State> states(shown.size());
     std::ranges::transform(shown, states.begin(), &ShownState::state);
     const Record& newest = record_of(*std::ranges::max_element(states, {}, &State::accepted));
     UnusedLock lock = describe_unused(name, states, queries_.size());
-    if (!newest.is_free() ||
-        std::ranges::any_of(states, [](const State& one) { return !one.tickets.empty(); })) {
+    if (!match_patterns(name)) {
+      ++plan_.unmatched;
+    } else if (!newest.is_free() ||
+               std::ranges::any_of(states, [](const State& one) { return !one.tickets.empty(); })) {
       ++plan_.in_use;
     } else if (!is_disposable(newest) || highest_of(lock.floor, kFloorMax) != kFloorMax) {
       ++plan_.with_state;
     } else {
+      if (newest.last_run) {
+        plan_.outcomes.push_back({name, newest.last_run->last_success});
+      }
       unused_.push_back(std::move(lock));
       return;
     }
     kept_bytes_ += record_text(newest).size();
   }
 
+  // Locks that match no pattern are read too, because compact() needs their size.
   Result<void> find_unused() {
     const auto scans =
         scan_locks(queries_, "*",
@@ -284,7 +313,8 @@ class PruneRun final : public Pruning {
   Result<void> compact() {
     constexpr std::uint64_t kSpareBytes = 1'000'000;
     constexpr std::uint64_t kOverheadPerLock = 1'024;
-    const std::uint64_t kept = plan_.in_use + plan_.with_state + plan_.recent + pruned_.skipped;
+    const std::uint64_t kept =
+        plan_.unmatched + plan_.in_use + plan_.with_state + plan_.recent + pruned_.skipped;
     const std::uint64_t needed = kSpareBytes + 2 * kept_bytes_ + kept * kOverheadPerLock;
     for (const auto& [server, facts] : queries_.facts()) {
       const Cluster::Connection& one = queries_.server(server);
@@ -307,11 +337,13 @@ class PruneRun final : public Pruning {
 
   const std::shared_ptr<void> resources_;
   const PruneOptions options_;
+  const std::vector<std::string> patterns_;
+  std::set<std::string> unmatched_patterns_;
   BlockingQueries queries_;
   std::optional<Group> group_;  // This is empty if there is nothing to do.
   std::vector<SteadyTime> connected_at_;
   std::vector<UnusedLock> unused_;
-  std::uint64_t kept_bytes_ = 0;  // This is the size of the records that are in use or have state.
+  std::uint64_t kept_bytes_ = 0;  // This is the size of the kept records, except recent ones.
   PrunePlan plan_;
   Pruned pruned_;
 };
@@ -320,8 +352,14 @@ class PruneRun final : public Pruning {
 
 Result<std::unique_ptr<Pruning>> prepare_pruning(Runtime& runtime, const ClientContext& context,
                                                  const PruneOptions& options,
+                                                 const std::vector<std::string>& patterns,
                                                  std::shared_ptr<void> resources) {
-  auto pruning = std::make_unique<PruneRun>(runtime, context, options, std::move(resources));
+  if (std::ranges::any_of(patterns, &std::string::empty)) {
+    return fail(Errc::bad_argument,
+                "a pattern is empty; pass a lock name, or a pattern such as 'files/*'");
+  }
+  auto pruning =
+      std::make_unique<PruneRun>(runtime, context, options, patterns, std::move(resources));
   TRY(pruning->make_plan());
   return pruning;
 }

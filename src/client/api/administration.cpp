@@ -68,9 +68,14 @@ Result<std::unique_ptr<Reconfiguration>> Reconfiguration::prepare(
 }
 
 Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options) {
+  return prepare(options, {"*"});
+}
+
+Result<std::unique_ptr<Pruning>> Pruning::prepare(const PruneOptions& options,
+                                                  const std::vector<std::string>& patterns) {
   TRY_ASSIGN(const auto context, ClientContext::load());
   const auto runtime = std::make_shared<SystemRuntime>();
-  return prepare_pruning(*runtime, context, options, runtime);
+  return prepare_pruning(*runtime, context, options, patterns, runtime);
 }
 
 Result<RetiredServer> retire_server(const std::string& server) {
