@@ -19,8 +19,10 @@
 #include "cli/run/wait_display.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/reservation_json.hpp"
+#include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "client/api/async_calls.hpp"
+#include "client/api/reservation_survey.hpp"
 #include "client/ops/failover_limits.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
@@ -166,13 +168,61 @@ ReserveResult wait_for_reservation(const ReserveArguments& arguments) {
   return {std::move(reservation), signal};
 }
 
+void warn_of_waiting_reserves(const KeyOnLock& lock, const std::string& key) {
+  for (const std::string& who : lock.waiting) {
+    complain("warning: a client is still waiting to reserve " + lock.name + " as " + key + ": " +
+             shown_text(who) + " | stop that process, and then repeat this command");
+  }
+}
+
+void explain_missing_reservation(const std::string& name, const std::string& key) {
+  const KeyOnLock lock = survey_key_on(name, key);
+  if (!lock.others.empty()) {
+    std::string text = name + " is " + reservation_text(lock.others.front());
+    for (std::size_t at = 1; at < lock.others.size(); ++at) {
+      text += (at == 1 ? " | it is also reserved as " : ", ") + shown_text(lock.others[at].key);
+    }
+    complain(text);
+  }
+  complain(name + " was not reserved as " + key + "; nothing was changed");
+  warn_of_waiting_reserves(lock, key);
+}
+
 int unreserve_one(const std::string& name, const std::string& key, bool quiet) {
   const auto ended = unreserve_lock(name, key);
   if (ended && !quiet) {
-    complain(*ended ? name + " is no longer reserved as " + key
-                    : name + " was not reserved as " + key + "; nothing was changed");
+    *ended ? complain(name + " is no longer reserved as " + key)
+           : explain_missing_reservation(name, key);
   }
   return ended ? static_cast<int>(ExitStatus::ok) : reservation_failure(ended.error());
+}
+
+int unreserve_everywhere(const std::string& key, bool quiet) {
+  const auto survey = survey_key(key);
+  if (!survey) {
+    return reservation_failure(survey.error());
+  }
+  int worst = survey->incomplete ? reservation_failure(*survey->incomplete) : 0;
+  bool has_reported = false;
+  for (const KeyOnLock& lock : survey->locks) {
+    const auto ended = lock.may_be_reserved ? unreserve_lock(lock.name, key) : Result<bool>(false);
+    if (!ended) {
+      const int status = reservation_failure(ended.error());
+      if (status == static_cast<int>(ExitStatus::unavailable)) {
+        return status;
+      }
+      worst = std::max(worst, status);
+    } else if (!quiet && *ended) {
+      complain(lock.name + " is no longer reserved as " + key);
+      has_reported = true;
+    } else if (!quiet) {
+      warn_of_waiting_reserves(lock, key);
+    }
+  }
+  if (!quiet && !has_reported && worst == 0) {
+    complain("no lock was reserved as " + key);
+  }
+  return worst;
 }
 
 int unreserve_by_force(const std::string& name, bool quiet) {
@@ -205,6 +255,12 @@ int reserve_command(std::span<const std::string> words) {
   const auto [reservation, signal] = wait_for_reservation(arguments);
   static_cast<void>(Lease::wait_for_background(kCloseLimit));
   if (reservation) {
+    if (is_silently_local()) {
+      complain(
+          "warning: no lock servers are configured, so this reservation is local to this user on "
+          "this machine | to keep other hosts out, configure lock servers; if a local reservation "
+          "is what you want, set DEXLOCK_LOCAL=1");
+    }
     if (!arguments.quiet && !arguments.json) {
       complain(reservation->name + " is " + reservation_text(*reservation));
     }
@@ -234,24 +290,34 @@ int unreserve_command(std::span<const std::string> words) {
   app.group("Hold a lock")->footer(R"(examples:
   # in the last job of a pipeline, whether or not it has reserved the lock
   dex-lock unreserve staging --as "pipeline-$ID"
+  # end every reservation of a pipeline
+  dex-lock unreserve --all --as "pipeline-$ID"
   # end a forgotten reservation, whatever its key is
   dex-lock unreserve staging --force
 )");
   std::vector<std::string> names;
   bool by_force = false;
+  bool everywhere = false;
   bool quiet = false;
-  app.add_option("NAME", names, "names of the locks")->required();
+  app.add_option("NAME", names, "names of the locks, unless you pass --all");
   auto* key_option = add_key_option(app, "the key of the reservation");
-  app.add_flag("--force", by_force, "end all reservations of the lock")->excludes(key_option);
+  auto* force =
+      app.add_flag("--force", by_force, "end all reservations of the lock")->excludes(key_option);
+  app.add_flag("--all", everywhere, "end the key's reservations of all locks")->excludes(force);
   app.add_flag("-q,--quiet", quiet, "report only errors");
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
+  if (everywhere != names.empty()) {
+    return usage_error(
+        everywhere ? "unreserve: --all covers every lock, so it takes no NAME; remove one of them"
+                   : "unreserve: NAME is required; to end all reservations of a key, pass --all");
+  }
   const std::string key = reservation_key_in(key_option);
   if (key.empty() && !by_force) {
-    return missing_key("unreserve", ", or end all reservations with --force");
+    return missing_key("unreserve", everywhere ? "" : ", or end all reservations with --force");
   }
-  int worst = static_cast<int>(ExitStatus::ok);
+  int worst = everywhere ? unreserve_everywhere(key, quiet) : static_cast<int>(ExitStatus::ok);
   for (const std::string& name : names) {
     if (worst == static_cast<int>(ExitStatus::unavailable)) {
       break;  // Every other lock would take just as long to fail.

@@ -29,7 +29,7 @@ teardown() {
   release-lock --owner me staging
 
   run -0 on_host d dex-lock unreserve staging --as ci-8
-  [[ $output == *"nothing was changed" ]]
+  [[ $output == *"staging is reserved as ci-7 by "*"nothing was changed" ]]
   run -124 dex-lock run --try staging -- touch ran
   DEXLOCK_AS=ci-7 on_host d dex-lock unreserve staging
   dex-lock run --as ci-7 --try staging -- true
@@ -59,6 +59,39 @@ teardown() {
 
 has_waiters() {
   [ "$(dex-lock show staging --json | json 'len(d["lock"]["waiters"])')" -eq "$1" ]
+}
+
+@test "unreserve mentions the waiting reserves of its own key only" {
+  dex-lock reserve staging --as first
+  dex-lock reserve spare --as first
+  beside single dex-lock reserve staging --as ci
+  beside pool dex-lock reserve --any staging spare --as matrix
+  eventually has_waiters 2
+  run -0 on_host other dex-lock unreserve staging --as ci
+  [[ $output == *"still waiting to reserve staging as ci: "*" pid "* && $output != *--any* ]]
+  run -0 dex-lock unreserve --all --as matrix
+  [[ $output == *"still waiting to reserve staging as matrix: "* ]]
+  run -0 dex-lock unreserve staging --as third
+  [[ $output != *waiting* ]]
+}
+
+@test "unreserve --all ends the reservations of one key, and needs only a majority" {
+  run -0 dex-lock unreserve --all --as ci
+  [ "$output" = "dex-lock: no lock was reserved as ci" ]
+  dex-lock reserve staging --as ci
+  dex-lock reserve slots --of 2 --as ci
+  dex-lock reserve slots --of 2 --as ci-2
+  run -64 dex-lock unreserve --as ci
+  run -64 dex-lock unreserve --all
+  run -64 dex-lock unreserve --all --force
+  run -64 dex-lock unreserve --all staging --as ci
+  kill "${PID[a]}" && status_of a
+  run -0 on_host other dex-lock unreserve --all --as ci
+  [[ $output == *"slots is no longer reserved as ci"*"staging is no longer reserved as ci" ]]
+  [ "$(dex-lock list --json | json '[r["key"] for lock in d["locks"] for r in lock["reservations"]]')" = '["ci-2"]' ]
+  kill "${PID[b]}" && status_of b
+  run -75 dex-lock unreserve --all --as ci-2
+  [[ $output == *"a reservation may remain"* ]]
 }
 
 until_ms() {

@@ -40,10 +40,14 @@ check_outcomes_in_history() {
 
 check_prune_keeps_reservations() {
   dex-lock reserve reserved --as pipeline --note 'release 4.2'
-  dex-lock reserve ended --as pipeline
-  dex-lock unreserve ended --as pipeline
+  dex-lock reserve ended --as other
+  run -0 on_new_host dex-lock unreserve ended --as pipeline
+  [[ $output == *"ended is reserved as other "* ]]
+  on_new_host dex-lock unreserve --all --as other
   dex-lock reserve expired --as pipeline --for 1s
   dex-lock run --wait 180 expired -- true
+  run -0 dex-lock prune 'ex*' --idle 0 --yes
+  [[ $output == *"expired (last success: 2"*"removed 1 lock" ]]
   dex-lock prune --idle 0 --yes
   [ "$(dex-lock list --json | json '[lock["name"] for lock in d["locks"]]')" = '["reserved"]' ]
   is_reserved_for_pipeline reserved

@@ -32,6 +32,13 @@ constexpr std::string_view kPoolCommand = "reserve --any ";
 constexpr std::string_view kReserveIdMark = "z";
 constexpr std::size_t kReserveIdHashBytes = 7;
 
+// The order differs for a pool, because only calls for a pool yield to each other.
+std::string reserve_suffix_for(const std::string& key, bool is_pool) {
+  const std::string mark(kReserveIdMark);
+  const std::string hash = sha256_hex(key).substr(0, kReserveIdHashBytes);
+  return is_pool ? mark + hash : hash + mark;
+}
+
 // The user chooses no timeout, so the lease grows with the delay of the servers. A PostgreSQL
 // database refuses leases that exceed its max_timeout.
 milliseconds reserve_lease(const Cluster& cluster) {
@@ -341,8 +348,13 @@ class Unreserve {
 }  // namespace
 
 std::string reserve_id_suffix(const ReserveOptions& options) {
-  return std::string(kReserveIdMark) +
-         (options.any.empty() ? "" : sha256_hex(options.key).substr(0, kReserveIdHashBytes));
+  return reserve_suffix_for(options.key, !options.any.empty());
+}
+
+bool is_reserving_as(const ClientId& client, const std::string& key) {
+  const std::string_view id(client.text);
+  return id.ends_with(reserve_suffix_for(key, false)) ||
+         id.ends_with(reserve_suffix_for(key, true));
 }
 
 OperationHandle start_reserve(Engine& engine, ReserveRequest request,

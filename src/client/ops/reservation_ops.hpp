@@ -20,9 +20,10 @@ inline constexpr const char* kMayHaveReserved =
     "the reservation may or may not have been made; reserve or unreserve it again with the same "
     "key | ";
 
-// Calls recognize each other's leases by this suffix of the client ID. For a pool, the suffix also
-// identifies the key.
+// Calls recognize each other's leases by this suffix of the client ID. It also identifies the key.
 [[nodiscard]] std::string reserve_id_suffix(const ReserveOptions& options);
+// Returns true if the client is a `reserve` with this key. Version 0.3.0 is not recognized.
+[[nodiscard]] bool is_reserving_as(const ClientId& client, const std::string& key);
 
 struct ReserveRequest {
   ReserveOptions options;          // They have been validated.
