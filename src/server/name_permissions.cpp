@@ -33,6 +33,24 @@ std::string prefix_fault(std::string_view prefix) {
   return name ? "" : name.error().text + "; separate prefixes with spaces only";
 }
 
+// Returns true if some prefixes are probably the rest of a name with spaces. A prefix before
+// * has no effect, and a number or a capitalized word is more common in a name than as a prefix.
+bool seems_to_lack_quotes(const ConfigLine& line, const std::vector<std::string>& prefixes) {
+  if (line.text.starts_with('"') || line.text.starts_with('\'') || prefixes.size() < 2) {
+    return false;
+  }
+  const auto is_capitalized = [](const std::string& word) {
+    return word.front() >= 'A' && word.front() <= 'Z';
+  };
+  const auto is_number = [](const std::string& word) {
+    return word.find_first_not_of("0123456789") == std::string::npos;
+  };
+  const std::string& first = prefixes.front();
+  return first != kAll && !first.contains('/') &&
+         (prefixes.back() == kAll || (is_capitalized(line.text) && is_capitalized(first)) ||
+          std::any_of(prefixes.begin(), prefixes.end() - 1, is_number));
+}
+
 }  // namespace
 
 Result<NamePermissions> NamePermissions::read(const std::filesystem::path& file) {
@@ -71,8 +89,17 @@ Result<NamePermissions> NamePermissions::parse(std::string_view bytes,
         return refuse_word(prefix, fault);
       }
     }
+    if (seems_to_lack_quotes(line, *words)) {
+      const std::string why =
+          "this line gives " + std::string(words->back() == kAll ? "all locks" : "access") +
+          " to a client named " + quoted_text(client) +
+          ", because a name ends at the first space; put the client's whole name in quotes";
+      permissions.warnings_.push_back("warning: " + refuse_config(file, line, why).error().text);
+    }
     if (!permissions.prefixes_.emplace(client, std::move(*words)).second) {
-      return refuse_word(client, "this name is listed twice; put all of its prefixes on one line");
+      return refuse_word(client,
+                         "this name is listed twice; put all of its prefixes on one line, and put "
+                         "a name with spaces in quotes");
     }
   }
   return permissions;

@@ -21,6 +21,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/dropped_keys_text.hpp"
 #include "cli/text/standard_streams.hpp"
+#include "cli/text/unexpanded_key.hpp"
 #include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/job.hpp"
@@ -193,6 +194,9 @@ int run_command(std::span<const std::string> words) {
   options.job.started = std::chrono::steady_clock::now();  // The time of --before counts too.
   if (const auto status = read_run_options(words, options)) {
     return *status;
+  }
+  if (const auto warning = unexpanded_key_warning(options.job.once)) {
+    complain_at_once(*warning);
   }
   if (options.explain) {
     explain(options);

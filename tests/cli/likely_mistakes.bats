@@ -1,0 +1,46 @@
+# Input that is valid, but almost certainly a mistake, keeps working and prints a warning.
+# shellcheck disable=SC2154  # `run --separate-stderr` sets stderr.
+
+bats_require_minimum_version 1.5.0
+load place.bash
+
+setup() {
+  place_setup
+}
+
+teardown() {
+  place_teardown
+}
+
+@test "an unexpanded --once key gets a warning, even when a quiet run is skipped" {
+  for key in '$(date +%F)' 'v${VERSION}' '$BUILD_ID' '`date`'; do
+    run --separate-stderr -0 dex-lock run --once "$key" report -- echo ran
+    [[ $output == ran && $(grep -c 'looks unexpanded' <<<"$stderr") == 1 ]]
+  done
+  run --separate-stderr -0 dex-lock run --quiet --once '$(date +%F)' report -- echo ran
+  [[ -z $output && $stderr == *'"$(date +%F)" looks unexpanded'* ]]
+  for key in 2026-12-28 'refund $5 (US$)' 'Outer$Inner' 'host$'; do
+    run -0 dex-lock run --once "$key" report -- true
+    [ -z "$output" ]
+  done
+}
+
+@test "a reservation gets a warning if it is local only because nothing is configured" {
+  run --separate-stderr -0 dex-lock reserve --quiet --any staging --as ci
+  [[ $output == staging && $stderr == *"this reservation is local"*DEXLOCK_LOCAL=1* ]]
+  run -0 env DEXLOCK_LOCAL=1 dex-lock reserve --quiet staging --as ci
+  [ -z "$output" ]
+  run -0 on_host other env DEXLOCK_SERVERS="dir:$PLACE/store" dex-lock reserve staging --as ci
+  [[ $output != *"is local"* ]]
+}
+
+@test "a server warns about client names that seem to lack quotes, at startup and on reload" {
+  printf '%s\n' 'web1 web/ deploy' '"Web" Deploy 1 *' 'admin *' 'ci build deploy' 'Ops Jobs/ Deploy' \
+    'backup host *' 'Build Agent ci/' 'runner 2 ci/' >permissions
+  serve a --listen "unix:$PLACE/a.sock" --permissions permissions
+  eventually grep -q 'line 8' a.err
+  [ "$(grep -o 'line [0-9]' a.err | xargs)" = 'line 6 line 7 line 8' ]
+  echo 'Backup Host 1 *' >permissions
+  kill -HUP "${PID[a]}"
+  eventually grep -q 'line 1: this line gives all locks to a client named "Backup".*quotes' a.err
+}
