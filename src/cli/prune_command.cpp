@@ -150,6 +150,9 @@ int prune_command(std::span<const std::string> words) {
   if (const auto status = parse_words(app, with_padded_patterns(words))) {
     return *status;
   }
+  if (const auto advice = unquoted_duration(app, words)) {
+    return usage_error(*advice);
+  }
   if (idle_option->count() > 0) {
     const auto given = parse_idle_time(idle, std::chrono::seconds(0), "--idle");
     if (!given) {

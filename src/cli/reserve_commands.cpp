@@ -114,7 +114,9 @@ std::optional<int> read_reserve_arguments(std::span<const std::string> words,
     return status;
   }
   if (arguments.names.size() > 1 && !arguments.any) {
-    return usage_error("reserve: give one lock name, or add --any to reserve one of several");
+    return usage_error(
+        unquoted_duration(app, words)
+            .value_or("reserve: give one lock name, or add --any to reserve one of several"));
   }
   options.key = reservation_key_in(key);
   if (options.key.empty()) {

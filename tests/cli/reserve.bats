@@ -250,7 +250,7 @@ until_ms() {
   run -64 dex-lock reserve staging --as ci --for 0
   run -64 dex-lock reserve staging --as ci --for ''
   run -64 dex-lock reserve staging --as ci --for 3651d
-  [[ $output == *"3650d if you give only whole days or hours" ]]
+  [[ $output == *"the maximum is 3650 d" ]]
   run -64 dex-lock reserve staging --as "$(printf 'k%.0s' {1..101})"
   run -64 env DEXLOCK_AS=$'ci\r' dex-lock reserve staging
   [[ $output == *"carriage return"* ]]

@@ -100,6 +100,8 @@ keeps_tokens_through_reconfigure() {
   run -0 dex-lock prune --idle 0 --dry-run
   [[ $output == *"dex-lock check"*"failing (last success: never)"*"files/* (6 locks)"*"monthly (last success: 2"* ]]
   [[ $output != *"kept ("* ]]
+  run -64 dex-lock prune --idle 30 days 'files/*' --yes
+  [[ $output == *"needs quotes"* ]]
   run -64 dex-lock prune '' --idle 0 --yes
   for pattern in '[]' '{}' '[ab]' files; do
     run -0 dex-lock prune "$pattern" --idle 0 --yes
