@@ -104,6 +104,31 @@ last_success() {
   dex-lock reserve backup --as me
   dex-lock freeze backup
   reports 0 backup 26h
+  eventually is_overdue backup
+  reports 2 backup 1s
+  [[ $output == *"; the lock is frozen"*"; the lock is reserved as me "* ]]
+  dex-lock unfreeze backup
+  dex-lock unreserve backup --as me
+  reports 2 backup 1s --json
+  [ "$(json 'd["reasons"]' <<<"$output")" = '[]' ]
+}
+
+@test "a late job that sends heartbeats is still running" {
+  beside slow dex-lock run --timeout 10 backup -- sh -c 'echo started; exec sleep 1d'
+  eventually grep -q started slow.out
+  reports 2 backup 26h --patience "$PATIENCE"
+  [[ $output == *"; the run with token 1 ("*") is still running | "* ]]
+}
+
+@test "a run that a waiter on the same host finds dead has crashed" {
+  run -0 dex-lock run backup -- cat /proc/self/cgroup
+  [[ $output == *"0::"*/dex-lock.* ]] || skip "cannot create a cgroup"
+  beside dead dex-lock run --timeout 1000 backup -- sh -c 'echo started; exec sleep 1d'
+  eventually grep -q started dead.out
+  kill -KILL "${PID[dead]}"
+  run -0 dex-lock run --wait "$PATIENCE" backup -- dex-lock check backup --succeeded-within 1h
+  [[ $output == *"the run with token 2 ("*") crashed "* ]]
+  dex-lock history backup | grep -E '^ +2 .* expired, taken over .* crashed'
 }
 
 @test "one failed server does not matter, and an outage is unknown" {
@@ -152,12 +177,14 @@ last_success() {
   promtool check metrics <page
 }
 
-@test "the documented alert rule fires for a missed job, and only then" {
+@test "the documented alert rules fire for a missed or crashed job, and only then" {
   top=$BATS_TEST_DIRNAME/../..
   rules=$top/examples/prometheus/missed-job.yml
-  grep -F "$(sed -n 's/^ *expr: //p' "$rules")" "$top/docs/monitoring.md"
+  while read -r rule; do
+    grep -F "$rule" "$top/docs/monitoring.md"
+  done < <(sed -n 's/^ *expr: //p' "$rules")
   dex-lock run backup -- true
-  dex-lock failover metrics >page
+  dex-lock metrics >page
   "$BATS_TEST_DIRNAME/missed-job-cases" "$rules" page >cases.json
   promtool test rules cases.json
 }

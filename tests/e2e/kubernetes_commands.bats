@@ -3,6 +3,7 @@ bats_require_minimum_version 1.5.0
 load ../failover/cluster.bash
 load ../cli/json.bash
 load cas_commands.bash
+load crashed_job.bash
 load kept_state.bash
 load round_trip.bash
 load shell_client.bash
@@ -29,6 +30,7 @@ teardown() {
 @test "get-lock and release-lock" { check_one_shot_commands; }
 @test "status, list, show, history and doctor" { check_inspection; }
 @test "the shell client changes its gateway" { check_shell_client; }
+@test "a crashed job is reported" { check_crashed_job; }
 @test "break" { check_break; }
 @test "prune keeps tokens increasing" { check_prune; }
 @test "migrate moves locks in both directions" { check_migrate; }

@@ -8,6 +8,7 @@
 #include <future>
 
 #include "cli/args/parse.hpp"
+#include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/inspect/job_check.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/outcome.hpp"
@@ -31,7 +32,8 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   CLI::App app(
       "Checks whether a command has recently succeeded under dex-lock run. It works from any "
       "host, prints one line, and exits like a monitoring plugin: with 0 if the job is OK, 2 if it "
-      "is overdue or has never succeeded, and 3 if its state is unknown.",
+      "is overdue or has never succeeded, and 3 if its state is unknown. The line also says if the "
+      "job is still running, has crashed or failed, or if its lock is frozen or reserved.",
       "dex-lock check");
   app.group("Inspect locks");
   app.footer(R"(examples:
@@ -57,12 +59,40 @@ int report_check(const JobCheck& check, bool json) {
   return static_cast<int>(printed == 0 ? check.status : ExitStatus::unknown);
 }
 
+JobCheck without_lock_state(JobCheck check) {
+  check.reasons.push_back({"unknown", "the lock's current state could not be read"});
+  return check;
+}
+
+// Adds what the lock's holders, freeze and reservations say about the job.
+JobCheck with_lock_state(JobCheck check, std::chrono::milliseconds within,
+                         std::chrono::milliseconds patience,
+                         std::chrono::steady_clock::time_point started) {
+  const auto inspector = Inspector::open({.patience = patience, .majority_is_enough = true});
+  if (!inspector) {
+    return without_lock_state(check);
+  }
+  const auto first = (*inspector)->lock(check.name);
+  if (!first || !is_read_from_majority(*first)) {
+    return without_lock_state(check);
+  }
+  // With the defaults, this is long enough for one heartbeat and leaves time for the last reply.
+  const auto deadline = check.status == ExitStatus::overdue ? started + patience * 3 / 4 : started;
+  const LockStatus lock = watch_heartbeats(**inspector, first->lock, deadline);
+  if (lock.last_run) {  // The job may have finished in the meantime.
+    check = check_job(check.name, lock.last_run, within, wall_time());
+  }
+  check.reasons = job_reasons(lock, first->lock);
+  return check;
+}
+
 JobCheck run_check(const CheckArguments& given) {
   const auto within = parse_idle_time(given.within, std::chrono::seconds(1), "--succeeded-within");
   const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
   if (!within || !patience) {
     return {.name = given.name, .message = within ? patience.error().text : within.error().text};
   }
+  const auto started = std::chrono::steady_clock::now();
   auto read = std::async(std::launch::async, [&] { return last_job(given.name, *patience); });
   if (read.wait_for(*patience + kHungReadGrace) != std::future_status::ready) {
     const std::string why = "cannot read the lock within " + duration_text(*patience) +
@@ -74,7 +104,14 @@ JobCheck run_check(const CheckArguments& given) {
   if (!job) {
     return {.name = given.name, .message = job.error().text, .within = *within};
   }
-  return check_job(given.name, *job, *within, wall_time());
+  const JobCheck check = check_job(given.name, *job, *within, wall_time());
+  auto explained =
+      std::async(std::launch::async, with_lock_state, check, *within, *patience, started);
+  if (explained.wait_until(started + *patience) != std::future_status::ready) {
+    // The result is known, so a slow server only costs its explanation.
+    std::_Exit(report_check(without_lock_state(check), given.json));
+  }
+  return explained.get();
 }
 
 }  // namespace

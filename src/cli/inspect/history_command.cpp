@@ -7,6 +7,7 @@
 
 #include "cli/inspect/look_options.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/job_state.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
@@ -24,14 +25,18 @@ std::string how_text(const std::string& how) {
   return how == "expired" ? "expired, taken over" : how == "ended" ? "ended, not known how" : how;
 }
 
-std::string hold_outcome_text(const JobOutcome& outcome) {
+std::string hold_outcome_text(const HoldStatus& hold, const LockStatus& lock) {
+  if (!hold.outcome) {
+    return result_of_hold(hold, lock) == RunResult::crashed ? "crashed or lost contact" : "";
+  }
+  const JobOutcome& outcome = *hold.outcome;
   return fmt::format("exit {}{} on {}, started {}, took {}", outcome.exit_status,
                      outcome.exit_status == 0 && !outcome.succeeded ? " (not a success)" : "",
                      shown_text(outcome.host), shown_moment(unix_time_of(outcome.started)),
                      shown_time(outcome.duration));
 }
 
-std::string table(const std::vector<HoldStatus>& holds) {
+std::string table(const std::vector<HoldStatus>& holds, const LockStatus& lock) {
   std::size_t who_width = std::string_view("WHO").size();
   for (const HoldStatus& hold : holds) {
     who_width = std::max(who_width, shown_text(hold.who).size());
@@ -47,8 +52,7 @@ std::string table(const std::vector<HoldStatus>& holds) {
   row("TOKEN", "FROM", "TO", "HOW", "WHO", "OUTCOME");
   for (const HoldStatus& hold : holds) {
     row(std::to_string(hold.token), times.cell(hold.from), times.cell(hold.to), how_text(hold.how),
-        hold.who.empty() ? "-" : shown_text(hold.who),
-        hold.outcome ? hold_outcome_text(*hold.outcome) : "");
+        hold.who.empty() ? "-" : shown_text(hold.who), hold_outcome_text(hold, lock));
   }
   return times.with_zone(text);
 }
@@ -82,10 +86,15 @@ int history_command(std::span<const std::string> words) {
   if (!sight->servers.usable) {
     return status;
   }
+  // The history does not say whether a current holder has lapsed.
+  const bool is_held = std::ranges::count(sight->holds, "holding", &HoldStatus::how) > 0;
+  const LockStatus lock = is_held && status == 0
+                              ? (*inspector)->lock(name).value_or(OneLockStatus{}).lock
+                              : LockStatus{};
   if (!look.json) {
     complain(kMayLack);
   }
-  const int said = print(look.json ? json_answer(*sight) + '\n' : table(sight->holds));
+  const int said = print(look.json ? json_answer(*sight, lock) + '\n' : table(sight->holds, lock));
   return said != 0 ? said : status;
 }
 

@@ -23,14 +23,12 @@ std::string rounded_age(milliseconds age) {
                                                    : std::chrono::floor<std::chrono::minutes>(age));
 }
 
-// Returns an empty text if the run succeeded.
-std::string failure_note(const JobOutcome& outcome) {
-  if (outcome.succeeded) {
-    return "";
+std::string message_with_reasons(const JobCheck& check) {
+  std::string message = check.message;
+  for (const JobReason& reason : check.reasons) {
+    message += "; " + reason.text;
   }
-  return fmt::format("; the run that started at {} on {} {}",
-                     shown_moment(unix_time_of(outcome.started)), outcome.host,
-                     outcome_result(outcome));
+  return message;
 }
 
 }  // namespace
@@ -38,8 +36,9 @@ std::string failure_note(const JobOutcome& outcome) {
 JobCheck check_job(const std::string& name, const std::optional<LastJob>& job, milliseconds within,
                    milliseconds now) {
   JobCheck check{.status = ExitStatus::overdue, .name = name, .within = within, .last_run = job};
+  check.reasons = job_reasons({.last_run = job}, {});
   if (!job || !job->last_success) {
-    check.message = "no successful run is recorded" + (job ? failure_note(job->outcome) : "");
+    check.message = "no successful run is recorded";
     return check;
   }
   const milliseconds success = unix_time_of(*job->last_success);
@@ -54,8 +53,8 @@ JobCheck check_job(const std::string& name, const std::optional<LastJob>& job, m
   const milliseconds age = std::max(now - success, milliseconds(0));
   check.status = age <= within ? ExitStatus::ok : ExitStatus::overdue;
   check.age = age;
-  check.message = fmt::format("last succeeded {} ago (limit: {}){}", rounded_age(age),
-                              duration_text(within), failure_note(job->outcome));
+  check.message =
+      fmt::format("last succeeded {} ago (limit: {})", rounded_age(age), duration_text(within));
   return check;
 }
 
@@ -63,7 +62,8 @@ std::string job_check_line(const JobCheck& check) {
   std::string line = check.status == ExitStatus::ok        ? "OK - "
                      : check.status == ExitStatus::overdue ? "CRITICAL - "
                                                            : "UNKNOWN - ";
-  line += shown_message(check.name.empty() ? check.message : check.name + ": " + check.message);
+  line +=
+      shown_message((check.name.empty() ? "" : check.name + ": ") + message_with_reasons(check));
   // Monitoring systems read everything after the first bar as performance data.
   std::ranges::replace(line, '|', '?');
   const auto seconds = [](milliseconds time) { return time / std::chrono::seconds(1); };
@@ -83,12 +83,18 @@ std::string job_check_line(const JobCheck& check) {
 
 std::string job_check_json(const JobCheck& check) {
   const auto count = [](milliseconds time) { return time.count(); };
+  std::vector<std::string> words;
+  words.reserve(check.reasons.size());
+  for (const JobReason& reason : check.reasons) {
+    words.push_back(reason.word);
+  }
   return json_answer()
       .add_if("name", check.name)
       .add("state", check.status == ExitStatus::ok        ? "ok"
                     : check.status == ExitStatus::overdue ? "overdue"
                                                           : "unknown")
-      .add("message", shown_message(check.message, "; ", true))
+      .add("message", shown_message(message_with_reasons(check), "; ", true))
+      .add_json("reasons", json_strings(words))
       .add("within_ms", check.within.transform(count))
       .add("age_ms", check.age.transform(count))
       .add_json("last_run", last_run_json(check.last_run))

@@ -6,7 +6,9 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "cli/inspect/job_reasons.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/outcome.hpp"
 
@@ -19,6 +21,7 @@ struct JobCheck {
   std::optional<std::chrono::milliseconds> within{};
   std::optional<std::chrono::milliseconds> age{};  // This is the time since the last success.
   std::optional<LastJob> last_run{};
+  std::vector<JobReason> reasons{};  // The output appends their texts to the message.
 };
 
 // `now` is the time since 1970.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cli/text/job_state.hpp"
 #include "cli/text/last_run_json.hpp"
 #include "cli/text/reservation_json.hpp"
 
@@ -38,11 +39,11 @@ std::string json_of(const WaiterStatus& waiter) {
   return JsonObject().add("number", waiter.number).add("who", waiter.who).text();
 }
 
-template <class Sight>
-std::string json_list(const std::vector<Sight>& sights) {
+template <class Sight, class... Context>
+std::string json_list(const std::vector<Sight>& sights, const Context&... context) {
   std::vector<std::string> items;
   for (const Sight& sight : sights) {
-    items.push_back(json_of(sight));
+    items.push_back(json_of(sight, context...));
   }
   return json_array(items);
 }
@@ -117,13 +118,14 @@ std::string json_of(const ServerStatus& server) {
       .text();
 }
 
-std::string json_of(const HoldStatus& hold) {
+std::string json_of(const HoldStatus& hold, const LockStatus& lock) {
   return JsonObject()
       .add("token", hold.token)
       .add("who", hold.who)
       .add("from_ms", in_ms(hold.from))
       .add("to_ms", in_ms(hold.to))
       .add("how", hold.how)
+      .add("crashed", result_of_hold(hold, lock) == RunResult::crashed)
       .add_json("outcome", job_outcome_json(hold.outcome))
       .text();
 }
@@ -193,9 +195,9 @@ std::string json_answer(const LocksStatus& sight) {
   return object.text();
 }
 
-std::string json_answer(const HistoryStatus& sight) {
+std::string json_answer(const HistoryStatus& sight, const LockStatus& lock) {
   JsonObject object = json_answer();
-  object.add_json("holds", json_list(sight.holds));
+  object.add_json("holds", json_list(sight.holds, lock));
   object.add("complete", false);
   object.add_json("troubles", json_troubles(sight.servers, sight.troubles));
   add_group(object, sight.servers);

@@ -19,7 +19,7 @@ inline constexpr int kJsonFormat = 1;
 
 [[nodiscard]] std::string json_of(const LockStatus& lock);
 [[nodiscard]] std::string json_of(const ServerStatus& server);
-[[nodiscard]] std::string json_of(const HoldStatus& hold);
+[[nodiscard]] std::string json_of(const HoldStatus& hold, const LockStatus& lock = {});
 [[nodiscard]] std::string json_of(const LockHolder& holder);
 // Of a change of the lock `name`. Nothing: the call failed before there was anything to do.
 [[nodiscard]] std::optional<std::string> json_of(const std::string& name,
@@ -36,6 +36,7 @@ void add_group(JsonObject& object, const ServersStatus& servers);
 // What `status`, `list` and `history` print.
 [[nodiscard]] std::string json_answer(const ServersStatus& sight);
 [[nodiscard]] std::string json_answer(const LocksStatus& sight);
-[[nodiscard]] std::string json_answer(const HistoryStatus& sight);
+// `lock` shows which of the current holders have crashed.
+[[nodiscard]] std::string json_answer(const HistoryStatus& sight, const LockStatus& lock = {});
 
 }  // namespace dexlock

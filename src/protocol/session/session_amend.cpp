@@ -10,6 +10,21 @@
 namespace dexlock {
 namespace {
 
+// The holder is recorded as expired, so that its crash stays visible. It also counts as fenced,
+// because all of its processes are known to have exited.
+Change release_as_crashed(const ReleaseDead& dead, const Record& base, ReleaseSpec spec) {
+  spec.client = dead.client;
+  spec.token = dead.token;
+  Change change = release(base, std::move(spec));
+  if (change.next && change.next->last != base.last) {
+    if (auto& departed = change.next->last) {
+      departed->how = EndKind::expired;
+      departed->fenced = true;
+    }
+  }
+  return change;
+}
+
 Change amended(const Amendment& amendment, const Record& base, ReleaseSpec as) {
   if (const auto* broken = std::get_if<BreakHolder>(&amendment)) {
     return break_holder(base, broken->token, as);
@@ -21,9 +36,7 @@ Change amended(const Amendment& amendment, const Record& base, ReleaseSpec as) {
     return altered->change(base, as);
   }
   if (const auto* dead = std::get_if<ReleaseDead>(&amendment)) {
-    as.client = dead->client;
-    as.token = dead->token;
-    return release(base, std::move(as));
+    return release_as_crashed(*dead, base, std::move(as));
   }
   return lift(base, as, std::get<LiftHold>(amendment).which);
 }

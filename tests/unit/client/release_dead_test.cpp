@@ -76,7 +76,7 @@ TEST_F(ReleaseDeadTest, FreesTheLockOfAProcessThatIsProvenGone) {
   EXPECT_EQ(after_release(FencingToken{2}).holders.size(), 1U) << "not that token";
   const Record record = after_release(FencingToken{1});
   EXPECT_TRUE(record.is_free());
-  EXPECT_EQ(record.last->how, EndKind::released);
+  EXPECT_EQ(record.last->how, EndKind::expired);
   const auto lease = Lease::try_acquire({.name = "job"});
   ASSERT_TRUE(lease) << lease.error().text;
   EXPECT_EQ((*lease)->token(), 2U);

@@ -296,7 +296,16 @@ TEST_F(SessionAmendTest, TheReleaseOfADeadClientIsOfItsTokenOnly) {
   do_it(add("two"), ReleaseDead{ClientId{"a"}, FencingToken{1}});
   cluster.run_for(seconds(1));
   EXPECT_TRUE(cluster.holds(b));
-  EXPECT_EQ(cluster.server(0).durable.value->last->how, EndKind::released);
+  EXPECT_EQ(cluster.server(0).durable.value->last->how, EndKind::expired);
+  EXPECT_FALSE(is_unfenced(cluster.server(0).durable.value->last));
+}
+
+TEST_F(SessionAmendTest, TheReleaseOfADeadClientDoesNotRewriteAnEarlierDeparture) {
+  cluster.kill(asking("a"));
+  do_it(add("one"), BreakHolder{FencingToken{1}});
+  do_it(add("two"), ReleaseDead{ClientId{"a"}, FencingToken{1}});
+  cluster.run_for(seconds(1));
+  EXPECT_EQ(cluster.server(0).durable.value->last->how, EndKind::broken);
 }
 
 TEST_F(SessionAmendTest, WithoutAMajorityItIsToldAndNothingIsClaimed) {

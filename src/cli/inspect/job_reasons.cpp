@@ -1,0 +1,70 @@
+#include "cli/inspect/job_reasons.hpp"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <utility>
+
+#include "cli/inspect/heartbeat_watch.hpp"
+#include "cli/text/job_state.hpp"
+#include "cli/text/shown_text.hpp"
+#include "os/duration_text.hpp"
+#include "os/wall_time.hpp"
+#include "protocol/record/explained_gate.hpp"
+
+namespace dexlock {
+namespace {
+
+std::optional<JobReason> ended_run_reason(const LockStatus& lock) {
+  const EndedRun run = latest_ended_run(lock);
+  const std::string subject = fmt::format("the run with token {} ({})", run.token, run.who);
+  if (run.result == RunResult::crashed) {
+    return JobReason{"crashed", subject + " crashed or lost contact with the lock servers"};
+  }
+  if (run.result == RunResult::broken) {
+    return JobReason{"broken", subject + " was lost, because the lock was broken"};
+  }
+  if (run.result == RunResult::failed && lock.last_run) {
+    const JobOutcome& outcome = lock.last_run->outcome;
+    return JobReason{"failed", fmt::format("the run that started at {} on {} {}",
+                                           shown_moment(unix_time_of(outcome.started)),
+                                           outcome.host, outcome_result(outcome))};
+  }
+  return std::nullopt;
+}
+
+JobReason holder_reason(const HolderStatus& holder, const LockStatus& earlier) {
+  const std::string subject = fmt::format("the run with token {} ({})", holder.token, holder.who);
+  if (was_active_since(holder, earlier)) {
+    return {"running", subject + " is still running"};
+  }
+  return {"held", fmt::format("{} holds the lock, and counts as still running until this host has "
+                              "seen no heartbeat for {}",
+                              subject, duration_text(holder.timeout + holder.stop_timeout))};
+}
+
+}  // namespace
+
+std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier) {
+  std::vector<JobReason> reasons;
+  if (auto ended = ended_run_reason(lock)) {
+    reasons.push_back(std::move(*ended));
+  }
+  if (const HolderStatus* holder = unexpired_holder(lock)) {
+    reasons.push_back(holder_reason(*holder, earlier));
+  }
+  if (!lock.closed.empty()) {
+    const std::string gate = explained_gate(lock.closed);
+    reasons.push_back({gate.starts_with("frozen") ? "frozen" : "moving", "the lock is " + gate});
+  }
+  if (lock.is_reserved()) {
+    reasons.push_back(
+        {"reserved",
+         lock.reservations.size() == 1
+             ? "the lock is " + reservation_text(lock.reservations.front())
+             : fmt::format("the lock is reserved under {} keys", lock.reservations.size())});
+  }
+  return reasons;
+}
+
+}  // namespace dexlock

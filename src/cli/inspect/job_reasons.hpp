@@ -1,0 +1,21 @@
+// Explains what keeps a job from succeeding: how its latest run ended, and what blocks its lock.
+//
+// Threads: pure functions. The texts may contain any bytes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "dexlock/inspection.hpp"
+
+namespace dexlock {
+
+struct JobReason {
+  std::string word;  // Scripts read these words, which docs/json.md lists.
+  std::string text;
+};
+
+// `earlier` is a previous reading of the lock, which shows whether its holder is still active.
+[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier);
+
+}  // namespace dexlock
