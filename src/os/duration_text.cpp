@@ -130,7 +130,7 @@ Result<milliseconds> duration_within(std::string_view text, DurationLimits limit
     if (!part || (!alone && (part->unit.empty() || (smallest != 0 && part->unit_ms >= smallest)))) {
       return refuse(kHow);
     }
-    // In systemd, 1M is a month. Reading it as a minute would make `prune --idle 1M` remove too much.
+    // In systemd, 1M is a month. As a minute, it would make `prune --idle 1M` remove too much.
     if (alone && text.ends_with('M')) {
       return refuse(
           "M could mean minutes or months; write min for minutes, or give the number of days, as "

@@ -1,4 +1,4 @@
-// Durations as people write them and as dex-lock prints them: 500ms, 90min, 2H, 1h 30m, 2 hours, 1w.
+// Durations as people write them and dex-lock prints them: 500ms, 90min, 2H, 1h 30m, 2 hours, 1w.
 // A number without a unit means seconds.
 //
 // Invariants:  whatever is accepted lies within the given limits, and is zero only if zero was

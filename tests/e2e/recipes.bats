@@ -20,8 +20,8 @@ follow_recipes() {
     write_script "$name" <<<"echo $name >>journal"
     ln -s "bin/$name" .
   done
-  recipe_block pipeline 1 | sed -n 's/^ *- run: //p' >pipeline
-  DEXLOCK_AS=pipeline-1 sh -ex pipeline
+  recipe_block pipeline 1 | sed -n 's/^ *- run: //p' >steps
+  DEXLOCK_AS=pipeline-1 sh -ex steps
   {
     recipe Reboot | sed -n '/dex-lock/ { s/%H/web1/; s/^ExecStart=//p }'
     recipe 'by hand' | sed -n 's/^\$ //p' | sed '/--try/ s/$/ || [ $? = 124 ]/'

@@ -138,7 +138,8 @@ std::optional<std::string> unquoted_duration(const CLI::App& app,
     auto word = std::ranges::find_if(
         words, [&](const std::string& one) { return one == text || one == joined; });
     std::optional<std::string> advice;
-    while (word != words.end() && ++word != words.end()) {
+    while (word != words.end() && word + 1 != words.end()) {
+      ++word;
       text += ' ' + *word;
       if (parse_idle_time(text, {}, "")) {
         advice = "a duration with spaces needs quotes: " + option->get_name() + " '" + text + "'";
