@@ -52,12 +52,14 @@ HttpRequest request_of(const http::request<http::string_body>& request) {
     return one ? text_of(found.first->value()) : std::string();
   };
   const std::string target = text_of(request.target());
-  return {.path = target.substr(0, target.find('?')),
+  const auto mark = target.find('?');
+  return {.path = target.substr(0, mark),
           .host = field(http::field::host),
           .origin = field(http::field::origin),
           .fetch_site = text_of(request["Sec-Fetch-Site"]),
           .content_type = field(http::field::content_type),
-          .body = request.body()};
+          .body = request.body(),
+          .query = mark == std::string::npos ? "" : target.substr(mark + 1)};
 }
 
 std::string paths_text(const HttpPages::Pages& pages) {

@@ -38,6 +38,7 @@ struct HttpRequest {
   std::string fetch_site;  // Sec-Fetch-Site
   std::string content_type;
   std::string body;
+  std::string query;  // This follows the question mark, and is still URL-encoded.
 };
 
 struct HttpReply {

@@ -54,7 +54,7 @@ names() {
 }
 
 dashboard_shows() {
-  curl -sS --max-time "$PATIENCE" --unix-socket dashboard.sock http://localhost/ >page && grep -qF "$1" page
+  curl -sS --max-time "$PATIENCE" --unix-socket dashboard.sock "http://localhost/${2-}" >page && grep -qF "$1" page
 }
 
 @test "the dashboard shows held locks first, and says how many locks it leaves out" {
@@ -63,6 +63,8 @@ dashboard_shows() {
   get-lock --owner me zebra 600
   fill a 1 600
   beside dashboard dex-lock dashboard --listen "unix:$PLACE/dashboard.sock"
-  eventually dashboard_shows "Locks (500 of 601;"
+  eventually dashboard_shows "Free locks <small>500 of 600;"
   grep -q '>zebra<' page
+  run -1 grep -q '>n/0000600<' page
+  dashboard_shows '>n/0000600<' '?q=n%2F00006'
 }

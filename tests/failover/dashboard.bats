@@ -61,7 +61,7 @@ change() {
   shows '<td data-head="State" class="good">up, voting</td>'
   shows '1 of 1 lock servers reachable: a majority'
   not shows 'failover/web/control'
-  not shows '<form'
+  not shows '<form method'
   kill -KILL "$(supervisor_of a web)"
   eventually shows 'class="bad">no supervisor</td>'
 }
@@ -70,12 +70,22 @@ change() {
   run -3 dex-lock run backup -- sh -c 'exit 3'
   dex-lock reserve staging --as p1 --note 'release <4.2>'
   dashboard
-  eventually shows '<td data-head="Lock" class="">staging</td><td data-head="State" class="busy">reserved</td>'
+  eventually shows '<td data-head="Lock" class="">staging</td><td data-head="Key" class="">p1</td>'
   shows '<td data-head="Note" class="">release &lt;4.2&gt;</td>'
   shows '<td data-head="Outcome" class="bad">failed with exit status 3</td>'
   get /metrics >page
   grep -qx 'dexlock_job_last_run_exit_status{lock="backup"} 3' page
   grep -qx 'dexlock_lock_reservations{lock="staging"} 1' page
+}
+
+@test "a job's timeline has its earlier runs, which status.json leaves out" {
+  run -3 dex-lock run backup -- sh -c 'exit 3'
+  dex-lock run backup -- true
+  dashboard
+  eventually shows '<g class="bad"><title>failed with exit status 3 on '
+  shows '<g class="good"><title>succeeded on '
+  not shows 'id="problems"'
+  [ "$(get /api/status.json | json 'd["history"]')" = '[]' ]
 }
 
 @test "status.json says what the commands say" {
@@ -322,6 +332,28 @@ END
   dex-lock failover move web --to b
   [ "$(status_of browser)" -eq 0 ]
   grep -qx 'true 6' browser.out
+}
+
+@test "in a browser: a crash appears, and the filter and open sections survive a refresh and a reload" {
+  browser_or_skip
+  dex-lock run backup -- true
+  dex-lock run report -- true
+  dashboard
+  cat >expressions <<'END'
+document.getElementById("job:report") && !document.querySelector("#problems, #packages, details[open]")
+(document.getElementById("job:backup").firstChild.click(), filter.focus(), document.execCommand("insertText", false, "BACK"))
+location.search === "?q=BACK" && !document.getElementById("job:report")
+document.querySelector("#problems")?.innerText.includes("crashed") && document.querySelector(".chart .bad")
+document.activeElement === filter && document.getElementById("job:backup").open
+(window.isOld = true, location.reload(), true)
+!window.isOld && filter.value === "BACK" && document.getElementById("job:backup").open
+/:[0-9]{2} (GMT[+]9|JST)$/.test(document.querySelector(".job [data-ms]").innerText)
+END
+  mapfile -t expressions <expressions
+  beside browser env TZ=Asia/Tokyo "$BATS_TEST_DIRNAME/browser" "$URL/" "${expressions[@]}"
+  eventually grep -qx 'true 3' browser.out
+  get-lock --owner gone backup 4
+  [ "$(status_of browser)" -eq 0 ]
 }
 
 @test "in a browser: a button of the page stops a package" {

@@ -113,14 +113,15 @@ Dashboard::~Dashboard() {
 }
 
 HttpPages::Pages Dashboard::pages() {
-  const auto seen = [this](HttpReply (Dashboard::*make)() const) {
-    return HttpPages::Page{.on_get =
-                               [this, make](const HttpRequest&, const Answer& answer) {
-                                 with_look([this, make, answer] { answer((this->*make)()); });
-                               },
-                           .on_post = nullptr};
+  HttpPages::Pages pages;
+  pages["/"].on_get = [this](const HttpRequest& request, const Answer& answer) {
+    const std::string filter = requested_filter(request);
+    watch_->watch_jobs(filter);
+    with_look([this, filter, answer] { answer(html(filter)); });
   };
-  HttpPages::Pages pages{{"/", seen(&Dashboard::html)}, {"/metrics", seen(&Dashboard::metrics)}};
+  pages["/metrics"].on_get = [this](const HttpRequest&, const Answer& answer) {
+    with_look([this, answer] { answer(metrics()); });
+  };
   pages["/api/status.json"].on_get = [this](const HttpRequest&, const Answer& answer) {
     with_look([this, answer] {
       answer({.type = "application/json",
@@ -180,8 +181,9 @@ DashboardPage Dashboard::page() const {
           .token = token_};
 }
 
-HttpReply Dashboard::html() const {
-  const DashboardPage shown = page();
+HttpReply Dashboard::html(const std::string& filter) const {
+  DashboardPage shown = page();
+  shown.filter = filter;
   return {.type = "text/html; charset=utf-8",
           .fields = {{"Content-Security-Policy", policy(shown.nonce)},
                      {"X-Frame-Options", "DENY"},

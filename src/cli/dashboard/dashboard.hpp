@@ -55,7 +55,7 @@ class Dashboard {
   void on_look(std::shared_ptr<const DashboardLook> look);
   void answer_all();
   [[nodiscard]] DashboardPage page() const;
-  [[nodiscard]] HttpReply html() const;
+  [[nodiscard]] HttpReply html(const std::string& filter) const;
   [[nodiscard]] HttpReply metrics() const;
   void change(const HttpRequest& request, Answer answer);
   void make_change(std::function<Result<void>()> change, const std::string& what, Answer answer);

@@ -1,15 +1,18 @@
 'use strict';
-// Fetches the page again and again and takes over what is new, tells moments in the reader's time zone, and draws the
-// timeline. Texts stay text: the server has escaped them, and what is drawn goes in by textContent.
+// Keeps the page up to date, applies the filter, shows times in the reader's time zone, and draws the failover timeline.
+// Text stays text, because the server has escaped it and this script only assigns to textContent.
 (() => {
   const EVERY_MS = 2000;
-  const seen = {};
+  const TYPING_MS = 200;
+  const zones = new Intl.DateTimeFormat(undefined, {timeZoneName: 'short'});
   const element = (id) => document.getElementById(id);
   const two = (n) => String(n).padStart(2, '0');
   const moment = (ms) => {
     const t = new Date(ms);
+    if (Number.isNaN(t.getTime())) return '-';
+    const zone = zones.formatToParts(t).find((part) => part.type === 'timeZoneName').value;
     return `${t.getFullYear()}-${two(t.getMonth() + 1)}-${two(t.getDate())} ` +
-        `${two(t.getHours())}:${two(t.getMinutes())}:${two(t.getSeconds())}`;
+        `${two(t.getHours())}:${two(t.getMinutes())}:${two(t.getSeconds())} ${zone}`;
   };
 
   const shape = (name, attributes, text) => {
@@ -20,10 +23,10 @@
   };
 
   // From the table of the timeline: a row for each package and host, a bar for each time it was active.
-  const drawChart = () => {
-    const section = element('timeline');
-    section.querySelector('svg')?.remove();
-    const now = Number(document.querySelector('#age [data-ms]')?.dataset.ms ?? Date.now());
+  const drawChart = (page) => {
+    const section = page.getElementById('timeline');
+    if (!section) return;
+    const now = Number(page.querySelector('#age [data-ms]').dataset.ms);
     const rows = new Map();
     let begin = now, end = now;
     for (const {cells: [one, host, from, to, how]} of section.querySelector('tbody').rows) {
@@ -35,7 +38,7 @@
       rows.set(name, [...(rows.get(name) || []), hold]);
     }
     if (rows.size === 0) return;
-    const width = Math.max(section.clientWidth, 300), left = Math.min(170, width / 3), height = 26;
+    const width = Math.max(document.querySelector('main').clientWidth - 32, 300), left = Math.min(170, width / 3), height = 26;
     const x = (ms) => left + (width - left - 10) * (ms - begin) / (end - begin);
     const chart = shape('svg', {viewBox: `0 0 ${width} ${height * rows.size + 20}`, role: 'img'});
     chart.append(shape('title', {}, 'When each host was active; the table below shows the same data'));
@@ -63,50 +66,101 @@
     const foot = height * rows.size + 14;
     chart.append(
         shape('text', {x: left, y: foot, class: 'soft'}, moment(begin)),
-        shape('text', {x: width - 10, y: foot, class: 'soft', 'text-anchor': 'end'}, moment(end)));
+        shape('text', {x: width - 10, y: foot, class: 'soft', 'text-anchor': 'end'}, 'now'));
     section.querySelector('table').before(chart);
   };
 
-  // Only what has changed, so that a selection stays.
-  const take = (page) => {
-    for (const cell of page.querySelectorAll('[data-ms]')) cell.textContent = moment(Number(cell.dataset.ms));
-    for (const part of page.querySelectorAll('header p, main section:not(#changes)')) {
-      if (seen[part.id] === part.outerHTML) continue;
-      seen[part.id] = part.outerHTML;
-      element(part.id).replaceWith(part);
-    }
-    for (const fresh of page.querySelectorAll('#changes select')) {
-      const select = document.querySelector(`#changes select[name=${fresh.name}]`);
-      if (!select || select.innerHTML === fresh.innerHTML) continue;
-      const chosen = select.value;
-      select.replaceChildren(...fresh.options);
-      if ([...select.options].some((option) => option.value === chosen)) select.value = chosen;
-    }
-    drawChart();
-  };
-
-  let heard = Date.now();
-  const look = async () => {
-    try {
-      const answer = await fetch('/', {cache: 'no-store', signal: AbortSignal.timeout(8000)});
-      if (!answer.ok) throw new Error(`status ${answer.status}`);
-      take(new DOMParser().parseFromString(await answer.text(), 'text/html'));
-      heard = Date.now();
-    } catch (error) {
-      element('age').textContent =
-          `Out of date: the dashboard has not responded for ${Math.round((Date.now() - heard) / 1000)} s.`;
-      element('age').className = 'old';
-      delete seen.age;
-    }
-    setTimeout(look, EVERY_MS);
-  };
-
-  const form = document.querySelector('#changes form');
-  if (form) {
-    form.addEventListener('submit', (event) => {
-      const action = event.submitter ? event.submitter.textContent : 'Change';
-      if (!confirm(`${action}: ${form.elements.package.value}?`)) event.preventDefault();
-    });
+  // The open sections are stored for this tab, so that they survive a reload or a filter that hides them.
+  let opened = new Set();
+  try {
+    opened = new Set(JSON.parse(sessionStorage.getItem('opened')));
+  } catch (error) {
+    // Storage is disabled, so all sections start closed.
   }
-  look();
+  document.addEventListener('toggle', ({target}) => {
+    opened[target.open ? 'add' : 'delete'](target.id);
+    try {
+      sessionStorage.setItem('opened', JSON.stringify([...opened]));
+    } catch (error) {
+      // Storage is disabled, so the sections stay open only until a reload.
+    }
+  }, true);
+
+  const prepare = (page) => {
+    for (const cell of page.querySelectorAll('[data-ms]')) cell.textContent = moment(Number(cell.dataset.ms));
+    for (const fold of page.querySelectorAll('details')) {
+      fold.open = (page === document ? null : element(fold.id))?.open ?? opened.has(fold.id);
+    }
+    drawChart(page);
+  };
+
+  // Changes only the nodes that differ, which preserves the focus, the selection and the scroll position.
+  const update = (shown, fresh) => {
+    if (shown.isEqualNode(fresh)) return;
+    if (shown.nodeType !== Node.ELEMENT_NODE) {
+      shown.nodeValue = fresh.nodeValue;
+      return;
+    }
+    const chosen = shown.value;
+    for (const name of shown.getAttributeNames()) if (!fresh.hasAttribute(name)) shown.removeAttribute(name);
+    for (const {name, value} of fresh.attributes) if (shown.getAttribute(name) !== value) shown.setAttribute(name, value);
+    const unused = [...shown.childNodes];
+    // The line breaks between sections are dropped, because matching them up would move the sections.
+    const children = [...fresh.childNodes].filter((child) => child.nodeValue !== '\n').map((child) => {
+      const at = unused.findIndex((old) => old.nodeName === child.nodeName && old.id === child.id);
+      if (at < 0) return child;
+      update(unused[at], child);
+      return unused.splice(at, 1)[0];
+    });
+    for (const old of unused) old.remove();
+    children.forEach((child, at) => {
+      if (shown.childNodes[at] !== child) shown.insertBefore(child, shown.childNodes[at] ?? null);
+    });
+    if (shown.nodeName === 'SELECT' && chosen) shown.value = chosen;
+  };
+
+  let answered = Date.now(), timer, latest = 0;
+  const refresh = async () => {
+    if (document.hidden) return;
+    const request = latest;
+    try {
+      const answer = await fetch(location.origin + location.pathname + location.search,
+          {cache: 'no-store', signal: AbortSignal.timeout(8000)});
+      if (!answer.ok) throw new Error(`status ${answer.status}`);
+      // The head is skipped, because its style sheet has a new nonce, which the browser would report as an error.
+      const html = await answer.text();
+      const page = new DOMParser().parseFromString(html.slice(html.indexOf('<body')), 'text/html');
+      if (request !== latest) return;
+      prepare(page);
+      for (const part of ['#state', 'main']) update(document.querySelector(part), page.querySelector(part));
+      answered = Date.now();
+    } catch (error) {
+      if (request !== latest) return;
+      element('age').textContent =
+          `Out of date: the dashboard has not responded for ${Math.round((Date.now() - answered) / 1000)} s.`;
+      element('age').className = 'old';
+    }
+    refreshAfter(EVERY_MS);
+  };
+
+  // Supersedes any request that is under way, because its filter may be outdated.
+  const refreshAfter = (ms) => {
+    latest += 1;
+    clearTimeout(timer);
+    timer = setTimeout(refresh, ms);
+  };
+
+  element('filter').addEventListener('input', ({target}) => {
+    const url = new URL(location.href);
+    url.search = target.value ? new URLSearchParams({q: target.value}) : '';
+    history.replaceState(null, '', url);
+    refreshAfter(TYPING_MS);
+  });
+  document.addEventListener('visibilitychange', () => refreshAfter(0));
+  document.addEventListener('submit', (event) => {
+    const chosen = event.target.elements.package;
+    if (chosen && !confirm(`${event.submitter?.textContent ?? 'Change'}: ${chosen.value}?`)) event.preventDefault();
+  });
+  prepare(document);
+  refreshAfter(EVERY_MS);
 })();

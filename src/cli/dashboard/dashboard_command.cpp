@@ -28,7 +28,7 @@ struct DashboardWords {
 
 std::optional<int> read_words(std::span<const std::string> words, DashboardWords& out) {
   CLI::App app(
-      "Serves a web page that shows failover packages, hosts, locks and lock servers. Prometheus "
+      "Serves a web page that shows problems, locks, jobs and failover packages. Prometheus "
       "metrics are available at /metrics. The page is read-only unless you pass --allow-changes. "
       "The command runs until it receives SIGTERM or SIGINT.",
       "dex-lock dashboard");

@@ -20,14 +20,12 @@ struct DashboardPage {
   std::chrono::milliseconds age{};      // of the look
   std::string nonce;                    // of this answer: what is not marked with it is not obeyed
   std::optional<std::string> token;     // of changes, where they are allowed
+  std::string filter;
 };
 
 [[nodiscard]] std::string dashboard_html(const DashboardPage& page);
 // docs/json.md.
 [[nodiscard]] std::string dashboard_json(const DashboardPage& page);
-
-// As text or as the value of an attribute.
-[[nodiscard]] std::string html_text(std::string_view raw);
 
 // The files of these names; the build embeds them.
 [[nodiscard]] std::string_view dashboard_style();

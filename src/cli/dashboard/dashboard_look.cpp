@@ -1,7 +1,9 @@
 #include "cli/dashboard/dashboard_look.hpp"
 
+#include <algorithm>
 #include <utility>
 
+#include "cli/dashboard/job_runs.hpp"
 #include "failover/rules/package_records.hpp"
 
 namespace dexlock {
@@ -10,8 +12,9 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kMoment{5'000};  // a sign of life since the last look counts as one of now
-constexpr milliseconds kHistoriesLimit{500};  // of each look
-constexpr std::size_t kHistoriesMax = 500;    // locks that are looked up
+constexpr std::size_t kWatchedFiltersMax = 8;
+constexpr std::chrono::minutes kWatchedFilterLifetime{1};
+constexpr std::size_t kHistoriesMax = 500;  // locks that are looked up
 
 bool has_history(const LockStatus& lock) {
   return !is_inner_lock(lock.name) && (lock.is_held() || lock.name.starts_with(lock_of("")));
@@ -77,10 +80,7 @@ void DashboardWatch::look_once() {
     return;
   }
   look->packages = package_views(look->locks.locks);
-  read_histories(look->locks.locks);
-  for (const auto& [name, known] : known_) {
-    look->histories[name] = known.history;
-  }
+  read_histories(*look);
   if (over_) {
     return;
   }
@@ -94,33 +94,55 @@ void DashboardWatch::look_once() {
   told_(std::move(look));
 }
 
-void DashboardWatch::read_histories(const std::vector<LockStatus>& locks) {
-  const auto end = std::chrono::steady_clock::now() + kHistoriesLimit;
-  std::map<std::string, Known> kept;
-  for (const LockStatus& lock : locks) {
-    if (!has_history(lock) || kept.size() >= kHistoriesMax) {
-      continue;
-    }
-    auto found = known_.find(lock.name);
-    const bool same = found != known_.end() && found->second.last_token == lock.last_token &&
-                      found->second.holders == lock.holders.size();
-    if (!same && !over_ && std::chrono::steady_clock::now() < end) {
-      if (auto history = inspector_->history(lock.name)) {
-        kept[lock.name] = {.last_token = lock.last_token,
-                           .holders = lock.holders.size(),
-                           .history = std::move(*history)};
-        continue;
-      }
-    }
-    if (found != known_.end()) {
-      kept[lock.name] = std::move(found->second);
+void DashboardWatch::watch_jobs(const std::string& filter) {
+  const MutexLock lock(mutex_);
+  filters_[filter] = std::chrono::steady_clock::now();
+  if (filters_.size() > kWatchedFiltersMax) {
+    filters_.erase(
+        std::ranges::min_element(filters_, {}, [](const auto& one) { return one.second; }));
+  }
+}
+
+std::vector<std::string> DashboardWatch::recent_filters() {
+  const MutexLock lock(mutex_);
+  std::vector<std::string> recent;
+  for (const auto& [filter, requested] : filters_) {
+    if (std::chrono::steady_clock::now() - requested < kWatchedFilterLifetime) {
+      recent.push_back(filter);
     }
   }
-  // Without a majority some locks are not seen: what is known of them stays.
-  if (locks.empty()) {
+  return recent;
+}
+
+void DashboardWatch::read_histories(DashboardLook& look) {
+  // During an outage no locks are visible, and the known histories stay.
+  if (look.locks.locks.empty() && before_ != nullptr) {
+    look.histories = before_->histories;
     return;
   }
-  known_ = std::move(kept);
+  std::vector<const LockStatus*> wanted;
+  for (const std::string& filter : recent_filters()) {
+    const JobSelection jobs = select_jobs(look.locks.locks, DashboardFilter(filter));
+    wanted.insert(wanted.end(), jobs.shown.begin(), jobs.shown.end());
+  }
+  const std::size_t job_count = wanted.size();
+  for (const LockStatus& lock : look.locks.locks) {
+    if (has_history(lock) && wanted.size() < job_count + kHistoriesMax) {
+      wanted.push_back(&lock);
+    }
+  }
+  histories_.update(
+      wanted, [this](const std::string& name) { return inspector_->history(name); },
+      [] { return std::chrono::steady_clock::now(); });
+  for (std::size_t at = 0; at < wanted.size(); ++at) {
+    const std::string& name = wanted[at]->name;
+    const HistoryStatus* history = histories_.find(name);
+    if (history != nullptr && at < job_count) {
+      look.job_holds[name] = history->holds;
+    } else if (history != nullptr) {
+      look.histories[name] = *history;
+    }
+  }
 }
 
 }  // namespace dexlock

@@ -15,6 +15,7 @@
 #include <string>
 #include <thread>
 
+#include "cli/dashboard/dashboard_histories.hpp"
 #include "dexlock/inspection.hpp"
 #include "failover/cluster_view.hpp"
 #include "os/mutex.hpp"
@@ -28,6 +29,7 @@ struct DashboardLook {
   LocksStatus locks;
   PackageViews packages;
   std::map<std::string, HistoryStatus> histories;  // by lock: those of packages, and held ones
+  std::map<std::string, std::vector<HoldStatus>> job_holds;  // These jobs are on an open page.
 };
 
 class DashboardWatch {
@@ -41,27 +43,25 @@ class DashboardWatch {
 
   // One more look, begun after this call.
   void look();
+  // Makes the next looks read the histories of the jobs that a page with this filter shows.
+  void watch_jobs(const std::string& filter);
 
  private:
-  // Of a lock whose history was read: it has not changed since.
-  struct Known {
-    std::uint64_t last_token = 0;
-    std::size_t holders = 0;
-    HistoryStatus history;
-  };
-
   void go();
   bool wait();
   void look_once();
-  void read_histories(const std::vector<LockStatus>& locks);
+  std::vector<std::string> recent_filters();
+  void read_histories(DashboardLook& look);
 
   std::unique_ptr<Inspector> inspector_;
   Told told_;
-  std::map<std::string, Known> known_;
+  DashboardHistories histories_;
   std::shared_ptr<const DashboardLook> before_;
   Mutex mutex_;
   std::condition_variable changed_;
   bool wanted_ GUARDED_BY(mutex_) = false;
+  // This holds the time of the latest request for each filter.
+  std::map<std::string, std::chrono::steady_clock::time_point> filters_ GUARDED_BY(mutex_);
   std::atomic<bool> over_ = false;
   std::thread thread_;  // the last: it uses the others
 };

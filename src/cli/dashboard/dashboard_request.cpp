@@ -6,14 +6,6 @@
 namespace dexlock {
 namespace {
 
-std::string lower(std::string_view text) {
-  std::string low(text);
-  std::ranges::transform(low, low.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
-  return low;
-}
-
 // Nothing: what follows the name is no port.
 std::optional<std::string> without_port(std::string_view host) {
   const auto bracket = host.starts_with('[') ? host.find(']') : std::string_view::npos;
@@ -26,10 +18,10 @@ std::optional<std::string> without_port(std::string_view host) {
     }
   }
   if (bracket != std::string_view::npos) {
-    return bracket + 1 == name.size() ? std::optional(lower(name.substr(1, bracket - 1)))
+    return bracket + 1 == name.size() ? std::optional(ascii_lowercase(name.substr(1, bracket - 1)))
                                       : std::nullopt;
   }
-  return lower(name.ends_with('.') ? name.substr(0, name.size() - 1) : name);
+  return ascii_lowercase(name.ends_with('.') ? name.substr(0, name.size() - 1) : name);
 }
 
 int hex_digit(char c) {
@@ -59,6 +51,25 @@ std::optional<std::string> unescaped(std::string_view text) {
 
 }  // namespace
 
+std::string ascii_lowercase(std::string_view text) {
+  std::string low(text);
+  std::ranges::transform(low, low.begin(), [](char c) {
+    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  });
+  return low;
+}
+
+std::string requested_filter(const HttpRequest& request) {
+  const std::string query = '&' + request.query;
+  const auto found = query.find("&q=");
+  if (found == std::string::npos) {
+    return "";
+  }
+  const std::string rest = query.substr(found + 3);
+  const std::string value = rest.substr(0, rest.find('&'));
+  return unescaped(value).value_or(value).substr(0, kDashboardFilterMax);
+}
+
 bool is_own_host(std::string_view host, const std::vector<std::string>& names) {
   const auto name = without_port(host);
   if (!name || name->empty()) {
@@ -66,20 +77,21 @@ bool is_own_host(std::string_view host, const std::vector<std::string>& names) {
   }
   boost::system::error_code ec;
   static_cast<void>(boost::asio::ip::make_address(*name, ec));
-  return !ec || *name == "localhost" ||
-         std::ranges::any_of(names, [&](const std::string& own) { return lower(own) == *name; });
+  return !ec || *name == "localhost" || std::ranges::any_of(names, [&](const std::string& own) {
+    return ascii_lowercase(own) == *name;
+  });
 }
 
 bool is_same_origin(const HttpRequest& request) {
   const bool fetched_here = request.fetch_site.empty() || request.fetch_site == "same-origin";
   const auto scheme = request.origin.find("://");
-  const std::string origin = lower(request.origin);
+  const std::string origin = ascii_lowercase(request.origin);
   return fetched_here && (origin.starts_with("http://") || origin.starts_with("https://")) &&
-         origin.substr(scheme + 3) == lower(request.host);
+         origin.substr(scheme + 3) == ascii_lowercase(request.host);
 }
 
 std::optional<std::map<std::string, std::string>> form_fields(const HttpRequest& request) {
-  const std::string type = lower(request.content_type);
+  const std::string type = ascii_lowercase(request.content_type);
   if (type.substr(0, type.find(';')) != "application/x-www-form-urlencoded") {
     return std::nullopt;
   }

@@ -14,6 +14,13 @@
 
 namespace dexlock {
 
+inline constexpr std::size_t kDashboardFilterMax = 256;
+
+[[nodiscard]] std::string ascii_lowercase(std::string_view text);
+
+// Returns the value of the query parameter `q`, or an empty text.
+[[nodiscard]] std::string requested_filter(const HttpRequest& request);
+
 // `host` is a Host field: an address, localhost, or one of `names`; with or without a port.
 [[nodiscard]] bool is_own_host(std::string_view host, const std::vector<std::string>& names);
 

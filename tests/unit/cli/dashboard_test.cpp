@@ -4,6 +4,7 @@
 #include "cli/dashboard/dashboard_html.hpp"
 #include "cli/dashboard/dashboard_look.hpp"
 #include "cli/dashboard/dashboard_request.hpp"
+#include "cli/dashboard/dashboard_table.hpp"
 #include "server/metrics_writer.hpp"
 
 namespace dexlock::dashboard_test {
@@ -97,8 +98,8 @@ TEST(Dashboard, ShowsReservationsAndOutcomesAsText) {
     EXPECT_THAT(html, Not(HasSubstr('<' + tag + '>')));
     EXPECT_THAT(html, HasSubstr("&lt;" + tag + "&gt;"));
   }
-  for (const char* cell : {R"("busy">reserved<)", R"("bad">failed with exit status 3<)",
-                           R"("bad">lost<)", ">no end<", ">never<"}) {
+  for (const char* cell : {">Reservations <", R"("bad">failed with exit status 3<)",
+                           R"("bad">crashed<)", ">no end<", ">never<"}) {
     EXPECT_THAT(html, HasSubstr(cell));
   }
 }
@@ -110,15 +111,71 @@ TEST(Dashboard, LimitsTheRowsOfReservationsAndOutcomes) {
                                 .last_run = LastJob{.outcome = {.succeeded = true}}});
   look.locks.locks.push_back({.name = "z", .last_run = LastJob{.outcome = {.exit_status = 9}}});
   const std::string html = dashboard_html({.look = &look, .nonce = "n"});
-  EXPECT_THAT(html, HasSubstr("Reservations (500 of 600;"));
-  EXPECT_THAT(html, HasSubstr("Last runs (500 of 601;"));
+  EXPECT_THAT(html, HasSubstr("Reservations <small>500 of 600;"));
+  EXPECT_THAT(html, HasSubstr("Jobs <small>25 of 601;"));
   EXPECT_THAT(html, HasSubstr("failed with exit status 9"));
+}
+
+TEST(Dashboard, PutsProblemsFirstAndOmitsEmptySections) {
+  DashboardLook look;
+  look.locks.locks = {{.name = "a-free"},
+                      {.name = "b-reserved", .reservations = {{.key = "k"}}},
+                      {.name = "c-held", .holders = {{.token = 1}}},
+                      {.name = "d-awaited", .holders = {{.token = 1}}, .waiters = {{.who = "w"}}},
+                      {.name = "e-crashed", .holders = {{.token = 1, .lapsed = true}}}};
+  look.servers.servers = {{.name = "f-down"}};
+  const std::string html = dashboard_html({.look = &look});
+  std::size_t previous = 0;
+  for (const char* text : {"f-down", "e-crashed", ">crashed<", "d-awaited", "c-held", "b-reserved",
+                           "<details id=\"free-all\">", "a-free"}) {
+    ASSERT_THAT(html, HasSubstr(text));
+    EXPECT_GT(html.find(text), previous) << text;
+    previous = html.find(text);
+  }
+  for (const std::string id : {"packages", "hosts", "timeline"}) {
+    EXPECT_THAT(html, Not(HasSubstr("id=\"" + id)));
+  }
+}
+
+TEST(Dashboard, APackageThatShouldRunButHasNoHostIsAProblem) {
+  DashboardLook look;
+  look.packages["web"].control.run = true;
+  EXPECT_THAT(dashboard_html({.look = &look}), HasSubstr("no host runs this package"));
+  look.packages["web"].control.run = false;
+  EXPECT_THAT(dashboard_html({.look = &look}), Not(HasSubstr(">Problems")));
+}
+
+TEST(Dashboard, TheFilterNeedsEveryWordAndNeverHidesAServerProblem) {
+  DashboardLook look;
+  look.locks.locks = {{.name = "db/one", .holders = {{.who = "ann@Web1"}}}, {.name = "db/two"}};
+  look.servers.problems = {"the disk is full"};
+  std::string html = dashboard_html({.look = &look, .filter = " web1  DB/"});
+  EXPECT_THAT(html, HasSubstr("db/one"));
+  EXPECT_THAT(html, Not(HasSubstr("db/two")));
+  html = dashboard_html({.look = &look, .filter = "\"><b>"});
+  EXPECT_THAT(html, HasSubstr("value=\"&quot;&gt;&lt;b&gt;\""));
+  EXPECT_THAT(html, HasSubstr("Nothing matches the filter."));
+  EXPECT_THAT(html, HasSubstr("the disk is full"));
+}
+
+TEST(Dashboard, ReadsTheFilterFromAnyQuery) {
+  EXPECT_EQ(requested_filter({.query = "x&q=a%2Fb+c&y=1"}), "a/b c");
+  EXPECT_EQ(requested_filter({.query = "seq=1"}), "");
+  EXPECT_EQ(requested_filter({.query = "q=100%"}), "100%");
+  EXPECT_EQ(requested_filter({.query = "q=" + std::string(999, 'a')}).size(), kDashboardFilterMax);
+}
+
+TEST(Dashboard, TheJsonHistoryReportsALapsedHolderAsCrashed) {
+  DashboardLook look;
+  look.locks.locks = {{.name = "a", .holders = {{.token = 1, .lapsed = true}}}};
+  look.histories["a"].holds = {{.token = 1, .how = "holding"}};
+  EXPECT_THAT(dashboard_json({.look = &look}), HasSubstr("\"crashed\":true"));
 }
 
 TEST(Dashboard, SaysWhenNothingWasSeen) {
   const std::string html = dashboard_html({.nonce = "n"});
   EXPECT_THAT(html, HasSubstr("No data yet."));
-  EXPECT_THAT(html, Not(HasSubstr("<form")));
+  EXPECT_THAT(html, Not(HasSubstr("<form method")));
   EXPECT_THAT(dashboard_json({}), HasSubstr("\"age_ms\":null"));
 }
 

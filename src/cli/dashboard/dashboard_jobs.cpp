@@ -1,0 +1,133 @@
+// Draws the recent runs of each job. A bar's position is the run's start, and its height is the
+// run's duration.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/dashboard/dashboard_sections.hpp"
+#include "cli/dashboard/job_runs.hpp"
+#include "cli/text/shown_text.hpp"
+
+namespace dexlock {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr double kLowestBarPercent = 12;
+
+std::string run_mark(const JobRun& run) {
+  switch (run.kind) {
+    case JobRun::Kind::succeeded:
+      return "good";
+    case JobRun::Kind::slow:
+      return "busy";
+    case JobRun::Kind::failed:
+      return "bad";
+    case JobRun::Kind::running:
+      return "live";
+    default:
+      return "plain";
+  }
+}
+
+double percent_of_length(milliseconds part, milliseconds whole) {
+  return 100 * static_cast<double>(part.count()) /
+         std::max(static_cast<double>(whole.count()), 1.0);
+}
+
+std::string run_age(milliseconds age) {
+  using namespace std::chrono_literals;
+  if (age >= 48h) {
+    return fmt::format("{} days ago", age / 24h);
+  }
+  return age >= 2min ? shown_time(age) + " ago" : fmt::format("{} s ago", std::max(age, 0ms) / 1s);
+}
+
+std::string run_facts(const JobRun& run, milliseconds now) {
+  return run.host + (run.started ? ", " + run_age(now - *run.started) : "") +
+         (run.duration ? ", for " + shown_time(run.duration) : "");
+}
+
+std::string run_chart_html(const std::vector<JobRun>& runs, milliseconds now) {
+  if (std::ranges::count_if(runs, [](const JobRun& run) { return run.started.has_value(); }) < 2) {
+    return "<small>No earlier runs are known.</small>";
+  }
+  milliseconds first = now;
+  milliseconds longest{};
+  for (const JobRun& run : runs) {
+    first = std::min(first, run.started.value_or(now));
+    longest = std::max(longest, run.duration.value_or(longest));
+  }
+  const auto x = [&](milliseconds moment) {
+    return percent_of_length(std::min(moment, now) - first, now - first);
+  };
+  std::string html;
+  for (const JobPause& pause : job_pauses(runs, now)) {
+    html += fmt::format(R"(<rect class="pause" x="{:.1f}%" width="{:.1f}%" height="100%">)"
+                        "<title>No run started at the usual time</title></rect>",
+                        x(pause.from), x(pause.to) - x(pause.from));
+  }
+  std::string failures;  // They are drawn last, so that a retry does not cover them.
+  for (const JobRun& run : runs) {
+    if (!run.started) {
+      continue;
+    }
+    const bool failed = run.kind == JobRun::Kind::failed;
+    const double height = std::max(
+        percent_of_length(run.duration.value_or(milliseconds(0)), longest), kLowestBarPercent);
+    (failed ? failures : html) += fmt::format(
+        R"(<g class="{}"><title>{} on {}</title>)"
+        R"(<rect x="{:.1f}%" y="{:.0f}%" width="8" height="{:.0f}%"/>{}</g>)",
+        run_mark(run), html_text(run.outcome), html_text(run_facts(run, now)), x(*run.started),
+        100 - height, height,
+        failed ? fmt::format(R"(<text x="{:.1f}%" y="{:.0f}%" dx="4" dy="-2">&#x2716;</text>)",
+                             x(*run.started), 100 - height)
+               : "");
+  }
+  return fmt::format(R"(<span class="chart"><svg role="img" aria-label="Recent runs">{}{}</svg>)"
+                     R"(<span class="axis"><span>{}</span>)"
+                     R"(<span>longest run: {}</span><span>now</span></span></span>)",
+                     html, failures, run_age(now - first), shown_time(longest));
+}
+
+std::string job_html(const DashboardLook& look, const LockStatus& lock) {
+  const auto history = look.job_holds.find(lock.name);
+  const std::vector<JobRun> runs = job_runs(
+      lock, history == look.job_holds.end() ? std::vector<HoldStatus>{} : history->second, look.at);
+  PageTable table{.heads = {"Started", "Outcome", "Host", "Duration"}};
+  for (const JobRun& run : runs) {
+    table.rows.push_back({moment_cell(run.started),
+                          {run.outcome, run_mark(run)},
+                          {run.host},
+                          {run.duration ? shown_time(run.duration) : ""}});
+  }
+  // A hold without an outcome, such as one by get-lock, must not hide how the last run ended.
+  const auto known = std::ranges::find_if(
+      runs, [](const JobRun& run) { return run.kind != JobRun::Kind::unknown; });
+  const JobRun latest = known == runs.end() ? JobRun{} : *known;
+  return fmt::format(
+      R"(<details class="job" id="job:{0}"><summary><span class="about"><strong>{0}</strong> )"
+      R"(<span class="{1}">{2}</span><small>{3}</small></span>{4}</summary>{5}</details>)",
+      html_text(lock.name), run_mark(latest), html_text(latest.outcome),
+      html_text(run_facts(latest, look.at)), run_chart_html(runs, look.at), table_html(table));
+}
+
+}  // namespace
+
+std::string jobs_html(const DashboardLook& look, const DashboardFilter& filter) {
+  const JobSelection jobs = select_jobs(look.locks.locks, filter);
+  if (jobs.shown.empty()) {
+    return "";
+  }
+  std::string html = R"(<section id="runs">)" + heading_html("Jobs", jobs.shown.size(), jobs.total);
+  for (const LockStatus* lock : jobs.shown) {
+    html += job_html(look, *lock);
+  }
+  return html + R"(<p class="legend"><span class="good">succeeded</span>
+<span class="busy">slow</span> <span class="bad">failed or crashed</span>
+<span class="live">running</span> <span class="pause">no run at the usual time</span>
+<span>Taller bars are longer runs. Select a job for details.</span></p></section>
+)";
+}
+
+}  // namespace dexlock
