@@ -104,6 +104,15 @@ TEST(Dashboard, ShowsReservationsAndOutcomesAsText) {
   }
 }
 
+TEST(Dashboard, DoesNotCallAMigratingLockFrozen) {
+  DashboardLook look;
+  look.locks.locks = {{.name = "a", .closed = "on hold: disks"},
+                      {.name = "b", .closed = "on hold: moving here, from group g"}};
+  const std::string html = dashboard_html({.look = &look, .nonce = "n"});
+  EXPECT_THAT(html, HasSubstr(">frozen: disks<"));
+  EXPECT_THAT(html, HasSubstr(">on hold: moving here, from group g<"));
+}
+
 TEST(Dashboard, LimitsTheRowsOfReservationsAndOutcomes) {
   DashboardLook look;
   look.locks.locks.assign(600, {.name = "a",
