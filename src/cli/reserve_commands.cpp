@@ -118,6 +118,10 @@ std::optional<int> read_reserve_arguments(std::span<const std::string> words,
         unquoted_duration(app, words)
             .value_or("reserve: give one lock name, or add --any to reserve one of several"));
   }
+  // This is only a warning, because a pool may really have a lock named "d" or "min".
+  if (const auto advice = unquoted_duration(app, words)) {
+    complain("warning: part of a duration seems to have become a lock name | " + *advice);
+  }
   options.key = reservation_key_in(key);
   if (options.key.empty()) {
     return missing_key("reserve");

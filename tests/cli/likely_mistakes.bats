@@ -34,6 +34,13 @@ teardown() {
   [[ $output != *"is local"* ]]
 }
 
+@test "a reservation gets a warning if the unit of its duration becomes a lock name" {
+  run -0 dex-lock reserve --any one two --as ci --for 2 hours
+  [[ $output == *"warning: "*"needs quotes: --for '2 hours'"* ]]
+  run -0 dex-lock reserve --any --for '2 hours' one two --as ci
+  [[ $output != *"needs quotes"* ]]
+}
+
 @test "a server warns about client names that seem to lack quotes, at startup and on reload" {
   printf '%s\n' 'web1 web/ deploy' '"Web" Deploy 1 *' 'admin *' 'ci build deploy' 'Ops Jobs/ Deploy' \
     'backup host *' 'Build Agent ci/' 'runner 2 ci/' >permissions
