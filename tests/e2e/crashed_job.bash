@@ -6,7 +6,7 @@
 # Kills a run while it holds its lock. Fails if a busy machine made the short lease expire first.
 crash_run() { # LOCK
   local lock=$1
-  on_host worker beside "$lock" dex-lock run --no-cgroup --timeout 1 "$lock" -- sh -c 'echo started; exec sleep 1d'
+  on_host worker beside "$lock" dex-lock run --no-cgroup --timeout 3 "$lock" -- sh -c 'echo started; exec sleep 1d'
   eventually has_started_or_ended "$lock"
   ! runs "$lock" || kill -KILL "${PID[$lock]}"
   [ "$(status_of "$lock")" -eq 137 ] && [ "$(dex-lock show --json "$lock" | json 'd["lock"]["held"]')" = true ]
