@@ -83,10 +83,10 @@ later_than() {
 @test "one that is lost while another one is awaited is taken again, with a new token" {
   get-lock --owner somebody b 600
   # shellcheck disable=SC2016
-  beside all dex-lock run --verbose --timeout 1 a --also b -- sh -c 'echo "$DEXLOCK_TOKENS"'
+  beside all dex-lock run --verbose --timeout 4 a --also b -- sh -c 'echo "$DEXLOCK_TOKENS"'
   eventually grep -q 'waiting: lock b: held by' all.err
   freeze_store "$PLACE/store"
-  lost_at=$(($(now_ms) + 1200))
+  lost_at=$(($(now_ms) + 4200))
   eventually later_than "$lost_at"
   thaw_store
   eventually last_token_of_a_is 2

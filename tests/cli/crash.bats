@@ -26,6 +26,12 @@ killed_at() {
   strace -f -qq -o /dev/null -e trace="$1" -e inject="$1:signal=KILL:when=$2" "${@:3}"
 }
 
+# get-lock returns 1 if the lease of a killed call has expired, or if a busy machine made its own grant too late.
+acquires_or_is_killed() { # CALL NUMBER
+  run killed_at "$1" "$2" get-lock --owner a x 0.2
+  [ "$status" -ne 1 ]
+}
+
 @test "get-lock killed at each of its system calls leaves nobody stuck" {
   get-lock --owner next x
   release-lock --owner next x
@@ -35,9 +41,7 @@ killed_at() {
     for number in {1..40}; do
       # Files are opened in great number before anything can go wrong.
       if [ "$call" = openat ] && ((number % 4)); then continue; fi
-      run killed_at "$call" "$number" get-lock --owner a x 0.2
-      # The lease that a killed call has got may be over: that is said once.
-      [ "$status" -ne 1 ] || run killed_at "$call" "$number" get-lock --owner a x 0.2
+      eventually acquires_or_is_killed "$call" "$number"
       [ "$status" -ne 0 ] || break
       [ "$status" -eq 137 ]
       kills=$((kills + 1))

@@ -14,9 +14,9 @@ teardown() {
 
 @test "the stop time counts on top of the lease" {
   began=$(now_ms)
-  get-lock --owner a x 0.5 1.5
-  tries_until_held $((began + 2000)) get-lock --owner b x 30
-  run -1 get-lock --owner a x 0.5 1.5
+  get-lock --owner a x 1.5 1.5
+  tries_until_held $((began + 3000)) get-lock --owner b x 30
+  run -1 get-lock --owner a x 1.5 1.5
 }
 
 @test "jobs that try once and end take over from a dead holder" {

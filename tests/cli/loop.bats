@@ -16,14 +16,14 @@ clock_shows() {
 }
 
 @test "who comes back after the lease is told that it is lost, though it is free; the next call may have it" {
-  get-lock x 0.5 0 0.1
-  over=$(($(now_ms) + 510))
+  get-lock x 2 0 0.1
+  over=$(($(now_ms) + 2010))
   eventually clock_shows "$over"
   freeze_store "$DEXLOCK_STATE/store" # nobody is asked
-  run -1 --separate-stderr get-lock x 0.5 0 0.1
+  run -1 --separate-stderr get-lock x 2 0 0.1
   thaw_store
   [ "${#stderr_lines[@]}" -eq 1 ]
-  [[ $stderr == *"lost: TIMEOUT (500 ms) expired "*" before this call; "* ]]
+  [[ $stderr == *"lost: TIMEOUT (2 s) expired "*" before this call; "* ]]
   run -0 --separate-stderr get-lock --print-token x
   [ "$output" -eq 2 ]
   [ -z "$stderr" ]
@@ -31,10 +31,10 @@ clock_shows() {
 
 @test "a program that begins after the lease asks for the lock at once, though its owner has lost it before" {
   write_script nightly <<'END'
-get-lock --owner nightly x 0.2 0 0.1
+get-lock --owner nightly x 2 0 0.1
 END
   nightly
-  over=$(($(now_ms) + 210))
+  over=$(($(now_ms) + 2010))
   eventually clock_shows "$over"
   run -0 --separate-stderr nightly
   [ -z "$stderr" ]
@@ -77,7 +77,7 @@ example() {
   run -1 get-lock backup
   dex-lock break backup --token 1
   eventually grep -q stop journal
-  grep -q 'lost: the lock was taken away' loop.err
+  eventually grep -q 'lost: the lock was taken away' loop.err
 }
 
 @test "the start and stop scripts of the manual hold the lock and release it; so does its line for cron" {

@@ -186,8 +186,9 @@ has_an_empty_log() {
   eventually shows watches 1
   release-lock --owner me job
   [ "$(status_of waiter)" -eq 0 ]
-  get-lock --owner me job 0.1 0
+  get-lock --owner me job 2 0
   eventually get-lock --owner you job 60
+  eventually grep -q 'granted lock=job token=4' a.err
   grep -Eo '[a-z-]+ lock=job token=[0-9]+ owner=".*@.* pid [0-9]+ .+"$' a.err | cut -d' ' -f1-3 >seen
   diff seen - <<'END'
 granted lock=job token=1
@@ -201,7 +202,7 @@ END
   serve b --listen "unix:$PLACE/b.sock" --log requests
   configured "unix:$PLACE/b.sock"
   eventually get-lock --owner me job 60 # the first one is told of the loss
-  grep -q '^dex-lock: request verb=fast lock=job outcome=accepted connection=' b.err
+  eventually grep -q '^dex-lock: request verb=fast lock=job outcome=accepted connection=' b.err
   beside c dex-lock serve --store "$PLACE/store-c" --listen "unix:$PLACE/c.sock" --log quiet
   configured "unix:$PLACE/c.sock"
   eventually get-lock --owner me job 60

@@ -155,7 +155,7 @@ EOF
     beside holder dex-lock run $fifo --timeout 600 job -- stay
     eventually test -e in
     in_line a
-    kill -STOP "${PID[a]}"
+    stop_between_writes "${PID[a]}"
     touch end
     [ "$(status_of holder)" -eq 0 ]
     run -0 show-lock --owner first job

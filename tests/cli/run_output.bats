@@ -14,9 +14,15 @@ teardown() {
   place_teardown
 }
 
+# The command may print before run has closed its own copy of the pipe.
+has_closed_output() {
+  [ ! "/proc/${PID[holder]}/fd/1" -ef output ]
+}
+
 @test "who reads the output hears the end of the command, not of run" {
   beside holder sh -c 'exec dex-lock run x -- sh -c "echo begun; until [ -e go ]; do sleep 0.05; done" >output'
   eventually grep -qx begun reader.out
+  eventually has_closed_output
   kill -STOP "${PID[holder]}"
   touch go
   [ "$(status_of reader)" -eq 0 ]
@@ -28,6 +34,7 @@ teardown() {
 @test "who reads the output hears the end of a command whose lock is lost" {
   beside holder sh -c 'exec dex-lock run --timeout 3 x -- sh -c "echo begun; exec sleep 1000" >output'
   eventually grep -qx begun reader.out
+  eventually has_closed_output
   kill -STOP "${PID[holder]}"
   [ "$(status_of reader)" -eq 0 ]
   kill -CONT "${PID[holder]}"
@@ -38,6 +45,7 @@ teardown() {
 @test "with --min-hold the end is heard as well" {
   beside holder sh -c 'exec dex-lock run --min-hold 1 x -- sh -c "echo begun; until [ -e go ]; do sleep 0.05; done" >output'
   eventually grep -qx begun reader.out
+  eventually has_closed_output
   kill -STOP -- "-${PID[holder]}"
   touch go
   [ "$(status_of reader)" -eq 0 ]

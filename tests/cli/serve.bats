@@ -306,7 +306,7 @@ print(s.recv(100).decode(), flush=True); print(s.recv(100).decode(), flush=True)
   before=$(grep -c 'fdatasync.*/log>' "$PLACE/trace")
   get-lock --owner me job 30
   after=$(grep -c 'fdatasync.*/log>' "$PLACE/trace")
-  grep -q 'verb=prepare lock=job outcome=promise' "$PLACE/a.err"
+  eventually grep -q 'verb=prepare lock=job outcome=promise' "$PLACE/a.err"
   ((after - before == 1)) # for the value; the log moves into the store at leisure, with syncs of its own
 }
 

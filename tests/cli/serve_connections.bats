@@ -132,7 +132,7 @@ s = socket.create_connection(("127.0.0.1", int(sys.argv[1]))); s.settimeout(60)
 assert s.recv(1) == b""
 assert not select.select([slow], [], [], 0.1)[0]
 END
-  grep -q 'handshake timed out' a.err
+  eventually grep -q 'handshake timed out' a.err
 }
 
 # bats test_tags=long

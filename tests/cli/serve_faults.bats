@@ -387,14 +387,14 @@ refused() {
   }
   on old web1
   refused 77 'its certificate is not trusted: certificate has expired; renew the certificate on that machine'
-  grep -q 'the local certificate has expired; renew --tls-certificate' old.err
+  eventually grep -q 'the local certificate has expired; renew --tls-certificate' old.err
   on strange web1
   refused 77 'its certificate is not trusted: *; tls_authority in options must contain the authority that signed it'
   on elsewhere web1
   refused 77 'its certificate is not trusted: it was issued for a different name; lock_servers must use a name*'
   on server late
   refused 77 'TLS was refused: the local certificate has expired; renew tls_certificate in options'
-  grep -q 'its certificate is not trusted: certificate has expired; renew the certificate on that machine' server.err
+  eventually grep -q 'its certificate is not trusted: certificate has expired; renew the certificate on that machine' server.err
   on server intruder
   refused 77 'TLS was refused: the local certificate was signed by an unknown authority; tls_certificate in options must be*'
   on server web1

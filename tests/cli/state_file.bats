@@ -17,12 +17,17 @@ file_of() {
   echo "$DEXLOCK_STATE/state/owners/$2/"env-*"-$1"
 }
 
+# On a busy machine, a lease this short can expire before get-lock returns.
+hold_briefly() {
+  eventually get-lock --owner a x 0.5
+}
+
 # Whatever became of the state of a (who held x for 0.5 s), b gets the lock after that, and a is well again.
 all_go_on() {
-  tries_until_held "$1" get-lock --owner b x 1
+  tries_until_held "$1" get-lock --owner b x 600
   run -1 within 30 get-lock --owner a x 0.5
   release-lock --owner b x
-  eventually get-lock --owner a x 0.5 0 0.1
+  eventually get-lock --owner a x 30 0 0.1
   release-lock --owner a x
 }
 
@@ -46,7 +51,7 @@ all_go_on() {
   for damage in "${damages[@]}"; do
     echo "damage: $damage"
     began=$(now_ms)
-    get-lock --owner a x 0.5
+    hold_briefly
     f=$(file_of a x)
     [ -s "$f" ]
     eval "$damage"
@@ -64,7 +69,7 @@ all_go_on() {
 
 @test "a state file of another boot holds nothing" {
   began=$(now_ms)
-  get-lock --owner a x 0.5
+  hold_briefly
   f=$(file_of a x)
   boot=$(cut -d' ' -f3 "$f" | head -1)
   sed -i "1s/$boot/11111111-2222-3333-4444-555555555555/" "$f"
@@ -74,7 +79,7 @@ all_go_on() {
 
 @test "a state file of another lock holds nothing" {
   get-lock --owner a x 30
-  get-lock --owner a y 0.5
+  get-lock --owner a y 30
   release-lock --owner a y
   get-lock --owner b y 30
   cp "$(file_of a x)" "$DEXLOCK_STATE/state/owners/y/$(basename "$(file_of a x)")"
@@ -102,7 +107,7 @@ all_go_on() {
 
 @test "without its state directory a call ends in one line, and the state directory is made anew" {
   one_store
-  get-lock --owner a x 0.5
+  hold_briefly
   rm -rf "$DEXLOCK_STATE/state"
   eventually get-lock --owner b x 30
   run -1 get-lock --owner a x
@@ -115,7 +120,7 @@ all_go_on() {
   one_store
   get-lock --owner elsewhere y
   export DEXLOCK_STATE=$PLACE/small/state
-  get-lock --owner a x 0.5
+  hold_briefly
   cat /dev/zero >small/fill 2>/dev/null || true
   run --separate-stderr -74 within 30 get-lock --owner a x 0.5
   [ "${#stderr_lines[@]}" -eq 1 ]

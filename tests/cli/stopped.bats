@@ -34,14 +34,14 @@ resume_stopped() {
 }
 
 @test "a renewal that was stopped for longer than the lease returns 1" {
-  get-lock --owner a x 1
-  freeze_store "$DEXLOCK_STATE/store"
-  beside renewal get-lock --owner a x 1
-  kill -STOP "${PID[renewal]}"
-  thaw_store
-  tries_until_held 0 get-lock --owner b x 30
-  kill -CONT "${PID[renewal]}"
-  [ "$(status_of renewal)" -eq 1 ]
+  needs_linux "strace"
+  get-lock --owner a x 5
+  # The renewal stops when it opens the store's lock file, so it cannot hold the write lock yet.
+  stop_at openat 1 -P "$DEXLOCK_STATE/store/turn" get-lock --owner a x 5 0 0.1
+  runs stopped
+  eventually get-lock --owner b x 30
+  resume_stopped
+  [ "$(status_of stopped)" -eq 1 ]
   get-lock --owner b x 30
 }
 
@@ -51,7 +51,7 @@ resume_stopped() {
   hits=0
   needs_linux "renameat2"
   for number in 1 2 3 4 5 6; do
-    stop_at renameat2 "$number" get-lock --owner a x 0.3
+    stop_at renameat2 "$number" get-lock --owner a x 1.5
     runs stopped || break
     hits=$((hits + 1))
     tries_until_held 0 get-lock --owner b x 30 0 0.1
@@ -136,7 +136,7 @@ stop_after_start() {
 }
 
 @test "a run whose command ended when it was stopped, as its sentinel was, says it may have been too late" {
-  beside guardian dex-lock run --timeout=1 x -- sh -c 'echo ready; until [ -e enough ]; do sleep 0.05; done'
+  beside guardian dex-lock run --timeout=4 x -- sh -c 'echo ready; until [ -e enough ]; do sleep 0.05; done'
   eventually grep -q ready guardian.out
   sentinel=$(pgrep -P "${PID[guardian]}")
   command=$(pgrep -P "$sentinel")
@@ -166,13 +166,13 @@ has_ended() {
 }
 
 @test "a run that was stopped between its grant and its command does not start it: 121" {
-  dex-lock run --timeout=1 x -- true
+  dex-lock run x -- true
   : >said
   beside stopped strace -f -o calls -P "$PWD/said" -e trace=write,writev \
     -e inject=write,writev:signal=STOP:when=2 \
-    sh -c 'exec dex-lock run --verbose --timeout=1 x -- touch ran 2>>said'
+    sh -c 'exec dex-lock run --verbose --timeout=3 x -- touch ran 2>>said'
   eventually grep -q 'stopped by SIGSTOP' calls
-  over=$(($(now_ms) + 1100))
+  over=$(($(now_ms) + 3100))
   eventually clock_shows "$over"
   resume_stopped
   [ "$(status_of stopped)" -eq 121 ]

@@ -119,8 +119,34 @@ within() {
   [ -e "$BATS_TEST_TMPDIR/second" ]
 }
 
+# Prints the sum of a metric over all members.
+mvcc_metric() { # NAME
+  curl -sS --noproxy '*' --max-time 60 "http://{$endpoints}/metrics" |
+    awk -v name="etcd_debugging_mvcc_$1" '$1 == name { sum += $2 } END { print sum + 0 }'
+}
+
+mvcc_metric_exceeds() { # NAME NUMBER
+  [ "$(mvcc_metric "$1")" -gt "$2" ]
+}
+
+# Changes the lock x. Succeeds once etcd has sent a change to a watcher.
+change_is_notified() {
+  dex-lock value x --set "$RANDOM" && mvcc_metric_exceeds events_total 0
+}
+
+@test "a waiter subscribes to its lock, and etcd notifies it of changes" {
+  get-lock x 300
+  on_host other within 100 dex-lock run x -- true 3>&- &
+  waiter=$!
+  eventually 60 mvcc_metric_exceeds watcher_total 0
+  eventually 60 change_is_notified
+  release-lock x
+  wait "$waiter"
+}
+
 # Looks at intervals are half a second apart and more: of twenty hand-overs one by one, each would take
-# a quarter of a second on the average.
+# a quarter of a second on the average. This measurement needs a machine that is not overloaded.
+# bats test_tags=long
 @test "who waits is told, not found at the next look" {
   for i in 1 2; do
     # shellcheck disable=SC2016

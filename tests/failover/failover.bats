@@ -185,7 +185,7 @@ teardown() { cluster_teardown; }
   supervise a web
   shown() { dex-lock failover status web | grep -q 'exited with status 9 and printed "the disk is full"'; }
   eventually shown
-  grep -q 'failing, was starting: start: exited with status 9' web-a.err
+  eventually grep -q 'failing, was starting: start: exited with status 9' web-a.err
 }
 
 @test "a second supervisor of a package on a host is refused" {

@@ -212,7 +212,7 @@ two_hosts() {
 
 @test "a stopped guard is replaced when the lease ends" {
   two_hosts
-  kill -STOP "$(guard_of a web)"
+  stop_between_writes "$(guard_of a web)"
   eventually is_active b web
   not alive a web
   never_two web
@@ -225,7 +225,7 @@ two_hosts() {
   sed -i '/^timeout = 4$/d' conf/failover/web.conf
   on a dex-lock failover reload web
   eventually grep -q 'reloaded the settings' web-a.err
-  kill -STOP "$(guard_of a web)"
+  stop_between_writes "$(guard_of a web)"
   eventually is_active b web
   not alive a web
   never_two web
@@ -245,7 +245,7 @@ two_hosts() {
 
 @test "a stopped supervisor is as good as a killed one" {
   two_hosts
-  kill -STOP "$(supervisor_of a web)"
+  stop_between_writes "$(supervisor_of a web)"
   eventually is_active b web
   not alive a web
   never_two web
@@ -465,7 +465,7 @@ majority_comes() {
 @test "a supervisor that has slept does not kill a good guard" {
   two_hosts
   guard=$(guard_of a web)
-  kill -STOP "$(supervisor_of a web)"
+  stop_between_writes "$(supervisor_of a web)"
   # By what it has heard of the lease that is over by then: it was renewed meanwhile.
   over=$((SECONDS + 7))
   slept() { [ "$SECONDS" -ge "$over" ]; }
@@ -482,7 +482,7 @@ majority_comes() {
 @test "a hung guard and a killed supervisor: the next one kills the guard, and stops the package first" {
   two_hosts
   guard=$(guard_of a web)
-  kill -STOP "$guard"
+  stop_between_writes "$guard"
   kill -KILL "$(supervisor_of a web)"
   supervise a web
   eventually not kill -0 "$guard"
@@ -549,7 +549,7 @@ majority_comes() {
   eventually not kill -0 "$(cat stray-a)"
   eventually is running b web
   guard=$(guard_of b web)
-  kill -STOP "$guard"
+  stop_between_writes "$guard"
   kill -KILL "$(supervisor_of b web)"
   supervise b web
   eventually not kill -0 "$(cat stray-b)"
