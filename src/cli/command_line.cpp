@@ -165,8 +165,9 @@ int run_command_line(int argc, char** argv) {
   if (rest.front() == "--version" || rest.front() == "-V") {
     return print("dex-lock " DEXLOCK_VERSION "\n");
   }
-  complain("unknown command \"" + with_passwords_hidden(rest.front()) + '"' +
-           command_suggestion(rest.front()) + "; see dex-lock --help --all");
+  complain(with_help_pointer("unknown command \"" + with_passwords_hidden(rest.front()) + '"' +
+                                 command_suggestion(rest.front()),
+                             "dex-lock --help --all"));
   return static_cast<int>(ExitStatus::usage);
 }
 

@@ -36,6 +36,9 @@ std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) 
       "last {}{}\n",
       plan.in_use, plan.with_state, plan.recent, duration_text(options.idle),
       plan.unmatched == 0 ? "" : fmt::format(", {} with other names", plan.unmatched));
+  if (plan.in_use > 0) {
+    text += "  a lock whose holder crashed counts as held until the next client takes it over\n";
+  }
   if (const std::size_t servers = plan.servers_with_old_copies; servers > 0) {
     text += fmt::format(
         "{} the old copies of all locks from before the last reconfigure, on {} {}\n"

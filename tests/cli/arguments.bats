@@ -107,13 +107,13 @@ nothing_was_written() {
 
 @test "a command or an option that is nearly right is named" {
   refused dex-lock runn x -- touch "$PLACE/ran"
-  [ "$stderr" = 'dex-lock: unknown command "runn"; did you mean `run`?; see dex-lock --help --all' ]
+  [ "$stderr" = 'dex-lock: unknown command "runn"; did you mean `run`? See dex-lock --help --all' ]
   refused dex-lock gte-lock x
   [[ $stderr == *'did you mean `get-lock`?'* ]]
   refused dex-lock xyz
   [[ $stderr != *"did you mean"* ]]
   refused dex-lock run --timout=5 x -- touch "$PLACE/ran"
-  [[ $stderr == *'--timout=5; did you mean `--timeout`?; see dex-lock run --help' ]]
+  [[ $stderr == *'--timout=5; did you mean `--timeout`? See dex-lock run --help' ]]
   refused dex-lock run --no-such-option x -- touch "$PLACE/ran"
   [[ $stderr != *"did you mean"* ]]
 }

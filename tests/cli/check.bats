@@ -79,6 +79,8 @@ last_success() {
 
   run -123 dex-lock run --max-run 0.2 backup -- graceful
   reports 2 backup 26h
+  [[ $output == *"status 123 (possibly stopped by --max-run)"* ]]
+  dex-lock history backup | grep -F 'exit 123 (possibly stopped by --max-run)'
 
   write_script gated <<<'echo started; until [ -e go ]; do sleep 0.05; done'
   beside lost dex-lock run backup -- gated

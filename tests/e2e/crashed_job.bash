@@ -32,7 +32,7 @@ check_crashed_job() {
   [ "$(status_of nagios)" -eq 2 ]
   grep "pid ${PID[debut]} .* crashed" nagios.out
   [ "$(job_reasons nightly)" = crashed ]
-  on_host monitor dex-lock history nightly | grep ' holding .* crashed'
+  on_host monitor dex-lock history nightly | grep ' holding .* crashed.* until the next client takes over'
 
   # After the eviction, any host sees the crash immediately.
   # shellcheck disable=SC2016

@@ -331,3 +331,13 @@ has_ended_commit() { # PID
   eventually grep -q 'a synchronous standby is missing' next.err
   eventually has_ended_commit "$pid"
 }
+
+@test "the dashboard reports a stopped database as unreachable" {
+  page_has() { curl -s --unix-socket dash.sock http://locks.example/ >page && grep -qE "$1" page; }
+  dex-lock run job -- true
+  beside dash dex-lock dashboard --listen "unix:$PLACE/dash.sock" --host locks.example
+  eventually page_has 'up, voting'
+  postgresql stop "$BATS_TEST_TMPDIR/primary"
+  eventually page_has '>unreachable<|up, not voting'
+  run -1 grep 'up, not voting' page
+}

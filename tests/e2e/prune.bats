@@ -41,7 +41,7 @@ removes_only_unused_locks() {
   get-lock --owner me held 600
 
   run -0 dex-lock prune --yes
-  [[ $output == *"1 held or awaited, 3 with a value"*"1 used in the last 7 d"*"removed 0 locks" ]]
+  [[ $output == *"1 held or awaited, 3 with a value"*"1 used in the last 7 d"*"counts as held"*"removed 0 locks" ]]
   run -0 dex-lock prune --idle 0 --dry-run
   [[ $output == "to remove: 1 lock (old)"*"0.2.0 can no longer open"* ]]
   run -64 dex-lock prune --idle 0 </dev/null

@@ -13,4 +13,10 @@ namespace dexlock {
 // are wrong, missing, too many or two of them swapped. Nothing if none is.
 [[nodiscard]] std::string did_you_mean(std::string_view word, std::span<const std::string> words);
 
+// Appends a pointer to `help`. After a question, the pointer starts a new sentence.
+[[nodiscard]] inline std::string with_help_pointer(const std::string& text,
+                                                   const std::string& help) {
+  return text + (text.ends_with('?') ? " See " : "; see ") + help;
+}
+
 }  // namespace dexlock

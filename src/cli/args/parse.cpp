@@ -103,7 +103,7 @@ std::optional<int> parse_words(CLI::App& app, std::span<const std::string> words
     return static_cast<int>(ExitStatus::ok);
   }
   if (const auto wrong = wrong_word(app, words)) {
-    complain(*wrong + "; see " + app.get_name() + " --help");
+    complain(with_help_pointer(*wrong, app.get_name() + " --help"));
     return static_cast<int>(ExitStatus::usage);
   }
   std::vector<std::string> reversed(words.rbegin(), words.rend());
@@ -121,8 +121,8 @@ std::optional<int> parse_words(CLI::App& app, std::span<const std::string> words
         unknown_option_in(app).or_else([&] { return wrong_duration(app); }).or_else([&] {
           return unquoted_duration(app, words);
         });
-    complain(cause.value_or(without_passwords_of(words, error.what())) + "; see " + app.get_name() +
-             " --help");
+    complain(with_help_pointer(cause.value_or(without_passwords_of(words, error.what())),
+                               app.get_name() + " --help"));
     return static_cast<int>(ExitStatus::usage);
   }
 }

@@ -48,8 +48,11 @@ std::string run_facts(const JobRun& run, milliseconds now) {
          (run.duration ? ", for " + shown_time(run.duration) : "");
 }
 
+// A hold without an outcome need not be a run. For example, `reserve` holds the lock briefly.
+bool is_drawn_run(const JobRun& run) { return run.started && run.kind != JobRun::Kind::unknown; }
+
 std::string run_chart_html(const std::vector<JobRun>& runs, milliseconds now) {
-  if (std::ranges::count_if(runs, [](const JobRun& run) { return run.started.has_value(); }) < 2) {
+  if (std::ranges::count_if(runs, is_drawn_run) < 2) {
     return "<small>No earlier runs are known.</small>";
   }
   milliseconds first = now;
@@ -69,7 +72,7 @@ std::string run_chart_html(const std::vector<JobRun>& runs, milliseconds now) {
   }
   std::string failures;  // They are drawn last, so that a retry does not cover them.
   for (const JobRun& run : runs) {
-    if (!run.started) {
+    if (!is_drawn_run(run)) {
       continue;
     }
     const bool failed = run.kind == JobRun::Kind::failed;
@@ -96,10 +99,13 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock) {
       lock, history == look.job_holds.end() ? std::vector<HoldStatus>{} : history->second, look.at);
   PageTable table{.heads = {"Started", "Outcome", "Host", "Duration"}};
   for (const JobRun& run : runs) {
-    table.rows.push_back({moment_cell(run.started),
-                          {run.outcome, run_mark(run)},
-                          {run.host},
-                          {run.duration ? shown_time(run.duration) : ""}});
+    table.rows.push_back(
+        {moment_cell(run.started),
+         {run.kind == JobRun::Kind::unknown ? "other use, such as reserve or get-lock"
+                                            : run.outcome,
+          run_mark(run)},
+         {run.host},
+         {run.duration ? shown_time(run.duration) : ""}});
   }
   // A hold without an outcome, such as one by get-lock, must not hide how the last run ended.
   const auto known = std::ranges::find_if(

@@ -29,7 +29,7 @@ std::optional<milliseconds> usual_length(std::vector<milliseconds> lengths) {
 JobRun run_of_hold(const HoldStatus& hold, const LockStatus& lock, milliseconds now) {
   if (const auto& outcome = hold.outcome) {
     return {.kind = outcome->succeeded ? JobRun::Kind::succeeded : JobRun::Kind::failed,
-            .outcome = outcome_result(*outcome),
+            .outcome = outcome_result(*outcome) + exit_status_hint(*outcome),
             .host = outcome->host,
             .started = unix_time_of(outcome->started),
             .duration = outcome->duration};

@@ -27,11 +27,17 @@ std::string how_text(const std::string& how) {
 
 std::string hold_outcome_text(const HoldStatus& hold, const LockStatus& lock) {
   if (!hold.outcome) {
-    return result_of_hold(hold, lock) == RunResult::crashed ? "crashed or lost contact" : "";
+    if (result_of_hold(hold, lock) != RunResult::crashed) {
+      return "";
+    }
+    return hold.how == "holding"
+               ? "crashed or lost contact; listed as holding until the next client takes over"
+               : "crashed or lost contact";
   }
   const JobOutcome& outcome = *hold.outcome;
   return fmt::format("exit {}{} on {}, started {}, took {}", outcome.exit_status,
-                     outcome.exit_status == 0 && !outcome.succeeded ? " (not a success)" : "",
+                     outcome.exit_status == 0 && !outcome.succeeded ? " (not a success)"
+                                                                    : exit_status_hint(outcome),
                      shown_text(outcome.host), shown_moment(unix_time_of(outcome.started)),
                      shown_time(outcome.duration));
 }

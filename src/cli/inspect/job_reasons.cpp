@@ -26,9 +26,10 @@ std::optional<JobReason> ended_run_reason(const LockStatus& lock) {
   }
   if (run.result == RunResult::failed && lock.last_run) {
     const JobOutcome& outcome = lock.last_run->outcome;
-    return JobReason{"failed", fmt::format("the run that started at {} on {} {}",
-                                           shown_moment(unix_time_of(outcome.started)),
-                                           outcome.host, outcome_result(outcome))};
+    return JobReason{"failed",
+                     fmt::format("the run that started at {} on {} {}",
+                                 shown_moment(unix_time_of(outcome.started)), outcome.host,
+                                 outcome_result(outcome) + exit_status_hint(outcome))};
   }
   return std::nullopt;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "dexlock/exit_status.hpp"
 #include "failover/rules/package_records.hpp"
 
 namespace dexlock {
@@ -64,6 +65,13 @@ bool is_job_lock(const LockStatus& lock) {
   return lock.last_run ||
          (latest_ended_run(lock).result == RunResult::crashed &&
           unexpired_holder(lock) == nullptr && !lock.name.starts_with(lock_of("")));
+}
+
+std::string exit_status_hint(const JobOutcome& outcome) {
+  // A command can also exit with this status by itself, as xargs does.
+  return !outcome.succeeded && outcome.exit_status == static_cast<int>(ExitStatus::ran_too_long)
+             ? " (possibly stopped by --max-run)"
+             : "";
 }
 
 }  // namespace dexlock

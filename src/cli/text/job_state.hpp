@@ -35,4 +35,7 @@ struct EndedRun {
 // Returns true if the lock has a stored outcome, or if its first run seems to have crashed.
 [[nodiscard]] bool is_job_lock(const LockStatus& lock);
 
+// Returns a remark to print after the exit status, or an empty string.
+[[nodiscard]] std::string exit_status_hint(const JobOutcome& outcome);
+
 }  // namespace dexlock

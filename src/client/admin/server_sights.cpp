@@ -41,12 +41,14 @@ struct ServerProbe {
   std::optional<std::chrono::nanoseconds> answer;
   ServerFacts facts;
   SelfReport report;
+  bool is_unreachable = false;  // The link to an external store stays up while the store is down.
 
   // A refusal only means that this kind of server does not know the request.
   void note_fault(const Told& told) {
     if (const auto* fault = std::get_if<Fault>(&told);
         fault != nullptr && fault->kind != FaultKind::refused) {
       report.problem = fault->text;
+      is_unreachable = fault->kind == FaultKind::unreachable;
     }
   }
 };
@@ -195,6 +197,7 @@ ServerChecks check_servers(BlockingQueries& queries, WriteProbe& write_probe) {
   for (std::size_t index = 0; index < queries.size(); ++index) {
     ServerProbe& probe = probes[index];
     ServerStatus& one = checks.status.servers[index];
+    one.reachable = one.reachable && !probe.is_unreachable;
     one.answer = probe.answer;
     one.free_bytes = probe.facts.free_bytes;
     one.bytes = probe.facts.bytes;

@@ -181,6 +181,16 @@ TEST(Dashboard, TheJsonHistoryReportsALapsedHolderAsCrashed) {
   EXPECT_THAT(dashboard_json({.look = &look}), HasSubstr("\"crashed\":true"));
 }
 
+TEST(Dashboard, DoesNotDrawAReservationAsARun) {
+  using std::chrono::hours;
+  DashboardLook look;
+  look.locks.locks = {{.name = "a", .last_token = 2, .last_run = LastJob{.token = 1}}};
+  look.job_holds["a"] = {{.token = 2, .from = hours(1), .how = "released"}};
+  const std::string html = dashboard_html({.look = &look});
+  EXPECT_THAT(html, HasSubstr("other use, such as reserve"));
+  EXPECT_THAT(html, Not(HasSubstr("no outcome")));
+}
+
 TEST(Dashboard, SaysWhenNothingWasSeen) {
   const std::string html = dashboard_html({.nonce = "n"});
   EXPECT_THAT(html, HasSubstr("No data yet."));
