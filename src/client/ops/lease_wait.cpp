@@ -201,7 +201,8 @@ Error LeaseLoop::not_in_time() {
   // Without a reason, the lock is only busy if a majority has answered and another client has it.
   const auto is_contended = [&] {
     const Record record = newest_record(*session);
-    const auto answers = std::ranges::count_if(session->states(), &std::optional<State>::has_value);
+    const auto answers = std::ranges::count_if(session->states(),
+                                               [](const auto& state) { return state.has_value(); });
     return static_cast<std::size_t>(answers) >= majority(cluster_.size()) && !record.is_free() &&
            record.find(driver_->client()) == nullptr;
   };
