@@ -16,6 +16,7 @@ struct AwsCredentials {
   std::optional<std::time_t> expires_at{};
   std::string region{};  // This is us-east-1 unless a variable or the profile names another.
   std::string origin{};  // Messages use it after "the credentials from".
+  bool is_from_file = false;
 };
 
 // A refresh passes the `origin` of the previous credentials, and fails if that source is gone.
