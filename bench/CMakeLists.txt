@@ -11,7 +11,8 @@ endforeach()
 
 # peers_bench measures the other lock services whose client libraries are there
 # (packaging/install-packages bench).
-target_sources(peers_bench PRIVATE peer/dex_lock.cpp peer/messages.cpp peer/waiters.cpp peer/bare_kubernetes.cpp)
+target_sources(peers_bench PRIVATE peer/dex_lock.cpp peer/messages.cpp peer/waiters.cpp peer/bare_kubernetes.cpp
+  peer/bare_s3.cpp)
 target_link_libraries(peers_bench PRIVATE OpenSSL::SSL)
 set_target_properties(peers_bench PROPERTIES UNITY_BUILD OFF)  # each peer has its own hold()
 

@@ -468,6 +468,7 @@ std::vector<Peer> peers() {
       dex_lock_peer(),
       messages_peer(),
       bare_kubernetes_peer(),
+      bare_s3_peer(),
 #ifdef DEXLOCK_BENCH_POSTGRESQL
       bare_postgresql_peer(),
 #endif

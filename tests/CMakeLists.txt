@@ -28,7 +28,7 @@ function(gtest_program name directory seconds)
   gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    TEST_FILTER -*/kubernetes
+    TEST_FILTER -*/kubernetes:*/s3
     PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
@@ -85,9 +85,10 @@ endif()
 gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)
 target_sources(conformance_tests PRIVATE conformance/cas_ports.cpp)
-# An API server is slow to start, so these tests share one process.
+# These servers are slow to start, so the tests of each share one process.
 add_test(NAME conformance.kubernetes COMMAND conformance_tests --gtest_filter=*/kubernetes)
-set_tests_properties(conformance.kubernetes PROPERTIES
+add_test(NAME conformance.s3 COMMAND conformance_tests --gtest_filter=*/s3)
+set_tests_properties(conformance.kubernetes conformance.s3 PROPERTIES
   LABELS conformance TIMEOUT 600 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin
   SKIP_REGULAR_EXPRESSION "is not (installed|built)")
 
@@ -145,7 +146,7 @@ endforeach()
 bats_tests(e2e 1200)
 # These run only with DEXLOCK_LONG, or then include their large cases.
 set_tests_properties(e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.reconfigure_large
-  e2e.job_table_postgresql e2e.job_table_kubernetes e2e.released_jobs PROPERTIES TIMEOUT 5400)
+  e2e.job_table_postgresql e2e.job_table_kubernetes e2e.job_table_s3 e2e.released_jobs PROPERTIES TIMEOUT 5400)
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(posix)
 endif()

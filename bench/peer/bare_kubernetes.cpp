@@ -5,32 +5,15 @@
 #include <openssl/ssl.h>
 #include <unistd.h>
 
-#include <array>
-#include <cstdlib>
 #include <memory>
 #include <stdexcept>
 #include <string>
-#include <string_view>
 
+#include "bench/peer/bare_http.hpp"
 #include "bench/peer/lock_client.hpp"
 
 namespace dexlock::bench {
 namespace {
-
-std::string required_variable(const char* name) {
-  const char* value = std::getenv(name);
-  if (value == nullptr) {
-    throw std::runtime_error(std::string(name) + " is not set");
-  }
-  return value;
-}
-
-// Returns the text between `before` and the next `end`, or nothing if `before` does not occur.
-std::string text_after(std::string_view text, std::string_view before, char end) {
-  const std::size_t at = text.find(before);
-  text = at == std::string_view::npos ? "" : text.substr(at + before.size());
-  return std::string(text.substr(0, text.find(end)));
-}
 
 class BareLease final : public LockClient {
  public:
@@ -61,33 +44,13 @@ class BareLease final : public LockClient {
         R"(","resourceVersion":")" + version_ + R"(","uid":")" + uid_ +
         R"(","managedFields":[{}]},"spec":{"holderIdentity":")" + holder + R"("}})";
     const std::string request = action + headers_ + std::to_string(body.size()) + "\r\n\r\n" + body;
-    if (BIO_write(connection_.get(), request.data(), static_cast<int>(request.size())) <= 0) {
-      throw std::runtime_error("the API server cannot be reached");
-    }
-    const std::string response = read_response();
+    const std::string response = exchange_http(connection_.get(), request);
     const std::string version = text_after(response, R"("resourceVersion":")", '"');
     if (!response.starts_with("HTTP/1.1 20") || version == version_) {
       throw std::runtime_error("a write failed: " + response);
     }
     version_ = version;
     uid_ = text_after(response, R"("uid":")", '"');
-  }
-
-  // The server sends such a short response with its length, and not in chunks.
-  std::string read_response() {
-    std::string response;
-    std::array<char, 4096> part{};
-    for (std::size_t size = std::string::npos; response.size() < size;) {
-      const int count = BIO_read(connection_.get(), part.data(), part.size());
-      if (count <= 0) {
-        throw std::runtime_error("the API server closed the connection");
-      }
-      response.append(part.data(), static_cast<std::size_t>(count));
-      if (const std::size_t end = response.find("\r\n\r\n"); end != std::string::npos) {
-        size = end + 4 + std::stoul(text_after(response, "Content-Length: ", '\r'));
-      }
-    }
-    return response;
   }
 
   std::string name_;

@@ -55,8 +55,9 @@ Peer messages_peer();  // no lock: see messages.hpp
 Peer redlock_peer();
 Peer etcd_peer();
 Peer zookeeper_peer();
-// These two are not locks, but the conditional writes that any lock in their store needs.
+// These are not locks, but the conditional writes that any lock in their store needs.
 Peer bare_postgresql_peer();
 Peer bare_kubernetes_peer();
+Peer bare_s3_peer();
 
 }  // namespace dexlock::bench

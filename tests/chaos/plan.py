@@ -34,7 +34,8 @@ KINDS = {
 _ANY_STORE = {"cut-server": 2, "cut-client": 3, "slow": 3, "lossy": 2, "kill-guardian": 5, "stop-guardian": 6,
               "stop-tree": 4, "suspend-client": 3, "jump-clock": 2, "stop-server": 1.5}
 STORE_KINDS = {"postgresql": {**_ANY_STORE, "kill-server": 1.5, "promote-standby": 1.5},
-               "kubernetes": {**_ANY_STORE, "kill-server": 1, "delete-lease": 3}}
+               "kubernetes": {**_ANY_STORE, "kill-server": 1, "delete-lease": 3},
+               "s3": {**_ANY_STORE, "kill-server": 2, "lose-replies": 4}}
 GATEWAY_KINDS = {"gateway-kill": 3, "gateway-pause": 3, "gateway-cut": 1,
                  "gateway-late-request": 3, "gateway-late-reply": 2}
 GATEWAY_GAP = (2.0, 8.0)

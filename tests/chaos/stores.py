@@ -1,9 +1,10 @@
-"""PostgreSQL or Kubernetes as the only lock server, and the faults that only these stores have."""
+"""PostgreSQL, Kubernetes or S3 as the only lock server, and the faults that only these stores have."""
 
 import json
 import os
 import random
 import subprocess
+import sys
 import time
 from dataclasses import replace
 from typing import Any, Callable, Optional
@@ -15,8 +16,12 @@ import plan
 from workload import now
 
 E2E = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e")
+sys.path.append(E2E)
+import s3_admin  # noqa: E402
+
 MAX_TIMEOUT = 10  # Seconds. This is above the timeout plus the stop timeout of every worker.
 LOSING_SHARE = 0.7  # This share of the promotions loses writes.
+S3_CLOCK_JUMP = 600  # Seconds. S3 refuses a signature whose time is off by 15 minutes.
 
 Heal = Optional[Callable[[], None]]
 
@@ -124,7 +129,36 @@ class Kubernetes(Store):
         return False
 
 
-STORES = {"postgresql": Postgresql, "kubernetes": Kubernetes}
+class S3(Store):
+    """MinIO behind a proxy that can lose replies. The two are killed together."""
+
+    PROGRAM = os.path.join(E2E, "s3-server")
+    ADDRESS = "S3_TEST_ADDRESS"
+    PROBE = "find"
+
+    def __init__(self, host: network.Host, top: str) -> None:
+        super().__init__(host, top)
+        self.entry = "s3://locks/chaos?endpoint=http://%s:%d" % (self.address, hosts.PORT)
+        self.environment = s3_admin.ENVIRONMENT
+        self.proxy = os.path.join(self.home, "proxy")
+
+    def start(self) -> None:
+        if self.exists:
+            self.control("restart", self.home)
+        else:
+            self.control("start", self.home, "minio", str(hosts.PORT + 1))
+        self.exists = True
+        self.launch([os.path.join(E2E, "s3-proxy"), self.home, self.proxy, str(hosts.PORT)], "is listening")
+
+    def kill(self) -> None:
+        self.control("stop", self.home)
+        super().kill()
+
+    def lose_replies(self, share: float) -> None:
+        hosts.write(os.path.join(self.proxy, "lossy"), str(share))
+
+
+STORES = {"postgresql": Postgresql, "kubernetes": Kubernetes, "s3": S3}
 
 
 class StoreFaults(faults.Faults):
@@ -153,8 +187,22 @@ class StoreFaults(faults.Faults):
         record.update(loses_since=0, lock=lock)
         return lambda: None
 
+    def _lose(self, fault: plan.Fault, record: dict[str, Any]) -> Heal:
+        server = fault.servers[0]
+        if not self._begin(server, "replies"):
+            return None
+        record["takes"] = True
+        server.lose_replies(0.1 + fault.draw / 2)
+
+        def heal() -> None:
+            server.lose_replies(0)
+            self.busy.remove((server, "replies"))
+        return heal
+
     def _jump(self, fault: plan.Fault, record: dict[str, Any]) -> Heal:
         """A client rightly refuses a certificate that is not valid yet, so with TLS its clock only jumps forward."""
         if isinstance(self.servers[0], Kubernetes):
             fault = replace(fault, how={"offset": abs(fault.how["offset"])})
+        elif isinstance(self.servers[0], S3):
+            fault = replace(fault, how={"offset": fault.how["offset"] * S3_CLOCK_JUMP // plan.CLOCK_JUMP})
         return super()._jump(fault, record)

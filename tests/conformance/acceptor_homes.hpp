@@ -76,6 +76,7 @@ inline std::vector<Home> homes() {
            why_no_postgresql, true},
           {"kubernetes", make_kubernetes_port, "bash", true, true, plugin_path("kubernetes"),
            why_no_kubernetes, true},
+          {"s3", make_s3_port, "bash", true, true, plugin_path("s3"), why_no_s3, true},
           shell("dash", {"dash"}),
           shell("bash", {"bash", "--posix"}),
           shell("busybox", {"busybox", "sh"}),

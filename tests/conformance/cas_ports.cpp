@@ -16,6 +16,7 @@ namespace {
 
 constexpr const char* kPostgresqlScript = DEXLOCK_SOURCES "/tests/e2e/postgresql.bash";
 constexpr const char* kKubernetesScript = DEXLOCK_SOURCES "/tests/e2e/kubernetes-server";
+constexpr const char* kS3Script = DEXLOCK_SOURCES "/tests/e2e/s3-server";
 
 // Runs the script that controls a server, and returns the first line of its output.
 std::string control(const std::vector<std::string>& words) {
@@ -91,6 +92,10 @@ std::string why_no_kubernetes() {
   return program_output({kKubernetesScript, "find"}, {}) ? "" : "kube-apiserver is not installed";
 }
 
+std::string why_no_s3() {
+  return program_output({kS3Script, "find"}, {}) ? "" : "the S3 server is not installed";
+}
+
 std::unique_ptr<AcceptorPort> make_postgresql_port() {
   const auto server = std::make_shared<CasServer>(kPostgresqlScript, std::vector<std::string>{"0"});
   return std::make_unique<CasPort>(server, server->url() + "?max_timeout=2147483647ms");
@@ -104,6 +109,21 @@ std::unique_ptr<AcceptorPort> make_kubernetes_port() {
   server->run("namespace", {name});
   ::setenv("KUBECONFIG", (server->directory() + '/' + name + ".kubeconfig").c_str(), 1);
   return std::make_unique<CasPort>(server, "kubernetes://" + name);
+}
+
+std::unique_ptr<AcceptorPort> make_s3_port() {
+  static const auto server = std::make_shared<CasServer>(kS3Script, std::vector<std::string>());
+  static int prefixes = 0;
+  ::unsetenv("AWS_SESSION_TOKEN");
+  ::unsetenv("AWS_PROFILE");
+  for (const char* name : {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION",
+                           "AWS_EC2_METADATA_DISABLED", "no_proxy", "NO_PROXY"}) {
+    const std::string value =
+        control({"/bin/sh", "-c", R"(. "$0/env" && printenv "$1")", server->directory(), name});
+    ::setenv(name, value.c_str(), 1);
+  }
+  return std::make_unique<CasPort>(
+      server, "s3://locks/" + std::to_string(++prefixes) + "?endpoint=" + server->url());
 }
 
 }  // namespace dexlock::testing

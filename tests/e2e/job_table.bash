@@ -4,13 +4,13 @@
 # state directory, as in a new container. An event is applied to several rows at the same time. The locks of a row with
 # the option "as" are reserved for its key before the event. Every row must leave its outcome in the lock.
 #
-#   table_setup KIND    starts lock servers of the kind local, native, ssh, etcd, postgresql or kubernetes
+#   table_setup KIND    starts lock servers of the kind local, native, ssh, etcd, postgresql, kubernetes or s3
 #   table_teardown
 #   all_rows            prints every option and every pair of options that `run` accepts
 #   check EVENT ROW...  applies an event to these rows; the event_* functions below say what is expected
 #
-# Load this file after ../cli/place.bash and sshd.bash, and after postgresql.bash or kubernetes.bash for those kinds.
-# Kubernetes also needs kubernetes_setup_file.
+# Load this file after ../cli/place.bash and sshd.bash, and after postgresql.bash, kubernetes.bash or s3.bash for those
+# kinds. Kubernetes also needs kubernetes_setup_file, and S3 needs s3_setup_file.
 # shellcheck shell=bash disable=SC2154  # PLACE, PID and PATIENCE come from place.bash.
 
 # LOCK stands for the lock of the row. The time of --wait is shorter than the timeout of a dead holder.
@@ -46,6 +46,7 @@ print(*(one.getsockname()[1] for one in both))')
       configured "$(postgresql start "$PLACE/server" 0)?max_timeout=10m"
       ;;
     kubernetes) kubernetes_setup && unset DEXLOCK_OWNER && configured "kubernetes://$namespace" ;;
+    s3) s3_setup && configured "$s3_entry" ;;
   esac
   eventually dex-lock run --try first -- true
 }
@@ -64,6 +65,7 @@ stop_servers() {
     etcd) kill -KILL "${PID[etcd]}" && status_of etcd ;;
     postgresql) postgresql halt "$PLACE/server" ;;
     kubernetes) kubernetes crash ;;
+    s3) s3 stop ;;
   esac
 }
 
@@ -80,6 +82,7 @@ start_servers() {
       ;;
     postgresql) postgresql resume "$PLACE/server" ;;
     kubernetes) kubernetes restart ;;
+    s3) s3 restart ;;
   esac
 }
 

@@ -7,11 +7,13 @@ load ../cli/recipes.bash
 load sshd.bash
 load postgresql.bash
 load kubernetes.bash
+load s3.bash
 load job_table.bash
 
 teardown() {
   [ -z "${KIND-}" ] || table_teardown
   [ -z "${HAS_CLUSTER-}" ] || kubernetes_teardown_file
+  s3_teardown_file
 }
 
 follow_recipes() {
@@ -62,5 +64,12 @@ follow_recipes() {
   HAS_CLUSTER=1
   kubernetes_setup_file
   table_setup kubernetes
+  follow_recipes
+}
+
+# bats test_tags=long
+@test "the recipes run on S3" {
+  s3_setup_file
+  table_setup s3
   follow_recipes
 }

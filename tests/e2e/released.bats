@@ -14,6 +14,7 @@ teardown() {
   if [ -n "${pids-}" ]; then etcd_teardown; fi
   if [ -n "${SERVER-}" ]; then postgresql stop "$SERVER"; fi
   if [ -n "${uses_kubernetes-}" ]; then kubernetes_teardown_file; fi
+  if [ -n "${S3_DIR-}" ]; then s3_teardown_file; fi
   place_teardown
 }
 
@@ -232,5 +233,14 @@ second_epoch_is_complete() {
   kubernetes_setup_file
   kubernetes_setup
   kube create --validate=false -f "$RELEASED/kubernetes-1.json"
+  locks_of_third_release_are_complete 1
+}
+
+# shellcheck disable=SC2154  # s3_setup sets bucket.
+@test "the objects of an S3 bucket" {
+  load s3.bash
+  s3_setup_file
+  s3_setup
+  s3 load "$bucket" <"$RELEASED/s3-1.json"
   locks_of_third_release_are_complete 1
 }
