@@ -116,6 +116,9 @@ std::unique_ptr<AcceptorPort> make_s3_port() {
   static int prefixes = 0;
   ::unsetenv("AWS_SESSION_TOKEN");
   ::unsetenv("AWS_PROFILE");
+  ::unsetenv("AWS_CA_BUNDLE");
+  ::setenv("AWS_CONFIG_FILE", "/dev/null", 1);
+  ::setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null", 1);
   for (const char* name : {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_REGION",
                            "AWS_EC2_METADATA_DISABLED", "no_proxy", "NO_PROXY"}) {
     const std::string value =

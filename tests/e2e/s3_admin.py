@@ -17,8 +17,11 @@ from xml.etree import ElementTree
 ACCESS_KEY = "GK" + "0123456789ab" * 2
 SECRET_KEY = "5ec2e7" * 10 + "0000"
 REGION = "us-east-1"
-ENVIRONMENT = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "AWS_REGION": REGION,
+CREDENTIALS = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "AWS_REGION": REGION,
                "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "*", "NO_PROXY": "*"}
+# This also overrides the developer's own settings.
+ENVIRONMENT = {**CREDENTIALS, "AWS_SESSION_TOKEN": "", "AWS_PROFILE": "", "AWS_CA_BUNDLE": "",
+               "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null"}
 READ = ["s3:GetObject", "s3:ListBucket"]
 READ_AND_WRITE = [*READ, "s3:PutObject"]
 
