@@ -22,7 +22,7 @@ follow_recipes() {
     write_script "$name" <<<"echo $name >>journal"
     ln -s "bin/$name" .
   done
-  recipe_block pipeline 1 | sed -n 's/^ *- run: //p' >steps
+  recipe_block pipeline 1 >steps
   DEXLOCK_AS=pipeline-1 sh -ex steps
   {
     recipe Reboot | sed -n '/dex-lock/ { s/%H/web1/; s/^ExecStart=//p }'
