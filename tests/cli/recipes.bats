@@ -18,12 +18,10 @@ teardown() {
 # Creates the program `job NAME RUN_ID`, which runs the steps of one job of the workflow on a new runner.
 install_workflow() {
   local script
-  recipe_block pipeline 1 >workflow.yml
+  recipe_block pipeline 1 >steps
   write_script job <<'END'
-export DEXLOCK_STATE=$PLACE/runner-$1-$2 GITHUB_SHA=abc$2
-DEXLOCK_AS=$(sed -n "s/\${{ github.run_id }}/$2/; s/^  DEXLOCK_AS: //p" workflow.yml)
-export DEXLOCK_AS
-steps=$(sed -n "/^  $1:/,/^  [a-z]/ s/^ *- run: //p" workflow.yml)
+export DEXLOCK_STATE=$PLACE/runner-$1-$2 COMMIT=abc$2 DEXLOCK_AS=pipeline-$2
+steps=$(grep "# $1 job" steps)
 exec bash -ec "${steps:?}"
 END
   for script in deploy.sh smoke-test.sh; do
@@ -48,7 +46,6 @@ END
 
 @test "pipeline: the cleanup follows a failure, and that of a canceled pipeline leaves the reservation alone" {
   install_workflow
-  sed -n '/^  cleanup:/,$p' workflow.yml | grep -qx '    if: always()'
   touch broken
   run -1 job deploy 1
   beside second job deploy 2

@@ -1,0 +1,66 @@
+# Checks the workflows of docs/recipes.md with actionlint, and runs them with act.
+# shellcheck disable=SC2016
+
+bats_require_minimum_version 1.5.0
+load ci_services.bash
+
+setup() {
+  PATH=$PATH:${DEXLOCK_TOOLS:-$TOP/build/tools}/actions/bin
+  hash act actionlint 2>/dev/null || skip "the tools are not installed: packaging/conda-tools actions actionlint act"
+  ci_setup
+  git init -q repository
+  cd repository || return
+  mkdir -p .github/workflows action/packaging
+  cp "$TOP/action.yml" action
+  cp -r "$TOP/packaging/github-action" action/packaging
+  recipe_block 'GitHub Actions' 1 >.github/workflows/job.yml
+  { sed '/^jobs:/,$d' .github/workflows/job.yml && recipe_block 'GitHub Actions' 2; } >.github/workflows/run.yml
+  sed -i 's|OWNER/dex-lock@.*|./action|' .github/workflows/*
+  # Unlike the published action, a local copy needs a checkout in every job.
+  sed -i '/^  cleanup:/,$ s|steps:|&\n      - uses: actions/checkout@v4|' .github/workflows/run.yml
+  for script in deploy.sh smoke-test.sh; do
+    write_script "$script" <<<"echo \"\$DEXLOCK_AS\" >>'$PLACE/journal'; [ ! -e '$PLACE/broken-$script' ]"
+    cp "$PLACE/bin/$script" .
+  done
+}
+
+teardown() {
+  place_teardown
+}
+
+needs_namespace() {
+  unshare --net true 2>/dev/null || skip "act runs only in a network namespace, which needs root"
+}
+
+# act looks for the host's external address even in offline mode, so it gets no network.
+run_workflow() { # NAME
+  ACT_DISABLE_VERSION_CHECK=1 XDG_CACHE_HOME=$PLACE/cache within "$PATIENCE" unshare --net \
+    act -W ".github/workflows/$1.yml" -P self-hosted=-self-hosted --action-offline-mode --no-cache-server \
+    --container-daemon-socket - --env GITHUB_REPOSITORY=acme/shop --var "DEXLOCK_SERVERS=unix:$PLACE/a.sock"
+}
+
+@test "actionlint accepts the action and the workflows, and knows the inputs" {
+  actionlint
+  sed -i 's/wait:/wiat:/' .github/workflows/job.yml
+  run -1 actionlint
+  [[ $output == *'input "wiat" is not defined'* ]]
+}
+
+@test "act: each job of a matrix has its own key, and releases the lock after a failure" {
+  needs_namespace
+  sed -i 's/^  deploy:/&\n    strategy: {fail-fast: false, matrix: {part: [1, 2]}}/' .github/workflows/job.yml
+  touch "$PLACE/broken-deploy.sh"
+  run -1 run_workflow job
+  echo "$output"
+  [ "$(sort -u "$PLACE/journal" | grep -c ^github-)" = 2 ]
+  is_free
+}
+
+@test "act: the jobs of a run share one key, and the last job releases the lock after a failure" {
+  needs_namespace
+  touch "$PLACE/broken-smoke-test.sh"
+  run -1 run_workflow run
+  echo "$output"
+  [[ $(uniq -c "$PLACE/journal") == *' 2 github-'* ]]
+  is_free
+}

@@ -1,0 +1,114 @@
+# Runs the scripts of the GitLab template, with the pipeline of docs/recipes.md.
+# shellcheck disable=SC2016,SC2154
+
+bats_require_minimum_version 1.5.0
+load ci_services.bash
+
+# Writes the two scripts of each job, as JOB.main and JOB.after. The environment overrides a job's variables.
+setup_file() {
+  local parser=$TOP/build/node-tools/node_modules/js-yaml
+  [ -d "$parser" ] || return 0
+  cd "$BATS_FILE_TMPDIR" || return
+  {
+    cat "$TOP/packaging/gitlab/dex-lock.yml"
+    recipe_block GitLab 1
+    echo 'single: {extends: .dex-lock, script: [dex-lock run staging -- ./deploy.sh]}'
+  } >pipeline.yml
+  node - "$parser" <<'END'
+const fs = require("fs");
+const all = require(process.argv[2]).load(fs.readFileSync("pipeline.yml", "utf8"));
+const resolve = (name) => name && {...resolve(all[name].extends), ...all[name]};
+for (const name of ["deploy", "test", "cleanup", "single"]) {
+  const job = resolve(name);
+  const start = Object.entries({...all.variables, ...job.variables}).map(([key, value]) => `: "\${${key}=${value}}"`);
+  fs.writeFileSync(`${name}.main`, [...start, ...job.before_script, ...job.script].join("\n"));
+  fs.writeFileSync(`${name}.after`, [...start, ...job.after_script].join("\n"));
+}
+END
+}
+
+# Creates the program `job SCRIPT JOB_ID [STATUS]`.
+setup() {
+  [ -e "$BATS_FILE_TMPDIR/single.main" ] || skip "the YAML parser is not installed: tests/node-tools/install"
+  ci_setup
+  write_script job <<'END'
+export CI_SERVER_HOST=gitlab.example CI_PIPELINE_ID=${PIPELINE:-1} CI_JOB_ID=$2 CI_JOB_STATUS=${3:-success}
+export CI_JOB_URL=https://gitlab.example/jobs/$2 CI_PROJECT_DIR=$PLACE/project DEXLOCK_STATE=$PLACE/runner-$2
+exec ${JOB_SHELL:-sh} -e "$BATS_FILE_TMPDIR/$1"
+END
+  for script in deploy.sh smoke-test.sh; do
+    write_script "$script" <<<'echo "$DEXLOCK_AS" >>journal; [ ! -e broken ]'
+    ln -s "bin/$script" .
+  done
+}
+
+teardown() {
+  place_teardown
+}
+
+@test "a job keeps others waiting, and cleans up after a failure or a cancellation" {
+  touch broken
+  LOCK_NOTE='--try $(touch made)' run -1 job single.main 1
+  beside second job single.main 2
+  eventually grep -q 'reserved as gitlab.example/job-1 .*--try $(touch made)' second.err
+  kill -TERM -- "-${PID[second]}"
+  [ "$(status_of second)" = 143 ]
+  job single.after 2 canceled
+  LOCK_WAIT=0 run -124 job single.main 3
+  job single.after 1 failed
+  dex-lock run --wait "$PATIENCE" staging -- true
+  [ ! -e made ]
+}
+
+@test "a pipeline keeps the lock until its cleanup, and a job that is retried later fails" {
+  export JOB_SHELL='bash -o pipefail'
+  job deploy.main 1
+  job deploy.after 1
+  PIPELINE=2 job cleanup.main 2
+  run -1 job single.main 3
+  [[ $output == *'would wait for its own pipeline'* ]]
+  job test.main 4
+  job test.after 4 failed
+  is_reserved
+  job cleanup.main 5
+  job cleanup.after 5
+  run -1 job test.main 6
+  [[ $output == *'no reservation to continue'* ]]
+  [ "$(uniq -c journal | xargs)" = '2 gitlab.example/pipeline-1' ]
+  is_free
+}
+
+@test "a canceled job ends the reservation of its pipeline" {
+  job deploy.main 1
+  job deploy.after 1 canceled
+  is_free
+}
+
+@test "a lost reservation and a failed release are logged" {
+  LOCK_OF=2 LOCK_NAME=dir:/pool LOCK_WAIT='1h 30m' job single.main 1
+  dex-lock unreserve dir:/pool --force
+  LOCK_NAME=dir:/pool run -0 job single.after 1
+  [[ $output == *'expired or was removed'* ]]
+  job single.main 2
+  stop_server
+  run -1 job single.after 2
+  [[ $output == *'dex-lock unreserve staging --as gitlab.example/job-2' && $output != *'was removed'* ]]
+}
+
+@test "local locks and invalid variables stop the job" {
+  for setting in LOCK_NAME= LOCK_NAME=--help LOCK_FOR= LOCK_MODE=all 'LOCK_WAIT=1 --shared'; do
+    run ! env "$setting" job single.main 1
+  done
+  refuses_local_locks job single.main 2
+  [ ! -e journal ]
+}
+
+@test "an archive needs the right checksum, and its program serves both scripts" {
+  serve_archive
+  LOCK_ARCHIVE=release.tar.gz run -1 job single.main 1
+  [[ $output == *'does not match LOCK_SHA256'* ]]
+  export LOCK_ARCHIVE=$url LOCK_SHA256=$checksum
+  job single.main 2
+  job single.after 2
+  [ "$(grep -v show calls | xargs)" = 'reserve run unreserve' ]
+}
