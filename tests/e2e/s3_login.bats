@@ -11,7 +11,7 @@ setup() {
   cd "$HOME" || return
   mkdir .aws
   KEY=$AWS_ACCESS_KEY_ID SECRET=$AWS_SECRET_ACCESS_KEY
-  unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_REGION
+  unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_REGION AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE
   echo 'sesame+/=&' >token
   cp token my-token
   "$BATS_TEST_DIRNAME/aws-issuer" 3>&- &

@@ -27,6 +27,8 @@ foreach(source ${sources})
   set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 300)
 endforeach()
 
+target_link_libraries(aws_credentials_fuzz PRIVATE dexlock_test_aws)
+
 # A plugin exports no parsers and has no counters for the fuzzer, so these files are compiled again. None of them can
 # start a program or open a socket.
 if(DEXLOCK_HAS_KUBERNETES)
