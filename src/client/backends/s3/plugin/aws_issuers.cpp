@@ -6,7 +6,6 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "base/quoted_text.hpp"
 #include "base/try.hpp"
 #include "client/backends/s3/plugin/aws_profile.hpp"
 
@@ -67,7 +66,7 @@ std::string aws_sts_field(std::string_view xml, const std::string& name) {
 Result<std::string> call_aws_issuer(const AwsHost& host, const AwsRequest& request,
                                     const std::string& remedy) {
   for (const auto& [name, value] : request.headers) {
-    if (std::ranges::any_of(value, is_control)) {
+    if (aws_shown(value) != value) {
       return fail(Errc::not_permitted, "the token is not a single line of text; " + remedy);
     }
   }

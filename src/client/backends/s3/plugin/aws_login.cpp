@@ -22,27 +22,27 @@ std::time_t aws_refresh_pause(const AwsCredentials& credentials, std::time_t now
 }  // namespace
 
 AwsCredentialsPtr AwsLogin::current() const {
-  const MutexLock lock(mutex_);
+  const std::scoped_lock lock(mutex_);
   return current_ && current_->expires_at && current_->expires_at <= host_.now() ? nullptr
                                                                                  : current_;
 }
 
 bool AwsLogin::is_due() const {
-  const MutexLock lock(mutex_);
+  const std::scoped_lock lock(mutex_);
   const std::time_t passed = host_.now() - tried_at_;
   return passed < 0 || passed >= pause_;
 }
 
 void AwsLogin::note_rejected() {
-  const MutexLock lock(mutex_);
+  const std::scoped_lock lock(mutex_);
   pause_ = 1;
 }
 
 Result<AwsCredentialsPtr> AwsLogin::refresh() {
-  const MutexLock loading(loading_);
+  const std::scoped_lock loading(loading_);
   if (is_due()) {
     auto loaded = load_aws_credentials(host_, origin_);
-    const MutexLock lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     tried_at_ = host_.now();
     if (loaded) {
       origin_ = loaded->origin;

@@ -4,9 +4,9 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 
 #include "client/backends/s3/plugin/aws_sources.hpp"
-#include "os/mutex.hpp"
 
 namespace dexlock {
 
@@ -27,13 +27,13 @@ class AwsLogin {
 
  private:
   const AwsHost host_;
-  Mutex loading_;
-  std::string origin_ GUARDED_BY(loading_);
-  std::optional<Error> failure_ GUARDED_BY(loading_);
-  mutable Mutex mutex_;
-  AwsCredentialsPtr current_ GUARDED_BY(mutex_);
-  std::time_t tried_at_ GUARDED_BY(mutex_) = 0;
-  std::time_t pause_ GUARDED_BY(mutex_) = 0;
+  std::mutex loading_;  // Each mutex guards the members that follow it.
+  std::string origin_;
+  std::optional<Error> failure_;
+  mutable std::mutex mutex_;
+  AwsCredentialsPtr current_;
+  std::time_t tried_at_ = 0;
+  std::time_t pause_ = 0;
 };
 
 }  // namespace dexlock

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/quoted_text.hpp"
 #include "base/try.hpp"
 
 namespace dexlock {
@@ -138,7 +137,8 @@ std::string aws_trimmed(std::string_view text) {
 }
 
 std::string aws_shown(std::string text) {
-  std::ranges::replace_if(text, is_control, '?');
+  std::ranges::replace_if(
+      text, [](unsigned char c) { return c < ' ' || c == 127; }, '?');
   return text;
 }
 
