@@ -2,7 +2,7 @@
 "use strict";
 
 const {setTimeout: sleep} = require("node:timers/promises");
-const {dexLock, isLocal, reservationIn, show} = require("./program.cjs");
+const {dexLock, isLocal, isReliable, reservationIn, show} = require("./program.cjs");
 
 const ATTEMPT_DELAYS_MS = [0, 1000, 3000];
 
@@ -26,7 +26,7 @@ const ATTEMPT_DELAYS_MS = [0, 1000, 3000];
 async function finishWith(claim, env) {
   const {lock, key, releases, group, since} = claim;
   const view = await show(lock, env);
-  if (!view?.majority || isLocal(view)) return false;
+  if (!view || !isReliable(view) || isLocal(view)) return false;
   const reservation = reservationIn(view, key);
   // Other servers would confirm the release without having changed anything.
   if (!reservation && group && view.group !== group) return false;

@@ -6,7 +6,7 @@ const path = require("node:path");
 const {finish} = require("./finish.cjs");
 const {install} = require("./install.cjs");
 const {exportKey, jobKey, runAddress, runKey} = require("./keys.cjs");
-const {dexLock, isLocal, reservationIn, show} = require("./program.cjs");
+const {dexLock, isLocal, isReliable, reservationIn, show} = require("./program.cjs");
 const {input, log, privateDirectory, publish, runStep} = require("./runner.cjs");
 
 const BUSY_STATUS = 124;
@@ -78,7 +78,7 @@ runStep(async () => {
 
   if (mode === "end") return finish({...claim, releases: true});
   if (mode === "continue") {
-    if (!view.majority) throw new Error(`cannot read ${lock}; re-run all jobs when the lock servers are reachable`);
+    if (!isReliable(view)) throw new Error(`cannot read ${lock}; re-run all jobs when the lock servers are reachable`);
     if (!existing || (await reserve(claim, "0")).since_ms !== existing.since_ms) {
       throw new Error(`this run has no reservation of ${lock} to continue, so another client may have used the lock; ` +
         're-run all jobs, and check that an earlier job has the mode "start" and a long enough "for"');

@@ -10,8 +10,8 @@ const STOP_LIMIT_MS = 7000;
 
 /**
  * @typedef {{key: string, since_ms: number, until_ms: number}} Reservation
- * @typedef {{group: ?string, majority: boolean, servers: {name: string, trouble: ?string}[],
- *            lock: ?{reservations: Reservation[]}}} View
+ * @typedef {{group: ?string, majority: boolean, needed: number, lock: ?{reservations: Reservation[]},
+ *            servers: {name: string, trouble: ?string, lock: ?object}[]}} View
  */
 
 /**
@@ -76,4 +76,12 @@ function isLocal(view) {
   return view.servers.some((server) => /^dir:/i.test(server.name));
 }
 
-module.exports = {dexLock, isLocal, reservationIn, show};
+/**
+ * A server can accept the connection and still fail to read the lock.
+ * @param {View} view
+ */
+function isReliable(view) {
+  return view.majority && view.servers.filter((server) => server.lock).length >= view.needed;
+}
+
+module.exports = {dexLock, isLocal, isReliable, reservationIn, show};

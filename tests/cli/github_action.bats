@@ -29,6 +29,7 @@ teardown() {
   [ -z "$(find job-*/temp -type f)" ]
 }
 
+# bats test_tags=long
 @test "a job can reserve several locks, a permit, and the same lock again" {
   STEP=1 step one main
   STEP=2 step one main lock=pool of=2
@@ -86,6 +87,14 @@ teardown() {
   is_free
 }
 
+@test "a server that connects but fails to read the lock does not count as an expiry" {
+  step one main
+  dex-lock show --json unused | sed 's/"trouble":null,"lock":{[^}]*}/"trouble":"timed out","lock":null/' >unread
+  write_script dex-lock <<<'rm bin/dex-lock; cat unread'
+  step one post
+  is_free
+}
+
 @test "a job fails if its reservation has expired, and leaves the next one alone" {
   step one main for=1s
   dex-lock reserve staging --as next --wait "$PATIENCE"
@@ -106,6 +115,7 @@ teardown() {
   done
 }
 
+# bats test_tags=long
 @test "the release outlasts a short outage" {
   step one main
   stop_server
