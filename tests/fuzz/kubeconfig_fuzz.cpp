@@ -2,10 +2,10 @@
 // same locks again, and written settings read back unchanged. The files that it names are imitated.
 #include <filesystem>
 
-#include "client/backends/kubernetes/plugin/base64.hpp"
 #include "client/backends/kubernetes/plugin/credential_plugin.hpp"
 #include "client/backends/kubernetes/plugin/kube_proxy.hpp"
 #include "fuzz/secrets.hpp"
+#include "net/http/base64.hpp"
 
 namespace dexlock::fuzz {
 namespace {
@@ -14,12 +14,12 @@ namespace {
 constexpr std::size_t kInputBytesMax = 4096;
 
 void check_server(const KubeContext& context, const std::string& secret) {
-  const auto server = parse_kube_server(context.server);
+  const auto server = parse_http_server(context.server);
   if (!server || !is_namespace_name(context.name_space)) {
     return;
   }
   INVARIANT(is_visible_ascii(server->host_header + server->path_prefix));
-  const auto same = parse_kube_server(server->url);
+  const auto same = parse_http_server(server->url);
   INVARIANT(same && same->url == server->url);
   const KubeAddress pinned = split_kube_address(pinned_address_text(
       {.name_space = context.name_space, .context = context.name, .server = server->url}));
@@ -31,7 +31,7 @@ void check_server(const KubeContext& context, const std::string& secret) {
   if (const auto proxy = choose_kube_proxy(context, *server); !proxy) {
     check_error(proxy.error(), secret);
   } else {
-    const std::string shown = proxy->value_or(KubeProxy{}).shown;
+    const std::string shown = proxy->value_or(HttpProxy{}).shown;
     INVARIANT(!shown.empty() && is_one_line(shown) && !shown.contains(secret));
   }
 }

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cstring>
 
-#include "client/backends/kubernetes/plugin/base64.hpp"
 #include "client/backends/kubernetes/plugin/json_path.hpp"
 #include "client/backends/kubernetes/plugin/kube_address.hpp"
 #include "client/backends/kubernetes/plugin/kube_proxy.hpp"
+#include "net/http/base64.hpp"
 
 namespace dexlock {
 namespace {

@@ -1,4 +1,4 @@
-// The parts of a kubernetes:// address, and of an API server's URL.
+// The parts of a kubernetes:// address.
 //
 // A user's address can leave the cluster and the namespace open. A *pinned* address has the result
 // of that choice, so it means the same locks in every environment. It contains no secret:
@@ -10,10 +10,11 @@
 #pragma once
 
 #include <filesystem>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "net/http/http_url.hpp"
 
 namespace dexlock {
 
@@ -31,20 +32,8 @@ struct KubeAddress {
 [[nodiscard]] KubeAddress split_kube_address(std::string_view text);
 [[nodiscard]] std::string pinned_address_text(const KubeAddress& address);
 
-[[nodiscard]] std::string kube_percent_decoded(std::string_view text);
 [[nodiscard]] bool is_namespace_name(std::string_view name);
-[[nodiscard]] bool is_visible_ascii(std::string_view text);
 // Replaces control characters with `?`, so that a message can quote a setting.
 [[nodiscard]] std::string shown_setting(std::string text);
-
-struct KubeServer {
-  std::string host;  // An IPv6 address has no brackets here.
-  std::string port;
-  std::string host_header;
-  std::string path_prefix;
-  std::string url;  // This has a scheme, a lowercase host, a port, and no final slash.
-};
-
-[[nodiscard]] std::optional<KubeServer> parse_kube_server(std::string_view url);
 
 }  // namespace dexlock

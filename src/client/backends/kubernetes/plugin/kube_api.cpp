@@ -50,7 +50,7 @@ KubeApi::KubeApi(const CasStoreOptions& options, PluginLoop& loop)
       login_(KubeLogin::of(options.address)),
       run_program_(options.run_program),
       pool_(loop, {.connections = kKubeConnectionsMax}, [this](ConnectionEvents events) {
-        return std::make_shared<KubeConnection>(loop_, access_, std::move(events));
+        return std::make_shared<HttpConnection>(loop_, access_, std::move(events));
       }) {}
 
 void KubeApi::call(KubeRequest request, Handler handler) {
@@ -106,7 +106,7 @@ void KubeApi::send(const std::shared_ptr<Call>& call) {
       return;
     }
     pool_.call(message_of(call->request),
-               [this, call, used = access_](const Result<KubeResponse>& response) {
+               [this, call, used = access_](const Result<HttpResponse>& response) {
                  response ? on_response(call, used, *response)
                           : call->handler(std::unexpected(response.error()));
                });
@@ -114,7 +114,7 @@ void KubeApi::send(const std::shared_ptr<Call>& call) {
 }
 
 void KubeApi::on_response(const std::shared_ptr<Call>& call, const KubeAccessPtr& used,
-                          const KubeResponse& response) {
+                          const HttpResponse& response) {
   if (response.status == 429) {
     paused_until_ = Clock::now() + (is_holding_ ? kKubeHolderPause : response.retry_after);
     hold_back(call);

@@ -11,7 +11,8 @@
 #include <vector>
 
 #include "client/backends/kubernetes/plugin/json_path.hpp"
-#include "client/backends/kubernetes/plugin/kube_connection.hpp"
+#include "client/backends/kubernetes/plugin/kube_login.hpp"
+#include "net/http/http_connection.hpp"
 
 namespace dexlock {
 
@@ -60,7 +61,7 @@ class KubeApi {
 
   void send(const std::shared_ptr<Call>& call);
   void on_response(const std::shared_ptr<Call>& call, const KubeAccessPtr& used,
-                   const KubeResponse& response);
+                   const HttpResponse& response);
   void hold_back(const std::shared_ptr<Call>& call);
   void release_paused();
   void on_rejected(const std::shared_ptr<Call>& call, const KubeAccessPtr& used);
@@ -81,7 +82,7 @@ class KubeApi {
   Clock::time_point paused_until_;
   std::vector<std::shared_ptr<Call>> paused_;
   PluginLoop::Timer pause_check_;
-  CallPool<KubeConnection> pool_;
+  CallPool<HttpConnection> pool_;
   Alive alive_;
 };
 

@@ -59,7 +59,7 @@ std::string namespace_or_default(const std::string& name) {
 
 // The error does not quote the URL, which could contain a password.
 Result<KubeAddress> pinned_to(KubeAddress address, const KubeContext& context) {
-  const auto server = parse_kube_server(context.server);
+  const auto server = parse_http_server(context.server);
   if (!server) {
     return fail(Errc::bad_config, "the server of " + context.origin() +
                                       " is not valid; it must be https://HOST[:PORT][/PATH]");

@@ -8,6 +8,7 @@
 
 #include "base/try.hpp"
 #include "client/backends/kubernetes/plugin/credential_plugin.hpp"
+#include "client/backends/kubernetes/plugin/json_path.hpp"
 #include "net/tls/openssl_tls.hpp"
 
 namespace dexlock {
@@ -49,6 +50,11 @@ Result<void> run_credential_plugin(KubeAccess& access, KubeLogin::RunProgram run
                           ? std::chrono::steady_clock::now() + *credentials.refresh_after
                           : std::chrono::steady_clock::time_point::max();
   return {};
+}
+
+bool is_json_cut_short(unsigned status, const std::string& body) {
+  return body.empty() ? status / 100 == 2 || status == 404
+                      : body.starts_with('{') && !nlohmann::json::accept(body);
 }
 
 }  // namespace
@@ -133,7 +139,7 @@ Result<KubeAccessPtr> KubeLogin::access(const KubeAccessPtr& outdated, RunProgra
 
 Result<KubeAccessPtr> KubeLogin::load(RunProgram run_program) {
   TRY_ASSIGN(KubeContext context, read_context());
-  const auto server = parse_kube_server(context.server);
+  const auto server = parse_http_server(context.server);
   if (!server || server->url != choice_.pinned.server) {
     return fail(
         Errc::bad_config,
@@ -145,8 +151,13 @@ Result<KubeAccessPtr> KubeLogin::load(RunProgram run_program) {
   }
   context.name_space = choice_.pinned.name_space;
   KubeAccess next{
-      *server, std::move(context), {}, std::chrono::steady_clock::now() + kKubeFilesTrusted, {}};
+      {*server}, std::move(context), std::chrono::steady_clock::now() + kKubeFilesTrusted};
   TRY_ASSIGN(next.proxy, choose_kube_proxy(next.context, next));
+  next.tls_name = next.context.server_name;
+  next.title = "API server " + next.route();
+  next.source = next.origin();
+  next.trust_remedy = "check the address and the certificate authority of " + next.source;
+  next.is_cut_short = is_json_cut_short;
   if (!next.context.server.starts_with("http://")) {
     if (!next.context.exec.command.empty()) {
       TRY(run_credential_plugin(next, run_program));

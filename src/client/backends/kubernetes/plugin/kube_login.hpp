@@ -15,15 +15,14 @@
 #include "client/backends/cas/rules/store.hpp"
 #include "client/backends/kubernetes/plugin/kube_choice.hpp"
 #include "client/backends/kubernetes/plugin/kube_proxy.hpp"
-#include "net/tls_context.hpp"
+#include "net/http/http_route.hpp"
 
 namespace dexlock {
 
-struct KubeAccess : KubeServer {
+// An http:// server gets no credentials.
+struct KubeAccess : HttpRoute {
   KubeContext context;
-  TlsContext tls;  // This is null for an http:// server, which gets no credentials.
   std::chrono::steady_clock::time_point refresh_at;
-  std::optional<KubeProxy> proxy;
 
   [[nodiscard]] std::string origin() const { return context.origin(); }
   [[nodiscard]] std::string route() const {

@@ -9,25 +9,13 @@
 
 #include "client/backends/kubernetes/plugin/kube_address.hpp"
 #include "client/backends/kubernetes/plugin/kubeconfig.hpp"
+#include "net/http/http_proxy.hpp"
 
 namespace dexlock {
 
-struct KubeProxy {
-  enum class Kind { http, https, socks5 };
-  Kind kind = Kind::http;
-  std::string host;
-  std::string port;
-  std::string user;
-  std::string password;
-  std::string shown;  // This is the URL without the user and the password.
-  std::string remedy;
-
-  friend bool operator==(const KubeProxy&, const KubeProxy&) = default;
-};
-
 // Returns no proxy if the connection is direct.
-[[nodiscard]] Result<std::optional<KubeProxy>> choose_kube_proxy(const KubeContext& context,
-                                                                 const KubeServer& server);
+[[nodiscard]] Result<std::optional<HttpProxy>> choose_kube_proxy(const KubeContext& context,
+                                                                 const HttpServer& server);
 
 // Hides the credentials of the URLs in another program's message.
 [[nodiscard]] std::string without_url_credentials(std::string text);

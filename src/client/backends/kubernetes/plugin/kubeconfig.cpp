@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "base/try.hpp"
-#include "client/backends/kubernetes/plugin/base64.hpp"
 #include "client/backends/kubernetes/plugin/kube_address.hpp"
+#include "net/http/base64.hpp"
 
 namespace dexlock {
 namespace {

@@ -38,7 +38,7 @@ void LeaseWatch::connect() {
       restart_after(kLeaseWatchRefusedRetry);
       return;
     }
-    connection_ = std::make_unique<KubeConnection>(
+    connection_ = std::make_unique<HttpConnection>(
         loop_, api_.access(),
         ConnectionEvents{attempt_.only([this] { request(); }),
                          attempt_.only([this](const Error&) { restart_after(kLeaseWatchRetry); })});
@@ -50,7 +50,7 @@ void LeaseWatch::request() {
   const std::string query = "?watch=true&resourceVersion=0&labelSelector=" + label_ +
                             "&timeoutSeconds=" + std::to_string(kLeaseWatchLength.count());
   connection_->send(
-      api_.message_of({"GET", query}), attempt_.only([this](const KubeResponse& response) {
+      api_.message_of({"GET", query}), attempt_.only([this](const HttpResponse& response) {
         if (response.status == 200) {
           restart_after(kLeaseWatchRenewal);
         } else {

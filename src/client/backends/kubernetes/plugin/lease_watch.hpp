@@ -31,7 +31,7 @@ class LeaseWatch {
   KubeApi& api_;
   const std::string label_;
   const CasStore::Listener listener_;
-  std::unique_ptr<KubeConnection> connection_;
+  std::unique_ptr<HttpConnection> connection_;
   std::string input_;
   bool is_listening_ = false;
   std::chrono::seconds start_limit_{4};  // This doubles whenever it was not enough.

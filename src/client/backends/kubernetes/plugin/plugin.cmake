@@ -1,3 +1,3 @@
 if(DEXLOCK_HAS_KUBERNETES)
-  dexlock_store_adapter(kubernetes ${DEXLOCK_LIBYAML} dexlock_tls)
+  dexlock_store_adapter(kubernetes ${DEXLOCK_LIBYAML} dexlock_http)
 endif()

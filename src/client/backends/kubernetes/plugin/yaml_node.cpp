@@ -7,8 +7,8 @@
 #include <set>
 #include <span>
 
-#include "client/backends/kubernetes/plugin/base64.hpp"
 #include "client/backends/kubernetes/plugin/yaml_limits.hpp"
+#include "net/http/base64.hpp"
 
 namespace dexlock {
 namespace {

@@ -16,19 +16,10 @@
 #include "base/try.hpp"
 #include "client/backends/postgresql/plugin/pg_address.hpp"
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
+#include "net/percent_encoding.hpp"
 
 namespace dexlock {
 namespace {
-
-std::string pg_percent_encoded(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    encoded += {'%', kDigits[byte / 16U], kDigits[byte % 16U]};
-  }
-  return encoded;
-}
 
 // libpq ignores this setting when it connects without blocking. Its minimum is two seconds.
 Result<std::chrono::seconds> pg_connect_timeout(const std::string& setting) {
@@ -59,8 +50,8 @@ std::string PgHost::shown() const {
 
 // Only in a URL can an empty value override a service file or a variable.
 std::string PgHost::selected_in(const std::string& url) const {
-  return url + (url.contains('?') ? '&' : '?') + "host=" + pg_percent_encoded(name) +
-         "&hostaddr=" + pg_percent_encoded(address) + "&port=" + pg_percent_encoded(port);
+  return url + (url.contains('?') ? '&' : '?') + "host=" + percent_encoded(name) +
+         "&hostaddr=" + percent_encoded(address) + "&port=" + percent_encoded(port);
 }
 
 Result<std::vector<PgHost>> pg_hosts(const std::string& url) {

@@ -7,14 +7,14 @@
 #include <string>
 #include <string_view>
 
-#include "client/backends/kubernetes/plugin/kube_proxy.hpp"
+#include "net/http/http_proxy.hpp"
 
 namespace dexlock {
 
 class ProxyHandshake {
  public:
   // Both must outlive the handshake.
-  ProxyHandshake(const KubeProxy& proxy, const KubeServer& server)
+  ProxyHandshake(const HttpProxy& proxy, const HttpServer& server)
       : proxy_(proxy), server_(server) {}
 
   // Takes the received bytes, which are none at first, and returns the bytes to send.
@@ -30,8 +30,8 @@ class ProxyHandshake {
   std::string socks_request();
   Result<std::string> read_socks_status();
 
-  const KubeProxy& proxy_;
-  const KubeServer& server_;
+  const HttpProxy& proxy_;
+  const HttpServer& server_;
   Step step_ = Step::start;
   std::string input_;
 };

@@ -1,4 +1,4 @@
-#include "client/backends/kubernetes/plugin/kube_stream.hpp"
+#include "net/http/http_stream.hpp"
 
 #include <utility>
 
@@ -6,39 +6,39 @@
 
 namespace dexlock {
 
-KubeStream::KubeStream(PluginLoop& loop, KubeAccessPtr access, Handlers handlers)
-    : loop_(loop), access_(std::move(access)), handlers_(std::move(handlers)) {
-  const auto& proxy = access_->proxy;
+HttpStream::HttpStream(PluginLoop& loop, HttpRoutePtr route, Handlers handlers)
+    : loop_(loop), route_(std::move(route)), handlers_(std::move(handlers)) {
+  const auto& proxy = route_->proxy;
   const auto on_end = [this](const std::string& why) {
     end(Errc::no_quorum,
         why + "; " +
-            (access_->proxy ? access_->proxy->remedy
-                            : "check the network, and the address in " + access_->origin()));
+            (route_->proxy ? route_->proxy->remedy
+                           : "check the network, and the address in " + route_->source));
   };
   wire_ =
-      loop_.connect(proxy ? proxy->host : access_->host, proxy ? proxy->port : access_->port,
+      loop_.connect(proxy ? proxy->host : route_->host, proxy ? proxy->port : route_->port,
                     {.on_open = [this] { on_connected(); },
                      .on_bytes = [this](std::string_view bytes) { receive(std::string(bytes)); },
                      .on_end = on_end});
 }
 
-void KubeStream::on_connected() {
-  if (const auto& proxy = access_->proxy) {
-    // Like kubectl, this verifies the proxy with the cluster's authorities.
-    if (proxy->kind == KubeProxy::Kind::https) {
-      layers_.emplace_back().tls = access_->tls->begin(proxy->host);
+void HttpStream::on_connected() {
+  if (const auto& proxy = route_->proxy) {
+    // Like kubectl, this verifies the proxy with the server's authorities.
+    if (proxy->kind == HttpProxy::Kind::https) {
+      layers_.emplace_back().tls = route_->tls->begin(proxy->host);
     }
-    layers_.emplace_back().tunnel.emplace(*proxy, *access_);
+    layers_.emplace_back().tunnel.emplace(*proxy, *route_);
   }
-  if (access_->tls) {
-    const std::string& name = access_->context.server_name;
-    layers_.emplace_back().tls = access_->tls->begin(name.empty() ? access_->host : name);
+  if (route_->tls) {
+    const std::string& name = route_->tls_name;
+    layers_.emplace_back().tls = route_->tls->begin(name.empty() ? route_->host : name);
   }
   receive({});
 }
 
 // The bytes that arrived before an error or the end are still delivered.
-void KubeStream::receive(std::string bytes) {
+void HttpStream::receive(std::string bytes) {
   Result<bool> continues = true;
   std::size_t ended_layer = 0;
   for (std::size_t index = 0; index < layers_.size(); ++index) {
@@ -70,16 +70,16 @@ void KubeStream::receive(std::string bytes) {
 }
 
 // Continues the layer's handshake, and returns true if it is complete.
-bool KubeStream::open_layer(std::size_t index, std::string_view received) {
+bool HttpStream::open_layer(std::size_t index, std::string_view received) {
   Layer& layer = layers_[index];
   if (layer.tunnel) {
     const auto next = layer.tunnel->advance(received);
     next ? send_below(index, *next)
-         : end(next.error().code, next.error().text + "; " + access_->proxy->remedy);
+         : end(next.error().code, next.error().text + "; " + route_->proxy->remedy);
     return layer.tunnel->is_done();
   }
   if (!layer.tls) {
-    end(Errc::bad_config, "cannot start TLS; check tls-server-name");
+    end(Errc::bad_config, "cannot start TLS; check the server's name in " + route_->source);
     return false;
   }
   layer.tls->received(received);
@@ -91,7 +91,7 @@ bool KubeStream::open_layer(std::size_t index, std::string_view received) {
   return done.value_or(false);
 }
 
-void KubeStream::send_below(std::size_t index, std::string bytes) {
+void HttpStream::send_below(std::size_t index, std::string bytes) {
   for (; index > 0; --index) {
     if (const auto& tls = layers_[index - 1].tls) {
       if (const auto sealed = tls->seal(std::exchange(bytes, {})); !sealed) {
@@ -107,7 +107,7 @@ void KubeStream::send_below(std::size_t index, std::string bytes) {
 }
 
 // The advice after the semicolon is for dex-lock's own servers, so it is replaced.
-void KubeStream::end_tls(std::size_t index, const Error& error) {
+void HttpStream::end_tls(std::size_t index, const Error& error) {
   const bool is_proxy = index + 1 < layers_.size();
   const std::string why = (is_proxy ? "TLS to the proxy failed: " : "") +
                           error.text.substr(0, error.text.find(';')) + "; ";
@@ -116,24 +116,23 @@ void KubeStream::end_tls(std::size_t index, const Error& error) {
       end(Errc::not_permitted, why + "check this host's clock, or have that certificate renewed");
       break;
     case TlsFailure::peer_untrusted:
-      end(Errc::not_permitted,
-          why + "check the address and the certificate authority of " + access_->origin());
+      end(Errc::not_permitted, why + route_->trust_remedy);
       break;
     case TlsFailure::own_certificate:
-      end(Errc::not_permitted, why + "check the client certificate of " + access_->origin());
+      end(Errc::not_permitted, why + "check the client certificate of " + route_->source);
       break;
     case TlsFailure::other:
       end(Errc::no_quorum,
-          why + (is_proxy ? access_->proxy->remedy
-                          : "check the address and the TLS settings of " + access_->origin()));
+          why + (is_proxy ? route_->proxy->remedy
+                          : "check the address and the TLS settings of " + route_->source));
       break;
   }
 }
 
-void KubeStream::end(Errc code, const std::string& why) {
+void HttpStream::end(Errc code, const std::string& why) {
   if (wire_) {
     wire_.reset();
-    handlers_.on_end({code, "API server " + access_->route() + ": " + why});
+    handlers_.on_end({code, route_->title + ": " + why});
   }
 }
 

@@ -1,38 +1,45 @@
-// One HTTP/1.1 connection to the API server. It carries one request at a time.
+// One HTTP/1.1 connection to a server. It carries one request at a time, and never resends one.
 //
 // Threads: the event loop's. A handler must not destroy the connection.
 #pragma once
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
 
-#include "client/backends/kubernetes/plugin/kube_stream.hpp"
 #include "net/call_pool.hpp"
+#include "net/http/http_stream.hpp"
 
 namespace dexlock {
 
-struct KubeResponse {
+struct HttpResponse {
   unsigned status = 0;
   std::string body;
   std::chrono::seconds retry_after{};  // This is at least a second, even without the header.
   bool closes = false;                 // The connection accepts no further request.
+  std::map<std::string, std::string> headers{};  // The names are in lower case.
+
+  // Returns an empty text if the header is missing.
+  [[nodiscard]] std::string header(const std::string& name) const {
+    return headers.contains(name) ? headers.at(name) : "";
+  }
 };
 
-class KubeConnection {
+class HttpConnection {
  public:
   using Request = std::string;  // This is the complete message.
-  using Response = KubeResponse;
+  using Response = HttpResponse;
 
-  KubeConnection(PluginLoop& loop, KubeAccessPtr access, ConnectionEvents events);
-  KubeConnection(const KubeConnection&) = delete;
-  KubeConnection& operator=(const KubeConnection&) = delete;
-  ~KubeConnection();
+  HttpConnection(PluginLoop& loop, HttpRoutePtr route, ConnectionEvents events);
+  HttpConnection(const HttpConnection&) = delete;
+  HttpConnection& operator=(const HttpConnection&) = delete;
+  ~HttpConnection();
 
   // If `on_part` is set, it receives the body of a 200 response in parts, which may be empty.
-  void send(const std::string& request, std::function<void(KubeResponse)> handler,
+  void send(const std::string& request, std::function<void(HttpResponse)> handler,
             std::function<void(std::string_view)> on_part = {});
 
  private:
@@ -42,13 +49,13 @@ class KubeConnection {
   void finish();
   void on_end(const Error& why);
 
-  const KubeAccessPtr access_;
+  const HttpRoutePtr route_;
   const ConnectionEvents events_;
   std::string input_;
   std::unique_ptr<Parser> parser_;  // This exists while a response is expected.
-  std::function<void(KubeResponse)> handler_;
+  std::function<void(HttpResponse)> handler_;
   std::function<void(std::string_view)> on_part_;
-  KubeStream stream_;
+  HttpStream stream_;
 };
 
 }  // namespace dexlock

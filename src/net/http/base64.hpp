@@ -1,4 +1,4 @@
-// Base64 with the standard alphabet, as in kubeconfig files.
+// Base64 with the standard alphabet.
 //
 // Threads: functions without state.
 #pragma once

@@ -1,4 +1,4 @@
-// The stream of bytes to an API server. It consists of up to four layers: TCP, TLS to a proxy, a
+// The stream of bytes to a server. It consists of up to four layers: TCP, TLS to a proxy, a
 // tunnel through that proxy, and TLS to the server.
 //
 // Threads: the event loop's. No handler is called from inside a call. A handler must not destroy
@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
-#include "client/backends/kubernetes/plugin/kube_login.hpp"
-#include "client/backends/kubernetes/plugin/proxy_handshake.hpp"
+#include "net/http/http_route.hpp"
+#include "net/http/proxy_handshake.hpp"
 #include "net/plugin_loop.hpp"
 #include "os/alive.hpp"
 
 namespace dexlock {
 
-class KubeStream {
+class HttpStream {
  public:
   struct Handlers {
     std::function<void()> on_open;
@@ -29,7 +29,7 @@ class KubeStream {
     std::function<void(const Error&)> on_end;  // No handler is called after it.
   };
 
-  KubeStream(PluginLoop& loop, KubeAccessPtr access, Handlers handlers);
+  HttpStream(PluginLoop& loop, HttpRoutePtr route, Handlers handlers);
 
   void send(std::string bytes) { send_below(layers_.size(), std::move(bytes)); }
   // Closes the stream, and calls on_end immediately unless the stream has already ended.
@@ -49,7 +49,7 @@ class KubeStream {
   void end_tls(std::size_t index, const Error& error);
 
   PluginLoop& loop_;
-  const KubeAccessPtr access_;
+  const HttpRoutePtr route_;
   const Handlers handlers_;
   std::unique_ptr<PluginWire> wire_;  // This is null after the end.
   std::vector<Layer> layers_;         // The first one is directly above TCP.

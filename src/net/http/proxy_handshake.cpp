@@ -1,10 +1,10 @@
-#include "client/backends/kubernetes/plugin/proxy_handshake.hpp"
+#include "net/http/proxy_handshake.hpp"
 
 #include <charconv>
 #include <cstddef>
 #include <utility>
 
-#include "client/backends/kubernetes/plugin/base64.hpp"
+#include "net/http/base64.hpp"
 #include "net/no_proxy.hpp"
 
 namespace dexlock {
@@ -56,7 +56,7 @@ Result<std::string> ProxyHandshake::advance(std::string_view received) {
 
 std::string ProxyHandshake::start() {
   const bool logs_in = !proxy_.user.empty() || !proxy_.password.empty();
-  if (proxy_.kind == KubeProxy::Kind::socks5) {
+  if (proxy_.kind == HttpProxy::Kind::socks5) {
     step_ = Step::socks_method;
     return kSocksVersion + socks_field(logs_in ? std::string{kSocksNoLogin, kSocksPassword}
                                                : std::string{kSocksNoLogin});

@@ -1,4 +1,4 @@
-#include "client/backends/kubernetes/plugin/kube_connection.hpp"
+#include "net/http/http_connection.hpp"
 
 #include <algorithm>
 #include <boost/beast/http/parser.hpp>
@@ -8,49 +8,41 @@
 #include <cstdint>
 #include <utility>
 
-#include "client/backends/kubernetes/plugin/json_path.hpp"
-
 namespace dexlock {
 namespace {
 
 namespace http = boost::beast::http;
 
-constexpr std::uint64_t kKubeBodyBytesMax = std::uint64_t{128} << 20U;
-constexpr std::uint32_t kKubeHeaderBytesMax = 64 * 1024;
+constexpr std::uint64_t kHttpBodyBytesMax = std::uint64_t{128} << 20U;
+constexpr std::uint32_t kHttpHeaderBytesMax = 64 * 1024;
 constexpr int kRetryAfterSecondsMax = 30;
-
-// A broken connection looks like the end of a response that has no length, so the body decides.
-bool is_cut_short(unsigned status, const std::string& body) {
-  return body.empty() ? status / 100 == 2 || status == 404
-                      : body.starts_with('{') && !nlohmann::json::accept(body);
-}
 
 }  // namespace
 
-struct KubeConnection::Parser : http::response_parser<http::string_body> {};
+struct HttpConnection::Parser : http::response_parser<http::string_body> {};
 
-KubeConnection::KubeConnection(PluginLoop& loop, KubeAccessPtr access, ConnectionEvents events)
-    : access_(std::move(access)),
+HttpConnection::HttpConnection(PluginLoop& loop, HttpRoutePtr route, ConnectionEvents events)
+    : route_(std::move(route)),
       events_(std::move(events)),
-      stream_(loop, access_,
+      stream_(loop, route_,
               {.on_open = events_.on_ready,
                .on_bytes = [this](std::string_view bytes) { parse(bytes); },
                .on_end = [this](const Error& why) { on_end(why); }}) {}
 
-KubeConnection::~KubeConnection() = default;
+HttpConnection::~HttpConnection() = default;
 
-void KubeConnection::send(const std::string& request, std::function<void(KubeResponse)> handler,
+void HttpConnection::send(const std::string& request, std::function<void(HttpResponse)> handler,
                           std::function<void(std::string_view)> on_part) {
   handler_ = std::move(handler);
   on_part_ = std::move(on_part);
   parser_ = std::make_unique<Parser>();
   parser_->eager(true);
-  parser_->body_limit(kKubeBodyBytesMax);
-  parser_->header_limit(kKubeHeaderBytesMax);
+  parser_->body_limit(kHttpBodyBytesMax);
+  parser_->header_limit(kHttpHeaderBytesMax);
   stream_.send(request);
 }
 
-void KubeConnection::parse(std::string_view bytes) {
+void HttpConnection::parse(std::string_view bytes) {
   input_ += bytes;
   boost::system::error_code error;
   while (parser_ && !parser_->is_done() && !input_.empty() && !error) {
@@ -61,7 +53,7 @@ void KubeConnection::parse(std::string_view bytes) {
   if (has_surplus || (error && error != http::error::need_more)) {
     parser_.reset();
     stream_.end(Errc::no_quorum,
-                "its response is not valid HTTP; check the address in " + access_->origin());
+                "its response is not valid HTTP; check the address in " + route_->source);
     return;
   }
   if (parser_ && on_part_ && parser_->is_header_done() && parser_->get().result_int() == 200) {
@@ -72,21 +64,28 @@ void KubeConnection::parse(std::string_view bytes) {
   }
 }
 
-void KubeConnection::finish() {
+void HttpConnection::finish() {
   const std::unique_ptr<Parser> parser = std::move(parser_);
   const auto header = parser->get()[http::field::retry_after];
   int seconds = 0;
   std::from_chars(header.data(), header.data() + header.size(), seconds);
+  std::map<std::string, std::string> headers;
+  for (const auto& field : parser->get()) {
+    std::string name(field.name_string());
+    std::ranges::transform(name, name.begin(), [](char c) { return static_cast<char>(c | 0x20); });
+    headers.emplace(std::move(name), std::string(field.value()));
+  }
   std::exchange(handler_, {})(
       {.status = parser->get().result_int(),
        .body = std::move(parser->get().body()),
        .retry_after = std::chrono::seconds(std::clamp(seconds, 1, kRetryAfterSecondsMax)),
-       .closes = !parser->keep_alive()});
+       .closes = !parser->keep_alive(),
+       .headers = std::move(headers)});
 }
 
-void KubeConnection::on_end(const Error& why) {
+void HttpConnection::on_end(const Error& why) {
   if (parser_ && parser_->is_header_done() && parser_->need_eof() &&
-      (on_part_ || !is_cut_short(parser_->get().result_int(), parser_->get().body()))) {
+      (on_part_ || !route_->is_cut_short(parser_->get().result_int(), parser_->get().body()))) {
     finish();
   }
   events_.on_end(why);

@@ -1,0 +1,28 @@
+// Describes how to reach an HTTP server, and how messages refer to it.
+//
+// Threads: a plain value.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "net/http/http_proxy.hpp"
+#include "net/tls_context.hpp"
+
+namespace dexlock {
+
+struct HttpRoute : HttpServer {
+  TlsContext tls{};        // This is null for an http:// server.
+  std::string tls_name{};  // If this is set, the certificate must have it instead of the host.
+  std::optional<HttpProxy> proxy{};
+  std::string title{};   // Errors start with this.
+  std::string source{};  // This continues "check the address in".
+  std::string trust_remedy{};
+  // A broken connection looks like the end of a response that has no length, so the body decides.
+  bool (*is_cut_short)(unsigned status,
+                       const std::string& body) = [](unsigned, const std::string&) { return true; };
+};
+using HttpRoutePtr = std::shared_ptr<const HttpRoute>;
+
+}  // namespace dexlock
