@@ -212,4 +212,11 @@ std::shared_ptr<PluginLoop> make_plugin_loop(asio::io_context& loop) {
   return std::make_shared<AsioPluginLoop>(loop);
 }
 
+void with_plugin_loop(
+    const std::function<void(PluginLoop&, const std::function<void()>& step)>& task) {
+  asio::io_context context;
+  AsioPluginLoop loop(context);
+  task(loop, [&context] { context.run_one(); });
+}
+
 }  // namespace dexlock

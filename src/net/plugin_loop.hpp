@@ -74,4 +74,8 @@ class PluginLoop {
 // `loop` must outlive the result.
 [[nodiscard]] std::shared_ptr<PluginLoop> make_plugin_loop(boost::asio::io_context& loop);
 
+// Gives `task` a loop on the calling thread. Each call of `step` waits for one handler and runs it.
+void with_plugin_loop(
+    const std::function<void(PluginLoop&, const std::function<void()>& step)>& task);
+
 }  // namespace dexlock

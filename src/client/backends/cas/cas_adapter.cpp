@@ -16,7 +16,8 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
   const CasStoreOptions options{.address = entry.address.empty() ? entry.shown : entry.address,
                                 .may_create = !setup.use.looks,
                                 .digest = [](std::string_view text) { return sha256_hex(text); },
-                                .run_program = program_output};
+                                .run_program = program_output,
+                                .with_loop = with_plugin_loop};
   auto make_store = [&loop = setup.loop, options,
                      find = std::move(find_adapter)]() -> Result<std::unique_ptr<CasStore>> {
     TRY_ASSIGN(const auto make, find());

@@ -116,17 +116,20 @@ class CasStore {
   [[nodiscard]] virtual bool is_short_of_connections() const { return false; }
 };
 
+class PluginLoop;
+
 struct CasStoreOptions {
   std::string address;  // The entry of lock_servers, without the parameters of dex-lock itself.
   bool may_create = true;
-  // A plugin cannot link to these two functions of the program.
+  // A plugin cannot link to these functions of the program.
   std::string (*digest)(std::string_view) = nullptr;
   // Runs a program with additional variables, and returns its output. It blocks.
   Result<std::string> (*run_program)(const std::vector<std::string>& words,
                                      const std::vector<std::string>& settings) = nullptr;
+  void (*with_loop)(const std::function<void(PluginLoop&, const std::function<void()>&)>&) =
+      nullptr;
 };
 
-class PluginLoop;
 using CasMakeFunction = void (*)(const CasStoreOptions& options,
                                  const std::shared_ptr<PluginLoop>& loop,
                                  std::unique_ptr<CasStore>& made);
