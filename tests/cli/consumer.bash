@@ -30,6 +30,10 @@ unanswered() {
   shown web1
   case $1 in
     postgresql) configured "postgresql://app@127.0.0.1:$(free_port)/app" ;;
+    s3)
+      export AWS_ACCESS_KEY_ID=unused AWS_SECRET_ACCESS_KEY=unused AWS_EC2_METADATA_DISABLED=true
+      configured "s3://bucket/locks?endpoint=http://127.0.0.1:$(free_port)"
+      ;;
     kubernetes)
       export KUBECONFIG=$PWD/kubeconfig
       cat >kubeconfig <<END

@@ -7,6 +7,7 @@
 #include "client/backends/local/local_backend.hpp"
 #include "client/backends/native/native_backend.hpp"
 #include "client/backends/postgresql/postgresql_backend.hpp"
+#include "client/backends/s3/s3_backend.hpp"
 #include "client/backends/ssh/ssh_backend.hpp"
 
 namespace dexlock {
@@ -14,7 +15,8 @@ namespace dexlock {
 // Errors list the forms of addresses in this order.
 std::span<const Backend* const> all_backends() {
   static const std::array backends{&ssh_backend(),  &local_backend(),      &native_backend(),
-                                   &etcd_backend(), &postgresql_backend(), &kubernetes_backend()};
+                                   &etcd_backend(), &postgresql_backend(), &kubernetes_backend(),
+                                   &s3_backend()};
   return backends;
 }
 

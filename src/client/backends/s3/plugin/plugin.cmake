@@ -1,0 +1,1 @@
+dexlock_store_adapter(s3 dexlock_http)

@@ -1,0 +1,109 @@
+// The parts of an s3:// address. The functions are inline, because the program uses them too.
+//
+// Never does: read the environment, or quote the address in an error.
+// Threads:    pure functions.
+#pragma once
+
+#include <array>
+#include <string>
+#include <string_view>
+
+#include "base/try.hpp"
+#include "dexlock/error.hpp"
+#include "net/http/http_url.hpp"
+#include "net/percent_encoding.hpp"
+
+namespace dexlock {
+
+inline constexpr std::string_view kS3NameCharacters =
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+struct S3Address {
+  std::string bucket;
+  std::string prefix;  // This is empty, or ends with a slash.
+  std::optional<HttpServer> endpoint;
+  std::string region;
+  std::string style;
+};
+
+inline bool is_s3_name(std::string_view text) {
+  return !text.empty() && text.size() <= 63 &&
+         text.find_first_not_of(kS3NameCharacters) == std::string_view::npos;
+}
+
+inline bool is_s3_region(std::string_view text) { return is_s3_name(text) && !text.contains('.'); }
+
+// Amazon's bucket names are unique only within a partition. The ordinary one has an empty name.
+inline std::string s3_partition(std::string_view region) {
+  const std::string_view area = region.substr(0, region.rfind('-', region.rfind('-') - 1));
+  return area.size() == 2 && area != "cn" ? "" : std::string(area);
+}
+
+inline std::string_view take_s3_part(std::string_view& text, char end) {
+  const std::string_view part = text.substr(0, text.find(end));
+  text.remove_prefix(std::min(part.size() + 1, text.size()));
+  return part;
+}
+
+inline Result<void> parse_s3_parameters(std::string_view text, S3Address& address) {
+  while (!text.empty()) {
+    const std::string_view name = take_s3_part(text, '=');
+    const std::string value = percent_decoded(take_s3_part(text, '&'));
+    if (name == "endpoint" && !address.endpoint) {
+      address.endpoint = parse_http_server(value);
+      if (!address.endpoint || percent_encoded(value, ":/[]") != value ||
+          !(value.starts_with("https://") || value.starts_with("http://"))) {
+        return fail(Errc::bad_config,
+                    "the endpoint is not valid; use https://HOST[:PORT] or http://HOST[:PORT], "
+                    "without credentials");
+      }
+    } else if (name == "region" && address.region.empty() && is_s3_region(value)) {
+      address.region = value;
+    } else if (name == "style" && address.style.empty() &&
+               (value == "path" || value == "virtual")) {
+      address.style = value;
+    } else {
+      return fail(Errc::bad_config,
+                  "a parameter is not valid; use endpoint=URL, region=NAME and style=path or "
+                  "style=virtual, each at most once, and put credentials into the environment or a "
+                  "profile");
+    }
+  }
+  return {};
+}
+
+inline Result<S3Address> parse_s3_address(std::string_view text) {
+  // The objects under such a prefix could collide with those under a shorter one.
+  constexpr std::array<std::string_view, 7> kReserved{"check",    "lock", "probe", "race",
+                                                      "registry", "root", "wait"};
+  text.remove_prefix(std::min(text.size(), std::string_view("s3://").size()));
+  std::string_view place = take_s3_part(text, '?');
+  S3Address address{.bucket = std::string(take_s3_part(place, '/'))};
+  bool is_valid =
+      is_s3_name(address.bucket) && !address.bucket.starts_with('.') && place.size() <= 512;
+  while (is_valid && !place.empty()) {
+    const std::string part(take_s3_part(place, '/'));
+    if (std::ranges::count(kReserved, part) > 0) {
+      return fail(Errc::bad_config,
+                  "dex-lock uses the name \"" + part +
+                      "\" for its own objects; choose a prefix without that part, such as locks");
+    }
+    is_valid = is_s3_name(part) && !part.starts_with('.');
+    address.prefix += part + '/';
+  }
+  if (!is_valid) {
+    return fail(
+        Errc::bad_config,
+        "use s3://BUCKET/PREFIX[?endpoint=URL], without credentials; the bucket and each part of "
+        "the prefix have 1 to 63 letters, digits and . _ -, and do not start with a dot");
+  }
+  TRY(parse_s3_parameters(text, address));
+  const std::string partition = s3_partition(address.region);
+  if (!address.endpoint && !partition.empty() && partition != "cn" && partition != "us-gov") {
+    return fail(Errc::bad_config,
+                "the region has no known endpoint; correct it, or add endpoint=URL");
+  }
+  return address;
+}
+
+}  // namespace dexlock

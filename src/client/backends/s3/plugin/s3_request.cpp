@@ -1,0 +1,115 @@
+#include "client/backends/s3/plugin/s3_request.hpp"
+
+#include <fmt/chrono.h>
+#include <fmt/ranges.h>
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+
+#include "client/backends/cas/rules/store.hpp"
+
+namespace dexlock {
+namespace {
+
+using S3Digest = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
+
+std::string s3_hex(const S3Digest& digest) { return fmt::format("{:02x}", fmt::join(digest, "")); }
+
+std::string s3_hash(std::string_view text) {
+  S3Digest digest{};
+  EVP_Digest(text.data(), text.size(), digest.data(), nullptr, EVP_sha256(), nullptr);
+  return s3_hex(digest);
+}
+
+S3Digest s3_hmac(const auto& key, std::string_view text) {
+  S3Digest digest{};
+  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+       reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data(), nullptr);
+  return digest;
+}
+
+}  // namespace
+
+bool may_use_s3_region(const S3Address& address, const std::string& region) {
+  return is_s3_region(region) &&
+         (address.endpoint || s3_partition(region) == s3_partition(address.region));
+}
+
+std::string s3_bucket_url(const S3Address& address, const std::string& region) {
+  const auto& endpoint = address.endpoint;
+  const std::string scheme =
+      endpoint && endpoint->url.starts_with("http:") ? "http://" : "https://";
+  const std::string place =
+      endpoint ? endpoint->host_header + endpoint->path_prefix
+               : "s3." + region + ".amazonaws.com" + (s3_partition(region) == "cn" ? ".cn" : "");
+  // Amazon's certificates do not cover a name with dots, and host names ignore case.
+  const bool fits_host = address.bucket.find_first_not_of(
+                             "abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
+  const bool is_virtual =
+      address.style.empty() ? !endpoint && fits_host : address.style == "virtual";
+  return scheme + (is_virtual ? address.bucket + '.' + place : place + '/' + address.bucket);
+}
+
+// Some servers store objects as files. A name therefore has no slash, stays below 255 bytes, and is
+// never special, as `.`, `xl.meta` or `a__XLDIR__` would be. No lock's name contains `!` or `=`.
+std::string s3_object_name(std::string key) {
+  if (key.starts_with(kCasLockPrefix)) {
+    std::replace(key.begin() + std::ssize(kCasLockPrefix), key.end(), '/', '!');
+    key += key.contains('.') || key.ends_with('_') ? "=" : "";
+  }
+  return key;
+}
+
+std::string s3_key_of(std::string name) {
+  std::ranges::replace(name, '!', '/');
+  std::erase(name, '=');
+  return name;
+}
+
+std::string signed_s3_message(S3Request request, const HttpServer& bucket,
+                              const std::string& region, const AwsCredentials& credentials,
+                              std::time_t now) {
+  const std::string time = fmt::format("{:%Y%m%dT%H%M%SZ}", fmt::gmtime(now));
+  const std::string day = time.substr(0, 8);
+  const std::string scope = day + '/' + region + "/s3/aws4_request";
+  const std::string body_hash = s3_hash(request.body);
+  std::string path = bucket.path_prefix;
+  if (path.empty() || !request.object.empty()) {
+    path += '/' + percent_encoded(request.object, "/");
+  }
+  std::string query;
+  for (const auto& [name, value] : request.query) {
+    query += fmt::format("{}{}={}", query.empty() ? "" : "&", name, percent_encoded(value));
+  }
+  request.headers.insert(
+      {{"host", bucket.host_header}, {"x-amz-content-sha256", body_hash}, {"x-amz-date", time}});
+  if (!credentials.token.empty()) {
+    request.headers["x-amz-security-token"] = credentials.token;
+  }
+  std::string message =
+      fmt::format("{} {}{}{} HTTP/1.1\r\n", request.method, path, query.empty() ? "" : "?", query);
+  std::string canonical = fmt::format("{}\n{}\n{}\n", request.method, path, query);
+  std::string names;
+  for (const auto& [name, value] : request.headers) {
+    message += fmt::format("{}: {}\r\n", name, value);
+    canonical += fmt::format("{}:{}\n", name, value);
+    names += (names.empty() ? "" : ";") + name;
+  }
+  canonical += fmt::format("\n{}\n{}", names, body_hash);
+  const S3Digest key = s3_hmac(
+      s3_hmac(s3_hmac(s3_hmac("AWS4" + credentials.secret, day), region), "s3"), "aws4_request");
+  const S3Digest signature =
+      s3_hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, s3_hash(canonical)));
+  message += fmt::format(
+      "Authorization: AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}\r\n",
+      credentials.key_id, scope, names, s3_hex(signature));
+  if (request.method == "PUT") {
+    message += fmt::format("Content-Type: application/octet-stream\r\nContent-Length: {}\r\n",
+                           request.body.size());
+  }
+  // A cache could return an old object, and compression could change its ETag.
+  return message +
+         "User-Agent: dex-lock\r\nCache-Control: no-cache\r\nAccept-Encoding: identity\r\n\r\n" +
+         request.body;
+}
+
+}  // namespace dexlock

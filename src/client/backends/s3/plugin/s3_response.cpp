@@ -1,0 +1,173 @@
+#include "client/backends/s3/plugin/s3_response.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace dexlock {
+namespace {
+
+struct S3Cause {
+  std::string_view codes;  // Each has a space on both sides. A number is an HTTP status.
+  Errc error;
+  const char* text;
+};
+
+// The first match applies.
+constexpr std::array<S3Cause, 9> kS3Causes{{
+    {" NoSuchBucket InvalidBucketName ", Errc::bad_config,
+     "the bucket does not exist; check its name and the endpoint | if it has never had locks, "
+     "create it | if it was deleted, see \"Recover from lost objects\" in docs/s3.md"},
+    {" RequestTimeTooSkewed ", Errc::not_permitted,
+     "this host's clock differs too much from the server's; correct the clock that is wrong"},
+    {" XMinioAdminBucketQuotaExceeded XMinioStorageFull QuotaExceeded 507 ", Errc::store_full,
+     "the server is full, or the bucket has reached its quota; raise the quota, or free space "
+     "without deleting the objects of dex-lock"},
+    {" AuthorizationHeaderMalformed IllegalLocationConstraintException 301 302 308 ",
+     Errc::bad_config,
+     "the server expects another region or endpoint; set region= and endpoint= in the address to "
+     "those of the bucket"},
+    {" 307 ", Errc::no_quorum,
+     "the server redirected the request; check the endpoint, or wait if the bucket is new"},
+    {" 501 ", Errc::bad_config,
+     "the server does not implement the request, and may lack conditional writes; use a server "
+     "that docs/s3.md lists"},
+    {" SlowDown 429 ", Errc::no_quorum,
+     "the server is limiting the rate of requests; try again later"},
+    {" RequestTimeout IncompleteBody 408 409 499 ", Errc::no_quorum,
+     "the server did not complete the request; try again"},
+    {" 401 403 ", Errc::not_permitted,
+     "permission denied; check the credentials, and allow s3:GetObject and s3:PutObject under the "
+     "prefix, and s3:ListBucket on the bucket"},
+}};
+
+}  // namespace
+
+std::vector<std::string_view> s3_elements(std::string_view xml, const std::string& name) {
+  const std::string open = '<' + name + '>';
+  const std::string close = "</" + name + '>';
+  std::vector<std::string_view> found;
+  for (std::size_t end = 0;;) {
+    const std::size_t start = xml.find(open, end);
+    end = xml.find(close, start);
+    if (end == std::string_view::npos) {
+      return found;
+    }
+    found.push_back(xml.substr(start + open.size(), end - start - open.size()));
+  }
+}
+
+std::string s3_field(std::string_view xml, const std::string& name) {
+  constexpr std::array<std::pair<std::string_view, char>, 7> kEntities{{{"&amp;", '&'},
+                                                                        {"&lt;", '<'},
+                                                                        {"&gt;", '>'},
+                                                                        {"&quot;", '"'},
+                                                                        {"&#34;", '"'},
+                                                                        {"&apos;", '\''},
+                                                                        {"&#39;", '\''}}};
+  const auto found = s3_elements(xml, name);
+  std::string text;
+  for (std::string_view rest = found.empty() ? "" : found[0]; !rest.empty();) {
+    const auto* entity = std::ranges::find_if(
+        kEntities, [rest](const auto& known) { return rest.starts_with(known.first); });
+    text += entity == kEntities.end() ? rest[0] : entity->second;
+    rest.remove_prefix(entity == kEntities.end() ? 1 : entity->first.size());
+  }
+  return text;
+}
+
+// An empty condition, a `*` or a list would match other versions too.
+Result<std::string> s3_etag(const HttpResponse& response) {
+  std::string etag = response.header("etag");
+  if (etag.size() >= 2 && etag.starts_with('"') && etag.ends_with('"')) {
+    etag = etag.substr(1, etag.size() - 2);
+  }
+  if (etag.empty() || !is_visible_ascii(etag) || etag.find_first_of("\"*,") != std::string::npos) {
+    return fail(Errc::no_quorum,
+                "the response has no ETag that conditional writes can use; check that the endpoint "
+                "is an S3 server, and that no proxy changes its responses");
+  }
+  return etag;
+}
+
+Result<CasStore::Page> parse_s3_page(std::string_view xml, const std::string& prefix,
+                                     const std::string& cursor) {
+  const bool has_more = s3_field(xml, "IsTruncated") == "true";
+  CasStore::Page page{.next = has_more ? s3_field(xml, "NextContinuationToken") : ""};
+  if (!xml.contains("</ListBucketResult>") ||
+      (has_more && (page.next.empty() || page.next == cursor))) {
+    return fail(Errc::bad_config,
+                "the list of objects is incomplete; check that the endpoint is an S3 server with "
+                "ListObjectsV2");
+  }
+  const std::string start = prefix + std::string(kCasLockPrefix);
+  for (const std::string_view object : s3_elements(xml, "Contents")) {
+    const std::string name = s3_field(object, "Key");
+    if (name.starts_with(start) && name != start &&
+        s3_field(object, "Size") != std::to_string(kTombstoneBytes)) {
+      if (std::string key = s3_key_of(name.substr(prefix.size()));
+          prefix + s3_object_name(key) == name) {
+        page.keys.push_back(std::move(key));
+      }
+    }
+  }
+  return page;
+}
+
+bool is_s3_key_absent(const HttpResponse& response) {
+  return response.status == 404 && s3_field(response.body, "Code") == "NoSuchKey";
+}
+
+std::string s3_expected_region(const HttpResponse& response) {
+  if (response.status != 301 && response.status != 307 && response.status != 400) {
+    return {};
+  }
+  const std::string region = response.header("x-amz-bucket-region");
+  return region.empty() ? s3_field(response.body, "Region") : region;
+}
+
+bool s3_rejects_credentials(const HttpResponse& response) {
+  constexpr std::array<std::string_view, 6> kCodes{"ExpiredToken",          "InvalidAccessKeyId",
+                                                   "InvalidToken",          "InvalidTokenId",
+                                                   "SignatureDoesNotMatch", "TokenRefreshRequired"};
+  return response.status / 100 == 4 &&
+         std::ranges::count(kCodes, s3_field(response.body, "Code")) > 0;
+}
+
+Error s3_error(const HttpResponse& response, const AwsCredentials& credentials) {
+  const std::string status = std::to_string(response.status);
+  const std::string code = s3_field(response.body, "Code");
+  const auto is_quoted = [&code](const std::string& secret) {
+    return !secret.empty() && (code.contains(secret) || secret.contains(code));
+  };
+  const bool is_shown =
+      !code.empty() && code.size() <= 40 &&
+      std::ranges::all_of(code, [](char c) { return (c | 0x20) >= 'a' && (c | 0x20) <= 'z'; }) &&
+      std::ranges::none_of(std::array{credentials.key_id, credentials.secret, credentials.token},
+                           is_quoted);
+  const std::string detail = " (HTTP status " + status + (is_shown ? ", " + code : "") + ')';
+  if (s3_rejects_credentials(response)) {
+    // Credentials with an expiry are refreshed, so a later request may succeed.
+    const bool has_expired = code == "ExpiredToken";
+    return {has_expired && credentials.expires_at ? Errc::no_quorum : Errc::not_permitted,
+            "the credentials from " + credentials.origin +
+                (has_expired ? " have expired" : " were rejected") + detail +
+                "; check or renew them"};
+  }
+  for (const S3Cause& cause : kS3Causes) {
+    if (cause.codes.contains(' ' + code + ' ') || cause.codes.contains(' ' + status + ' ')) {
+      std::string text = cause.text;
+      return {cause.error, text.insert(text.find(';'), detail)};
+    }
+  }
+  if (response.status >= 500) {
+    return {Errc::no_quorum,
+            "the server failed" + detail + "; check its health, or try again later"};
+  }
+  return {Errc::bad_config,
+          "the response is unexpected" + detail +
+              "; check that the endpoint is an S3 server, that it uses the right one of https:// "
+              "and http://, and that the bucket has no default retention"};
+}
+
+}  // namespace dexlock

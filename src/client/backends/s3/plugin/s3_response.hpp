@@ -1,0 +1,30 @@
+// Interprets the responses of an S3 server.
+//
+// Never does: quote the server's message, which can repeat the key ID and the session token.
+// Threads:    pure functions.
+#pragma once
+
+#include "client/backends/s3/plugin/s3_request.hpp"
+#include "client/backends/s3/rules/bucket.hpp"
+#include "net/http/http_connection.hpp"
+
+namespace dexlock {
+
+// Returns the contents of the elements with this name. S3's fields have no attributes.
+[[nodiscard]] std::vector<std::string_view> s3_elements(std::string_view xml,
+                                                        const std::string& name);
+// Returns the unescaped text of the first such element, or an empty text.
+[[nodiscard]] std::string s3_field(std::string_view xml, const std::string& name);
+
+// Returns the ETag without quotes. It fails unless the ETag can serve as a condition.
+[[nodiscard]] Result<std::string> s3_etag(const HttpResponse& response);
+// Returns the keys of the locks in a listing, without those that have a tombstone.
+[[nodiscard]] Result<CasStore::Page> parse_s3_page(std::string_view xml, const std::string& prefix,
+                                                   const std::string& cursor);
+[[nodiscard]] bool is_s3_key_absent(const HttpResponse& response);
+// Returns an empty text unless the request was refused because of its region.
+[[nodiscard]] std::string s3_expected_region(const HttpResponse& response);
+[[nodiscard]] bool s3_rejects_credentials(const HttpResponse& response);
+[[nodiscard]] Error s3_error(const HttpResponse& response, const AwsCredentials& credentials);
+
+}  // namespace dexlock
