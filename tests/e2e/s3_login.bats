@@ -89,6 +89,7 @@ is_refused() { # TEXT
   echo old-sesame >jwt
   is_refused "web identity: the endpoint returned HTTP status 403"
   cp token jwt
+  AWS_ENDPOINT_URL_STS=${URL#http://} is_refused "URL is not valid"
   works
 }
 

@@ -72,7 +72,8 @@ Result<std::string> call_aws_issuer(const AwsHost& host, const AwsRequest& reque
   }
   const auto reply = host.fetch(request);
   if (!reply) {
-    return fail(Errc::no_quorum, aws_shown(reply.error().text) + "; " + remedy);
+    return fail(reply.error().code == Errc::io ? Errc::no_quorum : reply.error().code,
+                aws_shown(reply.error().text) + "; " + remedy);
   }
   if (reply->status == 200) {
     return aws_trimmed(reply->body);
