@@ -30,7 +30,7 @@ S3Api::S3Api(S3Address address, const CasStoreOptions& options, PluginLoop& loop
       login_(shared_aws_login(options)),
       region_(address_.region),
       pool_(loop, {.connections = kS3ConnectionsMax}, [this](ConnectionEvents events) {
-        return std::make_shared<HttpConnection>(loop_, access_.route, std::move(events));
+        return std::make_shared<S3Connection>(loop_, access_.route, std::move(events));
       }) {}
 
 Error S3Api::error_of(const HttpResponse& response) const {
