@@ -27,7 +27,7 @@ Priority: optional
 STATIC_FIELDS = """\
 Section: net
 Provides: dex-lock (= {version})
-Conflicts: dex-lock, dex-lock-etcd, dex-lock-kubernetes, dex-lock-postgresql
+Conflicts: dex-lock, dex-lock-etcd, dex-lock-kubernetes, dex-lock-postgresql, dex-lock-s3
 Replaces: dex-lock
 Recommends: openssh-client
 Description: distributed locks for scripts and jobs, statically linked

@@ -46,7 +46,7 @@ teardown() {
 need_copy() {
   can_copy || skip "no overlay can be mounted here; needs root"
   mkdir -p "$COPIES/changed/srv"
-  cp "$DEBS"/dex-lock_*.deb "$DEBS"/dex-lock-{etcd,kubernetes,postgresql}_*.deb "$DEBS"/libdexlock{2,-dev}_*.deb "$COPIES/changed/srv"
+  cp "$DEBS"/dex-lock_*.deb "$DEBS"/dex-lock-{etcd,kubernetes,postgresql,s3}_*.deb "$DEBS"/libdexlock{2,-dev}_*.deb "$COPIES/changed/srv"
 }
 
 @test "lintian finds no error and no warning" {
@@ -103,11 +103,13 @@ need_copy() {
       clusters: [{name: x, cluster: {server: \"https://127.0.0.1:9\", certificate-authority: x.pem}}]}" >kubeconfig
     g++ -std=c++23 -O0 -o job /usr/share/doc/libdexlock-dev/examples/cron_job.cpp $(pkg-config --cflags --libs dexlock)'
   local entry program
-  for entry in tls://127.0.0.1:9 etcd://127.0.0.1:9 postgresql://app@127.0.0.1:9/app kubernetes://locks; do
+  for entry in tls://127.0.0.1:9 etcd://127.0.0.1:9 postgresql://app@127.0.0.1:9/app kubernetes://locks \
+    's3://bucket/locks?endpoint=http://127.0.0.1:9'; do
     on_copy sh -ec "echo $entry >/srv/conf/lock_servers"
     for program in "get-lock --owner me nightly 30" /srv/job; do
       # shellcheck disable=SC2086  # words
-      run -1 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_CONF=/srv/conf KUBECONFIG=/srv/kubeconfig $program
+      run -1 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_CONF=/srv/conf KUBECONFIG=/srv/kubeconfig \
+        AWS_ACCESS_KEY_ID=x AWS_SECRET_ACCESS_KEY=x AWS_EC2_METADATA_DISABLED=true $program
       [[ $output =~ "cannot be reached"|"Connection refused" ]]
     done
   done
@@ -139,7 +141,7 @@ need_copy() {
     mkdir -p /etc/dex-lock && echo dir:/srv/store >/etc/dex-lock/lock_servers
     dpkg --install /srv/*.deb >/dev/null
     env -i PATH=/usr/bin:/bin HOME=/srv dex-lock run nightly true
-    dpkg --purge dex-lock dex-lock-etcd dex-lock-kubernetes dex-lock-postgresql libdexlock-dev libdexlock2 >/dev/null'
+    dpkg --purge dex-lock dex-lock-etcd dex-lock-kubernetes dex-lock-postgresql dex-lock-s3 libdexlock-dev libdexlock2 >/dev/null'
   # What dpkg, ldconfig and man keep of all packages, and what locks were kept in.
   run -0 sh -ec 'cd "$0" && find . -type f | grep -vE \
     "^\./(var/lib/dpkg|var/log|var/cache|var/lib/dex-lock|srv)/|^\./etc/ld\.so\.cache$" || true' \
