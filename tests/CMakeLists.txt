@@ -55,12 +55,13 @@ target_link_libraries(dexlock_test_headers PRIVATE dexlock_test_settings)
 target_compile_options(dexlock_test_headers PRIVATE -O0)
 target_precompile_headers(dexlock_test_headers PRIVATE ${headers})
 
-# A plugin exports no functions, so the unit tests and the fuzzer compile the AWS credentials again.
-set(sources aws_host.cpp aws_issuers.cpp aws_login.cpp aws_profile.cpp aws_sources.cpp)
+# A plugin exports no functions, so the unit tests and the fuzzer compile these parts of the S3 adapter again.
+set(sources aws_host.cpp aws_issuers.cpp aws_login.cpp aws_profile.cpp aws_sources.cpp s3_findings.cpp
+  s3_request.cpp s3_response.cpp)
 list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/client/backends/s3/plugin/)
 add_library(dexlock_test_aws STATIC EXCLUDE_FROM_ALL ${sources})
 target_compile_options(dexlock_test_aws PRIVATE -O0)
-target_link_libraries(dexlock_test_aws PRIVATE dexlock_settings)
+target_link_libraries(dexlock_test_aws PRIVATE dexlock_settings ${DEXLOCK_FMT} OpenSSL::Crypto)
 
 if(DEXLOCK_UNIT_TESTS)
   add_custom_target(unit_tests)

@@ -28,6 +28,7 @@ foreach(source ${sources})
 endforeach()
 
 target_link_libraries(aws_credentials_fuzz PRIVATE dexlock_test_aws)
+target_link_libraries(s3_response_fuzz PRIVATE dexlock_test_aws)
 
 # A plugin exports no parsers and has no counters for the fuzzer, so these files are compiled again. None of them can
 # start a program or open a socket.

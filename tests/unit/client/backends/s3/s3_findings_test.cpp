@@ -1,0 +1,33 @@
+#include "client/backends/s3/plugin/s3_findings.hpp"
+
+#include <gtest/gtest.h>
+
+namespace dexlock::s3_findings_test {
+namespace {
+
+Grade grade(const char* setting, const std::string& rule) {
+  return judge_s3_setting(setting, {200, "<Rule>" + rule + "</Rule>"}, "locks/").level;
+}
+
+TEST(S3Findings, ReportsOnlyRulesThatReachTheLocks) {
+  const std::string expiry = "<Expiration><Days>9</Days></Expiration>";
+  EXPECT_EQ(grade("lifecycle", expiry), Grade::fail);
+  EXPECT_EQ(grade("lifecycle", expiry + "<Prefix>locks/lock/a</Prefix>"), Grade::fail);
+  EXPECT_EQ(grade("lifecycle", expiry + "<Prefix>logs/</Prefix>"), Grade::ok);
+  EXPECT_EQ(grade("lifecycle", expiry + "<Status>Disabled</Status>"), Grade::ok);
+  EXPECT_EQ(grade("lifecycle", "<NoncurrentDays>1</NoncurrentDays>"), Grade::ok);
+  EXPECT_EQ(grade("versioning", "<Status>Enabled</Status>"), Grade::warn);
+  EXPECT_EQ(grade("replication",
+                  "<DeleteMarkerReplication><Status>Disabled</Status></DeleteMarkerReplication>"
+                  "<Status>Enabled</Status>"),
+            Grade::warn);
+}
+
+TEST(S3Findings, TwoWinnersFail) {
+  EXPECT_EQ(judge_s3_race(1, 8).level, Grade::ok);
+  EXPECT_EQ(judge_s3_race(2, 8).level, Grade::fail);
+}
+
+}  // namespace
+
+}  // namespace dexlock::s3_findings_test

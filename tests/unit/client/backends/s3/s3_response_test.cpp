@@ -1,0 +1,60 @@
+#include "client/backends/s3/plugin/s3_response.hpp"
+
+#include <gtest/gtest.h>
+
+namespace dexlock::s3_response_test {
+namespace {
+
+HttpResponse refusal(unsigned status, const std::string& code) {
+  return {status, "<Error><Code>" + code + "</Code><Message>HIDDEN</Message></Error>"};
+}
+
+TEST(S3Response, OnlyNoSuchKeyMeansAbsence) {
+  EXPECT_TRUE(is_s3_key_absent(refusal(404, "NoSuchKey")));
+  EXPECT_FALSE(is_s3_key_absent(refusal(404, "NoSuchBucket")));
+  EXPECT_FALSE(is_s3_key_absent(refusal(403, "AccessDenied")));
+  EXPECT_FALSE(is_s3_key_absent({404, "Not Found"}));
+}
+
+TEST(S3Response, AnEtagMustNameOneVersion) {
+  const auto etag = [](const char* text) {
+    return s3_etag({.headers = {{"etag", text}}}).value_or("refused");
+  };
+  EXPECT_EQ(etag("\"a\""), "a");
+  EXPECT_EQ(etag("a"), "a");
+  for (const char* text : {"", "\"\"", "*", "W/\"a\"", "a,b"}) {
+    EXPECT_EQ(etag(text), "refused");
+  }
+}
+
+TEST(S3Response, ErrorsNameTheCauseAndNoSecret) {
+  const auto check = [](unsigned status, const char* code, Errc expected, const char* word) {
+    const Error error = s3_error(refusal(status, code), {.token = "HIDDEN"});
+    EXPECT_EQ(error.code, expected) << code;
+    EXPECT_TRUE(error.text.contains(word) && !error.text.contains("HIDDEN")) << error.text;
+  };
+  check(404, "NoSuchBucket", Errc::bad_config, "does not exist");
+  check(403, "RequestTimeTooSkewed", Errc::not_permitted, "clock");
+  check(403, "HIDDEN", Errc::not_permitted, "s3:ListBucket");
+  check(400, "ExpiredToken", Errc::not_permitted, "expired");
+  check(501, "NotImplemented", Errc::bad_config, "conditional");
+  check(503, "SlowDown", Errc::no_quorum, "rate");
+  check(502, "", Errc::no_quorum, "502");
+}
+
+TEST(S3Response, AListingSkipsTombstonesAndMustBeComplete) {
+  const std::string xml =
+      "<Contents><Key>p/lock/a!b</Key><Size>99</Size></Contents>"
+      "<Contents><Key>p/lock/gone</Key><Size>34</Size></Contents>"
+      "<Contents><Key>p/lock/not/ours</Key><Size>99</Size></Contents>"
+      "<IsTruncated>true</IsTruncated><NextContinuationToken>a&amp;b</NextContinuationToken>";
+  const auto page = parse_s3_page(xml + "</ListBucketResult>", "p/", "").value();
+  EXPECT_EQ(page.keys, std::vector<std::string>{"lock/a/b"});
+  EXPECT_EQ(page.next, "a&b");
+  EXPECT_FALSE(parse_s3_page(xml, "p/", ""));
+  EXPECT_FALSE(parse_s3_page(xml + "</ListBucketResult>", "p/", "a&b"));
+}
+
+}  // namespace
+
+}  // namespace dexlock::s3_response_test
