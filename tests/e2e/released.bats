@@ -242,5 +242,6 @@ second_epoch_is_complete() {
   s3_setup_file
   s3_setup
   s3 load "$bucket" <"$RELEASED/s3-1.json"
+  [ "$(dex-lock value db/main)" = escaped ]
   locks_of_third_release_are_complete 1
 }

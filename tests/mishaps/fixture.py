@@ -40,6 +40,7 @@ class Fixture(ABC):
     lacks: dict[Need, str] = {}  # A row with one of these needs is skipped for the given reason.
     shares_server = False  # If true, restart() and block_writes() affect all cells.
     has_spare_room = False  # If true, some writes still succeed after block_writes().
+    scratch_keys: set[str] = set()  # A store that cannot delete safely keeps these, and all checks reuse them.
     try_limit = 10  # `run --try` gives up on a silent server after this many seconds.
     # Messages must match these patterns after revoke() and block_writes().
     revoked_cause: str

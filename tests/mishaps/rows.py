@@ -294,7 +294,7 @@ async def write_check_leaves_nothing(cell: Cell) -> None:
     async def check(lines: list[str], *statuses: int) -> None:
         before = set(await cell.store.contents())
         await asyncio.gather(*(cell.run(line, *statuses, host="b") for line in lines))
-        changed = before.symmetric_difference(await cell.store.contents())
+        changed = before.symmetric_difference(await cell.store.contents()) - cell.store.scratch_keys
         expect(not changed, f"the checks added or removed {sorted(changed)}")
 
     await check(["status"], 0, 1)

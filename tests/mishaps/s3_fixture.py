@@ -13,6 +13,7 @@ class S3(Fixture):
     name = backend = "s3"
     try_limit = 4
     shares_server = True
+    scratch_keys = {"locks/check", "locks/probe", "locks/race"}
     revoked_cause = "denied|permission"
     blocked_cause = "quota"
     script = SOURCES / "tests/e2e/s3-server"
