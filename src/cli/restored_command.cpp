@@ -15,12 +15,13 @@ namespace dexlock {
 
 int restored_command(std::span<const std::string> words) {
   CLI::App app(
-      "Declares that the PostgreSQL database or etcd cluster has been restored from a backup, "
-      "which may lack locks that are still held and tokens that were granted. All tokens then "
+      "Declares that the PostgreSQL database, etcd cluster or S3 bucket has been restored from a "
+      "backup, which may lack locks that are still held and tokens that were granted. All tokens "
+      "then "
       "continue in a higher range. Run it before the clients can connect. On PostgreSQL, clients "
       "also wait out max_timeout before they acquire any lock. If the table is missing, run it on "
-      "a host that has used the locks, so that the group keeps its ID. On etcd, stop all jobs "
-      "first, and follow docs/etcd.md.",
+      "a host that has used the locks, so that the group keeps its ID. On etcd and S3, stop all "
+      "jobs first, and follow docs/etcd.md or docs/s3.md.",
       "dex-lock restored");
   app.group("Manage locks and servers");
   app.footer(R"(examples:
@@ -44,7 +45,8 @@ int restored_command(std::span<const std::string> words) {
   if (!yes) {
     complain(
         "on PostgreSQL, this ends every lease and blocks all locks for max_timeout; on etcd, it "
-        "only raises the tokens, so stop all jobs first");
+        "only raises the tokens, so stop all jobs first; on S3, stop all jobs too, and expect all "
+        "locks to be blocked for the longest timeout in use");
     if (!is_confirmed("nothing was changed")) {
       return static_cast<int>(ExitStatus::usage);
     }
@@ -52,7 +54,7 @@ int restored_command(std::span<const std::string> words) {
   const auto done = declare_restored(*above);
   return done ? print(
                     "tokens continue in a higher range; on PostgreSQL, the next acquire waits out "
-                    "max_timeout\n")
+                    "max_timeout, and on S3 the longest timeout in use\n")
               : failed_by(done.error());
 }
 

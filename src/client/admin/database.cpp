@@ -33,7 +33,10 @@ bool is_wrong_table(const Question& change, const std::optional<std::string>& gr
 
 Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
                               const std::string& command, const Question& change) {
-  if (context.config.servers.front().capabilities.restore != Restore::waits_out_leases) {
+  const Restore method = context.config.servers.front().capabilities.restore;
+  const bool restores_bucket =
+      method == Restore::waits_out_known_leases && std::holds_alternative<DeclareRestored>(change);
+  if (method != Restore::waits_out_leases && !restores_bucket) {
     return fail(
         Errc::bad_config,
         "dex-lock " + command +

@@ -15,8 +15,8 @@ Result<void> declare_restored(Runtime& runtime, const ClientContext& context, st
   }
   if (method == Restore::unsupported) {
     return fail(Errc::bad_config,
-                "dex-lock restored is only for a PostgreSQL database or an etcd cluster; for other "
-                "lock servers, see docs/operations.md");
+                "dex-lock restored is only for a PostgreSQL database, an etcd cluster or an S3 "
+                "bucket; for other lock servers, see docs/operations.md");
   }
   // Half of all epochs remain for later changes.
   constexpr std::uint64_t kAboveMax = make_token(Epoch{kEpochMax / 2}, 0).value;

@@ -13,8 +13,9 @@ namespace dexlock {
 // This decides what `dex-lock restored` does after a store has lost writes.
 enum class Restore {
   unsupported,
-  raises_epoch,     // The operator has to stop the holders first.
-  waits_out_leases  // The store also does this by itself when it detects a failover.
+  raises_epoch,            // The operator has to stop the holders first.
+  waits_out_known_leases,  // The wait covers the longest lease that the store still has a trace of.
+  waits_out_leases         // The store also does this by itself when it detects a failover.
 };
 
 // These follow from the server's address, so they are known before it has answered.
@@ -46,6 +47,7 @@ struct Capabilities {
   std::size_t balancer_probes = 0;
   std::optional<std::size_t> holders_max = {};
   std::chrono::milliseconds min_claim{};  // A waiter needs this long to claim a handover.
+  std::chrono::milliseconds min_poll{};   // Requests cost money, so polls are this far apart.
 
   friend bool operator==(const Capabilities&, const Capabilities&) = default;
 };

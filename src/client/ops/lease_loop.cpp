@@ -87,7 +87,8 @@ LeaseLoop::LeaseLoop(Engine& engine, std::shared_ptr<const LeaseContext> context
                           .waiting_max = options_.try_once ? std::nullopt : job_.waiting_max,
                           .listens = job_.on_wanted != nullptr,
                           .replaceable = job_.replaceable || job_.replace || job_.latest,
-                          .saves_promise = false},
+                          .saves_promise = false,
+                          .poll_min = cluster_.config().servers.front().capabilities.min_poll},
                 .seen = std::move(preparation.seen)},
       started_(runtime_.now().boot -
                (job_.started ? runtime_.steady_now() - *job_.started : Nanoseconds(0))) {}

@@ -115,7 +115,8 @@ LockDriver& LockOperation::drive(Claim claim, Terms terms, Nanoseconds step, std
                           .who = std::move(who),
                           .queues = true,
                           .reservation_key = std::move(reservation_key),
-                          .step = step},
+                          .step = step,
+                          .poll_min = cluster().config().servers.front().capabilities.min_poll},
                 .seen = seen_},
                [this, &state](const Saved& saved) {
                  const auto written = state.save(saved);

@@ -1,5 +1,6 @@
 #include "client/ops/read_record.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -49,7 +50,8 @@ class RecordRead final : public LockOperation {
     if (!is_final_ || !reader_ || is_final_(*record)) {
       end_step();
     } else {
-      read_again_.set_after(kPollInterval);
+      read_again_.set_after(
+          std::max(kPollInterval, cluster().config().servers.front().capabilities.min_poll));
     }
   }
 

@@ -203,7 +203,7 @@ void Session::on_grant_declined(SessionOutput& output, const DeclinedBy& decline
   const bool waits = may_open && std::get<Acquiring>(task_).patience == Patience::wait;
   output.events.emplace_back(Closed{why, record, waits});
   if (waits) {
-    pause(setup_.poll_max, now);
+    pause(std::max(setup_.poll_max, place_.longest_pause(setup_.poll_min)), now);
   } else {
     task_ = Nothing{};
     output.save = (may_open && place_.refused(now)) || output.save;

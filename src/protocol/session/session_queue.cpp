@@ -57,13 +57,14 @@ Nanoseconds Session::time_to_next_look(const Record& record) const {
     if (const auto expired = place_.left_behind(); expired.size() >= kQueueHead) {
       sleep = std::min<Nanoseconds>(sleep, expired.front().ttl + setup_.poll_max);
     }
-    return sleep;
+    return std::max(sleep, setup_.poll_min);
   }
   Nanoseconds wait = setup_.poll_max;
   for (const Holder& holder : record.holders) {
     wait = std::min(wait, poll_period(holder.terms));
   }
-  return place_.longest_pause(wait * static_cast<std::int64_t>(1 + ahead / kPositionsPerPoll));
+  wait *= static_cast<std::int64_t>(1 + ahead / kPositionsPerPoll);
+  return place_.longest_pause(std::max(wait, setup_.poll_min));
 }
 
 void Session::look_within(Nanoseconds limit, Instant now) {

@@ -55,6 +55,8 @@ struct SessionSetup {
   // enough, it has a place in line as well.
   Nanoseconds step{};
   Nanoseconds poll_max = std::chrono::milliseconds(500);  // a waiter looks at least this often
+  // An idle waiter pauses this long despite poll_max, unless its ticket or an eviction is due.
+  Nanoseconds poll_min{};
   Nanoseconds attempt_limit = std::chrono::seconds(5);  // then an attempt is given up and made anew
 };
 

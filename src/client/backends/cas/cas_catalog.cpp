@@ -162,10 +162,11 @@ void CasCatalog::catch_up(std::uint64_t generation, Handler<void> handler) {
       return;
     }
     // Only PostgreSQL has timelines.
-    handler(fail(Errc::store_damaged,
-                 std::string("its root key was lost or replaced, and is older than its locks; ") +
-                     (root_->timeline > 0 ? "run dex-lock restored"
-                                          : "stop all clients, and see docs/kubernetes.md")));
+    handler(fail(
+        Errc::store_damaged,
+        std::string("its root key was lost or replaced, and is older than its locks; ") +
+            (root_->timeline > 0 ? "run dex-lock restored"
+                                 : "stop all clients, and see docs/kubernetes.md or docs/s3.md")));
   });
 }
 

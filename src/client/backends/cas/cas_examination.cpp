@@ -72,18 +72,21 @@ void find_unregistered(CasScan& scan, const std::shared_ptr<LocksByEntry>& locks
   }));
 }
 
-StoreFinding missing_registry(const LocksByEntry& locks, bool is_database) {
+StoreFinding missing_registry(const LocksByEntry& locks, bool is_database, bool is_bucket) {
   const std::string& name = locks.begin()->second;
   const std::string key = registry_place(sha256_hex(name)).key;
   return {
       Grade::warn, "server",
       (is_database ? "the row " + key
+       : is_bucket ? "the object " + key
                    : std::string("the registry Lease dex-lock-registry-") + key.back()) +
           " is missing or incomplete, so the lock " + name +
           (locks.size() > 1 ? " and " + std::to_string(locks.size() - 1) + " more" : "") +
           " could get two holders after another deletion, and pruned locks may repeat their tokens",
       is_database ? "run dex-lock restored --above with the highest token that was granted; each "
                     "lock registers again when it is next used"
+      : is_bucket ? "exclude the prefix from lifecycle rules, stop all clients, and run dex-lock "
+                    "restored --above with the highest token that was granted"
                   : "find out what removed it, and keep all other Leases; each lock registers "
                     "again within 1,000 grants"};
 }
@@ -108,15 +111,16 @@ void examine_cas_store(const CasPlace& place, CasScan& scan,
           add_failover_findings(*root, findings);
         }
         const auto locks = std::make_shared<LocksByEntry>();
-        find_unregistered(scan, locks, [=](const Result<void>& done) mutable {
-          if (!done) {
-            findings.push_back(
-                {Grade::warn, "server", "cannot check the registry: " + done.error().text});
-          } else if (!locks->empty()) {
-            findings.push_back(missing_registry(*locks, is_database));
-          }
-          handler(std::move(findings));
-        });
+        find_unregistered(
+            scan, locks, [=, is_bucket = place.is_bucket](const Result<void>& done) mutable {
+              if (!done) {
+                findings.push_back(
+                    {Grade::warn, "server", "cannot check the registry: " + done.error().text});
+              } else if (!locks->empty()) {
+                findings.push_back(missing_registry(*locks, is_database, is_bucket));
+              }
+              handler(std::move(findings));
+            });
       }));
 }
 

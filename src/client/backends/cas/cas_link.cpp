@@ -44,7 +44,8 @@ class CasLink final : public Link {
     store_->set_role(client_->role());
     catalog_.emplace(runtime_, *store_, *handlers_.call_delay,
                      CasCatalog::Options{options_.max_timeout, !options_.looks});
-    place_.emplace(runtime_, *store_, *catalog_, *client_, options_.shown, options_.max_timeout);
+    place_.emplace(runtime_, *store_, *catalog_, *client_, options_.shown, options_.max_timeout,
+                   options_.format == "s3");
     locks_.emplace(*place_);
     scan_.emplace(*store_);
     changes_.emplace(*place_, *scan_);

@@ -17,7 +17,7 @@ namespace dexlock {
 
 struct CasLinkOptions {
   std::string shown;
-  std::string format;                       // This is "postgresql" or "kubernetes".
+  std::string format;                       // This is "postgresql", "kubernetes" or "s3".
   std::chrono::milliseconds max_timeout{};  // Zero means that there is no limit.
   bool looks = false;                       // The link does not create a group.
   std::function<Result<std::unique_ptr<CasStore>>()> make_store;

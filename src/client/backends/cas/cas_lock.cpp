@@ -25,6 +25,10 @@ constexpr std::uint32_t kRacesPerChange = 24;
 // after a denied write or two failed ones, its reads therefore fail too.
 constexpr std::chrono::seconds kDenialLasts{1};
 
+// Some S3 servers accept any version for an absent object. A lifecycle rule removes only objects
+// that are at least a day old, so a younger state than this is still the last one of such an object.
+constexpr std::chrono::minutes kBucketStateTrusted{10};
+
 std::string holders_text(const Record& record) {
   std::string text;
   for (const Holder& holder : record.holders) {
@@ -137,6 +141,9 @@ void CasLock::attempt() {
     use_ = CasCatalog::Use::read;
     batch_began_ = place_.runtime.steady_now();
   }
+  if (place_.is_bucket && place_.runtime.steady_now() > attempt_began_ + kBucketStateTrusted) {
+    known_.reset();
+  }
   has_priority_ = false;
   attempt_began_ = place_.runtime.steady_now();
   std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
@@ -199,7 +206,8 @@ void CasLock::load() {
           {Errc::store_damaged,
            "its key " + key_ +
                " is damaged or was written by a newer version; upgrade "
-               "dex-lock on this host, and delete that key only if no client has a newer version"});
+               "dex-lock on this host, and delete that key only if no client has a newer version" +
+               (place_.is_bucket ? " and all clients are stopped" : "")});
     } else if (seen->timeline != root_.timeline) {
       place_.catalog.distrust_root();
       retry();

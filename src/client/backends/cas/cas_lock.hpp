@@ -28,6 +28,7 @@ struct CasPlace {
   CasClient& client;
   std::string shown;
   std::chrono::milliseconds max_timeout{};
+  bool is_bucket = false;
   Epoch epoch{1};  // The link serves only the epoch that it has reported to its owner.
 
   [[nodiscard]] std::chrono::milliseconds wall_time() const;

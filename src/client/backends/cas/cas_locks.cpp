@@ -16,6 +16,8 @@ constexpr std::chrono::milliseconds kWatchPoll{1000};
 // the store is slow.
 constexpr std::chrono::milliseconds kWaiterPoll{40};
 constexpr std::chrono::milliseconds kWaiterPollWithLogin{500};
+// This exceeds the pause between the polls of a waiter's session, so it adds no requests to those.
+constexpr std::chrono::milliseconds kBucketWatchPoll{2000};
 
 void read_again(CasLock& lock) {
   lock.ask(Read{}, [](const Reply&) {});
@@ -131,13 +133,14 @@ void CasLocks::on_served(Entry& entry) {
 }
 
 std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& entry) const {
+  const auto usual = place_.is_bucket ? kBucketWatchPoll : kWatchPoll;
   const StoredLock* known = entry.lock.known();
   if (known == nullptr) {
-    return kWatchPoll;
+    return usual;
   }
   const auto is_own = std::bind_front(&Entry::is_own, &entry);
   const auto first = std::ranges::find_if(known->queue, is_own);
-  if (first != known->queue.end() && !is_listening_) {
+  if (first != known->queue.end() && !is_listening_ && !place_.is_bucket) {
     const auto delay = std::chrono::ceil<std::chrono::milliseconds>(entry.lock.delay());
     const auto least = place_.store.is_short_of_connections() ? kWaiterPollWithLogin : kWaiterPoll;
     return std::clamp(2 * delay, least, kWatchPoll) * (1 + (first - known->queue.begin()) / 2);
@@ -147,7 +150,7 @@ std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& e
   // The sessions of waiters without a stored ticket poll by themselves.
   const bool needs_no_poll =
       all_have_tickets || known->queue.size() >= kCasQueueMax || entry.lock.defers_tickets();
-  return needs_no_poll ? std::nullopt : std::optional(kWatchPoll);
+  return needs_no_poll ? std::nullopt : std::optional(usual);
 }
 
 }  // namespace dexlock

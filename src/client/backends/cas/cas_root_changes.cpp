@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/engine/cluster.hpp"
 #include "os/duration_text.hpp"
@@ -12,7 +13,7 @@
 namespace dexlock {
 namespace {
 
-// `found` has this client's max_timeout, and the highest generation and epoch of the other keys.
+// `found` has the span to wait for, and the highest generation and epoch of the other keys.
 CasRoot restored_root(CasRoot root, const CasRoot& found, const DeclareRestored& asked) {
   root.generation = std::max(root.generation, found.generation);
   root.epoch = std::max(root.epoch, found.epoch);
@@ -73,11 +74,21 @@ void CasRootChanges::declare_restored(const DeclareRestored& asked, const Done& 
   const auto found = std::make_shared<CasRoot>();
   found->longest = place_.max_timeout;
   const auto has_registry = std::make_shared<bool>(false);
-  const auto note_shard = [found, has_registry](const std::string&, const RegistryShard& shard) {
+  // Without a max_timeout, only the stored bounds show how long a forgotten lease can be.
+  const auto note_bounds = [this, found](const LockBounds& bounds) {
+    if (place_.max_timeout.count() == 0 && bounds.count > 0 && !is_moved_mark(bounds.longest)) {
+      found->longest = std::max(found->longest, bounds.longest);
+    }
+  };
+  const auto note_shard = [=](const std::string&, const RegistryShard& shard) {
     *has_registry = true;
     found->generation = std::max(found->generation, shard.generation);
+    for (const auto& entry : shard.entries) {
+      note_bounds(entry.second);
+    }
   };
-  const auto note_lock = [found](const std::string&, const StoredLock& lock) {
+  const auto note_lock = [=](const std::string&, const StoredLock& lock) {
+    note_bounds(lock.registered);
     found->generation = std::max(found->generation, lock.generation);
     found->epoch = std::max(found->epoch, Epoch{lock.durable.promised.epoch});
   };
@@ -85,8 +96,10 @@ void CasRootChanges::declare_restored(const DeclareRestored& asked, const Done& 
     if (!*has_registry && !place_.catalog.root()->active && !asked.group.empty() &&
         asked.above.value == 0) {
       done(fail(Errc::not_permitted,
-                "the table is missing or empty, so its tokens are unknown; pass --above with the "
-                "highest token that may have been granted"));
+                std::string(place_.is_bucket ? "the prefix has no registry"
+                                             : "the table is missing or empty") +
+                    ", so its tokens are unknown; pass --above with the "
+                    "highest token that may have been granted"));
       return;
     }
     store([=](CasRoot& root) { root = restored_root(std::move(root), *found, asked); }, done);

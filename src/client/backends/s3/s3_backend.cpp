@@ -12,7 +12,9 @@ extern "C" void dexlock_s3_make(const CasStoreOptions&, const std::shared_ptr<Pl
 
 namespace {
 
-// A waiter polls about once a second, and needs several polls' time to claim a handover.
+// With its ticket refreshes and its reads of the root, a waiter makes one request a second.
+constexpr std::chrono::milliseconds kS3Poll{1500};
+// A waiter needs several polls' time to claim a handover.
 constexpr std::chrono::milliseconds kS3Claim{10'000};
 
 Result<CasMakeFunction> s3_adapter() {
@@ -49,6 +51,8 @@ class S3Backend final : public Backend {
     entry.backend = this;
     entry.capabilities = kCasCapabilities;
     entry.capabilities.min_claim = kS3Claim;
+    entry.capabilities.min_poll = kS3Poll;
+    entry.capabilities.restore = Restore::waits_out_known_leases;
     return entry;
   }
 
