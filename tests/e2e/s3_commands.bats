@@ -29,6 +29,7 @@ teardown() {
 @test "waiters are served in arrival order" { check_arrival_order; }
 # bats test_tags=long
 @test "job options" { check_job_options; }
+# bats test_tags=long
 @test "values" { check_values; }
 # bats test_tags=long
 @test "freeze" { check_freeze; }
@@ -42,6 +43,7 @@ teardown() {
 @test "break" { check_break; }
 @test "prune keeps tokens increasing" { check_prune; }
 @test "migrate moves locks in both directions" { check_migrate; }
+# bats test_tags=long
 @test "there and back from reconfigured native servers" { check_round_trip by-name; }
 @test "history shows outcomes, and prune and migrate keep reservations" { check_kept_state; }
 # bats test_tags=long
@@ -52,4 +54,5 @@ teardown() {
 @test "back-to-work moves a package" { check_back_to_work; }
 # bats test_tags=long
 @test "clients need no saved state" { check_clients_without_state; }
+# bats test_tags=long
 @test "reconfigure and mixed server lists are refused" { check_refusals; }
