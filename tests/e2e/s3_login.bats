@@ -146,7 +146,7 @@ renews_and_finishes() {
   PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python python3 -B - "$KEY" "$SECRET" <<'END'
 import os, sys, dexlock
 os.environ.update(AWS_ACCESS_KEY_ID=sys.argv[1], AWS_SECRET_ACCESS_KEY=sys.argv[2])
-with dexlock.lock("job"):
+with dexlock.Lock("job"):
     pass
 END
 }
