@@ -72,8 +72,11 @@ Result<std::string> call_aws_issuer(const AwsHost& host, const AwsRequest& reque
   }
   const auto reply = host.fetch(request);
   if (!reply) {
+    // The HTTP client's own advice helps only with certificates and proxies.
+    const std::string why = aws_shown(reply.error().text);
+    const auto end = request.url.starts_with("http://") ? why.find("; ") : why.size();
     return fail(reply.error().code == Errc::io ? Errc::no_quorum : reply.error().code,
-                aws_shown(reply.error().text) + "; " + remedy);
+                why.substr(0, end) + "; " + remedy);
   }
   if (reply->status == 200) {
     return aws_trimmed(reply->body);

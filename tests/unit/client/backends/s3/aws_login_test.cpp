@@ -55,7 +55,8 @@ TEST_F(AwsLoginTest, ReadsProfilesAsPeopleSaveThem) {
   variables["AWS_PROFILE"] = "my work";
   for (const std::string& text : std::vector<std::string>{
            "\xef\xbb\xbf[my work]\r\nAWS_ACCESS_KEY_ID=id\r\naws_secret_access_key: sesame",
-           "[ profile \"my work\" ] ; x\n aws_access_key_id='id' # x\n\taws_secret_access_key=sesame",
+           "[ profile \"my work\" ] ; x\n aws_access_key_id='id' # x\n" +
+               std::string("\taws_secret_access_key=sesame"),
            "[other]\nnonsense\n[profile my work]\ns3 =\n  region = nested\n" + kKeys,
            "[my work]\n" + kKeys + "[sso-session my work]\nregion = other\n"}) {
     files["config"] = text;
