@@ -98,6 +98,14 @@ inline Result<S3Address> parse_s3_address(std::string_view text) {
         "the prefix have 1 to 63 letters, digits and . _ -, and do not start with a dot");
   }
   TRY(parse_s3_parameters(text, address));
+  // The URL of the bucket itself would work too, but would lead to a second set of locks.
+  if (const auto& server = address.endpoint;
+      server && (!server->path_prefix.empty() ||
+                 (address.style.empty() && server->host.starts_with(address.bucket + '.')))) {
+    return fail(Errc::bad_config,
+                "the endpoint has a path or starts with the bucket's name; use the URL of the "
+                "server, and add style=path if its name really starts that way");
+  }
   const std::string partition = s3_partition(address.region);
   if (!address.endpoint && !partition.empty() && partition != "cn" && partition != "us-gov") {
     return fail(Errc::bad_config,

@@ -18,9 +18,14 @@ bool s3_rule_applies(std::string_view rule, const std::string& prefix) {
 }
 
 bool s3_rule_removes_objects(std::string_view rule) {
+  // Objects in the other storage classes stay readable.
+  const auto archives = [](std::string_view transition) {
+    const std::string target = s3_field(transition, "StorageClass");
+    return target == "GLACIER" || target == "DEEP_ARCHIVE";
+  };
   const std::string expiration = s3_field(rule, "Expiration");
   return expiration.contains("<Days>") || expiration.contains("<Date>") ||
-         rule.contains("<Transition>");
+         std::ranges::any_of(s3_elements(rule, "Transition"), archives);
 }
 
 }  // namespace

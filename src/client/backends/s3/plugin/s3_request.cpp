@@ -39,7 +39,7 @@ std::string s3_bucket_url(const S3Address& address, const std::string& region) {
   const std::string scheme =
       endpoint && endpoint->url.starts_with("http:") ? "http://" : "https://";
   const std::string place =
-      endpoint ? endpoint->host_header + endpoint->path_prefix
+      endpoint ? endpoint->host_header
                : "s3." + region + ".amazonaws.com" + (s3_partition(region) == "cn" ? ".cn" : "");
   // Amazon's certificates do not cover a name with dots, and host names ignore case.
   const bool fits_host = address.bucket.find_first_not_of(

@@ -26,6 +26,7 @@ TEST(S3Address, EquivalentSpellingsShareTheirSavedState) {
 TEST(S3Address, RefusesAmbiguousAddressesAndHidesSecrets) {
   for (const char* text :
        {"s3://", "s3://b//p", "s3://b/p/..", "s3://b/p/lock", "s3://b/root",
+        "s3://b?endpoint=http://h/b", "s3://b?endpoint=http://b.h",
         "s3://b?endpoint=", "s3://b?endpoint=h", "s3://b?region=auto", "s3://b?region=a.b",
         "s3://b?endpoint=http://h&endpoint=http://i", "s3://id:HIDDEN@b/p", "s3://id:a/HIDDEN@b",
         "s3://b?endpoint=https://id:HIDDEN@h", "s3://b?endpoint=https://id:1/HIDDEN@h",

@@ -16,6 +16,11 @@ TEST(S3Findings, ReportsOnlyRulesThatReachTheLocks) {
   EXPECT_EQ(grade("lifecycle", expiry + "<Prefix>logs/</Prefix>"), Grade::ok);
   EXPECT_EQ(grade("lifecycle", expiry + "<Status>Disabled</Status>"), Grade::ok);
   EXPECT_EQ(grade("lifecycle", "<NoncurrentDays>1</NoncurrentDays>"), Grade::ok);
+  const auto move_to = [](const std::string& target) {
+    return "<Transition><Days>9</Days><StorageClass>" + target + "</StorageClass></Transition>";
+  };
+  EXPECT_EQ(grade("lifecycle", move_to("STANDARD_IA")), Grade::ok);
+  EXPECT_EQ(grade("lifecycle", move_to("STANDARD_IA") + move_to("GLACIER")), Grade::fail);
   EXPECT_EQ(grade("versioning", "<Status>Enabled</Status>"), Grade::warn);
   EXPECT_EQ(grade("replication",
                   "<DeleteMarkerReplication><Status>Disabled</Status></DeleteMarkerReplication>"

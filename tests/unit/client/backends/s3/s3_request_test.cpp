@@ -34,7 +34,7 @@ TEST(S3Request, ChoosesTheHost) {
   EXPECT_EQ(url("s3://b/p"), "https://b.s3.eu-west-1.amazonaws.com");
   EXPECT_EQ(url("s3://a.b"), "https://s3.eu-west-1.amazonaws.com/a.b");
   EXPECT_EQ(url("s3://b", "cn-north-1"), "https://b.s3.cn-north-1.amazonaws.com.cn");
-  EXPECT_EQ(url("s3://b?endpoint=http://[::1]:9/s3/"), "http://[::1]:9/s3/b");
+  EXPECT_EQ(url("s3://b?endpoint=http://[::1]:9/"), "http://[::1]:9/b");
   EXPECT_EQ(url("s3://b?endpoint=https://h&style=virtual"), "https://b.h");
 }
 
