@@ -15,7 +15,7 @@ setup() {
   cp -r "$TOP/packaging/github-action" action/packaging
   recipe_block 'GitHub Actions' 1 >.github/workflows/job.yml
   { sed '/^jobs:/,$d' .github/workflows/job.yml && recipe_block 'GitHub Actions' 2; } >.github/workflows/run.yml
-  sed -i 's|OWNER/dex-lock@.*|./action|' .github/workflows/*
+  sed -i 's|OWNER/dex-lock@.*|./action|; /archive:/d; /sha256:/d; s/ubuntu-latest/self-hosted/' .github/workflows/*
   # Unlike the published action, a local copy needs a checkout in every job.
   sed -i '/^  cleanup:/,$ s|steps:|&\n      - uses: actions/checkout@v4|' .github/workflows/run.yml
   for script in deploy.sh smoke-test.sh; do
