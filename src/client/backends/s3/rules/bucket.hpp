@@ -1,4 +1,4 @@
-// The few calls that dex-lock needs from an object store, and the format of its objects. The code in
+// The calls that dex-lock needs from an object store, and the format of its objects. The code in
 // this folder is inline, because both the plugin and the tests use it.
 //
 // Threads: as CasStore.
