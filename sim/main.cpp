@@ -60,7 +60,7 @@ std::string servers_text(const MixLimits& limits) {
 
 void set_servers(MixLimits& limits, const std::string& text) {
   limits.etcd = text == "etcd";
-  for (const CasFlavor flavor : {CasFlavor::postgresql, CasFlavor::kubernetes}) {
+  for (const CasFlavor flavor : {CasFlavor::postgresql, CasFlavor::kubernetes, CasFlavor::s3}) {
     limits.cas = text == cas_name(flavor) ? flavor : limits.cas;
   }
   limits.servers = limits.has_external_store() ? 0 : std::stoul(text);
@@ -288,8 +288,8 @@ int main_or_throw(int argc, char** argv) {
   run_app->add_option("--seconds", options.seconds, "Seeds until so many seconds have passed");
   run_app
       ->add_option("--servers", options.servers,
-                   "Servers; 0: drawn per seed; etcd, postgresql or kubernetes: that store instead")
-      ->check(CLI::Range(0, 15) | CLI::IsMember({"etcd", "postgresql", "kubernetes"}));
+                   "Servers; 0: drawn per seed; etcd, postgresql, kubernetes or s3: that store")
+      ->check(CLI::Range(0, 15) | CLI::IsMember({"etcd", "postgresql", "kubernetes", "s3"}));
   run_app->add_option("--clients", options.limits.clients, "Clients; 0: drawn per seed")
       ->check(CLI::Range(0, 64));
   run_app->add_option("--trace", options.trace_lines, "Lines of trace shown of a finding");

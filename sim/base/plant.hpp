@@ -129,6 +129,11 @@ enum class Plant : std::uint32_t {
   cas_floor_ignored,
   cas_timeline_ignored,
   cas_settled_early,
+  // These are bugs of the S3 adapter.
+  s3_no_nonce,
+  s3_real_delete,
+  s3_no_probe,
+  s3_write_resent,
   // These are bugs of shell clients and gateways.
   shell_lease_from_reply,
   transfer_acquires,
@@ -175,7 +180,7 @@ enum class Plant : std::uint32_t {
 
 // These need a compare-and-swap store.
 [[nodiscard]] constexpr bool is_cas_plant(Plant plant) {
-  return plant >= Plant::cas_version_ignored && plant <= Plant::cas_settled_early;
+  return plant >= Plant::cas_version_ignored && plant <= Plant::s3_write_resent;
 }
 
 // These can be planted where the only server is an etcd cluster.

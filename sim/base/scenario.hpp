@@ -28,10 +28,21 @@ enum class ClockFaults {
 enum class ModeKind { exclusive, shared_too, semaphore };
 
 // The only server can be a store with compare-and-swap.
-enum class CasFlavor { none, postgresql, kubernetes };
+enum class CasFlavor { none, postgresql, kubernetes, s3 };
+
+struct BucketQuirks {
+  bool matches_absent = false;  // Any If-Match holds for an absent object.
+  bool needs_bare_etags = false;
+  bool limits_rate = false;  // An object accepts one write a second.
+  bool ignores_if_match = false;
+  bool ignores_if_none_match = false;
+  std::uint32_t conflict = 0;  // These writes get the status 409, although no other write has won.
+};
 
 [[nodiscard]] constexpr const char* cas_name(CasFlavor flavor) {
-  return flavor == CasFlavor::postgresql ? "postgresql" : "kubernetes";
+  return flavor == CasFlavor::postgresql ? "postgresql"
+         : flavor == CasFlavor::s3       ? "s3"
+                                         : "kubernetes";
 }
 
 // Chances are in parts per million; an `every` of zero means never.
@@ -147,6 +158,7 @@ struct Scenario {
   // A compare-and-swap store has one member. It also uses `restore_every` and `remove_every`.
   CasFlavor cas = CasFlavor::none;
   bool notifies = true;
+  BucketQuirks bucket{};
   Nanoseconds failover_every{};
   std::uint32_t loss_after_write = 0;  // A deletion or a failover follows these writes immediately.
 

@@ -32,6 +32,22 @@ CasWritten CasServer::write(const CasWrite& change) {
   return version;
 }
 
+Result<CasWritten> CasServer::put_object(const std::string& key, const std::string& if_match,
+                                         const std::string& body) {
+  const BucketObject object{.etag = {}, .body = body};
+  Result<CasWritten> written = CasWritten("deleted");
+  if (object.is_tombstone() && sim_.planted(Plant::s3_real_delete)) {
+    bucket.remove(key);
+  } else {
+    written = bucket.put(key, if_match, body);
+  }
+  if (written && *written) {
+    static_cast<void>(write({key, read(key).version, timeline_,
+                             object.is_tombstone() ? std::nullopt : std::optional(object.text())}));
+  }
+  return written;
+}
+
 void CasServer::put(const std::string& key, const std::optional<std::string>& text) {
   sim_.trace([&] { return "store: " + key + " = " + text.value_or("(deleted)"); });
   const Row before = rows_[key];
@@ -122,6 +138,7 @@ void CasServer::hang() {
 void CasServer::delete_lock(const std::string& name) {
   if (const std::string key = std::string(kCasLockPrefix) + name; !read(key).version.empty()) {
     sim_.counts.add(Seen::cas_deletions);
+    bucket.remove(key);
     put(key, std::nullopt);
   }
 }

@@ -1,5 +1,5 @@
-// A simulated store with compare-and-swap, which is a PostgreSQL database or a Kubernetes API
-// server. All calls take effect in a single order.
+// A simulated store with compare-and-swap, which is a PostgreSQL database, a Kubernetes API
+// server or a bucket. All calls take effect in a single order.
 //
 // Threads: none.
 #pragma once
@@ -15,6 +15,7 @@
 
 #include "client/backends/cas/rules/store.hpp"
 #include "sim/cas/cas_effects.hpp"
+#include "sim/cas/simulated_bucket.hpp"
 #include "sim/runtime/simulation.hpp"
 
 namespace dexlock::sim {
@@ -29,10 +30,16 @@ class CasServer {
   };
 
   explicit CasServer(Simulation& sim)
-      : sim_(sim), effects_(sim), timeline_(sim.scenario.cas == CasFlavor::postgresql ? 1 : 0) {}
+      : bucket(sim),
+        sim_(sim),
+        effects_(sim),
+        timeline_(sim.scenario.cas == CasFlavor::postgresql ? 1 : 0) {}
 
   [[nodiscard]] CasRead read(const std::string& key) const;
   [[nodiscard]] CasWritten write(const CasWrite& change);
+  // Writes to the bucket. The rows mirror its texts, for the checkers and for listings.
+  [[nodiscard]] Result<CasWritten> put_object(const std::string& key, const std::string& if_match,
+                                              const std::string& body);
   [[nodiscard]] CasStore::Page list(const std::string& cursor) const;
   [[nodiscard]] std::uint64_t listen(Mailbox mailbox);
   void stop_listening(std::uint64_t id) { mailboxes_.erase(id); }
@@ -61,6 +68,7 @@ class CasServer {
   // A restore ends all calls that were sent before it.
   [[nodiscard]] std::uint64_t restores() const { return restores_; }
 
+  SimulatedBucket bucket;
   // This is called after each write of a client.
   std::function<void()> after_write;
   CasStore::Replication replication = CasStore::Replication::complete;

@@ -12,6 +12,7 @@
 
 #include "client/backends/cas/cas_link.hpp"
 #include "client/backends/cas/rules/registry.hpp"
+#include "client/backends/s3/rules/bucket_keys.hpp"
 #include "os/alive.hpp"
 #include "sim/runtime/process.hpp"
 
@@ -77,11 +78,11 @@ struct CasCall : std::enable_shared_from_this<CasCall<T>> {
   CasServer& server;
   std::size_t host;
   std::uint64_t restores;
-  std::function<T()> execute;
+  std::function<Result<T>()> execute;
   std::function<void(const Result<T>&)> deliver;
 };
 
-class SimulatedCasStore final : public CasStore {
+class SimulatedCasStore : public CasStore {
  public:
   SimulatedCasStore(Process& process, CasServer& server, CasCallOrder order)
       : process_(process), sim_(process.sim()), server_(server), order_(order) {}
@@ -132,7 +133,7 @@ class SimulatedCasStore final : public CasStore {
     call<Replication>(handler, [&server = server_] { return server.await_standbys(); });
   }
 
- private:
+ protected:
   // Returns a function that runs `handler` on the process's event loop, if this still exists then.
   template <class... Arguments>
   std::function<void(Arguments...)> delivered(std::function<void(Arguments...)> handler) {
@@ -143,7 +144,7 @@ class SimulatedCasStore final : public CasStore {
 
   // The handler never runs if a message is lost. A call may execute after this store is gone.
   template <class T>
-  void call(Handler<T> handler, std::function<T()> execute) {
+  void call(Handler<T> handler, std::function<Result<T>()> execute) {
     const std::uint64_t id = ++last_call_;
     // The store owns the handler, so a call in flight does not keep it alive.
     const auto owned = std::make_shared<Handler<T>>(std::move(handler));
@@ -178,6 +179,8 @@ class SimulatedCasStore final : public CasStore {
   Process& process_;
   Simulation& sim_;
   CasServer& server_;
+
+ private:
   CasCallOrder order_;
   std::deque<std::function<void()>> unsent_;
   std::uint64_t listener_ = 0;
@@ -186,27 +189,99 @@ class SimulatedCasStore final : public CasStore {
   Alive alive_;
 };
 
+// This runs the shipped nonces, tombstones and probe, and replaces only the HTTP requests.
+class SimulatedS3Store final : public SimulatedCasStore, private Bucket {
+ public:
+  // `proven` is the result of the process's probe.
+  SimulatedS3Store(Process& process, CasServer& server,
+                   std::shared_ptr<std::optional<EtagForm>> proven)
+      : SimulatedCasStore(process, server, CasCallOrder::concurrent),
+        proven_(std::move(proven)),
+        keys_(*this, sim_.planted(Plant::s3_no_probe) ? EtagForm::quoted : *proven_) {}
+
+  void read(const std::string& key, Handler<CasRead> handler) override { keys_.read(key, handler); }
+  void write(CasWrite change, Handler<CasWritten> handler) override {
+    keys_.with_proof(unless_failed(handler, [this, change, handler](EtagForm form) {
+      *proven_ = form;
+      keys_.write(change, handler);
+    }));
+  }
+  void listen(const std::string& /*mailbox*/, Listener /*listener*/) override {}
+
+ private:
+  // Like the adapter, this tries a write three times if the server limits the rate.
+  static constexpr int kAttempts = 3;
+
+  void get(const std::string& key, Handler<BucketObject> handler) override {
+    call<BucketObject>(std::move(handler),
+                       [&server = server_, key] { return server.bucket.get(key); });
+  }
+
+  void put(const std::string& key, const std::string& if_match, std::string body,
+           Handler<CasWritten> handler) override {
+    send_put([=, &server = server_] { return server.put_object(key, if_match, body); }, handler, 1);
+  }
+
+  void send_put(const std::function<Result<CasWritten>()>& execute,
+                const Handler<CasWritten>& handler, int attempt) {
+    const auto again = [=, this] { send_put(execute, handler, attempt + 1); };
+    const auto on_reply = [=, this](const Result<CasWritten>& written) {
+      if (written) {
+        handler(written);
+      } else if (written.error().code == Errc::store_busy && attempt < kAttempts) {
+        pauses_.emplace_back(process_, again).set_after(std::chrono::seconds(1));
+      } else if (sim_.planted(Plant::s3_write_resent) && attempt < kAttempts) {
+        again();
+      } else {
+        handler(fail(Errc::no_quorum, written.error().text));
+      }
+    };
+    call<CasWritten>(on_reply, execute);
+  }
+
+  std::string new_nonce() override {
+    std::string nonce = sim_.planted(Plant::s3_no_nonce) ? "" : std::to_string(sim_.next_number());
+    nonce.resize(kObjectNonceBytes, 'n');
+    return nonce;
+  }
+
+  std::shared_ptr<std::optional<EtagForm>> proven_;
+  BucketKeys keys_;
+  std::deque<Timer> pauses_;
+};
+
 }  // namespace
 
 void route_cas_links(Simulation& sim, CasServer& server, CasCallOrder order) {
-  const auto make = [&server, order](Process& process, const Config& config, std::size_t index,
-                                     Link::Handlers handlers, const ServerLinkUse& use) {
+  const auto proofs = std::make_shared<
+      std::map<std::weak_ptr<Process>, std::optional<EtagForm>, std::owner_less<>>>();
+  const auto make = [&server, order, proofs](Process& process, const Config& config,
+                                             std::size_t index, Link::Handlers handlers,
+                                             const ServerLinkUse& use) {
     const ServerEntry& entry = config.servers[index];
-    const auto make_store = [&process, &server, order]() -> Result<std::unique_ptr<CasStore>> {
+    const bool is_bucket = entry.backend == find_backend("s3");
+    const auto make_store = [=, &process, &server]() -> Result<std::unique_ptr<CasStore>> {
+      if (is_bucket) {
+        return std::make_unique<SimulatedS3Store>(
+            process, server,
+            std::shared_ptr<std::optional<EtagForm>>(proofs, &(*proofs)[process.weak_from_this()]));
+      }
       return std::make_unique<SimulatedCasStore>(process, server, order);
     };
-    return make_cas_link(
-        process,
-        {.shown = entry.shown,
-         .format = entry.backend == find_backend("postgresql") ? "postgresql" : "kubernetes",
-         .max_timeout = entry.max_timeout,
-         .looks = use.looks,
-         .make_store = make_store,
-         .shared = use.shared},
-        std::move(handlers));
+    return make_cas_link(process,
+                         {.shown = entry.shown,
+                          .format = is_bucket                                     ? "s3"
+                                    : entry.backend == find_backend("postgresql") ? "postgresql"
+                                                                                  : "kubernetes",
+                          .max_timeout = entry.max_timeout,
+                          .looks = use.looks,
+                          .make_store = make_store,
+                          .shared = use.shared},
+                         std::move(handlers));
   };
   sim.link_makers[find_backend("postgresql")] = make;
   sim.link_makers[find_backend("kubernetes")] = make;
+  sim.link_makers[find_backend("s3")] = make;
 }
 
 }  // namespace dexlock::sim

@@ -8,10 +8,12 @@
 
 namespace dexlock::sim {
 
+inline constexpr const char* kSimulatedBucket = "s3://locks/all?endpoint=http://127.0.0.1:9000";
+
 // A link with a single PostgreSQL connection sends its calls one at a time.
 enum class CasCallOrder { concurrent, one_at_a_time };
 
-// Makes every PostgreSQL or Kubernetes entry lead to `server`, through the shipped link.
+// Makes every PostgreSQL, Kubernetes or S3 entry lead to `server`, through the shipped link.
 void route_cas_links(Simulation& sim, CasServer& server,
                      CasCallOrder order = CasCallOrder::concurrent);
 

@@ -16,7 +16,7 @@ void draw_cas_losses(Scenario& scenario, Random& random) {
     return happens(random, share) ? between(random, 2 * lease, 12 * lease) : Nanoseconds(0);
   };
   const bool is_postgresql = scenario.cas == CasFlavor::postgresql;
-  scenario.remove_every = sometimes(is_postgresql ? 200'000 : 600'000);
+  scenario.remove_every = sometimes(scenario.cas == CasFlavor::kubernetes ? 600'000 : 200'000);
   scenario.failover_every = sometimes(is_postgresql ? 500'000 : 0);
   scenario.restore_every = sometimes(is_postgresql ? 200'000 : 0);
   scenario.loss_after_write = happens(random, 500'000) ? between(random, 1U, 60'000U) : 0;
@@ -29,9 +29,37 @@ void draw_cas_losses(Scenario& scenario, Random& random) {
   }
 }
 
+void draw_bucket_quirks(Scenario& scenario, Random& random) {
+  BucketQuirks& quirks = scenario.bucket;
+  // The guarantees cover a deleted object only if the server refuses to replace an absent one.
+  quirks.matches_absent = scenario.remove_every.count() == 0;
+  quirks.needs_bare_etags = happens(random, 200'000);
+  quirks.limits_rate = happens(random, 150'000);
+  quirks.ignores_if_match = happens(random, 20'000);
+  quirks.ignores_if_none_match = happens(random, 20'000);
+  if (!quirks.ignores_if_match && !quirks.ignores_if_none_match && happens(random, 300'000)) {
+    quirks.conflict = 30'000;
+  }
+}
+
 void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
   const Nanoseconds lease = scenario.lease;
   switch (plant) {
+    case Plant::s3_no_nonce:  // A late write must meet the placeholder of a later creation.
+      scenario.remove_every = lease;
+      scenario.loss_after_write = 200'000;
+      scenario.slow_message = 200'000;
+      scenario.slow_max = 2 * lease;
+      scenario.hold_max = scenario.think_max = lease / 10;
+      break;
+    case Plant::s3_no_probe:
+      scenario.bucket.ignores_if_match = true;
+      break;
+    case Plant::s3_real_delete:
+      scenario.bucket.matches_absent = true;
+      prepare_pruning(scenario, seed);
+      break;
+    case Plant::s3_write_resent:
     case Plant::cas_lost_taken_for_done:
     case Plant::cas_lost_taken_for_refused:
       scenario.lose_request = scenario.lose_reply = 100'000;
@@ -65,6 +93,9 @@ CasFlavor cas_flavor_of(const MixLimits& limits) {
   if (!is_cas_plant(limits.plant)) {
     return limits.cas;
   }
+  if (limits.plant >= Plant::s3_no_nonce) {
+    return CasFlavor::s3;
+  }
   return limits.plant >= Plant::cas_timeline_ignored ? CasFlavor::postgresql
                                                      : CasFlavor::kubernetes;
 }
@@ -75,7 +106,7 @@ void draw_cas(Scenario& scenario, std::uint64_t seed, const MixLimits& limits) {
   Random random(seed * 0x9E3779B97F4A7C15U + 38 + static_cast<std::uint64_t>(scenario.cas));
   scenario.servers = scenario.members = 1;
   scenario.queues = true;
-  scenario.notifies = happens(random, 700'000);
+  scenario.notifies = happens(random, 700'000) && scenario.cas != CasFlavor::s3;
   if (limits.plant != Plant::none) {
     prepare_cas_for(limits.plant, scenario, seed);
     return;
@@ -94,6 +125,9 @@ void draw_cas(Scenario& scenario, std::uint64_t seed, const MixLimits& limits) {
     scenario.slow_max = std::max<Nanoseconds>(2 * scenario.lease, std::chrono::seconds(6));
   }
   draw_cas_losses(scenario, random);
+  if (scenario.cas == CasFlavor::s3) {
+    draw_bucket_quirks(scenario, random);
+  }
 }
 
 std::string cas_text(const Scenario& scenario) {
@@ -101,7 +135,11 @@ std::string cas_text(const Scenario& scenario) {
     return ' ' + std::string(name) + '=' +
            (value.count() == 0 ? "never" : std::to_string(value.count() / 1'000'000) + "ms");
   };
-  return std::string(cas_name(scenario.cas)) + (scenario.notifies ? " notifies=1" : " notifies=0") +
+  const BucketQuirks& quirks = scenario.bucket;
+  return std::string(cas_name(scenario.cas)) + (quirks.matches_absent ? " matches_absent" : "") +
+         (quirks.limits_rate ? " limits_rate" : "") +
+         (quirks.ignores_if_match || quirks.ignores_if_none_match ? " ignores_conditions" : "") +
+         (scenario.notifies ? " notifies=1" : " notifies=0") +
          span("remove", scenario.remove_every) + span("failover", scenario.failover_every) +
          span("restore", scenario.restore_every) +
          " loss_after_write=" + std::to_string(scenario.loss_after_write);

@@ -28,6 +28,10 @@ void CasWorld::add_servers() {
                                       ? max_timeout_of(sim_.scenario)
                                       : std::chrono::milliseconds(0)};
     static_cast<void>(server_.write({key, "", root.timeline, root_text(root)}));
+    server_.bucket.objects[key] = {"preformed", root_text(root)};
+  }
+  if (sim_.scenario.bucket.ignores_if_match || sim_.scenario.bucket.ignores_if_none_match) {
+    sim_.ends_at = sim_.scenario.faulty;  // Every client is refused.
   }
   if (sim_.scenario.loses_records()) {  // A lost record takes all of these with it.
     for (const char* judge : {"jobs", "values", "freeze", "wishes"}) {
@@ -39,6 +43,9 @@ void CasWorld::add_servers() {
 std::vector<std::string> CasWorld::list_for_host() {
   if (sim_.scenario.cas == CasFlavor::kubernetes) {
     return {"kubernetes://locks"};
+  }
+  if (sim_.scenario.cas == CasFlavor::s3) {
+    return {kSimulatedBucket};
   }
   return {"postgresql://app@db/app?max_timeout=" +
           std::to_string(max_timeout_of(sim_.scenario).count()) + "ms"};

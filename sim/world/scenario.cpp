@@ -226,7 +226,9 @@ Nanoseconds decision_lag(const Scenario& scenario) {
 }
 
 std::optional<Nanoseconds> longest_idle(const Scenario& scenario) {
-  return scenario.brief ? std::optional(Nanoseconds(claim_lease(scenario.lease)) / 2)
+  // On S3, a successor learns of a handover only at its next poll.
+  const std::chrono::seconds poll(scenario.cas == CasFlavor::s3 ? 2 : 0);
+  return scenario.brief ? std::optional(Nanoseconds(claim_lease(scenario.lease)) / 2 + poll)
                         : std::nullopt;
 }
 

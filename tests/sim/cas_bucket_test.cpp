@@ -1,0 +1,147 @@
+// Locks in a simulated S3 bucket, with the shipped client in virtual time.
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "client/admin/admin.hpp"
+#include "client/admin/database.hpp"
+#include "scripted.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
+
+namespace dexlock::sim::cas_bucket_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+class CasBucket : public Scripted {
+ protected:
+  void SetUp() override { route_cas_links(sim, server); }
+
+  Host& host() { return sim.add_host({kSimulatedBucket}); }
+  static Result<LeasePointer> take(Process& process, std::chrono::seconds timeout = 30s) {
+    return process.lease_source().acquire({.name = "a", .timeout = timeout, .wait = 200s}, {}, {});
+  }
+  // The lease appears in `granted` under the number of this request.
+  void request(const std::string& name = "a") {
+    start_process(host()).lease_source().start_acquire(
+        {.name = name, .timeout = 30s}, {}, {},
+        [weak = std::weak_ptr(granted), number = requests++](auto lease) {
+          if (const auto all = weak.lock(); all && lease) {
+            all->emplace(number, std::move(*lease));
+          }
+        });
+  }
+  double calls_per_second() {
+    const auto before = bucket.gets + bucket.puts;
+    advance(300s);
+    return static_cast<double>(bucket.gets + bucket.puts - before) / 300;
+  }
+
+  CasServer server{sim};
+  SimulatedBucket& bucket = server.bucket;
+  BucketQuirks& quirks = sim.scenario.bucket;
+  std::size_t requests = 0;
+  using Leases = std::map<std::size_t, LeasePointer>;
+  std::shared_ptr<Leases> granted = std::make_shared<Leases>();
+};
+
+TEST_F(CasBucket, AnUncontendedCycleTakesTwoWrites) {
+  Process& process = start_process(host());
+  ASSERT_TRUE(take(process).value()->release(9s));
+  bucket.gets = bucket.puts = 0;
+  ASSERT_TRUE(take(process).value()->release(9s));
+  EXPECT_EQ(bucket.gets, 0U);
+  EXPECT_EQ(bucket.puts, 2U);
+}
+
+TEST_F(CasBucket, WaitersMakeOneRequestASecondAndAreServedInOrder) {
+  request();
+  advance(5s);
+  const double holder = calls_per_second();
+  for (const std::size_t waiters : {1U, 12U}) {
+    while (requests <= waiters) {
+      request();
+      advance(2s);
+    }
+    const double each = (calls_per_second() - holder) / static_cast<double>(waiters);
+    RecordProperty("rate_of_" + std::to_string(waiters), std::to_string(each));
+    EXPECT_LT(each, 1.15) << waiters;
+  }
+  for (std::size_t next = 1; next < requests; ++next) {
+    ASSERT_TRUE(granted->at(next - 1)->release(9s));
+    ASSERT_TRUE(advance_until([&] { return granted->contains(next); }, 2100ms)) << next;
+  }
+}
+
+TEST_F(CasBucket, HoldersKeepTheirLockAtOneWriteASecond) {
+  quirks.limits_rate = true;
+  while (requests < 10) {
+    request();
+  }
+  for (std::size_t served = 0; served < requests; ++served) {
+    ASSERT_TRUE(advance_until([&] { return !granted->empty(); }, 60s)) << served;
+    const LeasePointer lease = std::move(granted->extract(granted->begin()).mapped());
+    for (int second = 0; second < 120; ++second) {
+      advance(1s);
+      ASSERT_GT(lease->remaining(), 3s) << served << ' ' << second;
+    }
+    ASSERT_TRUE(lease->release(30s)) << served;
+  }
+}
+
+TEST_F(CasBucket, ManyClientsProbeAtOnceAndLeaveOneObject) {
+  quirks.needs_bare_etags = quirks.limits_rate = true;
+  while (requests < 20) {
+    request("lock" + std::to_string(requests));
+  }
+  ASSERT_TRUE(advance_until([&] { return granted->size() == requests; }, 60s));
+  for (const auto& [key, object] : bucket.objects) {
+    EXPECT_TRUE(key == "probe" || key == "root" || key.contains('/')) << key;
+  }
+}
+
+TEST_F(CasBucket, ANewProcessRefusesAServerThatHasBegunToIgnoreACondition) {
+  for (bool* quirk : {&quirks.ignores_if_match, &quirks.ignores_if_none_match}) {
+    ASSERT_TRUE(take(start_process(host())).value()->release(9s));
+    const std::string before = bucket.get("lock/a").etag;
+    *quirk = true;
+    const auto refused = take(start_process(host()));
+    ASSERT_FALSE(refused);
+    EXPECT_TRUE(refused.error().text.contains("ignores If-")) << refused.error().text;
+    EXPECT_EQ(bucket.get("lock/a").etag, before);
+    *quirk = false;
+  }
+}
+
+TEST_F(CasBucket, AnIdleClientDoesNotRepeatATokenOfAnExpiredObject) {
+  quirks.matches_absent = true;
+  Process& idle = start_process(host());
+  ASSERT_TRUE(take(idle).value()->release(9s));
+  ASSERT_TRUE(take(start_process(host())).value()->release(9s));
+  advance(11min);
+  server.delete_lock("a");
+  EXPECT_GT(take(idle).value()->token(), 2U);
+}
+
+TEST_F(CasBucket, RestoredWaitsOutAHolderThatAnOldVersionLacks) {
+  ASSERT_TRUE(take(start_process(host()), 9s).value()->release(9s));
+  const BucketObject old = bucket.get("lock/a");
+  const auto forgotten = take(start_process(host()), 90s);
+  ASSERT_TRUE(forgotten);
+  bucket.objects["lock/a"] = old;
+  Host& admin = host();
+  ASSERT_TRUE(declare_restored(start_process(admin), admin.context(), 0));
+  const Nanoseconds began = sim.now();
+  EXPECT_GT(take(start_process(host())).value()->token(), (*forgotten)->token());
+  EXPECT_GT(sim.now() - began, 90s);
+  EXPECT_FALSE(
+      send_to_database(start_process(admin), admin.context(), "database", ChangeDatabase{}));
+}
+
+}  // namespace
+}  // namespace dexlock::sim::cas_bucket_test
