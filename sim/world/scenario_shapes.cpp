@@ -467,6 +467,10 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::cas_floor_ignored:
     case Plant::cas_timeline_ignored:
     case Plant::cas_settled_early:
+    case Plant::s3_no_nonce:
+    case Plant::s3_real_delete:
+    case Plant::s3_no_probe:
+    case Plant::s3_write_resent:
     case Plant::shell_lease_from_reply:
     case Plant::transfer_acquires:
     case Plant::hold_id_reused:

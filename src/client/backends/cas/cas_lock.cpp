@@ -141,8 +141,11 @@ void CasLock::attempt() {
     use_ = CasCatalog::Use::read;
     batch_began_ = place_.runtime.steady_now();
   }
-  if (place_.is_bucket && place_.runtime.steady_now() > attempt_began_ + kBucketStateTrusted) {
-    known_.reset();
+  if (place_.is_bucket) {
+    const auto now = place_.runtime.now().boot;
+    if (now - std::exchange(used_at_, now) > kBucketStateTrusted) {
+      known_.reset();
+    }
   }
   has_priority_ = false;
   attempt_began_ = place_.runtime.steady_now();

@@ -111,6 +111,7 @@ class CasLock {
   std::optional<std::pair<Ballot, SteadyTime>> prepared_;  // This is the latest Prepare.
   SteadyTime batch_began_;
   SteadyTime attempt_began_;
+  std::chrono::nanoseconds used_at_{};  // This is on the boot clock, which counts a suspension.
   std::chrono::nanoseconds delay_{};
   TicketBackoff tickets_;
   bool skips_tickets_ = false;
