@@ -26,7 +26,7 @@ constexpr std::uint32_t kRacesPerChange = 24;
 constexpr std::chrono::seconds kDenialLasts{1};
 
 // Some S3 servers accept any version for an absent object. A lifecycle rule removes only objects
-// that are at least a day old, so a younger state than this is still the last one of such an object.
+// that are at least a day old, so a state younger than this is the last one that they had.
 constexpr std::chrono::minutes kBucketStateTrusted{10};
 
 std::string holders_text(const Record& record) {
