@@ -32,6 +32,7 @@ void CasWorld::add_servers() {
   }
   if (sim_.scenario.bucket.ignores_if_match || sim_.scenario.bucket.ignores_if_none_match) {
     sim_.ends_at = sim_.scenario.faulty;  // Every client is refused.
+    sim_.findings.ignore("refusal");
   }
   if (sim_.scenario.loses_records()) {  // A lost record takes all of these with it.
     for (const char* judge : {"jobs", "values", "freeze", "wishes"}) {

@@ -62,15 +62,15 @@ TEST_F(CasBucket, AnUncontendedCycleTakesTwoWrites) {
 TEST_F(CasBucket, WaitersMakeOneRequestASecondAndAreServedInOrder) {
   request();
   advance(5s);
-  const double holder = calls_per_second();
+  // Once there are tickets, each renewal first loses a race, which adds two calls in six seconds.
+  const double holder = calls_per_second() + 2.0 / 6;
   for (const std::size_t waiters : {1U, 12U}) {
     while (requests <= waiters) {
       request();
       advance(2s);
     }
     const double each = (calls_per_second() - holder) / static_cast<double>(waiters);
-    RecordProperty("rate_of_" + std::to_string(waiters), std::to_string(each));
-    EXPECT_LT(each, 1.15) << waiters;
+    EXPECT_LT(each, 1.05) << waiters;
   }
   for (std::size_t next = 1; next < requests; ++next) {
     ASSERT_TRUE(granted->at(next - 1)->release(9s));
