@@ -34,6 +34,10 @@ CasWritten CasServer::write(const CasWrite& change) {
 
 Result<CasWritten> CasServer::put_object(const std::string& key, const std::string& if_match,
                                          const std::string& body) {
+  if (read(key).text == kPlaceholderText && sim_.fault(sim_.scenario.loss_after_write)) {
+    held_back_[key] = {if_match, body};
+    return fail(Errc::no_quorum, "the connection was closed");
+  }
   const BucketObject object{.etag = {}, .body = body};
   Result<CasWritten> written = CasWritten("deleted");
   if (object.is_tombstone() && sim_.planted(Plant::s3_real_delete)) {
@@ -44,6 +48,11 @@ Result<CasWritten> CasServer::put_object(const std::string& key, const std::stri
   if (written && *written) {
     static_cast<void>(write({key, read(key).version, timeline_,
                              object.is_tombstone() ? std::nullopt : std::optional(object.text())}));
+    if (object.text() == kPlaceholderText && held_back_.contains(key)) {
+      sim_.after({}, [this, key, late = held_back_.extract(key).mapped()] {
+        static_cast<void>(put_object(key, late.etag, late.body));
+      });
+    }
   }
   return written;
 }

@@ -94,6 +94,8 @@ class CasServer {
   std::map<std::string, Row> rows_;
   // These are the keys of the writes that may still be lost, and their earlier rows.
   std::vector<std::pair<std::string, Row>> undo_;
+  // These writes to the bucket are delayed until their key has its next placeholder.
+  std::map<std::string, BucketObject> held_back_;
   std::map<std::uint64_t, Mailbox> mailboxes_;
   std::uint64_t listeners_ = 0;
   std::uint32_t timeline_;

@@ -46,10 +46,8 @@ void prepare_cas_for(Plant plant, Scenario& scenario, std::uint64_t seed) {
   const Nanoseconds lease = scenario.lease;
   switch (plant) {
     case Plant::s3_no_nonce:  // A late write must meet the placeholder of a later creation.
-      scenario.remove_every = lease;
-      scenario.loss_after_write = 200'000;
-      scenario.slow_message = 200'000;
-      scenario.slow_max = 2 * lease;
+      scenario.remove_every = 4 * lease;
+      scenario.loss_after_write = 50'000;
       scenario.hold_max = scenario.think_max = lease / 10;
       break;
     case Plant::s3_no_probe:
