@@ -12,7 +12,7 @@ setup_file() {
   local build=${DEXLOCK_BIN%/bin}-shared part
   cmake -S "$TOP" -B "$build" --preset ci -DBUILD_SHARED_LIBS=ON -DDEXLOCK_TESTS=OFF -DDEXLOCK_FMT=fmt::fmt \
     -DDEXLOCK_{ETCD,KUBERNETES,POSTGRESQL}=OFF
-  cmake --build "$build" --parallel 2 --target dexlock dexlock_tls_plugin
+  cmake --build "$build" --parallel 2 --target dexlock dexlock_tls_plugin dexlock_s3_plugin
   for part in src packaging/library; do
     cmake --install "$build/$part" --prefix "$BATS_FILE_TMPDIR/first"
   done
