@@ -18,7 +18,7 @@ void consume(std::string_view input) {
     FakeAwsHost fake;
     fake.files = {{"config", profile}, {"jwt", secret}};
     fake.output = text;
-    fake.reply = {text.starts_with("<Error") ? 400 : 200, text};
+    fake.reply = {text.starts_with("<Error") ? 400U : 200U, text};
     if (const auto found = load_aws_credentials(fake.host())) {
       INVARIANT(!found->key_id.empty() && !found->secret.empty());
       INVARIANT(is_one_line(found->key_id + found->token + found->region));

@@ -38,7 +38,7 @@ void check_server(const KubeContext& context, const std::string& secret) {
 
 Result<KubeContext> read_and_check(const Kubeconfig& roots, const std::string& secret) {
   auto context = read_kube_context(roots, "", [&](const std::filesystem::path& path) {
-    return path.native().ends_with(".pem") ? KubeFile(secret) : std::unexpected("it is missing");
+    return path.native().ends_with(".pem") ? LoginFile(secret) : std::unexpected("it is missing");
   });
   if (!context) {
     check_error(context.error(), secret);

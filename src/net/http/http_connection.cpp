@@ -35,6 +35,7 @@ void HttpConnection::send(const std::string& request, std::function<void(HttpRes
                           std::function<void(std::string_view)> on_part) {
   handler_ = std::move(handler);
   on_part_ = std::move(on_part);
+  closes_if_refused_ = route_->reconnects_after_refused_put && request.starts_with("PUT");
   parser_ = std::make_unique<Parser>();
   parser_->eager(true);
   parser_->body_limit(kHttpBodyBytesMax);
@@ -79,7 +80,7 @@ void HttpConnection::finish() {
       {.status = parser->get().result_int(),
        .body = std::move(parser->get().body()),
        .retry_after = std::chrono::seconds(std::clamp(seconds, 1, kRetryAfterSecondsMax)),
-       .closes = !parser->keep_alive(),
+       .closes = !parser->keep_alive() || (closes_if_refused_ && parser->get().result_int() != 200),
        .headers = std::move(headers)});
 }
 

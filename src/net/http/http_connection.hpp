@@ -52,6 +52,7 @@ class HttpConnection {
   const HttpRoutePtr route_;
   const ConnectionEvents events_;
   std::string input_;
+  bool closes_if_refused_ = false;
   std::unique_ptr<Parser> parser_;  // This exists while a response is expected.
   std::function<void(HttpResponse)> handler_;
   std::function<void(std::string_view)> on_part_;

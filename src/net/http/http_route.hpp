@@ -22,6 +22,8 @@ struct HttpRoute : HttpServer {
   // A broken connection looks like the end of a response that has no length, so the body decides.
   bool (*is_cut_short)(unsigned status,
                        const std::string& body) = [](unsigned, const std::string&) { return true; };
+  // If this is set, a connection is not reused after a PUT with a status other than 200.
+  bool reconnects_after_refused_put = false;
 };
 using HttpRoutePtr = std::shared_ptr<const HttpRoute>;
 

@@ -1,7 +1,6 @@
 #include "client/backends/kubernetes/plugin/credential_plugin.hpp"
 
 #include <algorithm>
-#include <cstring>
 
 #include "client/backends/kubernetes/plugin/json_path.hpp"
 #include "client/backends/kubernetes/plugin/kube_address.hpp"
@@ -14,25 +13,13 @@ namespace {
 constexpr std::chrono::seconds kPluginHeadStart{60};
 constexpr std::chrono::seconds kPluginPause{10};
 
-// Returns the offset at the end of an RFC 3339 time, such as -08:00, or zero if there is none.
-std::chrono::minutes expiry_zone_offset(const char* after_seconds) {
-  const char* sign = std::strpbrk(after_seconds, "+-");
-  std::tm parts{};
-  if (sign == nullptr || ::strptime(sign + 1, "%H:%M", &parts) == nullptr) {
-    return {};
-  }
-  const std::chrono::minutes offset(parts.tm_hour * 60 + parts.tm_min);
-  return *sign == '-' ? -offset : offset;
-}
-
 std::optional<std::chrono::seconds> plugin_refresh_delay(const std::string& expiry,
                                                          std::time_t now) {
-  std::tm parts{};
-  const char* rest = ::strptime(expiry.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  if (rest == nullptr) {
+  const auto expires_at = parse_expiry_time(expiry);
+  if (!expires_at) {
     return std::nullopt;
   }
-  const auto left = std::chrono::seconds(::timegm(&parts) - now) - expiry_zone_offset(rest);
+  const std::chrono::seconds left(*expires_at - now);
   return std::clamp<std::chrono::seconds>(left - kPluginHeadStart, kPluginPause,
                                           std::chrono::days(1));
 }

@@ -50,12 +50,6 @@ std::string pinned_address_text(const KubeAddress& address) {
   return text;
 }
 
-std::string shown_setting(std::string text) {
-  std::ranges::replace_if(
-      text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
-  return text;
-}
-
 bool is_namespace_name(std::string_view name) {
   return name.size() <= 63 && !name.starts_with('-') && !name.ends_with('-') &&
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos;

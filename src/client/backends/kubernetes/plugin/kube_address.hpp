@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "net/http/http_url.hpp"
+#include "net/http/login_settings.hpp"
 
 namespace dexlock {
 
@@ -33,7 +34,5 @@ struct KubeAddress {
 [[nodiscard]] std::string pinned_address_text(const KubeAddress& address);
 
 [[nodiscard]] bool is_namespace_name(std::string_view name);
-// Replaces control characters with `?`, so that a message can quote a setting.
-[[nodiscard]] std::string shown_setting(std::string text);
 
 }  // namespace dexlock

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "net/http/http_message.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -78,21 +80,18 @@ std::string KubeApi::why_waiting() const {
 
 std::string KubeApi::message_of(const KubeRequest& request) const {
   const KubeContext& context = access_->context;
-  std::string text = request.method + ' ' + access_->path_prefix;
+  std::string target = access_->path_prefix;
   if (request.is_for_leases) {
-    text += "/apis/coordination.k8s.io/v1/namespaces/" + context.name_space + "/leases";
+    target += "/apis/coordination.k8s.io/v1/namespaces/" + context.name_space + "/leases";
   }
-  text += request.path + " HTTP/1.1\r\nHost: " + access_->host_header +
-          "\r\nUser-Agent: dex-lock\r\nAccept: application/json\r\n";
+  HttpHeaders headers{{"Host", access_->host_header}, {"Accept", "application/json"}};
   if (access_->tls && !context.token.empty()) {
-    text += "Authorization: Bearer " + context.token + "\r\n";
+    headers["Authorization"] = "Bearer " + context.token;
   }
   if (!request.body.empty()) {
-    text +=
-        "Content-Type: application/json\r\nContent-Length: " + std::to_string(request.body.size()) +
-        "\r\n";
+    headers["Content-Type"] = "application/json";
   }
-  return text + "\r\n" + request.body;
+  return http_message(request.method, target + request.path, headers, request.body);
 }
 
 void KubeApi::send(const std::shared_ptr<Call>& call) {

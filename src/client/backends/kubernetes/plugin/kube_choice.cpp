@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdlib>
 #include <system_error>
 #include <utility>
 
@@ -11,22 +10,17 @@
 namespace dexlock {
 namespace {
 
-std::string kube_variable(const char* name) {
-  const char* value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
-
 std::vector<std::filesystem::path> kubeconfig_files() {
   std::vector<std::filesystem::path> files;
   std::error_code ignored;
-  const std::string list = kube_variable("KUBECONFIG");
+  const std::string list = variable_or_empty("KUBECONFIG");
   for (std::size_t from = 0, to = 0; from < list.size(); from = to + 1) {
     to = std::min(list.find(':', from), list.size());
     if (to > from) {
       files.push_back(std::filesystem::absolute(list.substr(from, to - from), ignored));
     }
   }
-  const std::filesystem::path home = kube_variable("HOME");
+  const std::filesystem::path home = variable_or_empty("HOME");
   if (list.empty() && !home.empty() && std::filesystem::exists(home / ".kube/config", ignored)) {
     files.push_back(std::filesystem::absolute(home / ".kube/config", ignored));
   }
@@ -40,13 +34,13 @@ struct OwnPod {
 };
 
 OwnPod own_pod() {
-  const std::string host = kube_variable("KUBERNETES_SERVICE_HOST");
-  const std::string port = kube_variable("KUBERNETES_SERVICE_PORT");
+  const std::string host = variable_or_empty("KUBERNETES_SERVICE_HOST");
+  const std::string port = variable_or_empty("KUBERNETES_SERVICE_PORT");
   if (host.empty() || port.empty()) {
     return {};
   }
   std::error_code ignored;
-  const std::string directory = kube_variable("DEXLOCK_SERVICE_ACCOUNT_DIR");
+  const std::string directory = variable_or_empty("DEXLOCK_SERVICE_ACCOUNT_DIR");
   const auto account = std::filesystem::absolute(
       directory.empty() ? "/var/run/secrets/kubernetes.io/serviceaccount" : directory, ignored);
   return {"https://" + (host.contains(':') ? "[" + host + "]" : host) + ":" + port, account,
@@ -79,7 +73,7 @@ Result<KubeAddress> pinned_to(KubeAddress address, const KubeContext& context) {
 
 // In a pod, kubectl's default is POD_NAMESPACE, or else the namespace of the service account.
 Result<void> check_pod_namespace(const OwnPod& pod, const std::string& ours) {
-  const std::string variable = kube_variable("POD_NAMESPACE");
+  const std::string variable = variable_or_empty("POD_NAMESPACE");
   const std::string theirs =
       variable.empty() ? namespace_or_default(service_account_namespace(pod.account)) : variable;
   if (theirs == ours) {

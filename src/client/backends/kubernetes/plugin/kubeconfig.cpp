@@ -2,11 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstddef>
-#include <cstdio>
 #include <initializer_list>
-#include <memory>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -18,10 +15,8 @@
 namespace dexlock {
 namespace {
 
-constexpr std::size_t kKubeFileBytesMax = std::size_t{16} << 20U;
-
 Result<std::string> read_kube_file(const std::filesystem::path& path, const std::string& what) {
-  KubeFile file = load_kube_file(path);
+  LoginFile file = load_login_file(path);
   if (!file) {
     return fail(Errc::bad_config, "cannot read " + what + " " + path.string() + ": " +
                                       file.error() + "; check the path and its permissions");
@@ -33,7 +28,7 @@ Result<std::string> read_kube_file(const std::filesystem::path& path, const std:
 Result<std::string> file_setting(const YamlNode& entry, const std::string& key,
                                  const std::string& inline_key, const KubeFileLoader& load) {
   const std::filesystem::path path = entry[key].path();
-  KubeFile file = load(path);
+  LoginFile file = load(path);
   if (file) {
     return std::move(*file);
   }
@@ -45,13 +40,6 @@ Result<std::string> file_setting(const YamlNode& entry, const std::string& key,
                   (is_name ? " " + shown_setting(path.string()) : "") + ": " + file.error() +
                   "; check the path and its permissions" +
                   (is_name ? "" : ", or use " + inline_key + " if this value is not a path"));
-}
-
-std::string without_spaces_around(const std::string& text) {
-  const auto first = text.find_first_not_of(" \t\r\n");
-  return first == std::string::npos
-             ? ""
-             : text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first);
 }
 
 // `kind` is context, cluster or user. If one file repeats a name, kubectl takes the last entry or
@@ -175,7 +163,7 @@ Result<void> add_user(KubeContext& context, const YamlNode& user, const KubeFile
   if (!user["tokenFile"].text().empty()) {
     TRY_ASSIGN(context.token, file_setting(user, "tokenFile", "token", load));
   }
-  context.token = without_spaces_around(context.token);
+  context.token = trimmed_setting(context.token);
   if (context.token.empty() && context.certificate.empty() && user["exec"].has_children()) {
     TRY_ASSIGN(context.exec, exec_setting(user["exec"]));
   }
@@ -203,23 +191,6 @@ Result<void> KubeContext::check_token() const {
                                       " contains a space or an invalid character; replace it");
   }
   return {};
-}
-
-KubeFile load_kube_file(const std::filesystem::path& path) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
-      std::fopen(path.c_str(), "re"), [](std::FILE* open) { return std::fclose(open); });
-  std::string text;
-  std::array<char, 4096> chunk{};
-  while (file && std::feof(file.get()) == 0 && std::ferror(file.get()) == 0) {
-    text.append(chunk.data(), std::fread(chunk.data(), 1, chunk.size(), file.get()));
-    if (text.size() > kKubeFileBytesMax) {
-      return std::unexpected("it is larger than 16 MiB");
-    }
-  }
-  if (!file || std::ferror(file.get()) != 0) {
-    return std::unexpected(std::generic_category().message(errno));
-  }
-  return text;
 }
 
 Result<Kubeconfig> read_kubeconfig(const std::vector<std::filesystem::path>& files,
@@ -276,7 +247,7 @@ Result<KubeContext> read_kube_context(const Kubeconfig& roots, const std::string
 }
 
 std::string service_account_namespace(const std::filesystem::path& directory) {
-  return without_spaces_around(read_kube_file(directory / "namespace", "the file").value_or(""));
+  return trimmed_setting(read_kube_file(directory / "namespace", "the file").value_or(""));
 }
 
 Result<KubeContext> read_service_account(const std::filesystem::path& directory,
@@ -290,7 +261,7 @@ Result<KubeContext> read_service_account(const std::filesystem::path& directory,
       return fail(Errc::bad_config,
                   text.error().text + ", and set automountServiceAccountToken: true in the pod");
     }
-    *field = without_spaces_around(*text);
+    *field = trimmed_setting(*text);
   }
   return context;
 }

@@ -12,6 +12,7 @@
 
 #include "client/backends/kubernetes/plugin/yaml_node.hpp"
 #include "dexlock/error.hpp"
+#include "net/http/login_settings.hpp"
 
 namespace dexlock {
 
@@ -44,10 +45,7 @@ struct KubeContext {
   [[nodiscard]] Result<void> check_token() const;
 };
 
-// This is a file's contents, or the reason why it is unreadable. The reason does not name the file.
-using KubeFile = std::expected<std::string, std::string>;
-using KubeFileLoader = std::function<KubeFile(const std::filesystem::path&)>;
-[[nodiscard]] KubeFile load_kube_file(const std::filesystem::path& path);
+using KubeFileLoader = std::function<LoginFile(const std::filesystem::path&)>;
 
 // There is one root for each file. As in kubectl, the first file that defines a name wins.
 using Kubeconfig = std::vector<YamlNode>;
@@ -62,7 +60,7 @@ using Kubeconfig = std::vector<YamlNode>;
 // Also reads the certificates and credentials. It accesses files only through `load`.
 [[nodiscard]] Result<KubeContext> read_kube_context(const Kubeconfig& roots,
                                                     const std::string& name,
-                                                    const KubeFileLoader& load = load_kube_file);
+                                                    const KubeFileLoader& load = load_login_file);
 
 // Returns an empty text if the namespace cannot be read.
 [[nodiscard]] std::string service_account_namespace(const std::filesystem::path& directory);

@@ -7,11 +7,12 @@
 #include <ctime>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "dexlock/error.hpp"
+#include "client/backends/cas/rules/store.hpp"
+#include "net/http/http_connection.hpp"
+#include "net/http/login_settings.hpp"
 
 namespace dexlock {
 
@@ -27,23 +28,32 @@ struct AwsRequest {
   std::chrono::seconds timeout{5};
 };
 
-struct AwsReply {
-  int status = 0;
-  std::string body;
-};
-
 struct AwsHost {
   using Words = std::vector<std::string>;
-  std::function<Result<AwsReply>(const AwsRequest&)> fetch{};
+  std::function<Result<HttpResponse>(const AwsRequest&)> fetch{};
   std::function<Result<std::string>(const Words& command, const Words& settings)> run_program{};
-  // An unset variable is empty.
-  std::function<std::string(const char*)> variable = own_variable;
-  // A missing file is not an error.
-  std::function<Result<std::optional<std::string>>(const std::string&)> read_file = own_file;
+  // An unset variable and a missing file are empty.
+  std::function<std::string(const char*)> variable{};
+  std::function<Result<std::string>(const std::string&)> read_file{};
   std::function<std::time_t()> now = [] { return std::time(nullptr); };
 
-  static std::string own_variable(const char* name);
-  static Result<std::optional<std::string>> own_file(const std::string& path);
+  // Returns the first of the variables that is set, or else `fallback`.
+  [[nodiscard]] std::string setting(std::initializer_list<const char*> names,
+                                    const std::string& fallback = {}) const {
+    for (const char* name : names) {
+      if (std::string value = trimmed_setting(variable(name)); !value.empty()) {
+        return value;
+      }
+    }
+    return fallback;
+  }
+  [[nodiscard]] std::string expanded(const std::string& path) const {
+    return path.starts_with("~/") ? variable("HOME") + path.substr(1) : path;
+  }
 };
+
+[[nodiscard]] AwsHost real_aws_host(const CasStoreOptions& options);
+// Prepares connections to S3 or to an issuer of credentials, and applies AWS_CA_BUNDLE.
+[[nodiscard]] Result<HttpRoute> make_aws_route(const std::string& url, bool may_use_proxy);
 
 }  // namespace dexlock

@@ -1,6 +1,7 @@
 // Finds credentials where the AWS tools do. Only the first configured source is used.
 //
-// Never does: put a secret, or the output of a program or an endpoint, into an error.
+// Never does: put a secret, or the output of a program or an endpoint, into an error, or use a
+//             proxy for a metadata endpoint.
 // Threads:    any. The function blocks.
 #pragma once
 

@@ -8,15 +8,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/byte_set.hpp"
 #include "base/try.hpp"
 #include "dexlock/error.hpp"
 #include "net/http/http_url.hpp"
 #include "net/percent_encoding.hpp"
 
 namespace dexlock {
-
-inline constexpr std::string_view kS3NameCharacters =
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
 
 struct S3Address {
   std::string bucket;
@@ -27,8 +25,7 @@ struct S3Address {
 };
 
 inline bool is_s3_name(std::string_view text) {
-  return !text.empty() && text.size() <= 63 &&
-         text.find_first_not_of(kS3NameCharacters) == std::string_view::npos;
+  return !text.empty() && text.size() <= 63 && ByteSet(kLettersAndDigits, "._-").has_all(text);
 }
 
 inline bool is_s3_region(std::string_view text) { return is_s3_name(text) && !text.contains('.'); }

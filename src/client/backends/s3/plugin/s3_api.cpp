@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "client/backends/s3/plugin/s3_response.hpp"
-#include "client/backends/s3/plugin/s3_route.hpp"
 
 namespace dexlock {
 namespace {
@@ -15,10 +14,7 @@ constexpr std::chrono::seconds kS3PauseMax{2};
 
 // It is never destroyed, because a thread may still be refreshing it when the program exits.
 AwsLogin& shared_aws_login(const CasStoreOptions& options) {
-  const auto fetch = [with_loop = options.with_loop](const AwsRequest& request) {
-    return fetch_for_aws(request, with_loop);
-  };
-  static auto* const login = new AwsLogin({.fetch = fetch, .run_program = options.run_program});
+  static auto* const login = new AwsLogin(real_aws_host(options));
   return *login;
 }
 
@@ -30,7 +26,7 @@ S3Api::S3Api(S3Address address, const CasStoreOptions& options, PluginLoop& loop
       login_(shared_aws_login(options)),
       region_(address_.region),
       pool_(loop, {.connections = kS3ConnectionsMax}, [this](ConnectionEvents events) {
-        return std::make_shared<S3Connection>(loop_, access_.route, std::move(events));
+        return std::make_shared<HttpConnection>(loop_, access_.route, std::move(events));
       }) {}
 
 Error S3Api::error_of(const HttpResponse& response) const {

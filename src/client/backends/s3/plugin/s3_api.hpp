@@ -13,27 +13,6 @@
 
 namespace dexlock {
 
-// MinIO closes the connection after it has refused a write, but does not announce that. The next
-// write on that connection would have an unknown outcome.
-class S3Connection {
- public:
-  using Request = std::string;
-  using Response = HttpResponse;
-
-  S3Connection(PluginLoop& loop, HttpRoutePtr route, ConnectionEvents events)
-      : http_(loop, std::move(route), std::move(events)) {}
-
-  void send(const Request& request, const std::function<void(Response)>& handler) {
-    http_.send(request, [handler, is_write = request.starts_with("PUT")](Response response) {
-      response.closes |= is_write && response.status != 200;
-      handler(std::move(response));
-    });
-  }
-
- private:
-  HttpConnection http_;
-};
-
 class S3Api {
  public:
   using Handler = std::function<void(const Result<HttpResponse>&)>;
@@ -76,7 +55,7 @@ class S3Api {
   bool is_loading_ = false;
   std::vector<CallPtr> waiting_;
   std::list<PluginLoop::Timer> pauses_;
-  CallPool<S3Connection> pool_;
+  CallPool<HttpConnection> pool_;
   Alive alive_;
 };
 

@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 
 #include "client/backends/cas/rules/store.hpp"
+#include "net/http/http_message.hpp"
 
 namespace dexlock {
 namespace {
@@ -34,16 +35,17 @@ bool may_use_s3_region(const S3Address& address, const std::string& region) {
          (address.endpoint || s3_partition(region) == s3_partition(address.region));
 }
 
+std::string aws_domain(const std::string& region) {
+  return region + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+}
+
 std::string s3_bucket_url(const S3Address& address, const std::string& region) {
   const auto& endpoint = address.endpoint;
   const std::string scheme =
       endpoint && endpoint->url.starts_with("http:") ? "http://" : "https://";
-  const std::string place =
-      endpoint ? endpoint->host_header
-               : "s3." + region + ".amazonaws.com" + (s3_partition(region) == "cn" ? ".cn" : "");
+  const std::string place = endpoint ? endpoint->host_header : "s3." + aws_domain(region);
   // Amazon's certificates do not cover a name with dots, and host names ignore case.
-  const bool fits_host = address.bucket.find_first_not_of(
-                             "abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos;
+  const bool fits_host = ByteSet(kIdAlphabet, "-").has_all(address.bucket);
   const bool is_virtual =
       address.style.empty() ? !endpoint && fits_host : address.style == "virtual";
   return scheme + (is_virtual ? address.bucket + '.' + place : place + '/' + address.bucket);
@@ -85,12 +87,9 @@ std::string signed_s3_message(S3Request request, const HttpServer& bucket,
   if (!credentials.token.empty()) {
     request.headers["x-amz-security-token"] = credentials.token;
   }
-  std::string message =
-      fmt::format("{} {}{}{} HTTP/1.1\r\n", request.method, path, query.empty() ? "" : "?", query);
   std::string canonical = fmt::format("{}\n{}\n{}\n", request.method, path, query);
   std::string names;
   for (const auto& [name, value] : request.headers) {
-    message += fmt::format("{}: {}\r\n", name, value);
     canonical += fmt::format("{}:{}\n", name, value);
     names += (names.empty() ? "" : ";") + name;
   }
@@ -99,17 +98,16 @@ std::string signed_s3_message(S3Request request, const HttpServer& bucket,
       s3_hmac(s3_hmac(s3_hmac("AWS4" + credentials.secret, day), region), "s3"), "aws4_request");
   const S3Digest signature =
       s3_hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, s3_hash(canonical)));
-  message += fmt::format(
-      "Authorization: AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}\r\n",
-      credentials.key_id, scope, names, s3_hex(signature));
+  request.headers["Authorization"] =
+      fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
+                  credentials.key_id, scope, names, s3_hex(signature));
   if (request.method == "PUT") {
-    message += fmt::format("Content-Type: application/octet-stream\r\nContent-Length: {}\r\n",
-                           request.body.size());
+    request.headers["Content-Type"] = "application/octet-stream";
   }
   // A cache could return an old object, and compression could change its ETag.
-  return message +
-         "User-Agent: dex-lock\r\nCache-Control: no-cache\r\nAccept-Encoding: identity\r\n\r\n" +
-         request.body;
+  request.headers.insert({{"Cache-Control", "no-cache"}, {"Accept-Encoding", "identity"}});
+  return http_message(request.method, query.empty() ? path : path + '?' + query, request.headers,
+                      request.body);
 }
 
 }  // namespace dexlock

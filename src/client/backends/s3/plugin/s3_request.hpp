@@ -18,6 +18,7 @@ struct S3Request {
 
 // Returns true if signing for this region leads to the bucket that the address means.
 [[nodiscard]] bool may_use_s3_region(const S3Address& address, const std::string& region);
+[[nodiscard]] std::string aws_domain(const std::string& region);
 [[nodiscard]] std::string s3_bucket_url(const S3Address& address, const std::string& region);
 
 // These convert between a key of the store and the name of its object, without the prefix.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/replace.hpp>
 #include <utility>
 
 namespace dexlock {
@@ -58,22 +59,14 @@ std::vector<std::string_view> s3_elements(std::string_view xml, const std::strin
 }
 
 std::string s3_field(std::string_view xml, const std::string& name) {
-  constexpr std::array<std::pair<std::string_view, char>, 7> kEntities{{{"&amp;", '&'},
-                                                                        {"&lt;", '<'},
-                                                                        {"&gt;", '>'},
-                                                                        {"&quot;", '"'},
-                                                                        {"&#34;", '"'},
-                                                                        {"&apos;", '\''},
-                                                                        {"&#39;", '\''}}};
   const auto found = s3_elements(xml, name);
-  std::string text;
-  for (std::string_view rest = found.empty() ? "" : found[0]; !rest.empty();) {
-    const auto* entity = std::ranges::find_if(
-        kEntities, [rest](const auto& known) { return rest.starts_with(known.first); });
-    text += entity == kEntities.end() ? rest[0] : entity->second;
-    rest.remove_prefix(entity == kEntities.end() ? 1 : entity->first.size());
+  std::string text(found.empty() ? "" : found[0]);
+  const AwsSettings entities{{"&lt;", "<"},   {"&gt;", ">"},   {"&quot;", "\""},
+                             {"&#34;", "\""}, {"&apos;", "'"}, {"&#39;", "'"}};
+  for (const auto& [entity, character] : entities) {
+    boost::replace_all(text, entity, character);
   }
-  return text;
+  return boost::replace_all_copy(text, "&amp;", "&");
 }
 
 // An empty condition, a `*` or a list would match other versions too.

@@ -8,7 +8,7 @@ namespace dexlock {
 struct FakeAwsHost {
   AwsSettings variables{{"AWS_CONFIG_FILE", "config"}, {"AWS_SHARED_CREDENTIALS_FILE", "keys"}};
   AwsSettings files;
-  AwsReply reply{200, ""};
+  HttpResponse reply{200, ""};
   Result<std::string> output;
   std::time_t now = 1'800'000'000;  // 2027-01-15T08:00:00Z
   std::vector<AwsRequest> requests;
@@ -20,7 +20,7 @@ struct FakeAwsHost {
                   requests.push_back(request);
                   const bool is_step =
                       request.method == "PUT" || request.url.ends_with("credentials/");
-                  return is_step ? AwsReply{200, "word"} : reply;
+                  return is_step ? HttpResponse{200, "word"} : reply;
                 },
             .run_program =
                 [this](const AwsHost::Words& words, const AwsHost::Words&) {
@@ -28,7 +28,7 @@ struct FakeAwsHost {
                   return output;
                 },
             .variable = [this](const char* name) { return variables[name]; },
-            .read_file = [this](const std::string& path) { return std::optional(files[path]); },
+            .read_file = [this](const std::string& path) { return files[path]; },
             .now = [this] { return now; }};
   }
 };
