@@ -1,0 +1,74 @@
+# Replies that other S3 servers give and MinIO does not, and connections through a proxy.
+# shellcheck disable=SC2154  # s3_setup sets bucket, s3_entry and s3_endpoint.
+bats_require_minimum_version 1.5.0
+load ../failover/cluster.bash
+load cas_commands.bash
+load s3.bash
+
+setup_file() { s3_setup_file minio; }
+teardown_file() { s3_teardown_file; }
+
+setup() {
+  s3_setup
+  commands_setup "$s3_entry"
+}
+
+teardown() {
+  [ -z "${has_own_server-}" ] || s3_teardown_file
+  [ -z "${PLACE-}" ] || cluster_teardown
+}
+
+use_fault() { # NAME [TEXT]
+  beside proxy "$BATS_TEST_DIRNAME/s3-proxy" "$S3_DIR" "$PLACE/proxy"
+  eventually test -s proxy/endpoint
+  echo "${2-}" >"proxy/$1"
+  configured "s3://$bucket/locks?endpoint=$(<proxy/endpoint)"
+}
+
+use_tls_server() {
+  has_own_server=1
+  s3_setup_file minio-tls
+  s3_setup
+  export AWS_CA_BUNDLE=$S3_DIR/ca.crt
+}
+
+@test "409 ConditionalRequestConflict counts as a lost race" {
+  use_fault conflict
+  [ "$(next_token --wait 30 job)" -eq 1 ]
+  grep -q '^PUT .*/probe .* 409$' proxy/log
+  echo lock/job >proxy/collide
+  [ "$(next_token --wait 30 job)" -eq 2 ]
+  [ ! -e proxy/collide ]
+}
+
+@test "a server that matches only unquoted ETags keeps locks" {
+  use_fault bare
+  [ "$(next_token --wait 30 job)" -eq 1 ]
+  [[ $(s3 request GET "$bucket/locks/probe") == "dex-lock-probe-1 bare"* ]]
+  [ "$(next_token --wait 30 job)" -eq 2 ]
+}
+
+@test "a 301 with x-amz-bucket-region corrects the region" {
+  use_fault region eu-west-1
+  [ "$(next_token --wait 30 job)" -eq 1 ]
+  grep -q '^GET .* 301$' proxy/log
+  run ! grep -q '^PUT .* 301$' proxy/log
+}
+
+@test "HTTPS_PROXY carries the requests, and errors hide its password" {
+  use_tls_server
+  cp "$S3_DIR/certs/public.crt" server.crt
+  cp "$S3_DIR/certs/private.key" server.key
+  echo "${s3_endpoint##*:}" >port
+  beside tunnel "$BATS_TEST_DIRNAME/kubernetes-tunnel" "$PWD" me:sesame
+  eventually test -s tunnel.out
+  local tunnel
+  tunnel=127.0.0.1:$(head -n 1 tunnel.out)
+  # Both 127.0.0.1 and localhost itself would bypass the proxy.
+  echo "${s3_entry/127.0.0.1/s3.localhost}" >"$DEXLOCK_CONF/lock_servers"
+  unset NO_PROXY no_proxy
+  HTTPS_PROXY=http://me:old-sesame@$tunnel run ! next_token --try job
+  [[ $output == *"proxy http://$tunnel"* && $output != *sesame* ]]
+  [ "$(HTTPS_PROXY=http://me:sesame@$tunnel next_token --wait 30 job)" -eq 1 ]
+  grep -qx "http s3.localhost:$(<port)" tunnel.out
+}
