@@ -37,6 +37,8 @@ struct Capabilities {
   bool detects_rollback = false;    // The host does not need to compare tokens to notice one.
   bool has_chosen_place = false;    // The environment decides where the address leads.
   bool shows_unconfirmed_writes = false;  // A read may show a write that was never acknowledged.
+  // The keys are objects, which a lifecycle rule may remove and an outdated write may bring back.
+  bool is_bucket = false;
   Restore restore = Restore::unsupported;
 
   // This many requests of each kind may be in flight. The defaults suit a server that handles one

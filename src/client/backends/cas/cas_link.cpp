@@ -45,7 +45,7 @@ class CasLink final : public Link {
     catalog_.emplace(runtime_, *store_, *handlers_.call_delay,
                      CasCatalog::Options{options_.max_timeout, !options_.looks});
     place_.emplace(runtime_, *store_, *catalog_, *client_, options_.shown, options_.max_timeout,
-                   options_.format == "s3");
+                   options_.is_bucket);
     locks_.emplace(*place_);
     scan_.emplace(*store_);
     changes_.emplace(*place_, *scan_);

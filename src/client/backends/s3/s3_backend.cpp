@@ -50,6 +50,7 @@ class S3Backend final : public Backend {
     entry.address = entry.shown = "s3" + std::string(text.substr(2));
     entry.backend = this;
     entry.capabilities = kCasCapabilities;
+    entry.capabilities.is_bucket = true;
     entry.capabilities.min_claim = kS3Claim;
     entry.capabilities.min_poll = kS3Poll;
     entry.capabilities.restore = Restore::waits_out_known_leases;
