@@ -15,6 +15,7 @@
 #include "cli/text/progress_line.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/admin_support.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/maintenance.hpp"
@@ -447,9 +448,10 @@ struct Moving {
     }
     const int status = migrate_each(names, options, telling);
     if (!all && status == static_cast<int>(ExitStatus::ok)) {
-      complain(
-          "clients can still create other locks on the old lock servers; to prevent that, run "
-          "migrate with --all");
+      complain(std::string("clients can still create other locks on the old lock servers; ") +
+               (can_migrate_all(options) ? "to prevent that, run migrate with --all"
+                                         : "switch all clients to the new configuration, and "
+                                           "migrate the remaining locks by name"));
     }
     return status;
   }

@@ -7,6 +7,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/confirmation.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/admin_support.hpp"
 #include "dexlock/database.hpp"
 #include "dexlock/exit_status.hpp"
 
@@ -85,6 +86,9 @@ int database_command(std::span<const std::string> words) {
     return failed_by({Errc::bad_argument,
                       "pass --lossless-failover or --failover-wait; dex-lock doctor shows the "
                       "current settings"});
+  }
+  if (const auto supported = check_database_support(); !supported) {
+    return failed_by(supported.error());
   }
   if (!yes && !confirms_settings(settings)) {
     return static_cast<int>(ExitStatus::usage);

@@ -3,6 +3,8 @@
 #
 #   commands_setup ENTRY   configures ENTRY, a store without any locks; use cluster_teardown afterward
 #
+# Each of those files defines delete_root, empty_store and damage_only_lock, which use the store's own tools.
+#
 # Load this file after ../failover/cluster.bash and ../cli/json.bash.
 # shellcheck shell=bash disable=SC2154  # bats and place.bash set these variables.
 
@@ -216,7 +218,8 @@ check_migrate() {
   [ "$(dex-lock value job)" = 7 ]
   run -78 in_new_pod dex-lock migrate --from conf --to after --all
   [[ $output == *"migrate each lock by name"* ]]
-  in_new_pod within "$PATIENCE" dex-lock migrate --from conf --to after job
+  run -0 in_new_pod within "$PATIENCE" dex-lock migrate --from conf --to after job
+  [[ $output == *"remaining locks by name"* && $output != *--all* ]]
   run -124 next_token --try job
   [[ $output == *"moved: to group"* ]]
   [ "$(DEXLOCK_CONF=$PLACE/after next_token --try job)" -gt "$token" ]
@@ -294,6 +297,36 @@ check_clients_without_state() {
   [ $(($(now_ms) - began)) -ge 5000 ]
   [ "$(<token)" -gt "$(<dead.out)" ]
   [ "$(dex-lock history --json job | json 'd["holds"][1]["how"]')" = expired ]
+}
+
+# The holder would otherwise run until its lease ends, and report missing renewals.
+check_emptied_store() { # ADVICE
+  start_holder holder job
+  empty_store
+  ends_with 121 holder
+  cat holder.err
+  grep -q "is lost: .*$1" holder.err
+  run -1 grep -E 'mount|remote_path|reconfigure' holder.err
+}
+
+check_lost_root() { # ADVICE
+  local state
+  dex-lock run --timeout 3 job -- true
+  delete_root
+  run -78 in_new_pod dex-lock list
+  for state in "$PLACE/first" "$DEXLOCK_STATE" "$PLACE/second"; do
+    DEXLOCK_STATE=$state run -125 within "$PATIENCE" dex-lock run other -- true
+    [[ $output == *"has locks, but its root key was lost"*"$1"* && $output != *empty* ]]
+  done
+}
+
+check_damaged_lock() {
+  next_token broken
+  damage_only_lock
+  next_token intact
+  run -0 --separate-stderr dex-lock list
+  [[ $output == *intact* && $stderr == *"lock/broken is damaged"* && $stderr != *"no lock can"* ]]
+  run ! dex-lock doctor --clock-time 0
 }
 
 check_refusals() {

@@ -21,6 +21,10 @@ teardown() {
   [ -z "${PLACE-}" ] || cluster_teardown
 }
 
+delete_root() { kube delete lease dex-lock; }
+empty_store() { kube delete leases --all; }
+damage_only_lock() { kube annotate leases -l dex-lock/kind=lock --overwrite dex-lock/state=nonsense; }
+
 @test "tokens increase, and holders exclude each other" { check_tokens; }
 @test "shared locks and permits" { check_shared_locks_and_permits; }
 @test "waiters are served in arrival order" { check_arrival_order; }
@@ -41,3 +45,6 @@ teardown() {
 @test "back-to-work moves a package" { check_back_to_work; }
 @test "clients need no saved state" { check_clients_without_state; }
 @test "reconfigure and mixed server lists are refused" { check_refusals; }
+@test "a holder stops when the store is emptied" { check_emptied_store 'docs/kubernetes.md'; }
+@test "list names a damaged lock and shows the others" { check_damaged_lock; }
+@test "locks without their root are refused" { check_lost_root 'docs/kubernetes.md'; }

@@ -20,6 +20,10 @@ teardown() {
   [ -z "${PLACE-}" ] || cluster_teardown
 }
 
+delete_root() { postgresql sql "$SERVER" -c "DELETE FROM dex_lock WHERE key = 'root'"; }
+empty_store() { postgresql sql "$SERVER" -c 'DELETE FROM dex_lock'; }
+damage_only_lock() { postgresql sql "$SERVER" -c "UPDATE dex_lock SET value = 'nonsense' WHERE key LIKE 'lock/%'"; }
+
 @test "tokens increase, and holders exclude each other" { check_tokens; }
 @test "shared locks and permits" { check_shared_locks_and_permits; }
 @test "waiters are served in arrival order" { check_arrival_order; }
@@ -39,3 +43,6 @@ teardown() {
 @test "back-to-work moves a package" { check_back_to_work; }
 @test "clients need no saved state" { check_clients_without_state; }
 @test "reconfigure and mixed server lists are refused" { check_refusals; }
+@test "a holder stops when the store is emptied" { check_emptied_store 'dex-lock restored'; }
+@test "list names a damaged lock and shows the others" { check_damaged_lock; }
+@test "locks without their root are refused" { check_lost_root 'dex-lock restored'; }

@@ -22,6 +22,20 @@ teardown() {
   [ -z "${PLACE-}" ] || cluster_teardown
 }
 
+change_objects() { # METHOD PREFIX [BODY]
+  PYTHONPATH=$BATS_TEST_DIRNAME python3 -B - "$S3_DIR" "$bucket" "$1" "locks/$2" "${3-}" <<'END'
+import pathlib, sys, s3_admin
+directory, bucket, method, prefix, body = sys.argv[1:]
+admin = s3_admin.Admin(pathlib.Path(directory))
+for key in reversed(admin.keys(bucket)):
+    if key.startswith(prefix):
+        admin.request(method, f"{bucket}/{key}", body.encode())
+END
+}
+delete_root() { change_objects DELETE root; }
+empty_store() { change_objects DELETE ''; }
+damage_only_lock() { change_objects PUT lock/ nonsense; }
+
 @test "tokens increase, and holders exclude each other" { check_tokens; }
 # bats test_tags=long
 @test "shared locks and permits" { check_shared_locks_and_permits; }
@@ -56,3 +70,18 @@ teardown() {
 @test "clients need no saved state" { check_clients_without_state; }
 # bats test_tags=long
 @test "reconfigure and mixed server lists are refused" { check_refusals; }
+@test "a holder stops when the store is emptied" { check_emptied_store 'docs/s3.md'; }
+@test "list names a damaged lock and shows the others" { check_damaged_lock; }
+
+@test "locks without their root are refused until restored has run, even on a new host" {
+  check_lost_root docs/s3.md
+  in_new_pod dex-lock restored --yes
+  run -0 in_new_pod dex-lock run --verbose job -- true
+  [[ $output == *"before the restore"* && $output != *failover* ]]
+  [ "$(next_token job)" -gt 1000 ]
+}
+
+@test "database refuses a bucket without asking for confirmation" {
+  run -78 dex-lock database --lossless-failover yes </dev/null
+  [[ $output == *"only for a PostgreSQL database"* && $output != *"two holders"* ]]
+}

@@ -6,6 +6,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/try.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -31,9 +33,9 @@ bool is_wrong_table(const Question& change, const std::optional<std::string>& gr
 
 }  // namespace
 
-Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
-                              const std::string& command, const Question& change) {
-  const Restore method = context.config.servers.front().capabilities.restore;
+Result<void> check_database_change(const Config& config, const std::string& command,
+                                   const Question& change) {
+  const Restore method = config.servers.front().capabilities.restore;
   const bool restores_bucket =
       method == Restore::waits_out_known_leases && std::holds_alternative<DeclareRestored>(change);
   if (method != Restore::waits_out_leases && !restores_bucket) {
@@ -42,6 +44,12 @@ Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
         "dex-lock " + command +
             " is only for a PostgreSQL database; for other lock servers, see docs/operations.md");
   }
+  return {};
+}
+
+Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
+                              const std::string& command, const Question& change) {
+  TRY(check_database_change(context.config, command, change));
   std::optional<Result<void>> outcome;
   std::unique_ptr<Link> link;
   const auto send = [&](const LinkGreeting& greeting) {

@@ -10,6 +10,10 @@
 
 namespace dexlock {
 
+// Fails if this kind of server does not support the change.
+[[nodiscard]] Result<void> check_database_change(const Config& config, const std::string& command,
+                                                 const Question& change);
+
 // Creates the table if it is missing, and ignores which group this host remembers. `command` names
 // the command in the error for other kinds of servers.
 [[nodiscard]] Result<void> send_to_database(Runtime& runtime, const ClientContext& context,

@@ -282,15 +282,16 @@ class ServersExamination {
     }
     const Fault& first = scan.faults.front();
     const bool denied = first.kind == FaultKind::denied;
-    tell_about(
-        server,
-        {.grade = denied ? Grade::warn : Grade::fail,
-         .check = "locks",
-         .text = denied ? "not checked: " + without_name(server, first.text)
-                        : fmt::format("{} of {} cannot be read: {}", scan.failures,
-                                      std::max(scan.names, scan.failures),
-                                      without_name(server, first.text)),
-         .remedy = denied ? "run doctor with a certificate that has access to all locks" : ""});
+    const char* const remedy = is_external(queries_.config())
+                                   ? "run doctor as a user who may list and read all locks"
+                                   : "run doctor with a certificate that has access to all locks";
+    tell_about(server, {.grade = denied ? Grade::warn : Grade::fail,
+                        .check = "locks",
+                        .text = denied ? "not checked: " + without_name(server, first.text)
+                                       : fmt::format("{} of {} cannot be read: {}", scan.failures,
+                                                     std::max(scan.names, scan.failures),
+                                                     without_name(server, first.text)),
+                        .remedy = denied ? remedy : ""});
   }
 
   // One after the other, so that each tells as much as it can.

@@ -15,6 +15,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/database.hpp"
 #include "client/admin/host_examination.hpp"
+#include "client/api/admin_support.hpp"
 #include "client/backends/ssh/keeper_pool.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -91,6 +92,11 @@ Result<void> declare_restored(std::uint64_t above) {
   return declare_restored(runtime, context, above);
 }
 
+Result<void> check_database_support() {
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  return check_database_change(context.config, "database", ChangeDatabase{});
+}
+
 Result<void> change_database(const DatabaseSettings& settings) {
   if (const auto& wait = settings.failover_wait;
       wait && (*wait < std::chrono::seconds(1) || *wait > kDurationMax)) {
@@ -101,6 +107,11 @@ Result<void> change_database(const DatabaseSettings& settings) {
   SystemRuntime runtime;
   return send_to_database(runtime, context, "database",
                           ChangeDatabase{settings.lossless_failover, settings.failover_wait});
+}
+
+bool can_migrate_all(const MigrationOptions& options) {
+  const auto context = context_of(options.from, "--from");
+  return context && !is_external(context->config);
 }
 
 Result<ChangeOutcome> migrate_lock(const MigrationOptions& options, Remarks& remarks) {

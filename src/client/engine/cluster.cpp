@@ -46,6 +46,9 @@ Cluster::Cluster(Runtime& runtime, ClusterOptions options, Handlers handlers)
                .on_settled = [this] { on_search_settled(); }}),
       timer_(runtime, [this] { on_timer(); }) {
   assembly_.set_loss_advice(data_loss_advice(options_.config));
+  if (options_.config.servers.front().capabilities.hides_group) {
+    assembly_.set_external();
+  }
   pool_.pool = options_.pool;
   if (options_.listed.empty()) {
     options_.listed = options_.config.servers;

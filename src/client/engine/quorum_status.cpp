@@ -82,6 +82,19 @@ std::string server_problem_lines(const Cluster& cluster, const std::string& name
   return lines;
 }
 
+std::string explain_replaced_store(const Cluster& cluster) {
+  if (!cluster.capabilities(0).hides_group) {
+    return {};
+  }
+  const AssemblyProblem* fatal = cluster.assembly().fatal_problem();
+  std::string text = fatal != nullptr ? fatal->text : cluster.assembly().lost_majority();
+  // A holder prints only the first line of a loss.
+  for (auto at = text.find(" | "); at != std::string::npos; at = text.find(" | ", at)) {
+    text.replace(at, 2, ";");
+  }
+  return text;
+}
+
 bool has_never_formed(const Cluster& cluster, const std::string& name) {
   return cluster.settled() && !cluster.group() && cluster.assembly().fatal_problem() == nullptr &&
          server_problems(cluster, name, nullptr).down == 0;

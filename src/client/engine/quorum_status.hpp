@@ -44,4 +44,8 @@ namespace dexlock {
 [[nodiscard]] std::vector<std::string> describe_servers(const Cluster& cluster,
                                                         const std::string& name);
 
+// Returns the cause and the remedy if a compare-and-swap store has lost the group that was in use.
+// Otherwise the result is empty.
+[[nodiscard]] std::string explain_replaced_store(const Cluster& cluster);
+
 }  // namespace dexlock

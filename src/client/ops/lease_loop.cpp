@@ -206,6 +206,9 @@ void LeaseLoop::on_change(std::size_t server) {
     return;
   }
   const auto self = shared_from_this();  // what it is told may be its end
+  if (ends_with_store()) {
+    return;
+  }
   if (driver_) {
     driver_->recall(server);
   }
@@ -214,6 +217,20 @@ void LeaseLoop::on_change(std::size_t server) {
   } else if (!driver_ && cluster_.settled() && !cluster_.group()) {
     has_no_majority(explain_no_group(cluster_));
   }
+}
+
+// A store that has lost its group may grant the lock again at any time, so the rest of the lease
+// protects nothing. There is nothing left to release either. Returns true in that case.
+bool LeaseLoop::ends_with_store() {
+  const std::string why = taken_ && driver_ ? explain_replaced_store(cluster_) : "";
+  if (why.empty()) {
+    return false;
+  }
+  settle_release(fail(Errc::lease_lost, why));
+  if (!given_up_) {
+    on_lost(why);
+  }
+  return true;
 }
 
 void LeaseLoop::on_event(const Event& event) {

@@ -97,6 +97,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void on_renewed();
   void take_over();
   void tell_pleas();
+  bool ends_with_store();
   void on_lost(std::string why);
   void start_next_write();
   void on_stored(Result<void> outcome);

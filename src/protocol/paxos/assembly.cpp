@@ -200,11 +200,37 @@ std::vector<GroupStep> Assembly::complete_activation() {
   return steps;
 }
 
+void Assembly::report_other_group(const std::string& found, const std::string& used) {
+  report(true, "the listed servers now belong to group " + found +
+                   ", but this host last used them as group " + used +
+                   ", which other hosts may still use | if the data was lost and has not been "
+                   "recovered yet, " +
+                   loss_advice_ +
+                   " | once the new group is the right one and no job holds a lock of the old "
+                   "one, run init-lock --new-group on this host");
+}
+
+std::string Assembly::external_loss(const std::string& used) const {
+  if (const auto& identity = servers_.front().identity; identity && identity->has_lost_root) {
+    return names_.front() +
+           " has locks, but its root key was lost or replaced, so they are not safe to use | " +
+           loss_advice_;
+  }
+  return "this host last used " + names_.front() + " as group " + used +
+         ", but it is now empty or was reset; check that the address still leads to the same place "
+         "| if the data is permanently lost, " +
+         loss_advice_;
+}
+
 void Assembly::adopt(std::size_t index, const Group& group) {
   const auto& incarnation = servers_[index].identity->incarnation;
   if (!std::ranges::binary_search(group.members, incarnation)) {
     report(false, names_[index] + ": its store is a copy of another store in group " + group.id +
                       ", so it has no vote; empty its store directory");
+    return;
+  }
+  if (is_external_ && group_ && group_->id != group.id) {
+    report_other_group(group.id, group_->id);
     return;
   }
   if (group_ && group_->id != group.id) {
@@ -213,13 +239,7 @@ void Assembly::adopt(std::size_t index, const Group& group) {
     return;
   }
   if (remembered_ && *remembered_ != group.id) {
-    report(true, "the listed servers now belong to group " + group.id +
-                     ", but this host last used them as group " + *remembered_ +
-                     ", which other hosts may still use | if the data was lost and has not been "
-                     "recovered yet, " +
-                     loss_advice_ +
-                     " | once the new group is the right one and no job holds a lock of the old "
-                     "one, run init-lock --new-group on this host");
+    report_other_group(group.id, *remembered_);
     return;
   }
   const bool fits = group.members.size() == servers_.size();
@@ -253,6 +273,10 @@ void Assembly::check_membership(std::size_t index) {
   }
   if (!server.identity ||
       std::ranges::binary_search(group_->members, server.identity->incarnation)) {
+    return;
+  }
+  if (is_external_) {
+    report(false, names_[index] + ": it no longer has group " + group_->id);
     return;
   }
   if (group_->epoch.value > 1 ||
@@ -462,6 +486,10 @@ std::vector<GroupStep> Assembly::form() {
       return {};
     }
   }
+  if (servers_.front().identity->has_lost_root || (is_external_ && remembered_)) {
+    report(true, external_loss(remembered_.value_or("")));
+    return {};
+  }
   if (remembered_) {
     report(true, "this host last used the listed servers as group " + *remembered_ +
                      ", but all of their stores are now empty; check for a missing mount, or a "
@@ -550,6 +578,9 @@ std::string Assembly::lost_majority() const {
   if (servers_.size() - lost >= majority(servers_.size()) || fatal_problem() != nullptr ||
       moved_to() || unlisted_members() > 0) {
     return "";
+  }
+  if (is_external_) {
+    return external_loss(group_ ? group_->id : remembered_.value_or(""));
   }
   return std::to_string(lost) + " of " + std::to_string(servers_.size()) +
          " lock servers have lost their stores (" + names +

@@ -34,6 +34,7 @@ struct ServerIdentity {
   std::optional<Group> proposed;
   std::optional<std::string> active;  // the id of the group it votes in, in the epoch of `proposed`
   std::optional<Epoch> sealed;        // it keeps what it had when this epoch ended here
+  bool has_lost_root = false;         // It has locks, but no longer the key that names their group.
 
   // The latest epoch of the group before `next` in which it has voted.
   [[nodiscard]] std::optional<Epoch> voted_before(const Group& next) const;
@@ -79,6 +80,8 @@ class Assembly {
 
   // Sets the steps that problems recommend when the data is lost, instead of start_over_advice().
   void set_loss_advice(std::string advice);
+  // Words the problems for a single external store, which has no directory or membership changes.
+  void set_external() { is_external_ = true; }
 
   [[nodiscard]] std::vector<GroupStep> on_identity(std::size_t index, ServerIdentity identity);
   [[nodiscard]] std::vector<GroupStep> on_proposed(std::size_t index, const Group& stands);
@@ -129,6 +132,8 @@ class Assembly {
   void check_same_store(std::size_t index);
   void check_membership(std::size_t index);
   void check_list_length();
+  void report_other_group(const std::string& found, const std::string& used);
+  [[nodiscard]] std::string external_loss(const std::string& used) const;
   [[nodiscard]] std::optional<std::size_t> index_of(const std::string& incarnation) const;
   [[nodiscard]] Group with_listed_names(Group group) const;
   // Counts the members that have not answered and whose recorded address is not listed.
@@ -154,6 +159,7 @@ class Assembly {
   std::string wrong_length_;        // Set while a server is in a first epoch of another size.
   std::vector<AssemblyProblem> problems_;
   std::string loss_advice_ = start_over_advice();
+  bool is_external_ = false;
 };
 
 }  // namespace dexlock

@@ -124,6 +124,7 @@ void CasCatalog::update_root(Change change, SteadyTime began, Handler<void> hand
       handler(found ? Result<void>() : std::unexpected(found.error()));
       return;
     }
+    is_root_unused_ = !*found || (!(*found)->active && (*found)->generation == 1);
     CasRoot next = *found ? **found
                           : CasRoot{.incarnation = std::string(runtime_.new_client_id().text),
                                     .timeline = seen->timeline,

@@ -47,6 +47,8 @@ class CasCatalog {
 
   // This is empty until the root has been read, and if the store has none.
   [[nodiscard]] const std::optional<CasRoot>& root() const { return root_; }
+  // Returns true if the latest read found no root, or one that was never activated or restored.
+  [[nodiscard]] bool is_root_unused() const { return is_root_unused_; }
   // Reads the root unless a read began shortly before `as_of` or later. It then stores what `use`
   // requires.
   void refresh(Use use, SteadyTime as_of, Handler<void> handler);
@@ -99,6 +101,7 @@ class CasCatalog {
   std::optional<CasRoot> root_;
   SteadyTime trusted_until_ = SteadyTime::min();
   bool is_stored_ = false;  // Otherwise root_ is only derived for a new timeline.
+  bool is_root_unused_ = true;
   std::vector<Refresh> refreshing_;
 };
 

@@ -50,7 +50,8 @@ class CasLink final : public Link {
     scan_.emplace(*store_);
     changes_.emplace(*place_, *scan_);
     wait_.emplace(*place_);
-    read_root([this](const Result<void>& done) { done ? greet() : go_down(done.error()); });
+    read_root(
+        [this](const Result<void>& done) { done ? check_first_use() : go_down(done.error()); });
   }
 
   void close() override {
@@ -184,13 +185,36 @@ class CasLink final : public Link {
                       }));
   }
 
-  void greet() {
+  // Locks are written only under an active root. If a root that is read after a lock was listed is
+  // still unused, the original root has therefore been lost.
+  void check_first_use() {
+    if (!catalog_->is_root_unused()) {
+      greet(false);
+      return;
+    }
+    scan_->has_locks([this](const Result<bool>& found) {
+      if (found && *found) {
+        catalog_->distrust_root();
+        read_root([this](const Result<void>& done) {
+          done ? greet(catalog_->is_root_unused()) : go_down(done.error());
+        });
+      } else if (found || found.error().code == Errc::store_gone ||
+                 must_correct(found.error().code)) {
+        greet(false);  // The table may not exist yet, and locking needs no permission to list.
+      } else {
+        go_down(found.error());
+      }
+    });
+  }
+
+  void greet(bool has_lost_root) {
     const CasRoot root = catalog_->root().value_or(CasRoot{});
     place_->epoch = root.epoch;
     posted<LinkGreeting>(handlers_.on_greeting)(
         {.identity = {.incarnation = root.incarnation,
                       .proposed = stored_group(),
-                      .active = root.active ? std::optional(root.group) : std::nullopt},
+                      .active = root.active ? std::optional(root.group) : std::nullopt,
+                      .has_lost_root = has_lost_root},
          .format = options_.format,
          .sync = "commit",
          .boot = "-",

@@ -242,7 +242,7 @@ void CasLock::resolve(const std::string& version) {
     const RegistryShard& content = (*shard)->content;
     known_ = {version, lock_without_key(root_, content, registry_.entry), false};
     if (!content.entries.contains(registry_.entry)) {
-      evaluate(true);
+      evaluate_unregistered();
       return;
     }
     // The key was deleted, unless another client has created and registered it just now.
@@ -254,6 +254,16 @@ void CasLock::resolve(const std::string& version) {
       }
     });
   });
+}
+
+// A held lock is always registered, so a renewal suggests that the whole store has been emptied.
+void CasLock::evaluate_unregistered() {
+  if (std::ranges::none_of(batch_, &Asked::renews)) {
+    evaluate(true);
+    return;
+  }
+  place_.catalog.change_root(
+      {}, [this](const Result<void>& done) { done ? evaluate(true) : give_up(done.error()); });
 }
 
 bool CasLock::needs_proof() const {
@@ -472,9 +482,6 @@ void CasLock::retry() {
       known_ = {std::move(rival.version), std::move(rival.lock), true};
     }
   }
-  const auto renews = [](const Asked& asked) {
-    return std::holds_alternative<Heartbeat>(asked.request);
-  };
   const auto changes_record = [](const Asked& asked) {
     return std::holds_alternative<Accept>(asked.request);
   };
@@ -484,7 +491,8 @@ void CasLock::retry() {
   if (!place_.catalog.may_retry(batch_began_)) {
     give_up(contended_error());
   } else if (++conflicts_ <= kImmediateRetries || has_priority_ ||
-             std::ranges::any_of(batch_, renews) || std::ranges::any_of(waiting_, renews)) {
+             std::ranges::any_of(batch_, &Asked::renews) ||
+             std::ranges::any_of(waiting_, &Asked::renews)) {
     attempt();
   } else {
     const auto took =

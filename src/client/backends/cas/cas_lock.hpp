@@ -54,6 +54,8 @@ class CasLock {
     Request request;
     Link::ReplyHandler handler;
     SteadyTime as_of;  // The root must have been recent at this time.
+
+    [[nodiscard]] bool renews() const { return std::holds_alternative<Heartbeat>(request); }
   };
   struct Known {
     std::string version;  // This is empty if the key is absent.
@@ -78,6 +80,7 @@ class CasLock {
   void attempt();
   void load();
   void resolve(const std::string& version);
+  void evaluate_unregistered();
   [[nodiscard]] bool needs_proof() const;
   void evaluate(bool is_fresh);
   void establish();

@@ -33,6 +33,13 @@ void CasScan::list_from(const std::string& cursor, const std::shared_ptr<Names>&
               }));
 }
 
+void CasScan::has_locks(const CasStore::Handler<bool>& handler, const std::string& cursor) {
+  store_.list(cursor, on_success(handler, [=, this](const Result<CasStore::Page>& page) {
+                page->keys.empty() && !page->next.empty() ? has_locks(handler, page->next)
+                                                          : handler(!page->keys.empty());
+              }));
+}
+
 void CasScan::read_each(const std::shared_ptr<Names>& keys, const TextVisitor& visit,
                         const Done& done) {
   if (keys->empty()) {

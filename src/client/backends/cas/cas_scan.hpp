@@ -38,6 +38,8 @@ class CasScan {
 
   // The names are sorted.
   void list(const CasStore::Handler<Names>& handler);
+  // Stops at the first page that has a lock.
+  void has_locks(const CasStore::Handler<bool>& handler, const std::string& cursor = {});
   // These skip keys that are absent or unreadable, and do not convert the others.
   void visit_locks(Names names, LockVisitor visit, const Done& done);
   void visit_all_locks(const LockVisitor& visit, const Done& done);

@@ -48,7 +48,8 @@ std::string FailoverWait::text() const {
     return {};
   }
   const auto left = std::chrono::ceil<std::chrono::seconds>(remaining());
-  return "after a failover or restore, all locks are blocked until one client has waited " +
+  return std::string(place_.is_bucket ? "after a restore" : "after a failover or restore") +
+         ", all locks are blocked until one client has waited " +
          duration_text(place_.catalog.root()->longest) +
          (left.count() > 0 ? "; the first client has about " + duration_text(left) + " left"
                            : "; that wait starts when a client requests a lock");

@@ -71,7 +71,11 @@ void add_stand_in(Record& record, Epoch epoch, milliseconds span, std::string wh
 
 std::uint64_t next_count(std::uint64_t count) { return std::min(count + 1, kTokenCountMax); }
 
-constexpr const char* kLostInFailover = "whoever held it before the database's failover or restore";
+// Only PostgreSQL has timelines.
+std::string forgotten_holder_name(const CasRoot& root) {
+  return root.timeline > 0 ? "whoever held it before the database's failover or restore"
+                           : "whoever held it before the restore";
+}
 
 // The registry is converted in the same way, so renewals need no registration. The first change in
 // a new epoch does need one, because a shard of the old generation would allow old tokens again.
@@ -109,7 +113,8 @@ StoredLock lock_without_key(const CasRoot& root, const RegistryShard& shard,
   // A client that saw the stand-in of this generation must not be offered its token.
   record.count = was_deleted || root.generation > 1 ? next_count(record.count) : record.count;
   if (!root.settled) {
-    add_stand_in(record, root.epoch, std::max(root.longest, bounds.longest), kLostInFailover);
+    add_stand_in(record, root.epoch, std::max(root.longest, bounds.longest),
+                 forgotten_holder_name(root));
   } else if (was_deleted && !moved) {
     add_stand_in(record, root.epoch, bounds.longest,
                  "whoever held it before its record was deleted");
@@ -143,7 +148,8 @@ StoredLock lock_in(const CasRoot& root, StoredLock lock) {
   }
   if (!root.settled || !holders.empty()) {
     // A fence hook needs the name of the real holder.
-    add_stand_in(record, root.epoch, span, holders.empty() ? kLostInFailover : holders.back().who);
+    add_stand_in(record, root.epoch, span,
+                 holders.empty() ? forgotten_holder_name(root) : holders.back().who);
   }
   std::vector<PastHold> holds = lock.history.holds();
   for (PastHold& hold : holds) {

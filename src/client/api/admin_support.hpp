@@ -1,0 +1,18 @@
+// Reports whether the configured lock servers support an administrative command, so that the
+// program neither recommends it nor asks for confirmation in vain.
+//
+// Threads: any. These calls read the configuration, and contact no server.
+#pragma once
+
+#include "dexlock/error.hpp"
+
+namespace dexlock {
+
+struct MigrationOptions;
+
+// Fails as change_database() would if the lock server is not PostgreSQL.
+[[nodiscard]] Result<void> check_database_support();
+// Returns true if the old servers of this migration support `migrate --all`.
+[[nodiscard]] bool can_migrate_all(const MigrationOptions& options);
+
+}  // namespace dexlock
