@@ -11,6 +11,7 @@
 //            messages  the same of `messages`
 //            batched   the same of `messages`, on one connection to each server
 //            calls     of one client
+//            repeat    exactly NUMBER cycles of one client, for a tool that counts their cost
 //            handoffs  among NUMBER clients
 //            wake      the time from a release to the grant to a waiter in another process
 //            queue     of NUMBER waiters of dex-lock in PROGRAMS processes, see waiters.hpp
@@ -279,6 +280,14 @@ void calls(const Order& order) {
   }
 }
 
+void repeat(const Order& order) {
+  const auto client = order.peer.connect({.servers = order.servers, .lock = numbered_lock(0)});
+  for (std::size_t i = 0; i < order.number; ++i) {
+    client->acquire();
+    client->release();
+  }
+}
+
 void handoffs(const Order& order) {
   std::atomic<std::size_t> grants = 0;
   std::atomic<std::size_t> most_between = 0;  // grants to others while one waited
@@ -502,6 +511,7 @@ int measure(const std::vector<std::string>& words) {
       {"program", cycles_in_one_program},
       {"programs", cycles_in_programs},
       {"calls", calls},
+      {"repeat", repeat},
       {"handoffs", handoffs},
       {"wake", wake},
       {"queue", queue},

@@ -71,6 +71,9 @@ def timed(words, environment):
 class Service:
     """Three servers of one kind."""
 
+    name: str
+    title: str
+
     def __init__(self, bench, scratch):
         self.bench = bench
         self.directory = scratch / self.name
@@ -288,10 +291,10 @@ class Etcd(Service):
         raise NotMeasured("it has no leader")
 
 
-def bound(what, value, limit, more=False):
+def bound(what, value, limit, more=False, form="%10.3g"):
     met = value >= limit if more else value <= limit
-    print("  %-40s %10.3g   to reach: %s %g%s" %
-          (what, value, "at least" if more else "at most", limit, "" if met else "   MISSED"))
+    print("  %-40s %s   to reach: %s %g%s" %
+          (what, form % value, "at least" if more else "at most", limit, "" if met else "   MISSED"))
 
 
 def sync_milliseconds(directory):
@@ -318,10 +321,10 @@ def median(values):
 def find_bench(bin_directory):
     here = pathlib.Path(__file__).resolve().parent
     places = [pathlib.Path(bin_directory)] if bin_directory else [
-        here / "../build/bench/bin", *sorted(here.glob("../build/*/bin"))]
+        here / "../build/release/bin", *sorted(here.glob("../build/*/bin"))]
     for place in places:
         if os.access(place / "peers_bench", os.X_OK):
             return str((place / "peers_bench").resolve())
-    print("no peers_bench in %s; build it: cmake -S . -B build/bench -DDEXLOCK_BENCH=ON "
-          "&& cmake --build build/bench" % (bin_directory or "build/*/bin"), file=sys.stderr)
+    print("no peers_bench in %s; build it: cmake --preset release -DDEXLOCK_BENCH=ON "
+          "&& cmake --build --preset release" % (bin_directory or "build/*/bin"), file=sys.stderr)
     sys.exit(69)
