@@ -1,7 +1,8 @@
 """The process `dex-lock agent`, which holds all locks of this process. docs/agent.md describes its protocol.
 
 The agent is started for the first lock, and again by a child of fork(). A thread reads its events and passes them to
-callbacks, which must not block.
+callbacks, which must not block. The callback for `held` or `released` may also run on the thread that waits for that
+reply, and must tolerate being called twice.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ import atexit
 import contextlib
 import itertools
 import json
+import math
 import os
 import posix  # eventlet makes os.read() wait.
 import subprocess
@@ -20,8 +22,9 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 
 from ._clock import now_ms, require_clock
 from ._errors import Error, error_of
+from ._event_pipe import open_event_pipe
 from ._exit import release_when_finalized
-from ._green import ready_waiter
+from ._flag import Flag
 from ._program import PROTOCOL, cannot_run, choose_program
 from ._request_pipe import RequestPipe
 
@@ -30,6 +33,14 @@ OnEvent = Callable[[Event], None]
 
 LINE_MAX = 65536  # bytes
 BACKLOG_PAUSE = 0.05  # Seconds for the agent to write more events after the pipe was emptied.
+
+_encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+_decode = json.JSONDecoder().raw_decode
+
+
+def encode_keys(keys: Dict[str, Any]) -> bytes:
+    """Returns the part of a request that follows `id` and `do`."""
+    return b"," + _encode(keys)[1:-1].encode() if keys else b""
 
 
 def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
@@ -66,10 +77,10 @@ class Agent:
         self._ids = itertools.count(1)
         self._told: Dict[int, OnEvent] = {}
         self._is_pinging = False
-        self._look_at = 0  # when a lease may be over, unless it is renewed
+        self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
-        self._wait_ready = ready_waiter()
-        self._process, requests, self._output = _start_process()
+        self._process, requests, events = _start_process()
+        self._output = open_event_pipe(events)
         self._input = RequestPipe(requests)
         self._thread = threading.Thread(target=self._listen, name="dex-lock agent", daemon=True)
         try:
@@ -83,7 +94,10 @@ class Agent:
 
     def ask(self, number: int, do: str, on_event: OnEvent, **keys: Any) -> None:
         """`on_event` is told of all events with that number, until forget()."""
-        line = json.dumps({"id": number, "do": do, **keys}, ensure_ascii=False).encode() + b"\n"
+        self.ask_encoded(number, do, on_event, encode_keys(keys))
+
+    def ask_encoded(self, number: int, do: str, on_event: OnEvent, keys: bytes) -> None:
+        line = b'{"id":%d,"do":"%b"%b}\n' % (number, do.encode(), keys)
         if len(line) > LINE_MAX:
             raise Error("the request is too long for dex-lock agent: %d bytes" % len(line), "bad_argument")
         if self.program != os.getpid():
@@ -94,6 +108,11 @@ class Agent:
             self._input.send(line)
         elif self._told.pop(number, None) is not None:
             on_event(self._end_event())
+
+    def read_reply(self, number: int, answered: Flag) -> None:
+        """Waits briefly for `held` or `released` on this thread, unless other requests are waiting for events too."""
+        if len(self._told) - len(self.deadlines) == 1:
+            self._output.read_reply(answered, lambda data: self._on_reply(number, data))
 
     def notify(self, do: str, **keys: Any) -> None:
         """Sends a request and ignores the answer."""
@@ -120,12 +139,15 @@ class Agent:
         """Nobody here waits for the end of its process, which needs no warning."""
         self._process.returncode = 0
 
+    def on_fork_in_child(self) -> None:
+        self._output.stop_sharing()
+
     def on_program_exit(self) -> None:
         self.disown()
         if not hasattr(sys, "last_value") or hasattr(sys, "ps1"):  # An uncaught exception is a crash.
             self.notify("exiting")
         if self.deadlines:
-            release_when_finalized(self._input.detach, self._output)
+            release_when_finalized(self._input.detach, self._output.fd)
 
     def _listen(self) -> None:
         try:
@@ -144,9 +166,8 @@ class Agent:
         partial = b""
         while self.program == os.getpid():  # A greenlet survives fork(), and must not take its parent's events.
             checked_at = now_ms()
-            try:
-                data = posix.read(self._output, 65536)
-            except BlockingIOError:
+            data = self._output.read()
+            if data is None:
                 self._end_overdue(checked_at)
                 self._wait_for_events(0)
                 continue
@@ -155,19 +176,38 @@ class Agent:
             *lines, partial = (partial + data).split(b"\n")
             for line in lines:
                 self._on_event(json.loads(line))
+            self._output.discard(data)
             self._wait_for_events(BACKLOG_PAUSE)
 
     def _wait_for_events(self, least: float) -> None:
-        limit = max(least, (self._look_at - now_ms()) / 1000, 0.001) if self.deadlines else None
-        self._wait_ready(self._output, False, limit)
+        limit = max(least, (self._look_at - now_ms()) / 1000, 0.001)
+        self._output.wait(None if limit == math.inf else limit)
 
     def _end_overdue(self, now: int) -> None:
         """Reports expired leases, even if the agent is stopped. All events sent before `now` have been read."""
+        if now < self._look_at:
+            return
+        self._look_at = math.inf  # A caller that adds a deadline from now on leaves its reply to this thread.
         for number, deadline in list(self.deadlines.items()):
             if deadline <= now:
                 why = self._why_overdue.pop(number, "the agent did not report a renewal in time")
                 self._on_event({"event": "lost", "id": number, "why": why})
-        self._look_at = min(list(self.deadlines.values()), default=0)
+        self._look_at = min(list(self.deadlines.values()), default=math.inf)
+
+    def _on_reply(self, number: int, data: bytes) -> bool:
+        """Handles `data` if it is just the usual reply. Returns False if the thread that reads events needs it."""
+        told = self._told.get(number)
+        if told is None:
+            return False
+        if data == b'{"event":"released","id":%d}\n' % number:
+            told({"event": "released", "id": number})
+            return True
+        if not data.startswith(b'{"event":"held","id":%d,' % number) or data.find(b"\n") != len(data) - 1:
+            return False
+        event = _decode(data.decode())[0]
+        deadline = self.deadlines.setdefault(number, event["deadline_ms"] or 0)
+        told(event)
+        return self._look_at <= deadline
 
     def _on_event(self, event: Event) -> None:
         self.events_received += 1
@@ -183,8 +223,10 @@ class Agent:
                     self._why_overdue.pop(lock, None)
         elif kind == "overdue" and event["lock"] in self.deadlines:
             self._why_overdue[event["lock"]] = event["why"]
-        elif kind == "held" and number in self._told:
-            self.deadlines[number] = deadline = event["deadline_ms"] or 0
+        elif kind == "held":
+            deadline = event["deadline_ms"] or 0
+            if number in self._told:
+                self.deadlines.setdefault(number, deadline)
             self._look_at = min(self._look_at, deadline)
         elif kind == "lost":
             self.deadlines.pop(number, None)
@@ -199,9 +241,10 @@ class Agent:
             told = self._told.pop(number, None)
             if told is not None:
                 _tell(told, self._end_event())
+        self._output.stop_sharing()
         with contextlib.suppress(OSError):  # The program may have closed all its descriptors.
             self._input.close()
-            posix.close(self._output)
+            posix.close(self._output.fd)
         self._process.wait()
 
     def _end_event(self) -> Event:
@@ -249,6 +292,9 @@ def _leave_parents_agent() -> None:
 def agent() -> Agent:
     """That of this process, started if there is none."""
     global _agent
+    running = _agent
+    if running is not None and not running.ended and running.program == os.getpid():
+        return running
     with _starting():
         _leave_parents_agent()
         if _agent is None or _agent.ended:
@@ -258,6 +304,8 @@ def agent() -> Agent:
 
 def _after_fork_in_child() -> None:
     _mutexes.clear()
+    if _agent is not None:
+        _agent.on_fork_in_child()
     _leave_parents_agent()
 
 

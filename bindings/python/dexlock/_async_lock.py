@@ -17,7 +17,7 @@ from ._errors import AlreadyDone, Busy, Error, Lost
 from ._hold import Hold
 from ._lock_base import LockBase
 from ._outcome import has_left_thread_running, has_succeeded
-from ._owners import current_owner
+from ._owners import Owner, current_owner
 from ._turns import Turn
 
 Function = TypeVar("Function", bound=Callable[..., Awaitable[Any]])
@@ -158,9 +158,7 @@ class AsyncLock(LockBase):
             self._task.cancel()
 
     async def _take(self, wait: Optional[float]) -> None:
-        if self._is_parents():
-            self._begin_anew()
-        _arguments.check_types(self._keys)
+        self._prepare()
         if wait == -1:
             _arguments.warn("wait=-1 waits indefinitely, as it does for Lock; pass None for that, or 0 not to wait")
         woken = AsyncFlag()
@@ -173,7 +171,7 @@ class AsyncLock(LockBase):
                 self._turns.join(turn)
                 if self._turns.first() is not turn and not await woken.wait(wait):
                     raise Busy("another task of this program holds the lock: " + self.name)
-                hold = await self._ask(self._rest_of(wait, began))
+                hold = await self._ask(turn.owner, self._rest_of(wait, began))
             except BaseException:
                 self._turns.leave(turn)
                 raise
@@ -181,7 +179,7 @@ class AsyncLock(LockBase):
         if self._on_wanted is not None:
             hold.listen(functools.partial(call_soon, asyncio.get_running_loop(), _run_callback, self._on_wanted))
 
-    async def _ask(self, wait: Optional[float]) -> Hold:
+    async def _ask(self, owner: Owner, wait: Optional[float]) -> Hold:
         loop = asyncio.get_running_loop()
         settled = AsyncFlag()
         lost = self._lost = asyncio.Event()
@@ -194,7 +192,7 @@ class AsyncLock(LockBase):
             if self._on_lost is not None:
                 _run_callback(self._on_lost, why)
 
-        hold = Hold(agent(), settled.set, lambda why: call_soon(loop, on_loss, why), self._on_wait)
+        hold = Hold(agent(), owner, settled.set, lambda why: call_soon(loop, on_loss, why), self._on_wait)
         try:
             hold.begin(self._request(wait))
             await wait_for_async(settled, hold.agent, wait)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import threading
 import time
 from typing import Any, Callable, List, Optional
 
 from ._agent import Agent, Event, checked
 from ._errors import Error
+from ._flag import Flag
 
 USUAL_ANSWER_TIME = 5.0  # seconds
 PING_PERIOD = 0.25  # seconds
@@ -43,8 +43,10 @@ class Watchdog:
         self._agent.ping()
 
 
-def wait_for(answered: threading.Event, agent: Agent, expected: Optional[float]) -> None:
+def wait_for(answered: Flag, agent: Agent, expected: Optional[float]) -> None:
     """`expected` is the time that the agent should need, or None if it may take any time."""
+    if answered.is_set:
+        return
     watchdog = Watchdog(agent, expected)
     while not answered.wait(watchdog.pause()):
         watchdog.check()
@@ -96,10 +98,24 @@ def call(agent: Agent, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any
     """Returns the answer to a request, or raises its refusal."""
     number = agent.new_id()
     answers: List[Event] = []
-    answered = threading.Event()
+    answered = Flag()
     try:
         agent.ask(number, do, _collector(answers, answered.set), **keys)
         wait_for(answered, agent, expected)
+    finally:
+        agent.forget(number)
+    return checked(answers[0])
+
+
+def call_release(agent: Agent, keys: bytes) -> Event:
+    """Does the same as call() for a release, whose reply this thread may read itself."""
+    number = agent.new_id()
+    answers: List[Event] = []
+    answered = Flag()
+    try:
+        agent.ask_encoded(number, "release", _collector(answers, answered.set), keys)
+        agent.read_reply(number, answered)
+        wait_for(answered, agent, USUAL_ANSWER_TIME)
     finally:
         agent.forget(number)
     return checked(answers[0])
@@ -109,7 +125,7 @@ def call_briefly(agent: Agent, do: str, limit: float, **keys: Any) -> Optional[E
     """Returns the event that answers a request within `limit` seconds, if there is one."""
     number = agent.new_id()
     answers: List[Event] = []
-    answered = threading.Event()
+    answered = Flag()
     try:
         agent.ask(number, do, _collector(answers, answered.set), **keys)
         return answers[0] if answered.wait(limit) else None

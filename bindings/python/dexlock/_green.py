@@ -26,6 +26,10 @@ def _patcher() -> Optional[str]:
     return None
 
 
+def has_greenlets() -> bool:
+    return "greenlet" in sys.modules and _patcher() is not None
+
+
 def current_thread() -> object:
     """Returns an object that identifies the calling thread, or the calling greenlet if those replace threads."""
     greenlet: Any = sys.modules.get("greenlet")

@@ -9,11 +9,13 @@ import warnings
 from typing import Any, Callable, Dict, NamedTuple, Optional
 
 from . import _owners
-from ._agent import Agent, Event
+from ._acquire_request import AcquireRequest
+from ._agent import Agent, Event, encode_keys
 from ._arguments import warn
-from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly
+from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_release, wait_for
 from ._clock import now_ms
 from ._errors import Error, Lost, error_of
+from ._flag import Flag
 from ._outcome import failure_status, has_succeeded, is_clean_exit, is_interruption
 
 ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
@@ -45,10 +47,10 @@ class Wanted(NamedTuple):
 class Hold:
     """The functions are called on the agent's thread, where nobody may wait."""
 
-    def __init__(self, agent: Agent, settled: Callable[[], None], lost: Callable[[str], None],
+    def __init__(self, agent: Agent, owner: _owners.Owner, settled: Callable[[], None], lost: Callable[[str], None],
                  waiting: Optional[Callable[[str], object]]) -> None:
         self.agent = agent
-        self.process = os.getpid()
+        self.process = agent.program
         self.token = 0
         self.tokens: Dict[str, int] = {}
         self.previous: Optional[Predecessor] = None
@@ -60,7 +62,8 @@ class Hold:
         self.job_done = False
         self.interrupted = False  # A signal has ended the work, and may have left its children running.
         self.seen_expired = False  # The latest time that the work checked, the lease had expired.
-        self._owner = _owners.current_owner()
+        self._owner = owner
+        self._is_job = False
         self._is_once = False
         self._records_outcome = False
         self._failure_status = 1
@@ -69,19 +72,15 @@ class Hold:
         self._lost = lost
         self._waiting = waiting
 
-    @property
-    def _is_job(self) -> bool:
-        return self._is_once or self._records_outcome
+    def begin(self, request: AcquireRequest) -> None:
+        self._is_once = request.is_once
+        self._records_outcome = request.records_outcome
+        self._is_job = request.is_once or request.records_outcome
+        self.agent.ask_encoded(self._number, request.do, self._on_event, request.keys)
 
-    def begin(self, keys: Dict[str, Any]) -> None:
-        self._is_once = keys["once"] is not None
-        self._records_outcome = bool(keys.pop("record_outcome", False))
-        # An agent that is too old for an option refuses these requests instead of ignoring the option.
-        if self._records_outcome or keys.get("latest") or keys["reservation_key"] is not None:
-            request = "acquire_extended"
-        else:
-            request = "acquire" if keys.get("order") is None else "acquire_ordered"
-        self.agent.ask(self._number, request, self._on_event, **keys)
+    def wait(self, settled: Flag, expected: Optional[float]) -> None:
+        self.agent.read_reply(self._number, settled)
+        wait_for(settled, self.agent, expected)
 
     def listen(self, on_wanted: Callable[[Wanted], None]) -> None:
         """Once the lock can be answered for. Tells also what came before."""
@@ -149,8 +148,9 @@ class Hold:
         elif self._is_job and is_clean_exit(error):
             with contextlib.suppress(RuntimeWarning):  # The release must follow even if warnings are errors.
                 warn("the job is not recorded as done, because a signal or an event loop may have caused the exit")
-        self.interrupted = is_interruption(error)
-        self._failure_status = failure_status(error)
+        if error is not None:
+            self.interrupted = is_interruption(error)
+            self._failure_status = failure_status(error)
 
     def note_done(self) -> None:
         """Marks the job as done, unless the work may have stopped early because it saw a loss.
@@ -165,7 +165,8 @@ class Hold:
         """The lock is free when this returns; or soon, if too few lock servers answer."""
         self.begin_release()
         try:
-            self.on_released(self.call("release", **self._release_keys()))
+            keys = b',"lock":%d%b' % (self._number, encode_keys(self._release_keys()))
+            self.on_released(call_release(self.agent, keys))
         except Error as error:
             self.on_unconfirmed(error)
         except BaseException:  # Ctrl-C, perhaps before anything was sent
@@ -218,7 +219,11 @@ class Hold:
         self.agent.forget(self._number)
 
     def _release_keys(self) -> Dict[str, Any]:
-        keys: Dict[str, Any] = {"done": self.job_done and self._is_once, "unless_children": self.interrupted}
+        keys: Dict[str, Any] = {}
+        if self.job_done and self._is_once:
+            keys["done"] = True
+        if self.interrupted:
+            keys["unless_children"] = True
         if self._records_outcome:
             keys["exit_status"] = 0 if self.job_done else self._failure_status
         return keys
@@ -256,7 +261,7 @@ class Hold:
         self._lost(why)
 
     def _tell_wanted(self) -> None:
-        while self._on_wanted is not None:
+        while self._on_wanted is not None and not self._unheard.empty():
             try:
                 wanted = self._unheard.get_nowait()
             except queue.Empty:

@@ -12,12 +12,12 @@ from typing import Any, Callable, Optional, Type, TypeVar
 
 from . import _arguments
 from ._agent import agent
-from ._calls import wait_for
 from ._errors import AlreadyDone, Busy, Error, Lost
+from ._flag import Flag
 from ._hold import Hold, Wanted
 from ._lock_base import LockBase
 from ._outcome import has_succeeded
-from ._owners import current_owner
+from ._owners import Owner, current_owner
 from ._turns import Turn
 
 SomeLock = TypeVar("SomeLock", bound="Lock")
@@ -128,10 +128,8 @@ class Lock(LockBase):
         return hold.remaining()
 
     def _take(self, wait: Optional[float]) -> None:
-        if self._is_parents():
-            self._begin_anew()
-        _arguments.check_types(self._keys)
-        woken = threading.Event()
+        self._prepare()
+        woken = Flag()
         turn = Turn(current_owner(), woken.set)
         with self._deadlock_check(_arguments.wait_seconds(wait), turn.owner, blocks_thread=True) as wait:
             began = time.monotonic()
@@ -139,20 +137,21 @@ class Lock(LockBase):
                 self._turns.join(turn)
                 if self._turns.first() is not turn and not woken.wait(wait):
                     raise Busy("another thread of this program holds the lock: " + self.name)
-                hold = self._ask(self._rest_of(wait, began))
+                hold = self._ask(turn.owner, self._rest_of(wait, began))
             except BaseException:
                 self._turns.leave(turn)
                 raise
         self._turn, self._hold = turn, hold
         hold.listen(self._tell_wanted)
 
-    def _ask(self, wait: Optional[float]) -> Hold:
-        settled = threading.Event()
-        self._lost.clear()
-        hold = Hold(agent(), settled.set, self._tell_lost, self._on_wait)
+    def _ask(self, owner: Owner, wait: Optional[float]) -> Hold:
+        settled = Flag()
+        if self._lost.is_set():
+            self._lost.clear()
+        hold = Hold(agent(), owner, settled.set, self._tell_lost, self._on_wait)
         try:
             hold.begin(self._request(wait))
-            wait_for(settled, hold.agent, wait)
+            hold.wait(settled, wait)
         except BaseException:  # Ctrl-C, most likely
             hold.cancel()
             raise

@@ -7,13 +7,14 @@ import contextvars
 import os
 import sys
 import time
-from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple, TypeVar
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, Optional, Tuple, TypeVar
 
 from . import _arguments
+from ._acquire_request import AcquireRequest
 from ._arguments import Names
 from ._errors import Busy, Deadlock, Lost
 from ._hold import Hold, Predecessor, Wanted
-from ._owners import Owner, is_held_by_waiter
+from ._owners import Owner, is_any_held, is_held_by_waiter
 from ._turns import Turn, Turns
 
 OneLock = TypeVar("OneLock", bound="LockBase")
@@ -29,7 +30,8 @@ class LockBase:
     """The lock called `name`. See __init__ for the options."""
 
     _AWAITS_CALLBACKS = False
-    _RUNTIME_STATE: Tuple[str, ...] = ("_hold", "_turns", "_turn", "_calls", "_process", "_decorator", "_lost")
+    _RUNTIME_STATE: Tuple[str, ...] = ("_hold", "_turns", "_turn", "_calls", "_process", "_decorator", "_lost",
+                                       "_last_request")
 
     def __init__(self, name: str, *, wait: Optional[float] = None, timeout: float = 30, stop_timeout: float = 0,
                  shared: bool = False, permits: int = 1, of: Optional[int] = None, also: Names = (),
@@ -160,6 +162,7 @@ class LockBase:
         self._turn: Optional[Turn] = None
         self._calls: List[Any] = []  # These are the copies that calls of a decorated function hold.
         self._decorator: Any = None  # This object is such a copy of that lock.
+        self._last_request: Optional[AcquireRequest] = None
         self._process = os.getpid()
 
     def _is_parents(self) -> bool:
@@ -211,13 +214,16 @@ class LockBase:
         self._hold = self._turn = None
         return hold, turn
 
-    @contextlib.contextmanager
-    def _deadlock_check(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> Iterator[Optional[float]]:
+    def _deadlock_check(self, wait: Optional[float], caller: Owner,
+                        blocks_thread: bool) -> ContextManager[Optional[float]]:
         """Raises Deadlock if the caller would wait for itself indefinitely. It yields the time to wait."""
         is_exclusive = not self._keys["shared"] and "of" not in self._keys
         if wait is not None or not is_exclusive or not self._is_held_by(caller, blocks_thread):
-            yield wait
-            return
+            return contextlib.nullcontext(wait)
+        return self._waiting_for_itself()
+
+    @contextlib.contextmanager
+    def _waiting_for_itself(self) -> Iterator[Optional[float]]:
         deadlock = Deadlock("this thread or task already holds the lock %r and would wait for itself indefinitely; "
                             "release it first, or use dexlock.RLock in both places" % self.name)
         if self._keys["once"] is None and self._keys["waiting_max"] is None:
@@ -233,6 +239,8 @@ class LockBase:
         turn = self._turn
         if turn is not None and turn.owner.is_blocked_by(caller, blocks_thread):
             return True
+        if not is_any_held():
+            return False
         keys = self._keys
         held = [is_held_by_waiter(name, caller, blocks_thread)
                 for name in [keys["name"], *keys["also"], *keys["any"]] if name is not None]
@@ -243,11 +251,15 @@ class LockBase:
         """A wait of 0 would be a different request, so some time is always left."""
         return max(wait - (time.monotonic() - began), 0.001) if wait else wait
 
-    def _request(self, wait: Optional[float]) -> Dict[str, Any]:
-        script = os.path.basename(sys.argv[0] if sys.argv else "")
-        return {
-            **self._keys,
-            "reservation_key": _arguments.key_or_default(self._keys.get("reservation_key")),
-            "wait_ms": None if wait is None else round(wait * 1000),
-            "command": "%s (pid %d)" % ("python" if script in ("", "-c", "-m") else script, os.getpid()),
-        }
+    def _prepare(self) -> None:
+        if self._is_parents():
+            self._begin_anew()
+        if self._last_request is None:
+            _arguments.check_types(self._keys)
+
+    def _request(self, wait: Optional[float]) -> AcquireRequest:
+        options = (None if wait is None else round(wait * 1000),
+                   _arguments.key_or_default(self._keys.get("reservation_key")), sys.argv[0] if sys.argv else "")
+        if self._last_request is None or self._last_request.call_options != options:
+            self._last_request = AcquireRequest(self._keys, options)
+        return self._last_request

@@ -27,6 +27,8 @@ class Owner(NamedTuple):
 
 def _pool_job() -> Optional[object]:
     """Returns an object that identifies the job that a ThreadPoolExecutor is running on this thread."""
+    if "concurrent.futures.thread" not in sys.modules:
+        return None
     frame: Optional[FrameType] = sys._getframe()
     while frame is not None:
         if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
@@ -36,10 +38,8 @@ def _pool_job() -> Optional[object]:
 
 
 def current_owner() -> Owner:
-    try:
-        task = asyncio.current_task()
-    except RuntimeError:
-        task = None
+    loop = asyncio._get_running_loop()
+    task = None if loop is None else asyncio.current_task(loop)
     return Owner(os.getpid(), current_thread(), task, _pool_job())
 
 
@@ -64,6 +64,10 @@ def register(hold: object, owner: Owner, names: Iterable[str]) -> None:
 def unregister(hold: object) -> None:
     for holders in _by_hold.pop(hold, ()):
         holders.owners.pop(hold, None)
+
+
+def is_any_held() -> bool:
+    return bool(_by_hold)
 
 
 def is_held_by_waiter(name: str, waiter: Owner, blocks_thread: bool) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import math
-import threading
 from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
 
 from . import _arguments
@@ -12,6 +11,7 @@ from ._agent import Event, agent, checked
 from ._arguments import Names
 from ._calls import USUAL_ANSWER_TIME, AsyncFlag, call, call_async, wait_for, wait_for_async
 from ._errors import Deadlock, Error, OutcomeUnknown
+from ._flag import Flag
 from ._owners import current_owner, is_held_by_waiter
 
 OnWait = Optional[Callable[[str], object]]
@@ -43,7 +43,7 @@ def reserve(name: str, key: Optional[str] = None, *, duration: Optional[float] =
     interruption, the reservation may exist, and it is safe to call reserve() again or unreserve().
     """
     keys = _reserve_keys(name, key, duration, note, shared, permits, of, any_of)
-    answered = threading.Event()
+    answered = Flag()
     change = _Change(answered.set, on_wait)
     wait = _arguments.wait_seconds(wait)
     with change.reserving(keys, wait, blocks_thread=True):
@@ -155,7 +155,7 @@ def _unknown(why: str) -> OutcomeUnknown:
 
 
 def _end(name: str, **keys: Any) -> List[Reservation]:
-    answered = threading.Event()
+    answered = Flag()
     change = _Change(answered.set)
     with change.pending("unreserve", name=name, **keys):
         wait_for(answered, change.agent, USUAL_ANSWER_TIME)

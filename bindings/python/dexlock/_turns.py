@@ -28,8 +28,8 @@ class Turns:
 
     def first(self) -> Optional[Turn]:
         try:
-            return self._queue[0]
-        except IndexError:
+            return self._queue[0] if self._queue else None
+        except IndexError:  # Another thread has just left.
             return None
 
     def join(self, turn: Turn) -> None:

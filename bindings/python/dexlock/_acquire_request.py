@@ -1,0 +1,34 @@
+"""The encoded request for a lock, which a lock object reuses for as long as nothing in it changes."""
+
+from __future__ import annotations
+
+import os
+from typing import Any, Dict, Optional, Tuple
+
+from ._agent import encode_keys
+
+# These can change between two calls: the wait in milliseconds, the reservation key and the path of the script.
+CallOptions = Tuple[Optional[int], Optional[str], str]
+
+
+class AcquireRequest:
+
+    def __init__(self, lock_options: Dict[str, Any], call_options: CallOptions) -> None:
+        self.call_options = wait_ms, reservation_key, path = call_options
+        script = os.path.basename(path)
+        keys: Dict[str, Any] = {
+            **lock_options,
+            "reservation_key": reservation_key,
+            "wait_ms": wait_ms,
+            "command": "%s (pid %d)" % ("python" if script in ("", "-c", "-m") else script, os.getpid()),
+        }
+        self.is_once = keys["once"] is not None
+        self.records_outcome = bool(keys.pop("record_outcome", False))
+        # An agent that is too old for an option refuses these requests instead of ignoring the option.
+        if self.records_outcome or keys.get("latest") or reservation_key is not None:
+            self.do = "acquire_extended"
+        else:
+            self.do = "acquire" if keys.get("order") is None else "acquire_ordered"
+        # Every agent treats these values like a missing key.
+        self.keys = encode_keys({key: value for key, value in keys.items()
+                                 if value is not None and value is not False and value != []})
