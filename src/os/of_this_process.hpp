@@ -5,22 +5,22 @@
 // Threads: any.
 #pragma once
 
-#include <unistd.h>
-
 #include <atomic>
 #include <memory>
+
+#include "os/platform/own_pid.hpp"
 
 namespace dexlock {
 
 template <class T>
 [[nodiscard]] T& of_this_process() {
   struct Owned {
-    const pid_t process = ::getpid();
+    const pid_t process = own_pid();
     T object;
   };
   static std::atomic<Owned*> current = nullptr;
   Owned* known = current.load();
-  while (known == nullptr || known->process != ::getpid()) {
+  while (known == nullptr || known->process != own_pid()) {
     auto made = std::make_unique<Owned>();
     if (current.compare_exchange_strong(known, made.get())) {
       return made.release()->object;
