@@ -22,7 +22,7 @@ void append_ballot(std::string& out, const Ballot& ballot) {
          '.', ballot.fast);
 }
 
-std::optional<Ballot> parse_ballot(std::string_view text) {
+[[gnu::flatten]] std::optional<Ballot> parse_ballot(std::string_view text) {
   std::array<std::uint32_t, 5> numbers{};
   for (std::size_t i = 0; i < numbers.size(); ++i) {
     if (i > 0 && !text.starts_with('.')) {

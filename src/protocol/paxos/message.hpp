@@ -45,6 +45,7 @@ struct Accept {
   // In a group of one, this is the ballot of the record that Prepare returned. It is empty if the
   // request uses a sticky promise. It is not sent, and only acceptors inside the client read it.
   std::optional<Ballot> basis = {};
+  friend bool operator==(const Accept&, const Accept&) = default;
 
   [[nodiscard]] bool is_stale_for(const Ballot& accepted) const {
     return basis && *basis != accepted && ballot != accepted;
@@ -58,6 +59,7 @@ struct Fast {
   Ticket asker;  // who, and for what; its number: how many grants there were by the one it had last
   OpId op;
   bool others_wait = false;  // A server sets this for the waiters that it keeps in memory.
+  friend bool operator==(const Fast&, const Fast&) = default;
 };
 
 // A sign of life of one holder: volatile, never synced, outside consensus.

@@ -196,8 +196,14 @@ ProposerOutput Proposer::on_fast_phase() {
       return other->accepted == vote->accepted && other->value == vote->value;
     }));
   };
-  const auto most = std::ranges::max_element(votes, {}, equal_to);
-  const std::size_t count = most == votes.end() ? 0 : equal_to(*most);
+  auto most = votes.end();
+  std::size_t count = 0;
+  for (auto vote = votes.begin(); vote != votes.end() && count < votes.size(); ++vote) {
+    if (const std::size_t equal = equal_to(*vote); equal > count) {
+      most = vote;
+      count = equal;
+    }
+  }
   if (count < fast_quorum(servers_)) {
     const bool heard = answers() >= majority(servers_) || servers_ - failed < majority(servers_);
     // The last ones may tell that of several rivals nobody has been chosen.

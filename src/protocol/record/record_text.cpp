@@ -77,7 +77,7 @@ std::optional<std::string> parse_free_text(std::string_view text, std::size_t by
   return text.size() > bytes_max ? std::nullopt : unescape_text(text);
 }
 
-std::optional<Holder> parse_holder(std::string_view text) {
+[[gnu::flatten]] std::optional<Holder> parse_holder(std::string_view text) {
   const auto parts = split_fields(text, ':', kFieldsMax);
   if (!parts || parts->size() < kHolderFields) {
     return std::nullopt;
@@ -134,7 +134,7 @@ bool parse_holders(std::string_view text, std::vector<Holder>& holders) {
   return true;
 }
 
-std::optional<Departed> parse_departed(std::string_view text) {
+[[gnu::flatten]] std::optional<Departed> parse_departed(std::string_view text) {
   const auto parts = split_fields(text, ':', 5);
   if (!parts || parts->size() != 5) {
     return std::nullopt;

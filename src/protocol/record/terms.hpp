@@ -32,6 +32,7 @@ struct Claim {
   Mode mode = Mode::exclusive;
   std::uint32_t weight = 1;
   std::uint32_t capacity = 1;
+  friend bool operator==(const Claim&, const Claim&) = default;
 };
 
 // One grant. The token alone does not name it: a value that was never chosen may show the same

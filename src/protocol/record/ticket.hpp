@@ -25,6 +25,7 @@ struct Ticket {
   std::chrono::milliseconds ttl{};  // not refreshed for that long: dropped
   ProposerId proposer;              // whoever hands the lock over gets it this one's promises
   std::string who;
+  friend bool operator==(const Ticket&, const Ticket&) = default;
 };
 
 inline constexpr std::size_t kTicketsPerReplyMax = 64;

@@ -132,7 +132,7 @@ const State* LockView::newest() const {
   for (const auto& state : states_) {
     if (state && (newest == nullptr || state->accepted > newest->accepted ||
                   (state->accepted == newest->accepted && state->accepted.fast != 0 &&
-                   is_likelier(*state, *newest)))) {
+                   state->value != newest->value && is_likelier(*state, *newest)))) {
       newest = &*state;
     }
   }

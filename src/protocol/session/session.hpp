@@ -260,6 +260,7 @@ class Session {
   void set_attempt_limit(Nanoseconds limit) { setup_.attempt_limit = limit; }
   // Returns true if this client waits for the lock in the queue.
   [[nodiscard]] bool in_line() const;
+  [[nodiscard]] bool waits_for_fast_quorum() const { return proposer_.waits_for_fast_quorum(); }
   // From the next refresh of its ticket, a waiter on slow servers has longer to claim a handover.
   void set_reply_delay(Nanoseconds delay) {
     place_.set_claim(claim_with_delay(setup_.terms, delay));

@@ -57,26 +57,27 @@ Operation Session::granting(GrantChange grant, Instant now) {
     acquiring.op = draw_op();
     acquiring.sent.reset();
   }
-  const AcquireSpec spec{.claim = setup_.claim,
-                         .op = acquiring.op,
-                         .epoch = setup_.epoch,
-                         .terms = setup_.terms,
-                         .who = setup_.who,
-                         .holders_max = setup_.holders_max,
-                         .keep_unfenced = setup_.fences,
-                         .job = setup_.job,
-                         .reservation_key = setup_.reservation_key,
-                         .now = wall_time_};
-  return Operation{.claim = setup_.claim,
-                   .change =
-                       [spec, grant = std::move(grant), departed = place_.departed(now),
-                        known = setup_.known_token](const Record& base, const auto& queue) {
-                         return make_token(spec.epoch, base.count) < known
-                                    ? Change::decline(Declined::set_back)
-                                    : grant(base, spec, departed.waiting(base, queue));
-                       },
-                   .want_sticky = setup_.sticky_promises,
-                   .op = spec.op};
+  AcquireSpec spec{.claim = setup_.claim,
+                   .op = acquiring.op,
+                   .epoch = setup_.epoch,
+                   .terms = setup_.terms,
+                   .who = setup_.who,
+                   .holders_max = setup_.holders_max,
+                   .keep_unfenced = setup_.fences,
+                   .job = setup_.job,
+                   .reservation_key = setup_.reservation_key,
+                   .now = wall_time_};
+  return Operation{
+      .claim = setup_.claim,
+      .change =
+          [spec = std::move(spec), grant = std::move(grant), departed = place_.departed(now),
+           known = setup_.known_token](const Record& base, const auto& queue) {
+            return make_token(spec.epoch, base.count) < known
+                       ? Change::decline(Declined::set_back)
+                       : grant(base, spec, departed.waiting(base, queue));
+          },
+      .want_sticky = setup_.sticky_promises,
+      .op = acquiring.op};
 }
 
 void Session::start_acquire(SessionOutput& output, Instant now) {

@@ -46,6 +46,9 @@ class ParseCache {
   // The slots are used in turn. They become more only when a text comes back that was pushed out:
   // for a program with one lock, many would cost more in the processor's cache than they save.
   const Slot& slot_of(std::string_view text) {
+    if (const Slot& latest = slots_[parsed_ % slots_.size()]; latest.text == text) {
+      return latest;
+    }
     const auto hash = static_cast<std::uint32_t>(std::hash<std::string_view>()(text));
     Mark& mark = marks_[hash % (2 * kSlotsMax)];
     if (mark.hash == hash) {

@@ -412,22 +412,11 @@ std::optional<ClientLine> read_line(std::string_view verb, LineFields& fields) {
   return verb == "prune" ? std::optional<ClientLine>(read_prune(fields)) : std::nullopt;
 }
 
-void append_asked(std::string& out, const Where& where, const std::string& key,
-                  const Request& asked, bool brief) {
-  append(out, brief ? kBrief : "", kKeyVerbs[asked.index()].verb, ' ');
-  append_where(out, where);
-  append(out, ' ', key, ' ');
-  if (const auto* post = std::get_if<Post>(&asked)) {
-    append_rest(out, *post, brief);
-  } else if (const auto* read = std::get_if<Read>(&asked)) {
-    append_rest(out, *read, brief);
-  } else {
-    std::visit([&](const auto& request) { append_rest(out, request); }, asked);
-  }
-}
-
 void append_asked(std::string& out, const KeyRequest& asked) {
-  append_asked(out, asked.where, asked.key, asked.request, asked.brief);
+  append(out, asked.brief ? kBrief : "", kKeyVerbs[asked.request.index()].verb, ' ');
+  append_where(out, asked.where);
+  append(out, ' ', asked.key, ' ');
+  append_arguments(out, asked.request, asked.brief);
 }
 
 // Returns false if the request must not be marked in this way.
@@ -491,11 +480,25 @@ std::string request_line(const NumberedRequest& request) {
   return line;
 }
 
-void set_request_line(std::string& line, std::uint32_t id, const Where& where,
-                      const std::string& key, const Request& request, bool brief) {
+void append_arguments(std::string& out, const Request& request, bool brief) {
+  if (const auto* post = std::get_if<Post>(&request)) {
+    append_rest(out, *post, brief);
+  } else if (const auto* read = std::get_if<Read>(&request)) {
+    append_rest(out, *read, brief);
+  } else {
+    std::visit([&](const auto& other) { append_rest(out, other); }, request);
+  }
+}
+
+void set_request_line(std::string& line, std::uint32_t id, std::string_view where,
+                      std::string_view key, const Request& request, bool brief,
+                      std::string_view arguments) {
   line.clear();
-  append(line, id, ' ');
-  append_asked(line, where, key, request, brief);
+  append(line, id, ' ', brief ? kBrief : "", kKeyVerbs[request.index()].verb, ' ', where, ' ', key,
+         ' ', arguments);
+  if (arguments.empty()) {
+    append_arguments(line, request, brief);
+  }
   INVARIANT(line.size() <= kLineBytesMax);
 }
 

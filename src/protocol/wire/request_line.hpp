@@ -176,9 +176,13 @@ struct WireError {
 
 // Without the newline.
 [[nodiscard]] std::string request_line(const NumberedRequest& request);
-// That of a KeyRequest, of which no copy is made, in place of what `line` was.
-void set_request_line(std::string& line, std::uint32_t id, const Where& where,
-                      const std::string& key, const Request& request, bool brief = false);
+// Appends the fields that follow the lock's name.
+void append_arguments(std::string& out, const Request& request, bool brief);
+// Replaces `line` with the line of a KeyRequest, without copying the request. `arguments` may be
+// empty, or else comes from append_arguments().
+void set_request_line(std::string& line, std::uint32_t id, std::string_view where,
+                      std::string_view key, const Request& request, bool brief,
+                      std::string_view arguments);
 // To load these, in as many lines as hold them, at least one, each with the next `number`. None
 // says that this is all.
 [[nodiscard]] std::vector<std::string> request_lines(const Where& where,

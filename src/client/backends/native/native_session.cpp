@@ -9,8 +9,10 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/fields.hpp"
 #include "protocol/wire/reply_line.hpp"
 #include "protocol/wire/self_report.hpp"
+#include "protocol/wire/sent_write.hpp"
 
 namespace dexlock {
 namespace {
@@ -27,8 +29,14 @@ class NativeSession final : public Conversation {
   void request(const Where& where, const std::string& name, const Request& request,
                Link::ReplyHandler handler) override {
     const std::uint32_t id = next_number();
-    requested_.emplace_back(id, std::move(handler));
-    set_request_line(line_, id, where, name, request, brief_);
+    if (where_ != where) {
+      where_ = where;
+      where_text_ = where_text(where);
+    }
+    auto sent = format_write(request);
+    set_request_line(line_, id, where_text_, name, request, brief_,
+                     sent ? std::string_view(sent->arguments) : "");
+    requested_.push_back({id, std::move(handler), std::move(sent)});
     write_(line_);
   }
 
@@ -137,14 +145,17 @@ class NativeSession final : public Conversation {
     for (const auto& [id, _] : expected_) {
       unfinished.expected.push_back(id);
     }
-    for (const auto& [id, _] : requested_) {
-      unfinished.expected.push_back(id);
+    for (const auto& requested : requested_) {
+      unfinished.expected.push_back(requested.id);
     }
     std::ranges::sort(unfinished.expected);
     return unfinished;
   }
 
   bool on_line(std::string_view line) override {
+    if (on_acceptance(line)) {
+      return true;
+    }
     auto parsed = parse_reply_line(line);
     if (!parsed) {
       parsed = NumberedReply{
@@ -179,7 +190,12 @@ class NativeSession final : public Conversation {
 
  private:
   using Handler = std::function<void(ServerReply&&)>;
-  using Requested = std::pair<std::uint32_t, Link::ReplyHandler>;
+
+  struct Requested {
+    std::uint32_t id = 0;
+    Link::ReplyHandler handler;
+    std::shared_ptr<const SentWrite> write;
+  };
 
   struct Load {
     Where where;
@@ -189,13 +205,33 @@ class NativeSession final : public Conversation {
     Link::ToldHandler handler;
   };
 
+  // Returns false unless the line is the usual reply to the oldest request, and that is a write.
+  bool on_acceptance(std::string_view line) {
+    if (requested_.empty() || !requested_.front().write ||
+        take_number(line, kSmallNumberMax) != requested_.front().id || !line.starts_with(' ')) {
+      return false;
+    }
+    Reply reply;
+    if (!read_acceptance(line.substr(1), *requested_.front().write, boot_,
+                         std::get<Answer>(reply))) {
+      return false;
+    }
+    const Link::ReplyHandler handler = std::move(requested_.front().handler);
+    requested_.pop_front();
+    handler(std::move(reply));
+    return true;
+  }
+
   // Servers answer these in order, unless they refuse one.
   bool on_reply(std::uint32_t id, ServerReply&& reply) {
-    const auto at = std::ranges::find(requested_, id, &Requested::first);
+    const auto at = std::ranges::find(requested_, id, &Requested::id);
     if (at == requested_.end()) {
       return false;
     }
-    const Link::ReplyHandler handler = std::move(at->second);
+    if (const auto* answer = std::get_if<Answer>(&reply)) {
+      boot_ = answer->state.boot;
+    }
+    const Link::ReplyHandler handler = std::move(at->handler);
     requested_.erase(at);
     handler(as_reply(std::move(reply)));
     return true;
@@ -330,6 +366,9 @@ class NativeSession final : public Conversation {
   std::string server_;
   bool brief_;
   std::string line_;  // the latest request; its room serves the next one
+  std::optional<Where> where_;
+  std::string where_text_;
+  BootId boot_;  // The latest answer had this boot ID.
   std::uint32_t next_;
   std::uint64_t progress_ = 0;
   bool changes_group_ = false;
