@@ -79,6 +79,14 @@ class LineSocket::Impl final : public SocketStream::User {
     }
   }
 
+  void write_line(std::string_view line) {
+    const std::size_t complete = queued_.size() + line.size();
+    write(line);
+    if (!ended_ && queued_.size() == complete) {
+      queued_ += '\n';
+    }
+  }
+
   [[nodiscard]] std::size_t unsent() const {
     return queued_.size() + sealed_.size() + (stream_ ? stream_->unsent() : 0);
   }
@@ -242,7 +250,7 @@ class LineSocket::Impl final : public SocketStream::User {
     }
     const auto handlers = handlers_;
     std::size_t from = 0;
-    while (!ended_ && !held_) {
+    while (!ended_ && !held_ && from < buffer_.size()) {
       const std::size_t at = buffer_.find('\n', from);
       if (at == std::string::npos) {
         break;
@@ -328,7 +336,8 @@ class LineSocket::Impl final : public SocketStream::User {
   }
 
   void tell_sent() {
-    if (const auto handlers = handlers_; open_ && handlers && handlers->on_sent) {
+    if (open_ && handlers_ && handlers_->on_sent) {
+      const auto handlers = handlers_;
       handlers->on_sent();
     }
   }
@@ -400,6 +409,7 @@ std::unique_ptr<LineSocket> LineSocket::adopt(asio::io_context& io, Plain socket
 }
 
 void LineSocket::write(std::string_view bytes) { impl_->write(bytes); }
+void LineSocket::write_line(std::string_view line) { impl_->write_line(line); }
 std::size_t LineSocket::unsent() const { return impl_->unsent(); }
 void LineSocket::hold_reading(bool hold) { impl_->hold_reading(hold); }
 std::string LineSocket::peer_name() const { return impl_->peer_name(); }

@@ -69,6 +69,8 @@ class LineSocket {
   // kSocketQueueMax unsent bytes end a connection that was made with connect(). The owner of an
   // adopted connection limits its queue with hold_reading() instead.
   void write(std::string_view bytes);
+  // Writes the line and a newline.
+  void write_line(std::string_view line);
   [[nodiscard]] std::size_t unsent() const;
 
   // While held, no line comes, and the peer is made to wait.

@@ -13,6 +13,8 @@
 namespace dexlock {
 namespace {
 
+constexpr int kLimitsWithoutReactor = 5;
+
 class CancellationDisabled {
  public:
   CancellationDisabled() { ::pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_); }
@@ -28,12 +30,18 @@ class CancellationDisabled {
 
 struct LoopLending::Call {
   Clock::time_point limit;
-  std::promise<void> may_return;
   bool is_done = false;  // Only the thread that runs the loop uses this.
+  std::optional<std::promise<void>> may_return{};
+  std::future<void> returns{};
+
+  // This must precede any use of the call by the background thread.
+  void prepare_wait() { returns = may_return.emplace().get_future(); }
+  // The caller may destroy the call before this function has returned.
+  void wake_caller() { std::promise<void>(std::move(*may_return)).set_value(); }
 };
 
 LoopLending::LoopLending(boost::asio::io_context& loop, Conditions conditions)
-    : loop_(loop), conditions_(std::move(conditions)) {}
+    : loop_(loop), direct_(DirectIo::of(loop)), conditions_(std::move(conditions)) {}
 
 void LoopLending::run() {
   while (!stopped_) {
@@ -41,7 +49,7 @@ void LoopLending::run() {
     loop_.run();
     may_pause_ = false;
     loop_.restart();
-    if (const auto call = std::exchange(finished_, nullptr)) {
+    if (Call* const call = std::exchange(finished_, nullptr)) {
       pause_after(*call);
       boost::asio::post(loop_, conditions_.run_timers);
     }
@@ -62,25 +70,26 @@ void LoopLending::post(Task task) {
     disturbed_ = true;
     boost::asio::post(loop_, std::move(task));
   } else if (borrower_ == std::this_thread::get_id()) {
-    boost::asio::post(loop_, std::move(task));
+    direct_.post(std::move(task));
   } else {
     deferred_.push_back(std::move(task));
     disturbed_ = true;
-    boost::asio::post(loop_, [] {});  // This wakes the borrower.
+    // The borrower is waiting for one of these.
+    boost::asio::post(loop_, [] {});
+    waker_->wake();
   }
 }
 
 void LoopLending::wait(const std::function<void(Task done)>& start) {
-  const auto call = std::make_shared<Call>();
-  call->limit = Clock::now() + conditions_.limit;
-  const auto returns = call->may_return.get_future();
-  const Task start_call = [&] { start([this, call] { on_done(call); }); };
-  const Loan loan = borrow(*call, start_call);
+  Call call{.limit = Clock::now() + conditions_.limit};
+  const auto start_call = [&] { start([this, &call] { on_done(call); }); };
+  const Loan loan = borrow(call, std::cref(start_call));
   if (loan == Loan::refused) {
+    call.prepare_wait();
     start_call();
   }
   if (loan != Loan::finished) {
-    returns.wait();
+    call.returns.wait();
   }
 }
 
@@ -93,15 +102,27 @@ LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
     return Loan::refused;
   }
   blocked.emplace();
+  if (!waker_) {
+    waker_.emplace();
+  }
   runner_ = Runner::borrower;
   borrower_ = std::this_thread::get_id();
   lock.unlock();
 
   borrowing_ = &call;
+  const bool is_direct = Clock::now() < reactor_due_ && direct_.begin(*waker_);
   start();
-  run_until_done(call);
+  bool is_idle = is_direct && run_directly(call);
+  if (!is_idle) {
+    run_until_done(call);
+    // If replies are always ready, only the background thread gets to run a timer that is due.
+    is_idle =
+        call.is_done && run_ready_tasks(call.limit) && Clock::now() < conditions_.next_timer();
+  }
   const bool is_done = call.is_done;
-  const bool is_idle = is_done && run_ready_tasks(call.limit);
+  if (!is_done) {
+    call.prepare_wait();
+  }
   borrowing_ = nullptr;
 
   lock.lock();
@@ -116,6 +137,27 @@ LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
   return is_done ? Loan::finished : Loan::returned_early;
 }
 
+// Returns true if the call is done and has left no work. Anything unusual is left to the reactor.
+bool LoopLending::run_directly(const Call& call) {
+  bool is_idle = false;
+  while (!disturbed_ && !direct_.is_interrupted()) {
+    if (direct_.run_one()) {
+      continue;
+    }
+    if (call.is_done) {
+      is_idle = conditions_.is_unshared();
+      break;
+    }
+    const auto left = std::min(call.limit, conditions_.next_timer()) - Clock::now();
+    if (left <= Clock::duration::zero()) {
+      break;
+    }
+    direct_.read(std::chrono::ceil<std::chrono::milliseconds>(left));
+  }
+  direct_.end();
+  return is_idle;
+}
+
 // Messages go before timers, so that a reply counts even if this thread was slow to read it.
 void LoopLending::run_until_done(const Call& call) {
   while (!call.is_done && !disturbed_ && Clock::now() < call.limit) {
@@ -127,17 +169,17 @@ void LoopLending::run_until_done(const Call& call) {
   }
 }
 
-void LoopLending::on_done(const std::shared_ptr<Call>& call) {
-  call->is_done = true;
-  if (call.get() == borrowing_) {
+void LoopLending::on_done(Call& call) {
+  call.is_done = true;
+  if (&call == borrowing_) {
     return;
   }
-  if (may_pause_ && conditions_.is_unshared() && Clock::now() < call->limit) {
+  if (may_pause_ && conditions_.is_unshared() && Clock::now() < call.limit) {
     may_pause_ = false;
-    finished_ = call;
+    finished_ = &call;
     loop_.stop();
   } else {
-    call->may_return.set_value();
+    call.wake_caller();
   }
 }
 
@@ -145,6 +187,7 @@ void LoopLending::on_done(const std::shared_ptr<Call>& call) {
 bool LoopLending::run_ready_tasks(Clock::time_point limit) {
   while (!disturbed_ && !stopped_ && conditions_.is_unshared() && Clock::now() < limit) {
     if (loop_.poll_one() == 0) {
+      reactor_due_ = Clock::now() + kLimitsWithoutReactor * conditions_.limit;
       return true;
     }
   }
@@ -162,7 +205,7 @@ void LoopLending::pause_after(Call& call) {
     begin_pause();
   }
   lock.unlock();
-  call.may_return.set_value();
+  call.wake_caller();
   lock.lock();
   while (runner_ != Runner::background) {
     const auto now = Clock::now();

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/socket.h>
 
 #include <atomic>
 #include <boost/asio/executor_work_guard.hpp>
@@ -13,6 +14,8 @@
 #include <latch>
 #include <thread>
 #include <vector>
+
+#include "net/line_socket.hpp"
 
 namespace dexlock::loop_lending_test {
 namespace {
@@ -190,6 +193,118 @@ TEST(LoopLending, RunsOneTaskAtATimeForManyCallers) {
   }
   callers.clear();
   EXPECT_EQ(count, kThreads * kCalls);
+}
+
+// The loop has one socket, so a borrower bypasses the reactor. The test is the peer.
+struct ConnectedLoop : LentLoop {
+  explicit ConnectedLoop(Clock::duration limit = 1h) : LentLoop(limit) {
+    std::array<int, 2> ends{};
+    EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
+    peer = UniqueFd(ends[1]);
+    call([&] {
+      direct.expect_sockets(1);
+      socket = LineSocket::adopt(
+          loop, {loop, boost::asio::generic::stream_protocol(AF_UNIX, 0), ends[0]}, {},
+          {.on_line = [this](std::string_view line) { receive(line); },
+           .on_end = [this](const auto&) { receive("end"); }});
+    });
+  }
+  ~ConnectedLoop() {
+    call([this] { socket.reset(); });
+  }
+
+  void receive(std::string_view line) {
+    received.emplace_back(line, direct.is_running());
+    std::exchange(on_received, [] {})();
+  }
+  // Makes a call that runs `work`, and finishes when a line arrives.
+  void await_line(const Task& work) {
+    lending.wait([&](const Task& done) {
+      lending.post([&, done] {
+        on_received = done;
+        work();
+      });
+    });
+  }
+  void send(std::string_view bytes) const {
+    EXPECT_EQ(::write(peer.get(), bytes.data(), bytes.size()), std::ssize(bytes));
+  }
+  [[nodiscard]] std::string read(std::size_t bytes) const {
+    std::string text(bytes, '\0');
+    EXPECT_EQ(::recv(peer.get(), text.data(), bytes, MSG_WAITALL), std::ssize(text));
+    return text;
+  }
+
+  using Received = std::vector<std::pair<std::string, bool>>;  // True means without the reactor.
+  DirectIo& direct = DirectIo::of(loop);
+  UniqueFd peer;
+  std::unique_ptr<LineSocket> socket;
+  Received received;
+  Task on_received = [] {};
+};
+
+TEST(LoopLending, SharesASocketWithTheReactorWithoutLosingBytes) {
+  ConnectedLoop lent;
+  const std::string large(5'000, 'x');
+  lent.await_line([&] { lent.send("one\ntw"); });
+  lent.await_line([&] {
+    lent.direct.interrupt();
+    lent.send("o\nx");
+  });
+  lent.await_line([&] { lent.send(large.substr(1) + '\n'); });
+  lent.await_line([&] { lent.peer = UniqueFd(); });
+  EXPECT_EQ(lent.received,
+            (ConnectedLoop::Received{{"one", true}, {"two", false}, {large, true}, {"end", true}}));
+}
+
+TEST(LoopLending, SendsWhatADirectCallLeavesBehind) {
+  ConnectedLoop lent;
+  lent.call([&] { lent.socket->write_line("a"); });
+  EXPECT_EQ(lent.read(2), "a\n");
+  lent.call([&] {
+    lent.socket->write_line("b");
+    lent.lending.post([&] { lent.socket->write_line("c"); });
+    lent.direct.interrupt();
+  });
+  EXPECT_EQ(lent.read(4), "b\nc\n");
+}
+
+TEST(LoopLending, LetsTheReactorFinishALargeWrite) {
+  ConnectedLoop lent;
+  const std::string large(std::size_t{2} << 20U, 'x');
+  const std::jthread server(
+      [&] { lent.send(lent.read(large.size()) == large ? "ok\n" : "bad\n"); });
+  lent.await_line([&] { lent.socket->write(large); });
+  EXPECT_EQ(lent.received, (ConnectedLoop::Received{{"ok", false}}));
+}
+
+TEST(LoopLending, WakesADirectCallForAnotherThread) {
+  ConnectedLoop lent;
+  const std::jthread other([&] {
+    EXPECT_EQ(lent.read(2), "a\n");
+    lent.lending.post([&] { lent.receive("task"); });
+  });
+  lent.await_line([&] { lent.socket->write_line("a"); });
+  EXPECT_EQ(lent.received, (ConnectedLoop::Received{{"task", false}}));
+}
+
+TEST(LoopLending, RunsATimerWhileADirectCallGetsNoReply) {
+  ConnectedLoop lent;
+  lent.await_line([&] {
+    lent.on_timer = [&] { lent.receive("timer"); };
+    lent.timer = Clock::now() + 1ms;
+  });
+  EXPECT_EQ(lent.received, (ConnectedLoop::Received{{"timer", false}}));
+}
+
+TEST(LoopLending, RunsTheReactorAlthoughCallsNeverStop) {
+  std::atomic<bool> has_run = false;
+  ConnectedLoop lent(20ms);
+  lent.call([&] { boost::asio::post(lent.loop, [&] { has_run = true; }); });
+  for (const auto deadline = Clock::now() + 30s; !has_run && Clock::now() < deadline;) {
+    lent.call();
+  }
+  EXPECT_TRUE(has_run);
 }
 
 }  // namespace

@@ -89,12 +89,9 @@ class SocketLink final : public ConversationLink {
       handlers_.on_down(Error{Errc::bad_config, address_.shown + ": not a dex-lock server"});
       return;
     }
-    conversation_ = make_native_session(
-        [this](const std::string& text) {
-          socket_->write(text);
-          socket_->write("\n");
-        },
-        address_.shown, {}, greeting->queue);
+    conversation_ =
+        make_native_session([this](const std::string& text) { socket_->write_line(text); },
+                            address_.shown, {}, greeting->queue);
     handlers_.on_greeting(told_greeting(*greeting));
   }
 
