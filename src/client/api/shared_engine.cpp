@@ -67,8 +67,9 @@ bool SharedEngine::wait_for_none(std::chrono::milliseconds limit) {
   return of_this_process<RunningLoops>().wait_for_none(limit);
 }
 
-std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, bool starts) {
-  auto shared = find_or_start(context, starts);
+std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, bool starts,
+                                               const std::shared_ptr<const void>& owner) {
+  auto shared = find_or_start(context, starts, owner);
   if (!shared) {
     return nullptr;
   }
@@ -87,8 +88,8 @@ std::shared_ptr<void> SharedEngine::keep_running(const ClientContext& context) {
   return shared;
 }
 
-std::shared_ptr<SharedEngine> SharedEngine::find_or_start(const ClientContext& context,
-                                                          bool starts) {
+std::shared_ptr<SharedEngine> SharedEngine::find_or_start(
+    const ClientContext& context, bool starts, const std::shared_ptr<const void>& owner) {
   auto& engines = of_this_process<SharedEngines>();
   // One of these may be the last reference, which must be dropped without the mutex.
   std::vector<std::shared_ptr<SharedEngine>> others;
@@ -97,8 +98,11 @@ std::shared_ptr<SharedEngine> SharedEngine::find_or_start(const ClientContext& c
   for (const auto& one : engines.all) {
     if (auto shared = one.lock()) {
       const Engine& engine = shared->engine();
-      if (engine.context().config == context.config && engine.context().paths == context.paths &&
-          !engine.has_failed()) {
+      const bool matches =
+          (owner && owner == shared->matched_owner_) ||
+          (engine.context().config == context.config && engine.context().paths == context.paths);
+      if (matches && !engine.has_failed()) {
+        shared->matched_owner_ = owner;
         return shared;
       }
       others.push_back(std::move(shared));

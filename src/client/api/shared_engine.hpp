@@ -17,9 +17,11 @@ class SharedEngine final : public EngineHandle {
  public:
   // Returns the engine for this configuration. If none is running and `starts` is false, returns
   // null. Throws std::runtime_error if the process has run out of threads or file descriptors.
-  // Each result counts as one user of the engine, together with all its copies.
-  [[nodiscard]] static std::shared_ptr<SharedEngine> of(const ClientContext& context,
-                                                        bool starts = true);
+  // Each result counts as one user of the engine, together with all its copies. If `owner` keeps
+  // `context` unchanged, further calls with that owner need not compare the configuration.
+  [[nodiscard]] static std::shared_ptr<SharedEngine> of(
+      const ClientContext& context, bool starts = true,
+      const std::shared_ptr<const void>& owner = {});
   // Keeps the engine for this configuration running. The result does not count as a user, so it
   // does not prevent a blocking call from running the loop. Throws like of().
   [[nodiscard]] static std::shared_ptr<void> keep_running(const ClientContext& context);
@@ -40,10 +42,12 @@ class SharedEngine final : public EngineHandle {
  private:
   struct Core;
   explicit SharedEngine(const ClientContext& context);
-  static std::shared_ptr<SharedEngine> find_or_start(const ClientContext& context, bool starts);
+  static std::shared_ptr<SharedEngine> find_or_start(const ClientContext& context, bool starts,
+                                                     const std::shared_ptr<const void>& owner = {});
 
   std::shared_ptr<Core> core_;  // The thread owns it too.
   std::thread thread_;
+  std::shared_ptr<const void> matched_owner_;  // The mutex of the list of engines guards this.
 };
 
 }  // namespace dexlock

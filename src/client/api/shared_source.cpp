@@ -2,10 +2,12 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
-#include <cstdlib>
 #include <stdexcept>
 
+#include "base/byte_set.hpp"
 #include "base/fields.hpp"
 #include "base/try.hpp"
 #include "client/api/shared_engine.hpp"
@@ -15,6 +17,7 @@
 #include "client/ops/stored_value.hpp"
 #include "os/mutex.hpp"
 #include "os/of_this_process.hpp"
+#include "os/platform/processes.hpp"
 
 namespace dexlock {
 namespace {
@@ -37,10 +40,20 @@ std::string surroundings() {
   std::string all;
   all.reserve(kUsualBytes);
   append(all, ::geteuid());
-  for (const char* name : {"DEXLOCK_CONF", "DEXLOCK_SERVERS", "DEXLOCK_LOCAL", "DEXLOCK_STATE",
-                           "HOME", "XDG_CONFIG_HOME"}) {
-    const char* value = std::getenv(name);
-    append(all, value != nullptr ? "\n=" : "\n", value != nullptr ? value : "");
+  constexpr std::array<std::string_view, 6> kNames{
+      "DEXLOCK_CONF=", "DEXLOCK_SERVERS=", "DEXLOCK_LOCAL=", "DEXLOCK_STATE=",
+      "HOME=",         "XDG_CONFIG_HOME="};
+  static constexpr ByteSet kInitials("DHX");
+  // One pass is much cheaper than a getenv() for each name.
+  for (char** next = own_environment(); next != nullptr && *next != nullptr; ++next) {
+    if (kInitials.has(**next)) {
+      const std::string_view setting = *next;
+      if (std::ranges::any_of(kNames, [&](auto name) {
+            return setting[0] == name[0] && setting.starts_with(name);
+          })) {
+        append(all, '\0', setting);
+      }
+    }
   }
   return all;
 }
@@ -100,7 +113,7 @@ Result<LeaseSource> shared_source(const std::string* name) {
   TRY_ASSIGN(auto context, lease_context());
   TRY(name != nullptr ? context->client.admit(*name) : Result<void>());
   try {
-    return LeaseSource{SharedEngine::of(context->client), context};
+    return LeaseSource{SharedEngine::of(context->client, true, context), context};
   } catch (const std::runtime_error& error) {  // no thread or descriptor to be had
     return fail(Errc::io, std::string("cannot request the lock: ") + error.what());
   }

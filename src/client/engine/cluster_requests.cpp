@@ -114,7 +114,7 @@ void Cluster::watch(const std::string& name, const ClientId& client, NewsHandler
 }
 
 void Cluster::unwatch(const std::string& name, const ClientId& client) {
-  const auto at = watched_.find({name, client});
+  const auto at = watched_.empty() ? watched_.end() : watched_.find({name, client});
   if (at == watched_.end()) {
     return;
   }
@@ -131,14 +131,19 @@ std::optional<Cluster::Pending> Cluster::take_pending(std::size_t index, std::ui
   const auto at = pending.empty() || pending.front().id == id
                       ? pending.begin()
                       : std::ranges::lower_bound(pending, id, {}, &Pending::id);
+  std::optional<Pending> taken;
   if (at == pending.end() || at->id != id) {
-    return std::nullopt;
+    return taken;
   }
-  Pending taken = std::move(*at);
-  pending.erase(at);
+  taken = std::move(*at);
+  if (at == pending.begin()) {
+    pending.pop_front();
+  } else {
+    pending.erase(at);
+  }
   Server& server = servers_[index];
-  server.lane(taken.traffic).used -= taken.cost;
-  if (taken.traffic == Traffic::renewal) {
+  server.lane(taken->traffic).used -= taken->cost;
+  if (taken->traffic == Traffic::renewal) {
     server.newest_renewed = std::max(server.newest_renewed, id);
   } else {
     ++replies_;

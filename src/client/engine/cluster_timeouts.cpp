@@ -183,7 +183,10 @@ std::optional<Cluster::Pending> Cluster::take_answered(std::size_t index, std::u
   if (taken->link_id != server.link_id && std::ranges::none_of(server.late, is_on_same_link)) {
     close_overdue(server, taken->link_id);  // It has nothing left to answer.
   }
-  return fault == nullptr && taken->traffic == Traffic::renewal ? std::move(taken) : std::nullopt;
+  if (fault != nullptr || taken->traffic != Traffic::renewal) {
+    taken.reset();
+  }
+  return taken;
 }
 
 // The oldest overdue link is kept, because it is the first that a slow server will answer.
@@ -261,8 +264,10 @@ void Cluster::close_overdue(Server& server, std::uint64_t link_id) {
 }
 
 void Cluster::close_overdue(Server& server) {
-  close_overdue(server, server.overdue_connection.id);
-  close_overdue(server, server.overdue_attempt.id);
+  if (server.overdue_connection.link || server.overdue_attempt.link) {
+    close_overdue(server, server.overdue_connection.id);
+    close_overdue(server, server.overdue_attempt.id);
+  }
 }
 
 }  // namespace dexlock

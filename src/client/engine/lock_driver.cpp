@@ -96,9 +96,9 @@ WallTime wall_time_of(const Runtime& runtime) {
   return std::clamp(now, WallTime(0), kWallTimeMax);
 }
 
-Instant LockDriver::input_time() {
+Instant LockDriver::input_time(bool may_queue) {
   session_.set_wall_time(wall_time_of(cluster_.runtime()));
-  if (session_.in_line()) {
+  if (may_queue && session_.in_line()) {
     session_.set_reply_delay(cluster_.handover_delay());
   }
   return now_();
@@ -108,7 +108,9 @@ void LockDriver::ask_anew() {
   asker_ = std::make_shared<const Cluster::Asker>(
       name_, alive_.only([this](std::size_t server, AttemptId attempt, const Reply& reply) {
         const auto alive = alive_.watch();
-        carry_out(session_.on_reply(server, attempt, reply, input_time()));
+        const auto* answer = std::get_if<Answer>(&reply);
+        const bool may_queue = answer == nullptr || answer->verdict != Verdict::accepted;
+        carry_out(session_.on_reply(server, attempt, reply, input_time(may_queue)));
         if (*alive && handlers_.on_fault && std::holds_alternative<Fault>(reply)) {
           handlers_.on_fault();
         }
@@ -252,6 +254,9 @@ void LockDriver::carry_out(const SessionOutput& output) {
     cluster_.request(asker_, send);
   }
   schedule_timer();
+  if (output.events.empty()) {
+    return;
+  }
   for (const auto alive = alive_.watch(); const Event& event : output.events) {
     const auto* closed = std::get_if<Closed>(&event);
     if (std::holds_alternative<Released>(event)) {  // The lease may exist for much longer.
@@ -276,6 +281,10 @@ void LockDriver::schedule_timer() {
     timer_.cancel();
     return;
   }
+  // A holder always sets its timer again, because a suspend makes the timer late.
+  if (std::exchange(wakes_at_, *at) == *at && timer_.is_linked() && !session_.belief()) {
+    return;
+  }
   // The timer's clock stands still in suspend: whoever relies on a lease reads the clock before
   // acting.
   const Nanoseconds left = std::max(*at - now_().boot, Nanoseconds(0));
@@ -285,7 +294,9 @@ void LockDriver::schedule_timer() {
 void LockDriver::on_timer() {
   // An attempt has up to three round trips, and any one of them may need its whole limit.
   session_.set_attempt_limit(cluster_.request_limit() + 2 * cluster_.reply_delay());
-  watch();
+  if (!session_.waits_for_fast_quorum()) {  // A late server is no sign of another holder.
+    watch();
+  }
   carry_out(session_.on_wake(input_time()));
 }
 

@@ -75,8 +75,8 @@ class LockDriver final : private Cluster::Follower {
   void on_connected(std::size_t server) override;
   [[nodiscard]] Instant now_() const { return cluster_.runtime().now(); }
   // Returns the time for an input of the session, and passes the wall clock and the servers' delay
-  // on to it.
-  [[nodiscard]] Instant input_time();
+  // on to it. The delay matters only to a client that may have to queue.
+  [[nodiscard]] Instant input_time(bool may_queue = true);
   void carry_out(const SessionOutput& output);
   void watch();
   void schedule_timer();
@@ -94,7 +94,8 @@ class LockDriver final : private Cluster::Follower {
   Session session_;
   std::shared_ptr<const Cluster::Asker> asker_;  // of the present members
   Timer timer_;
-  Alive alive_;  // last: it ends first
+  Nanoseconds wakes_at_{};  // The timer was set for this time on the boot clock.
+  Alive alive_;             // last: it ends first
 };
 
 [[nodiscard]] WallTime wall_time_of(const Runtime& runtime);

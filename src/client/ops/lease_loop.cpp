@@ -156,7 +156,7 @@ void LeaseLoop::close() {
   quiet_.reset();
   addressing_.reset();
   driver_.reset();
-  on_stored(unknown_value());
+  abandon_write();
   options_ = {};
   job_ = {};
   facts_.reset();
@@ -365,7 +365,7 @@ void LeaseLoop::on_lost(std::string why) {
     has_no_majority("the lock was granted, but " + why);
     return;
   }
-  on_stored(unknown_value());
+  abandon_write();
   if (const auto facts = facts_; facts->end(why)) {  // what the holder does may be this one's end
     facts->news().lost(why);
   }
@@ -411,6 +411,12 @@ void LeaseLoop::on_stored(Result<void> outcome) {
   }
 }
 
+void LeaseLoop::abandon_write() {
+  if (storing_) {
+    storing_->settle(unknown_value());
+  }
+}
+
 void LeaseLoop::release(TimeLimit limit, bool job_done, Done done) {
   releasing_.emplace_back(runtime_, std::move(done));
   if (released_) {
@@ -425,7 +431,7 @@ void LeaseLoop::release(TimeLimit limit, bool job_done, Done done) {
   given_up_ = true;
   local_place_.leave();
   renewal_.leave();
-  on_stored(unknown_value());
+  abandon_write();
   if (!taken_) {
     admission_.leave();
     send_release(job_done);

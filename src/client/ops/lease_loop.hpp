@@ -101,6 +101,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void on_lost(std::string why);
   void start_next_write();
   void on_stored(Result<void> outcome);
+  void abandon_write();
   void on_released(const Released& released);
   void on_turned_away(Error why);
   void on_busy(const Busy& busy);
