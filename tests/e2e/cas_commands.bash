@@ -324,7 +324,8 @@ check_damaged_lock() {
   next_token broken
   damage_only_lock
   next_token intact
-  run -0 --separate-stderr dex-lock list
+  run -1 --separate-stderr dex-lock list
+  [[ $stderr == *"the list is incomplete"* ]]
   [[ $output == *intact* && $stderr == *"lock/broken is damaged"* && $stderr != *"no lock can"* ]]
   run ! dex-lock doctor --clock-time 0
 }

@@ -92,7 +92,12 @@ int list_command(std::span<const std::string> words) {
   if (!sight) {
     return failed_by(sight.error());
   }
-  const int status = status_after(sight->servers, sight->troubles);
+  // A single store that has shown some locks is not down, even if it cannot read the others.
+  std::optional<std::string> verdict;
+  if (sight->servers.servers.size() == 1 && !sight->locks.empty() && !sight->troubles.empty()) {
+    verdict = "the list is incomplete, because some locks cannot be read";
+  }
+  const int status = status_after(sight->servers, sight->troubles, verdict);
   if (!sight->servers.usable) {
     return status;
   }

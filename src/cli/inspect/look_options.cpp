@@ -49,7 +49,8 @@ std::expected<std::unique_ptr<Inspector>, int> LookOptions::open(
   return std::move(*inspector);
 }
 
-int status_after(const ServersStatus& servers, const std::vector<std::string>& troubles) {
+int status_after(const ServersStatus& servers, const std::vector<std::string>& troubles,
+                 const std::optional<std::string>& verdict) {
   std::vector<std::string> told = servers.problems;
   for (const ServerStatus& server : servers.servers) {
     told.push_back(server.trouble);
@@ -59,7 +60,7 @@ int status_after(const ServersStatus& servers, const std::vector<std::string>& t
   if (servers.has_majority()) {
     return static_cast<int>(ExitStatus::ok);
   }
-  complain(servers.verdict() + "; run dex-lock doctor for details");
+  complain(verdict.value_or(servers.verdict()) + "; run dex-lock doctor for details");
   return static_cast<int>(servers.usable ? ExitStatus::not_held : ExitStatus::configuration);
 }
 

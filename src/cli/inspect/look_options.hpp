@@ -30,7 +30,9 @@ struct LookOptions {
 };
 
 // Complains of problems, and that no majority answers; the exit status.
+// A `verdict` replaces the usual message about a missing majority.
 [[nodiscard]] int status_after(const ServersStatus& servers,
-                               const std::vector<std::string>& troubles);
+                               const std::vector<std::string>& troubles,
+                               const std::optional<std::string>& verdict = {});
 
 }  // namespace dexlock

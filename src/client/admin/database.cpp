@@ -53,6 +53,13 @@ Result<void> send_to_database(Runtime& runtime, const ClientContext& context,
   std::optional<Result<void>> outcome;
   std::unique_ptr<Link> link;
   const auto send = [&](const LinkGreeting& greeting) {
+    if (greeting.identity.has_lost_root && std::holds_alternative<ChangeDatabase>(change)) {
+      outcome =
+          fail(Errc::bad_config,
+               "the table has locks, but its root key was lost or replaced; run dex-lock doctor "
+               "for the steps to recover");
+      return;
+    }
     if (is_wrong_table(change, greeting.identity.active, context.memory.group())) {
       outcome = fail(Errc::bad_config,
                      "the table at this URL has no locks, or not the ones that this host has used; "

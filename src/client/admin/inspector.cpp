@@ -71,9 +71,7 @@ class ClusterInspector final : public Inspector {
       const ServerScan& scan = scans[server];
       // One that has greeted meanwhile was not asked.
       ServerStatus& one = sight.servers.servers[server];
-      // An external store has the only copy, so its damage cannot make another lock look outdated.
-      const bool serves_others = is_external(queries_.config()) && scan.damaged == scan.failures;
-      one.votes = one.votes && scan.listed && (scan.only_denied || serves_others);
+      one.votes = one.votes && scan.listed && scan.only_denied;
       for (const Fault& fault : scan.faults) {
         sight.troubles.push_back(fault.text);
       }

@@ -110,7 +110,6 @@ class LockScan {
     if (++result.failures <= kScanFaultsMax) {
       result.faults.push_back(fault);
     }
-    result.damaged += fault.kind == FaultKind::corrupt ? 1U : 0U;
     result.only_denied = result.only_denied && fault.kind == FaultKind::denied;
   }
 

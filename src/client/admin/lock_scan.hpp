@@ -20,7 +20,6 @@ struct ServerScan {
   std::size_t failures = 0;   // Requests that it answered with a fault.
   std::vector<Fault> faults;  // the first few of them
   bool only_denied = true;    // Every fault was a refusal by the permissions.
-  std::size_t damaged = 0;    // This many of the failures were damaged locks.
 };
 
 using LockVisitor = std::function<void(const std::string& name, const std::vector<ShownState>&)>;
