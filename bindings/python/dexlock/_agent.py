@@ -18,7 +18,7 @@ import subprocess
 import sys
 import threading
 import traceback
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
 from ._clock import now_ms, require_clock
 from ._errors import Error, error_of
@@ -76,6 +76,7 @@ class Agent:
         self.events_received = 0
         self._ids = itertools.count(1)
         self._told: Dict[int, OnEvent] = {}
+        self._may_expire: Set[int] = set()
         self._is_pinging = False
         self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
@@ -130,8 +131,14 @@ class Agent:
             number = self.new_id()
             self.ask(number, "remaining", on_answer, lock=0)  # Every version refuses this immediately.
 
+    def ignore_deadline(self, number: int) -> None:
+        """The expiry of this lease is no longer reported, even if its grant is handled again."""
+        self._may_expire.add(number)
+        self.deadlines.pop(number, None)
+
     def forget(self, number: int) -> None:
         self._told.pop(number, None)
+        self._may_expire.discard(number)
         self.deadlines.pop(number, None)
         self._why_overdue.pop(number, None)
 
@@ -189,7 +196,9 @@ class Agent:
             return
         self._look_at = math.inf  # A caller that adds a deadline from now on leaves its reply to this thread.
         for number, deadline in list(self.deadlines.items()):
-            if deadline <= now:
+            if number in self._may_expire:
+                self.deadlines.pop(number, None)
+            elif deadline <= now:
                 why = self._why_overdue.pop(number, "the agent did not report a renewal in time")
                 self._on_event({"event": "lost", "id": number, "why": why})
         self._look_at = min(list(self.deadlines.values()), default=math.inf)

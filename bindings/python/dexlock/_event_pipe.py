@@ -121,10 +121,14 @@ class SharedEventPipe(EventPipe):
         self._was_called = True
         try:
             self._callers[answered] = None
-            if self._is_supervised and len(self._callers) == 1 and not has_greenlets():
+            # During finalization, the reader may have stopped while it held the mutex.
+            if self._is_supervised and len(self._callers) == 1 and not has_greenlets() and not sys.is_finalizing():
                 self._read_directly(answered, handle)
         except OSError as error:
             if error.errno != errno.EBADF:  # The reader reports that the program has closed its descriptors.
+                raise
+        except ValueError:
+            if self._process == os.getpid():  # A signal handler may have forked, which closes the child's descriptors.
                 raise
         finally:
             self._callers.pop(answered, None)

@@ -198,7 +198,7 @@ class Hold:
     def begin_release(self) -> None:
         """Recording a finished job may take the rest of the lease. Its expiry during that time is not a loss."""
         if self.job_done:
-            self.agent.deadlines.pop(self._number, None)
+            self.agent.ignore_deadline(self._number)
 
     def on_released(self, event: Event) -> None:
         """Passes on the agent's warning that the keys of old jobs were dropped."""

@@ -80,20 +80,39 @@ class DirectReplyTest(PlaceTest):
 
     def test_an_event_is_delivered_while_the_caller_that_read_it_is_blocked(self):
         def stall(agent, number, data):
-            stalls.append(waiting.wait(PATIENCE))
+            if b'"waiting"' in data:
+                stalls.append(waiting.wait(PATIENCE))
             return False
 
+        def hold_until_wanted(held):
+            with dexlock.Lock("job", timeout=3600):
+                held.set()
+                waiting.wait(PATIENCE)
+
         def attempt():
-            warm_up()
             waiting.clear()
-            with mock.patch.object(Agent, "_on_reply", stall):
-                self.assertFalse(dexlock.Lock("job", on_wait=lambda why: waiting.set()).acquire(wait=1))
+            held = threading.Event()
+            holder = threading.Thread(target=hold_until_wanted, args=[held])
+            holder.start()
+            self.assertTrue(held.wait(PATIENCE))
+            warm_up()
+            with mock.patch.object(Agent, "_on_reply", stall), dexlock.Lock("job", on_wait=lambda why: waiting.set()):
+                holder.join()
             return stalls
 
         stalls, waiting = [], threading.Event()
-        with dexlock.Lock("job", timeout=3600):
-            eventually(attempt)
-        self.assertEqual(stalls, [True])
+        eventually(attempt)
+        self.assertEqual(set(stalls), {True})
+
+    def test_a_repeated_grant_does_not_turn_a_slow_release_into_a_loss(self):
+        events, own = [], agent()
+        number = own.new_id()
+        own._told[number] = lambda event: events.append(event["event"])
+        self.addCleanup(own.forget, number)
+        own.ignore_deadline(number)
+        own._on_event({"event": "held", "id": number, "deadline_ms": 1})
+        own._end_overdue(2)
+        self.assertEqual(events, ["held"])
 
     def test_a_short_lease_expires_while_the_agent_is_stopped(self):
         lock = dexlock.Lock("job", timeout=2)
