@@ -45,4 +45,8 @@ damage_only_lock() { postgresql sql "$SERVER" -c "UPDATE dex_lock SET value = 'n
 @test "reconfigure and mixed server lists are refused" { check_refusals; }
 @test "a holder stops when the store is emptied" { check_emptied_store 'dex-lock restored'; }
 @test "list names a damaged lock and shows the others" { check_damaged_lock; }
-@test "locks without their root are refused" { check_lost_root 'dex-lock restored'; }
+@test "locks without their root are refused" {
+  check_lost_root 'dex-lock restored'
+  run -78 in_new_pod dex-lock database --yes --lossless-failover yes
+  [[ $output == *"its root key was lost"* ]]
+}

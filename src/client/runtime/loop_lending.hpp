@@ -34,8 +34,9 @@ class LoopLending {
   using Task = std::function<void()>;
   using Clock = std::chrono::steady_clock;
 
-  // This limits both a pause and a loan, so it is the longest delay of a reply or a signal. Other events can wait several times as long. A
-  // shorter time would wake the background thread of a busy program more often.
+  // This limits both a pause and a loan, so it is the longest delay of a reply or a signal. Other
+  // events can wait several times as long. A shorter time would wake the background thread of a
+  // busy program more often.
   static constexpr std::chrono::milliseconds kUsualLimit{50};
 
   struct Conditions {
