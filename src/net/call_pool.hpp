@@ -53,6 +53,12 @@ class CallPool {
            std::ranges::none_of(slots_, [](const Slot& slot) { return slot.job != nullptr; });
   }
 
+  // Returns true if the next call would be sent immediately.
+  [[nodiscard]] bool has_free_connection() const {
+    return waiting_.empty() &&
+           std::ranges::any_of(slots_, [](const Slot& slot) { return slot.is_ready && !slot.job; });
+  }
+
   // This does not close any connection.
   void limit_connections(std::size_t most) { limits_.connections = most; }
 

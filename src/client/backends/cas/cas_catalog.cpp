@@ -59,9 +59,17 @@ void CasCatalog::cover_lease(Handler<void> handler) {
   refresh(Use::hold, runtime_.steady_now() - kLeaseWriteMargin, std::move(handler));
 }
 
+bool CasCatalog::covers_lease() const {
+  return is_fresh(Use::hold, runtime_.steady_now() - kLeaseWriteMargin);
+}
+
+bool CasCatalog::is_fresh(Use use, SteadyTime as_of) const {
+  return as_of < trusted_until_ && (use == Use::read || is_stored_) &&
+         (use != Use::hold || covers(*root_, options_.max_timeout));
+}
+
 void CasCatalog::refresh(Use use, SteadyTime as_of, Handler<void> handler) {
-  if (as_of < trusted_until_ && (use == Use::read || is_stored_) &&
-      (use != Use::hold || covers(*root_, options_.max_timeout))) {
+  if (is_fresh(use, as_of)) {
     handler({});
     return;
   }

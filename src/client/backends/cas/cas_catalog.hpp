@@ -54,6 +54,8 @@ class CasCatalog {
   void refresh(Use use, SteadyTime as_of, Handler<void> handler);
   // Makes sure that the wait after a failover covers a lease that has just been written.
   void cover_lease(Handler<void> handler);
+  // Returns true if cover_lease() would have nothing to do.
+  [[nodiscard]] bool covers_lease() const;
   void distrust_root() { trusted_until_ = SteadyTime::min(); }
   // Returns the `as_of` for a request that grants nothing. On a slow store, such requests would
   // otherwise spend half of their time on the root.
@@ -87,6 +89,7 @@ class CasCatalog {
     Handler<void> handler;
   };
 
+  [[nodiscard]] bool is_fresh(Use use, SteadyTime as_of) const;
   void refresh_for_waiting();
   // Without a change, this only creates a missing root.
   void update_root(Change change, SteadyTime began, Handler<void> handler,

@@ -70,12 +70,12 @@ class CasLink final : public Link {
                ReplyHandler handler) override {
     if (is_member(where)) {
       client_->has_waited |= std::holds_alternative<Post>(request);
-      locks_->ask(name, request, posted<Reply>(std::move(handler)));
+      locks_->ask(name, request, posted_reply(std::move(handler)));
       if (asks_for_lease(request)) {
         wait_->join();
       }
     } else {
-      posted<Reply>(std::move(handler))(not_member());
+      posted_reply(std::move(handler))(not_member());
     }
   }
 
@@ -140,6 +140,18 @@ class CasLink final : public Link {
     return [this, handler = std::move(handler)](Value value) {
       runtime_.post(alive_.only(
           [handler, value = std::move(value)]() mutable { handler(std::move(value)); }));
+    };
+  }
+
+  // A request has only one reply, so its handler need not be copied.
+  ReplyHandler posted_reply(ReplyHandler handler) {
+    return [this, handler = std::move(handler)](Reply&& reply) mutable {
+      runtime_.post([alive = alive_.watch(), handler = std::move(handler),
+                     reply = std::move(reply)]() mutable {
+        if (*alive) {
+          handler(std::move(reply));
+        }
+      });
     };
   }
 

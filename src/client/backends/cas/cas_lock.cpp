@@ -149,7 +149,11 @@ void CasLock::attempt() {
   }
   has_priority_ = false;
   attempt_began_ = place_.runtime.steady_now();
-  std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
+  if (batch_.empty()) {
+    batch_.swap(waiting_);
+  } else {
+    std::ranges::move(std::exchange(waiting_, {}), std::back_inserter(batch_));
+  }
   SteadyTime as_of = SteadyTime::min();
   for (const Asked& asked : batch_) {
     as_of = std::max(as_of, asked.as_of);
@@ -362,20 +366,21 @@ void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
     }
     register_lock((*shard)->content, registry_.entry, bounds);
     plan.next.registered = (*shard)->content.entries.at(registry_.entry);
-    place_.catalog.write_shard(
-        root_, registry_.key, std::move(**shard), [this, plan](const Result<CasWritten>& written) {
-          if (!proceeds(written)) {
-            return;
-          }
-          if (const LockBounds& old = known_->lock.registered; old.count > 0) {
-            registration_ = {old, plan.next.registered};
-          }
-          write(plan);
-        });
+    place_.catalog.write_shard(root_, registry_.key, std::move(**shard),
+                               [this, plan](const Result<CasWritten>& written) mutable {
+                                 if (!proceeds(written)) {
+                                   return;
+                                 }
+                                 if (const LockBounds& old = known_->lock.registered;
+                                     old.count > 0) {
+                                   registration_ = {old, plan.next.registered};
+                                 }
+                                 write(std::move(plan));
+                               });
   });
 }
 
-void CasLock::write(Plan plan) {
+void CasLock::write(Plan&& plan) {
   const bool news = is_news(known_->lock, plan.next);
   // All waiters depend on a change of the record, and on the ticket of the first waiter.
   has_priority_ = known_->lock.durable != plan.next.durable;
@@ -413,7 +418,7 @@ void CasLock::write(Plan plan) {
                      });
 }
 
-void CasLock::on_written(const std::string& version, Plan plan) {
+void CasLock::on_written(const std::string& version, Plan&& plan) {
   tickets_.on_written();
   if (root_.lossless) {
     proof_.on_written(plan.next, place_.client.mailbox);
@@ -438,12 +443,13 @@ void CasLock::on_written(const std::string& version, Plan plan) {
       [victim = *plan.effects.evicted](CasRoot& root) {
         root.settled = root.settled || outlasts_earlier_generations(root, victim);
       },
-      [this, plan](const Result<void>&) { cover(plan); });
+      [this, plan](const Result<void>&) mutable { cover(std::move(plan)); });
 }
 
 // The wait after a failover may have been lowered while the write was on its way.
-void CasLock::cover(Plan plan) {
-  if (!plan.effects.starts_lease || place_.max_timeout.count() == 0) {
+void CasLock::cover(Plan&& plan) {
+  if (!plan.effects.starts_lease || place_.max_timeout.count() == 0 ||
+      place_.catalog.covers_lease()) {
     conclude(std::move(plan));
     return;
   }
@@ -453,7 +459,7 @@ void CasLock::cover(Plan plan) {
 }
 
 // migrate acts on the other group after each step, so a step must survive a deletion or a failover.
-void CasLock::conclude(Plan plan) {
+void CasLock::conclude(Plan&& plan) {
   for (const FencingToken token : plan.held) {
     place_.client.confirm_hold(key_, token);
   }

@@ -86,10 +86,10 @@ class CasLock {
   void establish();
   void interrupt_pruning();
   void register_bounds(Plan plan, const LockBounds& bounds);
-  void write(Plan plan);
-  void on_written(const std::string& version, Plan plan);
-  void cover(Plan plan);
-  void conclude(Plan plan);
+  void write(Plan&& plan);
+  void on_written(const std::string& version, Plan&& plan);
+  void cover(Plan&& plan);
+  void conclude(Plan&& plan);
   void retry();
   void finish(std::vector<Reply> replies);
   void give_up(const Error& error);

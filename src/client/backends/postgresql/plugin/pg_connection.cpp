@@ -124,7 +124,7 @@ void PgConnection::start(PgSession session) {
   events_.on_ready();
 }
 
-void PgConnection::send(PgStatement statement, std::function<void(PgOutcome)> handler) {
+void PgConnection::send(PgStatement&& statement, std::function<void(PgOutcome)> handler) {
   statement_ = statement.compose ? statement.compose() : std::move(statement);
   if (statement_.text.empty()) {
     loop_.soon(alive_.only([handler = std::move(handler)] { handler({}); }));
@@ -137,7 +137,6 @@ void PgConnection::send(PgStatement statement, std::function<void(PgOutcome)> ha
   } else if (statement_.on_notification) {
     on_notification_ = statement_.on_notification;
   }
-  statement_.text.insert(0, kPgMark);
   transmit();
 }
 
@@ -163,24 +162,23 @@ bool PgConnection::queue_preamble() {
 }
 
 bool PgConnection::queue_statement() {
-  std::vector<const char*> values;
-  values.reserve(statement_.parameters.size());
+  values_.clear();
   for (const std::string& value : statement_.parameters) {
-    values.push_back(value.c_str());
+    values_.push_back(value.c_str());
   }
-  const int count = static_cast<int>(values.size());
+  const int count = static_cast<int>(values_.size());
   PGconn* raw = connection_.get();
   const bool is_named = statement_.name != nullptr && !is_pooled_;
   if (is_named && !prepared_.contains(statement_.name)) {
     steps_.push_back(Step::prepare);
-    if (PQsendPrepare(raw, statement_.name, statement_.text.c_str(), 0, nullptr) != 1) {
+    if (PQsendPrepare(raw, statement_.name, (kPgMark + statement_.text).c_str(), 0, nullptr) != 1) {
       return false;
     }
   }
-  const int sent = is_named ? PQsendQueryPrepared(raw, statement_.name, count, values.data(),
+  const int sent = is_named ? PQsendQueryPrepared(raw, statement_.name, count, values_.data(),
                                                   nullptr, nullptr, 0)
-                            : PQsendQueryParams(raw, statement_.text.c_str(), count, nullptr,
-                                                values.data(), nullptr, nullptr, 0);
+                            : PQsendQueryParams(raw, (kPgMark + statement_.text).c_str(), count,
+                                                nullptr, values_.data(), nullptr, nullptr, 0);
   return sent == 1;
 }
 
@@ -216,7 +214,7 @@ void PgConnection::receive() {
   watch_->when_readable([this] { receive(); });
   // In a pipeline, a null result follows each statement. A second one means that nothing is left.
   for (int nulls = 0; handler_ && nulls < 2 && PQisBusy(raw) == 0;) {
-    std::shared_ptr<PGresult> next(PQgetResult(raw), PQclear);
+    std::unique_ptr<PGresult, void (*)(PGresult*)> next(PQgetResult(raw), PQclear);
     nulls = next ? 0 : nulls + 1;
     if (PQresultStatus(next.get()) == PGRES_PIPELINE_SYNC) {
       on_result(std::exchange(result_, nullptr));
@@ -269,6 +267,10 @@ void PgConnection::on_result(std::shared_ptr<PGresult> result) {
   }
   const char* options = PQoptions(connection_.get());
   PgOutcome outcome{std::move(result), warning_, is_pooled_, options == nullptr ? "" : options};
+  if (outcome.error_code().empty()) {
+    std::exchange(handler_, nullptr)(std::move(outcome));
+    return;
+  }
   // A standby refuses the preamble's SET in this function. Its name is never translated.
   const bool refuses_preamble =
       outcome.error_code() == "0A000" &&

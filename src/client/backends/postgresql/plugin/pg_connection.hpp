@@ -67,7 +67,7 @@ class PgConnection {
   PgConnection& operator=(const PgConnection&) = delete;
   ~PgConnection();
 
-  void send(PgStatement statement, std::function<void(PgOutcome)> handler);
+  void send(PgStatement&& statement, std::function<void(PgOutcome)> handler);
   // While the connection is being made, this describes the attempts if one of them has failed.
   [[nodiscard]] std::string login_failures() const {
     return connector_ ? connector_->failures() : "";
@@ -99,7 +99,8 @@ class PgConnection {
   std::unique_ptr<PluginWatch> watch_;
   PluginLoop::Timer standby_limit_;
   bool is_pooled_ = false;
-  std::set<std::string> prepared_;
+  std::vector<const char*> values_;
+  std::set<std::string, std::less<>> prepared_;
   PgStatement statement_;
   std::chrono::steady_clock::time_point sent_at_;
   PluginLoop::Timer retry_;

@@ -21,7 +21,7 @@ constexpr std::chrono::seconds kPgListenRetry{1};
 constexpr std::size_t kPgConnectionsMax = 4;
 // The calls of one request follow each other within this time, and share a connection.
 constexpr std::chrono::milliseconds kPgLinger{20};
-// At most this many statements with updates are running or waiting for a connection.
+// At most this many batches of updates are running or waiting for a connection.
 constexpr std::size_t kPgUpdatesRunningMax = 4;
 constexpr std::size_t kPgBatchMax = 64;
 constexpr std::size_t kPgParametersMax = 7;
@@ -131,7 +131,7 @@ class PgStore final : public CasStore {
     const bool is_plain_update = change.text && !change.version.empty() && !notifies(change);
     // A counter would repeat after a deletion.
     Write write{std::move(change), std::to_string(random_() >> 1U), std::move(handler)};
-    if (is_plain_update) {
+    if (is_plain_update && !(updates_.empty() && pool_.has_free_connection())) {
       updates_.push_back(std::move(write));
       send_updates();
     } else {
@@ -217,7 +217,7 @@ class PgStore final : public CasStore {
   };
 
   template <class Then>
-  void call(PgStatement statement, Then then) {
+  void call(PgStatement&& statement, Then then) {
     pool_.call(std::move(statement),
                [this, then = std::move(then)](const Result<PgOutcome>& done) mutable {
                  spare_connections();
@@ -241,7 +241,7 @@ class PgStore final : public CasStore {
     return change.is_news && !change.mailboxes.empty();
   }
 
-  void report(const Write& write, const Result<PgOutcome>& done) const {
+  void report(Write& write, const Result<PgOutcome>& done) const {
     if (done && done->error_code() == "40001") {
       write.handler(CasWritten());  // A stricter isolation level reports a lost race this way.
     } else if (done && health_.lacks_standby() &&
@@ -250,14 +250,15 @@ class PgStore final : public CasStore {
     } else if (done && !done->warning.empty()) {
       write.handler(std::unexpected(pg_unconfirmed_commit(done->warning)));
     } else if (succeeded(done, write.handler)) {
-      write.handler(done->has_affected_rows() ? CasWritten(write.version) : std::nullopt);
+      write.handler(done->has_affected_rows() ? CasWritten(std::move(write.version))
+                                              : std::nullopt);
     }
   }
 
-  void send_alone(Write write) {
-    PgStatement statement = statement_of(std::exchange(write.change, {}), write.version);
-    call(std::move(statement),
-         [this, write = std::move(write)](const Result<PgOutcome>& done) { report(write, done); });
+  void send_alone(Write&& write) {
+    PgStatement statement = statement_of(std::move(write.change), write.version);
+    call(std::move(statement), [this, write = std::move(write)](
+                                   const Result<PgOutcome>& done) mutable { report(write, done); });
   }
 
   // The next free connection takes all waiting updates. On a slow server, the renewals of several
@@ -286,12 +287,12 @@ class PgStore final : public CasStore {
     return batch;
   }
 
-  [[nodiscard]] PgStatement batch_statement(std::vector<Write>& batch) const {
+  [[nodiscard]] PgStatement batch_statement(std::vector<Write>& batch) {
     if (batch.empty()) {
       return {};
     }
     if (batch.size() == 1) {
-      return statement_of(std::exchange(batch.front().change, {}), batch.front().version);
+      return statement_of(std::move(batch.front().change), batch.front().version);
     }
     std::vector<std::string> values{"{}", wal_prefix(batch.front().change.timeline), "{}", "{}",
                                     "{}"};
@@ -327,12 +328,13 @@ class PgStore final : public CasStore {
     return !error;
   }
 
-  [[nodiscard]] PgStatement statement_of(CasWrite change, const std::string& version) const {
+  [[nodiscard]] PgStatement statement_of(CasWrite&& change, const std::string& version) {
     static const std::string kIf = write_conditions();
     const std::string& table = table_.name();
-    const std::string update =
-        "UPDATE " + table + " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " +
-        kIf;
+    if (update_text_.empty()) {
+      update_text_ = "UPDATE " + table +
+                     " SET version = $3, value = $4 WHERE key = $1 AND version = $5 AND " + kIf;
+    }
     const std::string timeline = wal_prefix(change.timeline);
     if (!change.text) {
       return {"DELETE FROM " + table + " WHERE key = $1 AND version = $3 AND " + kIf,
@@ -340,23 +342,25 @@ class PgStore final : public CasStore {
     }
     std::vector<std::string> values;
     values.reserve(kPgParametersMax);
-    values.insert(values.end(), {change.key, timeline, version});
+    values.push_back(std::move(change.key));
+    values.push_back(timeline);
+    values.push_back(version);
     values.push_back(std::move(*change.text));
     if (change.version.empty()) {
       return {"INSERT INTO " + table + " (key, version, value) SELECT $1, $3::bigint, $4 WHERE " +
                   kIf + " ON CONFLICT DO NOTHING",
               std::move(values)};
     }
-    values.push_back(change.version);
+    values.push_back(std::move(change.version));
     if (!notifies(change)) {
-      return {update, std::move(values), "dex_lock_update"};
+      return {update_text_, std::move(values), "dex_lock_update"};
     }
-    values.push_back(std::to_string(change.news) + ' ' + change.key);
+    values.push_back(std::to_string(change.news) + ' ' + values.front());
     values.emplace_back();
     for (const std::string& mailbox : change.mailboxes) {
       values.back() += (values.back().empty() ? "dex_lock_" : ",dex_lock_") + mailbox;
     }
-    return {"WITH done AS (" + update +
+    return {"WITH done AS (" + update_text_ +
                 " RETURNING 1) SELECT pg_notify(channel, $6) FROM done, "
                 "unnest(string_to_array($7, ',')) AS channel",
             std::move(values), "dex_lock_notify"};
@@ -417,6 +421,7 @@ class PgStore final : public CasStore {
   const std::shared_ptr<PluginLoop> loop_;
   const Result<PgAddress> address_;
   std::mt19937_64 random_ = seeded();
+  std::string update_text_;
   std::deque<Write> updates_;
   std::size_t updates_running_ = 0;
   std::string channel_;
