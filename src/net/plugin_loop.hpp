@@ -43,7 +43,8 @@ class PluginWatch {
   PluginWatch(const PluginWatch&) = delete;
   PluginWatch& operator=(const PluginWatch&) = delete;
   virtual ~PluginWatch() = default;
-  // Each handler is called once, and possibly before the descriptor is ready.
+  // Each handler is called once, and possibly before the descriptor is ready. Only one handler
+  // may wait for reading at a time.
   virtual void when_readable(std::function<void()> what) = 0;
   virtual void when_writable(std::function<void()> what) = 0;
 };
