@@ -131,6 +131,9 @@ class Agent:
             number = self.new_id()
             self.ask(number, "remaining", on_answer, lock=0)  # Every version refuses this immediately.
 
+    def expects(self, number: int) -> bool:
+        return number in self._told
+
     def ignore_deadline(self, number: int) -> None:
         """The expiry of this lease is no longer reported, even if its grant is handled again."""
         self._may_expire.add(number)

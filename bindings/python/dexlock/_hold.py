@@ -92,6 +92,11 @@ class Hold:
         self.agent.notify("cancel", request=self._number)
         self.forget()
 
+    def cancel_unless_forgotten(self) -> None:
+        """Cleans up after an exception, which a signal handler may have raised at any point."""
+        if self.agent.expects(self._number):
+            self.cancel()
+
     def remaining(self) -> float:
         """Never too much, but for what it was renewed since the agent told last."""
         if self.loss or self.process != os.getpid():

@@ -61,8 +61,11 @@ class Lock(LockBase):
         hold, turn = self._take_hold()
         try:
             hold.release()
-        finally:
             self._turns.leave(turn)
+        except BaseException:
+            hold.cancel_unless_forgotten()
+            self._turns.leave(turn)
+            raise
         if hold.loss:
             raise Lost("the lock was lost: " + hold.loss)
 
@@ -138,10 +141,10 @@ class Lock(LockBase):
                 if self._turns.first() is not turn and not woken.wait(wait):
                     raise Busy("another thread of this program holds the lock: " + self.name)
                 hold = self._ask(turn.owner, self._rest_of(wait, began))
+                self._turn, self._hold = turn, hold
             except BaseException:
                 self._turns.leave(turn)
                 raise
-        self._turn, self._hold = turn, hold
         hold.listen(self._tell_wanted)
 
     def _ask(self, owner: Owner, wait: Optional[float]) -> Hold:
@@ -152,10 +155,10 @@ class Lock(LockBase):
         try:
             hold.begin(self._request(wait))
             hold.wait(settled, wait)
+            hold.granted()
         except BaseException:  # Ctrl-C, most likely
-            hold.cancel()
+            hold.cancel_unless_forgotten()
             raise
-        hold.granted()
         if self._decorator is not None and not hold.loss:
             self._decorator._lost.clear()
         return hold
