@@ -272,9 +272,15 @@ TEST(LoopLending, SendsWhatADirectCallLeavesBehind) {
 TEST(LoopLending, LetsTheReactorFinishALargeWrite) {
   ConnectedLoop lent;
   const std::string large(std::size_t{2} << 20U, 'x');
-  const std::jthread server(
-      [&] { lent.send(lent.read(large.size()) == large ? "ok\n" : "bad\n"); });
-  lent.await_line([&] { lent.socket->write(large); });
+  std::latch reactor_has_run(1);
+  const std::jthread server([&] {
+    reactor_has_run.wait();  // A peer that is already reading could take everything in one write.
+    lent.send(lent.read(large.size()) == large ? "ok\n" : "bad\n");
+  });
+  lent.await_line([&] {
+    lent.socket->write(large);
+    boost::asio::post(lent.loop, [&] { reactor_has_run.count_down(); });
+  });
   EXPECT_EQ(lent.received, (ConnectedLoop::Received{{"ok", false}}));
 }
 
