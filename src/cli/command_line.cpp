@@ -163,7 +163,10 @@ int run_command_line(int argc, char** argv) {
     return print(short_overview_text(kCommands));
   }
   if (rest.front() == "--version" || rest.front() == "-V") {
-    return print("dex-lock " DEXLOCK_VERSION "\n");
+    // packaging/release searches the program for this line, because it cannot run a program for
+    // another architecture. Without the volatile pointer, a compiler may split the text.
+    static const char* const volatile kVersionLine = "dex-lock " DEXLOCK_VERSION "\n";
+    return print(kVersionLine);
   }
   complain(with_help_pointer("unknown command \"" + with_passwords_hidden(rest.front()) + '"' +
                                  command_suggestion(rest.front()),
