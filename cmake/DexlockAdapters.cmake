@@ -1,3 +1,14 @@
+# dexlock_install_plugin(NAME) names, places and installs the module dexlock_NAME_plugin. The file name contains the
+# version, because programs that were linked against an earlier installation still load that version's plugins.
+function(dexlock_install_plugin name)
+  set(target dexlock_${name}_plugin)
+  set_target_properties(${target} PROPERTIES
+    OUTPUT_NAME dexlock_${name}-${PROJECT_VERSION} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${DEXLOCK_PLUGINS})
+  target_compile_definitions(${target} PRIVATE DEXLOCK_VERSION="${PROJECT_VERSION}")
+  target_link_options(${target} PRIVATE ${DEXLOCK_PLUGIN_LINK_OPTIONS})
+  install(TARGETS ${target} LIBRARY DESTINATION ${DEXLOCK_PLUGINS})
+endfunction()
+
 # dexlock_store_adapter(NAME LIBRARY...) builds the adapter in the calling folder as the target dexlock_NAME_plugin. It is a
 # plugin, so that other commands start without its libraries, but a static program contains it.
 function(dexlock_store_adapter name)
@@ -10,12 +21,7 @@ function(dexlock_store_adapter name)
     target_link_libraries(dexlock_client PUBLIC ${target})
   else()
     add_library(${target} MODULE ${sources} ${PROJECT_SOURCE_DIR}/src/os/plugin/plugin_version.cpp)
-    set_target_properties(${target} PROPERTIES
-      OUTPUT_NAME dexlock_${name} CXX_VISIBILITY_PRESET hidden
-      LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${DEXLOCK_PLUGINS})
-    target_compile_definitions(${target} PRIVATE DEXLOCK_VERSION="${PROJECT_VERSION}")
-    target_link_options(${target} PRIVATE ${DEXLOCK_PLUGIN_LINK_OPTIONS})
-    install(TARGETS ${target} LIBRARY DESTINATION ${DEXLOCK_PLUGINS})
+    dexlock_install_plugin(${name})
   endif()
   target_link_libraries(${target} PRIVATE dexlock_settings ${ARGN})
 endfunction()

@@ -40,6 +40,7 @@ endif()
 target_compile_definitions(dexlock_os PRIVATE
   DEXLOCK_VERSION="${PROJECT_VERSION}" DEXLOCK_PLUGIN_PLACES=${plugin_places})
 
+include(DexlockAdapters)
 if(DEXLOCK_STATIC OR NOT PROJECT_IS_TOP_LEVEL)  # nothing is installed that could be loaded
   target_compile_definitions(dexlock_net PRIVATE DEXLOCK_TLS_INSIDE)
   target_link_libraries(dexlock_net PUBLIC dexlock_tls)
@@ -65,7 +66,6 @@ dexlock_folder(compat IN cli/back_to_work USES dexlock_cli)
 file(RELATIVE_PATH main_program ${CMAKE_INSTALL_FULL_LIBEXECDIR}/dex-lock/compat ${CMAKE_INSTALL_FULL_BINDIR}/dex-lock)
 target_compile_definitions(dexlock_compat PRIVATE DEXLOCK_MAIN_PROGRAM="${main_program}")
 
-include(DexlockAdapters)
 file(GLOB backend_plugins CONFIGURE_DEPENDS client/backends/*/plugin/plugin.cmake)
 foreach(plugin ${backend_plugins})
   include(${plugin})

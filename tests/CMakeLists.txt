@@ -92,6 +92,7 @@ endif()
 gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)
 target_sources(conformance_tests PRIVATE conformance/cas_ports.cpp)
+target_compile_definitions(conformance_tests PRIVATE DEXLOCK_VERSION="${PROJECT_VERSION}")
 # These servers are slow to start, so the tests of each share one process.
 add_test(NAME conformance.kubernetes COMMAND conformance_tests --gtest_filter=*/kubernetes)
 add_test(NAME conformance.s3 COMMAND conformance_tests --gtest_filter=*/s3)

@@ -7,7 +7,7 @@
 namespace dexlock {
 
 constexpr Plugin kTlsPlugin{
-    .file = "libdexlock_tls.so",
+    .name = "tls",
     .purpose = "TLS",
     .remedy = "install the dex-lock package, or install all files of the build"};
 constexpr const char* kTlsPluginMake = "dexlock_tls_make";

@@ -49,11 +49,12 @@ Result<void*> plugin_function(const Plugin& plugin, const char* function) {
   const auto refused = [&](std::string_view why, std::string_view remedy) {
     return fail(Errc::bad_config, fmt::format("{}: {}; {}", plugin.purpose, why, remedy));
   };
-  void* const library = opened(plugin.file);
+  const std::string file = fmt::format("libdexlock_{}-{}.so", plugin.name, DEXLOCK_VERSION);
+  void* const library = opened(file.c_str());
   if (library == nullptr) {
     const std::string_view why = ::dlerror();
-    return why.starts_with(plugin.file)  // and not its place, or another library
-               ? refused(fmt::format("{} was not found in the library search path", plugin.file),
+    return why.starts_with(file)  // and not its place, or another library
+               ? refused(fmt::format("{} was not found in the library search path", file),
                          fmt::format("{}, or add its directory to LD_LIBRARY_PATH", plugin.remedy))
                : refused(why, plugin.remedy);
   }
@@ -62,10 +63,9 @@ Result<void*> plugin_function(const Plugin& plugin, const char* function) {
   const auto version = reinterpret_cast<Version>(version_symbol);
   void* const found = ::dlsym(library, function);
   if (version == nullptr || found == nullptr || std::string_view(version()) != DEXLOCK_VERSION) {
-    return refused(
-        fmt::format("{} belongs to another version of dex-lock",
-                    place_of(version_symbol != nullptr ? version_symbol : found, plugin.file)),
-        "install the same version of dex-lock and the plugin");
+    return refused(fmt::format("{} belongs to another version of dex-lock",
+                               place_of(version_symbol != nullptr ? version_symbol : found, file)),
+                   "install the same version of dex-lock and the plugin");
   }
   return found;
 }

@@ -10,7 +10,7 @@
 namespace dexlock {
 
 struct Plugin {
-  const char* file;     // libdexlock_NAME.so
+  const char* name;     // The file is libdexlock_NAME-VERSION.so.
   const char* purpose;  // "TLS"
   const char* remedy;   // where it is not installed
 };

@@ -53,7 +53,7 @@ finds_plugins() {
   mapfile -t plugins < <(find "$1" -name 'libdexlock_*.so')
   [ "${#plugins[@]}" -gt 0 ] || return
   for plugin in "${plugins[@]##*libdexlock_}"; do
-    unanswered "${plugin%.so}"
+    unanswered "${plugin%-*}"
     for program in "${@:2}"; do
       [[ $("$program") =~ "cannot be reached"|"Connection refused" ]] || return
     done

@@ -42,9 +42,24 @@ teardown() {
   mv tree moved
   unanswered tls
   run -1 ./job
-  [[ $output == *"TLS: libdexlock_tls.so was not found in the library search path"*"LD_LIBRARY_PATH" ]]
-  LD_LIBRARY_PATH=$(dirname "$(find "$PLACE/moved" -name libdexlock_tls.so)") run -1 ./job
+  [[ $output == *"TLS: libdexlock_tls-"*".so was not found in the library search path"*"LD_LIBRARY_PATH" ]]
+  LD_LIBRARY_PATH=$(dirname "$(find "$PLACE/moved" -name 'libdexlock_tls-*.so')") run -1 ./job
   [[ $output == *"cannot be reached"* ]]
+}
+
+@test "an installation leaves the plugins of earlier versions as they are" {
+  local directory file
+  directory=$(cd "$INSTALLED" && dirname "$(find . -name 'libdexlock_tls*.so')")
+  mkdir -p "tree/$directory"
+  # The plugins of 0.4.0 and earlier have no version in their names.
+  for file in libdexlock_{etcd,kubernetes,postgresql,s3,tls}{,-0.4.1}.so; do
+    echo "the earlier $file" >"tree/$directory/$file"
+  done
+  sha256sum "tree/$directory"/* >before
+  cmake --install "${DEXLOCK_BIN%/bin}" --prefix "$PLACE/tree" >/dev/null
+  sha256sum --check --quiet before
+  compiled "$PLACE/tree" -o job
+  finds_plugins "$INSTALLED" ./job
 }
 
 @test "the library goes into a shared object" {

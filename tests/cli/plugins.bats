@@ -9,7 +9,9 @@ setup() {
   mkdir -p conf
   mkdir -p tree/bin cwd/dex-lock
   cp "$DEXLOCK_BIN/dex-lock" tree/bin/
-  LIB=$(cd "$DEXLOCK_BIN/.." && dirname "$(find . -name libdexlock_tls.so)")
+  VERSION=$(dex-lock --version | cut -d' ' -f2)
+  TLS=libdexlock_tls-$VERSION.so
+  LIB=$(cd "$DEXLOCK_BIN/.." && dirname "$(find . -name "$TLS")")
   authority ca
   certificate web1 ca
   shown web1
@@ -28,31 +30,31 @@ called() {
 }
 
 @test "what lies in the working directory is not loaded, whoever calls" {
-  echo 'no library' >cwd/dex-lock/libdexlock_tls.so
+  echo 'no library' >"cwd/dex-lock/$TLS"
   run -78 --separate-stderr called bin dex-lock get-lock --owner me job 30
-  [[ $stderr == *"libdexlock_tls.so was not found in the library search path"* ]]
+  [[ $stderr == *"$TLS was not found in the library search path"* ]]
   run -125 --separate-stderr called bin dex-lock run --try job true
-  [[ $stderr == *"libdexlock_tls.so was not found in the library search path"* ]]
+  [[ $stderr == *"$TLS was not found in the library search path"* ]]
 }
 
 @test "a tree that was moved finds its own, and one of another version is refused" {
   mkdir -p "tree/$LIB"
-  cp "$DEXLOCK_BIN/../$LIB/libdexlock_tls.so" "tree/$LIB/"
+  cp "$DEXLOCK_BIN/../$LIB/$TLS" "tree/$LIB/"
   run -1 --separate-stderr called bin dex-lock get-lock --owner me job 30 # nobody listens there
   [[ $stderr == *"cannot be reached"* ]]
-  sed -i 's/dexlock_plugin_version/dexlock_plugin_verbose/g' "tree/$LIB/libdexlock_tls.so"
+  sed -i 's/dexlock_plugin_version/dexlock_plugin_verbose/g' "tree/$LIB/$TLS"
   run -78 --separate-stderr called bin dex-lock get-lock --owner me job 30
   [[ $stderr == *"belongs to another version of dex-lock; install the same version of dex-lock and the plugin"* ]]
-  echo 'no library' >"tree/$LIB/libdexlock_tls.so"
+  echo 'no library' >"tree/$LIB/$TLS"
   run -78 --separate-stderr called bin dex-lock get-lock --owner me job 30
-  [[ $stderr == "dex-lock: "*"TLS: "*"libdexlock_tls.so"* ]]
+  [[ $stderr == "dex-lock: "*"TLS: "*"$TLS"* ]]
 }
 
 @test "the plugins show what the program looks for" {
   local plugin name expected
-  for plugin in "$DEXLOCK_BIN/../$LIB"/*.so; do
+  for plugin in "$DEXLOCK_BIN/../$LIB"/*"-$VERSION.so"; do
     run -0 nm --dynamic --defined-only --format=just-symbols "$plugin"
-    name=$(basename "$plugin" .so)
+    name=$(basename "$plugin" "-$VERSION.so")
     expected=("${name#lib}_make" dexlock_plugin_version)
     [ "$name" != libdexlock_kubernetes ] || expected+=(dexlock_kubernetes_pin)
     [ "$(grep '^dexlock_' <<<"$output" | sort)" = "$(printf '%s\n' "${expected[@]}" | sort)" ]

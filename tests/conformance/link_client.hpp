@@ -21,7 +21,7 @@ namespace dexlock::testing {
 inline std::string plugin_path(const std::string& name) {
   const char* programs = ::getenv("DEXLOCK_BIN");
   return std::string(programs == nullptr ? "." : programs) + "/../lib/dex-lock/libdexlock_" + name +
-         ".so";
+         "-" DEXLOCK_VERSION ".so";
 }
 
 class LinkClient {

@@ -44,7 +44,7 @@ etcd_start_all_anew() {
 etcd_setup() {
   command -v etcd >/dev/null || skip "etcd is not installed"
   command -v etcdctl >/dev/null || skip "etcdctl is not installed"
-  [ -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd.so" ] || skip "built without etcd"
+  compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
   etcd_options=("$@")
   scheme=http
   mapfile -t ports < <(python3 -c 'import socket

@@ -247,7 +247,7 @@ inspection_writes_nothing() {
   cp "$DEXLOCK_BIN/dex-lock" "$BATS_TEST_TMPDIR/bin"
   ln -s dex-lock "$BATS_TEST_TMPDIR/bin/get-lock"
   run -78 --separate-stderr "$BATS_TEST_TMPDIR/bin/get-lock" x
-  [[ $stderr == *"libdexlock_etcd.so was not found"*"; install the package dex-lock-etcd"* ]]
+  [[ $stderr == *"libdexlock_etcd-"*".so was not found"*"; install the package dex-lock-etcd"* ]]
   [ "${#stderr_lines[@]}" -eq 2 ]
   run -125 "$BATS_TEST_TMPDIR/bin/dex-lock" run x -- true
 }

@@ -34,7 +34,7 @@ table_setup() {
     ssh) sshd_setup 3 && write_conf "$PLACE/conf" s1 s2 s3 && export DEXLOCK_CONF=$PLACE/conf ;;
     etcd)
       command -v etcd >/dev/null || skip "etcd is not installed"
-      [ -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd.so" ] || skip "built without etcd"
+      compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
       read -r ETCD_PORT ETCD_PEER < <(python3 -c 'import socket
 both = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
 print(*(one.getsockname()[1] for one in both))')

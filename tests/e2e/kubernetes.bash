@@ -19,7 +19,7 @@ kubernetes_setup_file() {
   local why
   if ! why=$(kubernetes find 2>&1); then
     export KUBERNETES_MISSING=$why
-  elif [ ! -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes.so" ] && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
+  elif ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
     export KUBERNETES_MISSING="built without Kubernetes"
   else
     kubernetes start

@@ -4,7 +4,7 @@ bats_require_minimum_version 1.5.0
 load ../failover/cluster.bash
 
 setup() {
-  if [ ! -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes.so" ] && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
+  if ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
     skip "built without Kubernetes"
   fi
   cluster_setup

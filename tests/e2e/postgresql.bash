@@ -192,7 +192,7 @@ postgresql_teardown_file() {
 postgresql_require() {
   local why
   why=$(postgresql_available) || skip "$why"
-  if [ ! -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_postgresql.so" ] && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
+  if ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_postgresql*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
     skip "built without PostgreSQL"
   fi
   unset "${!PG@}" DEXLOCK_SERVERS

@@ -19,7 +19,7 @@ s3_setup_file() {
   if ! why=$("$BATS_TEST_DIRNAME/../e2e/s3-server" find "$@" 2>&1); then
     S3_MISSING=$why
     [[ $why == *"is not installed" ]]
-  elif [ ! -e "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_s3.so" ] && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
+  elif ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_s3*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
     S3_MISSING="built without S3"
   else
     s3 start "$@" >/dev/null

@@ -103,7 +103,8 @@ class Fixture(ABC):
 
 
 def missing_plugin(name: str) -> str | None:
-    return None if (PROGRAMS / f"../lib/dex-lock/libdexlock_{name}.so").exists() else f"The {name} plugin is not built."
+    is_built = any((PROGRAMS / "../lib/dex-lock").glob(f"libdexlock_{name}-*.so"))
+    return None if is_built else f"The {name} plugin is not built."
 
 
 async def call(*command: object) -> str:

@@ -96,7 +96,7 @@ new_certificate() {
   on a sh -ec 'mkdir /run/etc; cp -a /etc/passwd /etc/group /etc/ld.so.cache /etc/systemd /run/etc; mount --bind /run/etc /etc'
   on a mkdir -p /etc/dex-lock/tls /etc/systemd/system/dex-lock.service.d /run/lib/dex-lock
   local plugin port
-  plugin=$(find "$(dirname "$(command -v dex-lock)")/.." -name libdexlock_tls.so -print -quit)
+  plugin=$(find "$(dirname "$(command -v dex-lock)")/.." -name "libdexlock_tls-$(dex-lock --version | cut -d' ' -f2).so" -print -quit)
   on a cp "$plugin" /run/lib/dex-lock/
   port=$(free_port)
   new_certificate first

@@ -19,7 +19,7 @@ Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context&,
 Result<std::unique_ptr<EtcdService>> make_etcd_service(boost::asio::io_context& loop,
                                                        const EtcdService::Options& options) {
   constexpr Plugin kEtcdPlugin{
-      .file = "libdexlock_etcd.so",
+      .name = "etcd",
       .purpose = "etcd",
       .remedy = "install the package dex-lock-etcd, or build with DEXLOCK_ETCD=ON"};
   TRY_ASSIGN(const auto make, plugin_function(kEtcdPlugin, kEtcdPluginMake));

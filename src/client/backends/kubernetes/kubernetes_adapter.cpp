@@ -7,7 +7,7 @@ namespace dexlock {
 namespace {
 
 [[maybe_unused]] constexpr Plugin kKubernetesPlugin{
-    .file = "libdexlock_kubernetes.so",
+    .name = "kubernetes",
     .purpose = "Kubernetes",
     .remedy = "install the package dex-lock-kubernetes, or install libyaml-dev and build again"};
 

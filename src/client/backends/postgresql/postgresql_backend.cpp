@@ -22,7 +22,7 @@ Result<CasMakeFunction> postgresql_adapter() {
   return dexlock_postgresql_make;
 #else
   return load_adapter<CasMakeFunction>(
-      {.file = "libdexlock_postgresql.so",
+      {.name = "postgresql",
        .purpose = "PostgreSQL",
        .remedy = "install the package dex-lock-postgresql, or install libpq-dev and build again"},
       "dexlock_postgresql_make");

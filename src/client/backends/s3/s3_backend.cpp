@@ -22,7 +22,7 @@ Result<CasMakeFunction> s3_adapter() {
   return dexlock_s3_make;
 #else
   static constexpr Plugin kPlugin{
-      .file = "libdexlock_s3.so", .purpose = "S3", .remedy = "install the package dex-lock-s3"};
+      .name = "s3", .purpose = "S3", .remedy = "install the package dex-lock-s3"};
   return load_adapter<CasMakeFunction>(kPlugin, "dexlock_s3_make");
 #endif
 }

@@ -1,4 +1,4 @@
-// What libdexlock_tls.so shows; see net/tls_library.hpp.
+// These are the functions that the TLS plugin exports. See net/tls_library.hpp.
 #include "net/tls/openssl_tls.hpp"
 #include "net/tls_library.hpp"
 

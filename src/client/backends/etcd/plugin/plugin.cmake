@@ -13,12 +13,8 @@ set_source_files_properties(${made} PROPERTIES COMPILE_OPTIONS -w)
 set(here ${CMAKE_CURRENT_LIST_DIR})
 add_library(dexlock_etcd_plugin MODULE
   ${here}/grpc_service.cpp ${here}/etcd_stream.cpp ${here}/grpc_channel.cpp ${here}/grpc_session.cpp ${made})
-set_target_properties(dexlock_etcd_plugin PROPERTIES
-  OUTPUT_NAME dexlock_etcd UNITY_BUILD OFF CXX_VISIBILITY_PRESET hidden
-  LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${DEXLOCK_PLUGINS})
-target_compile_definitions(dexlock_etcd_plugin PRIVATE DEXLOCK_VERSION="${PROJECT_VERSION}")
+set_target_properties(dexlock_etcd_plugin PROPERTIES UNITY_BUILD OFF)
 target_include_directories(dexlock_etcd_plugin SYSTEM PRIVATE ${made_dir} ${DEXLOCK_NGHTTP2_HEADER})
 target_link_libraries(dexlock_etcd_plugin PRIVATE dexlock_settings ${DEXLOCK_NGHTTP2_LIBRARY}
   protobuf::libprotobuf-lite dexlock_tls)
-target_link_options(dexlock_etcd_plugin PRIVATE ${DEXLOCK_PLUGIN_LINK_OPTIONS})
-install(TARGETS dexlock_etcd_plugin LIBRARY DESTINATION ${DEXLOCK_PLUGINS})
+dexlock_install_plugin(etcd)
