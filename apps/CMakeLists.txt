@@ -66,10 +66,16 @@ foreach(link init-lock get-lock release-lock lock-server-init show-lock)
   endforeach()
 endforeach()
 
-install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/LICENSE
-              ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/SECURITY.md
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/dex-lock)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs ${PROJECT_SOURCE_DIR}/conf
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/dex-lock)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/packaging/systemd
-        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/dex-lock)
+set(documents_list ${PROJECT_SOURCE_DIR}/packaging/documents.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${documents_list})
+file(STRINGS ${documents_list} documents REGEX "^[^#]")
+set(doc ${CMAKE_INSTALL_DATADIR}/doc/dex-lock)
+foreach(path ${documents})
+  get_filename_component(directory ${path} DIRECTORY)
+  if(IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${path})
+    install(DIRECTORY ${PROJECT_SOURCE_DIR}/${path} DESTINATION ${doc}/${directory} USE_SOURCE_PERMISSIONS)
+  else()
+    install(FILES ${PROJECT_SOURCE_DIR}/${path} DESTINATION ${doc}/${directory})
+  endif()
+endforeach()
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/packaging/systemd DESTINATION ${doc})

@@ -66,9 +66,10 @@ def static_package(release: Release, program: Program, installed: Tree) -> pathl
     for name, file in installed.items():
         if name.startswith("share/man/"):
             tree["usr/%s.gz" % name] = _compressed(file)
-        elif not name.endswith((".service", "/LICENSE", "/Containerfile")):
+        elif not name.startswith(("share/doc/dex-lock/systemd/", "share/doc/dex-lock/Containerfile")):
             tree["usr/" + name.replace("zsh/site-functions", "zsh/vendor-completions")] = file
     tree["usr/share/doc/dex-lock-static/" + NOTICES] = tree.pop("usr/share/doc/dex-lock/" + NOTICES)
+    tree["usr/share/doc/dex-lock/LICENSE"] = File(link="../dex-lock-static/copyright")
     postinst = source("packaging/debian/dex-lock.postinst").data.replace(b"#DEBHELPER#", RESTART_SERVER)
     tree.update({"DEBIAN/postinst": File(postinst, 0o755), "DEBIAN/prerm": File(STOP_SERVER, 0o755)})
     return _write(release, "dex-lock-static", ARCHITECTURES[program.machine].debian, STATIC_FIELDS, tree)
@@ -77,7 +78,7 @@ def static_package(release: Release, program: Program, installed: Tree) -> pathl
 def python_package(release: Release) -> pathlib.Path:
     modules = {**sources("bindings/python", "dexlock/*.py"), **sources("bindings/python", "dexlock/py.typed")}
     tree = below("usr/lib/python3/dist-packages", modules)
-    tree["usr/share/doc/python3-dexlock/README.md"] = source("bindings/python/README.md")
+    tree["usr/share/doc/python3-dexlock/README.md"] = File(link="../dex-lock/bindings/python/README.md")
     for script, command in (("postinst", b"py3compile"), ("prerm", b"py3clean")):
         tree["DEBIAN/" + script] = File(b"#!/bin/sh\nset -e\n%s -p python3-dexlock\n" % command, 0o755)
     return _write(release, "python3-dexlock", "all", PYTHON_FIELDS, tree)

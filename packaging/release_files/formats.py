@@ -9,7 +9,7 @@ import tarfile
 from typing import List
 
 from .programs import ARCHITECTURES, Program
-from .sources import TOP, File, Release, Tree, below, source, sources, timestamp
+from .sources import TOP, File, Release, Tree, below, listed_documents, source, sources, timestamp
 
 sys.path.append(str(TOP / "bindings/python"))
 import build_package  # noqa: E402
@@ -22,9 +22,8 @@ WHEEL_PLATFORMS = ("manylinux2014", "manylinux_2_17", "musllinux_1_1")
 
 def installation(program: Program, manual: Tree) -> Tree:
     """Returns the files below a prefix, in the places where `cmake --install` puts them."""
-    documents = {name: source(name) for name in ("README.md", "LICENSE", "CHANGELOG.md", "SECURITY.md")}
-    documents.update({NOTICES: program.notices, **sources(".", "docs/**/*"), **sources(".", "conf/*.sample"),
-                      **sources("packaging", "systemd/*.service"), **sources("packaging", "Containerfile")})
+    documents = {**listed_documents(), NOTICES: program.notices, **sources("packaging", "systemd/*.service"),
+                 **sources("packaging", "Containerfile")}
     tree = {"bin/dex-lock": program.file, **below("share", manual), **below("share/doc/dex-lock", documents)}
     for link in LINKS:
         tree["bin/" + link] = tree["share/bash-completion/completions/" + link] = File(link="dex-lock")

@@ -46,6 +46,15 @@ def sources(directory: str, pattern: str) -> Tree:
             for path in (TOP / directory).glob(pattern) if path.is_file()}
 
 
+def listed_documents() -> Tree:
+    """Returns the manual and the files that it refers to."""
+    lines = source("packaging/documents.txt").data.decode().splitlines()
+    entries = [TOP / line for line in lines if line and not line.startswith("#")]
+    paths = [path for entry in entries for path in (entry.rglob("*") if entry.is_dir() else [entry])]
+    return {str(path.relative_to(TOP)): File(path.read_bytes(), 0o755 if path.stat().st_mode & 0o100 else 0o644)
+            for path in paths if not path.is_dir()}
+
+
 def below(directory: str, tree: Tree) -> Tree:
     return {directory + "/" + name: file for name, file in tree.items()}
 

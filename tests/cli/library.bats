@@ -47,6 +47,10 @@ teardown() {
   [[ $output == *"cannot be reached"* ]]
 }
 
+@test "the installed manual has no dead links" {
+  "$BATS_TEST_DIRNAME/../lint/links" "$INSTALLED/share/doc/dex-lock"
+}
+
 @test "an installation leaves the plugins of earlier versions as they are" {
   local directory file
   directory=$(cd "$INSTALLED" && dirname "$(find . -name 'libdexlock_tls*.so')")

@@ -73,6 +73,11 @@ need_copy() {
   done
 }
 
+@test "the manual in dex-lock has no dead links" {
+  dpkg-deb --extract "$DEBS"/dex-lock_*.deb root
+  "$TOP/tests/lint/links" root/usr/share/doc/dex-lock
+}
+
 @test "installed: a command runs under a lock, and a program is built against the library" {
   need_copy
   on_copy sh -ec 'dpkg --install /srv/*.deb >/dev/null'

@@ -83,6 +83,8 @@ has_notices() { # FILE
   bare sh -ec 'prefix/bin/get-lock y 60; prefix/bin/show-lock y; prefix/bin/release-lock y; :'
   [ -s prefix/share/man/man1/dex-lock-run.1 ]
   has_notices prefix/share/doc/dex-lock/THIRD-PARTY-NOTICES
+  "$TOP/tests/lint/links" prefix/share/doc/dex-lock
+  [ -x prefix/share/doc/dex-lock/examples/container/lock-server ]
 }
 
 @test "pip install of the wheel is enough for the module and the command" {
@@ -108,6 +110,8 @@ has_notices() { # FILE
   bare python3 -m venv --without-pip venv
   [ "$(token_of_python PATH="$PLACE/root/usr/bin" PYTHONPATH=root/usr/lib/python3/dist-packages)" = 2 ]
   has_notices root/usr/share/doc/dex-lock-static/THIRD-PARTY-NOTICES
+  "$TOP/tests/lint/links" root/usr/share/doc/dex-lock
+  [ -s root/usr/share/doc/python3-dexlock/README.md ]
 }
 
 @test "a program that does not belong in a release is refused" {
