@@ -8,31 +8,39 @@ reply, and must tolerate being called twice.
 from __future__ import annotations
 
 import atexit
+import collections
 import contextlib
+import functools
 import itertools
 import json
 import math
+import operator
 import os
 import posix  # eventlet makes os.read() wait.
 import subprocess
 import sys
 import threading
 import traceback
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Deque, Dict, List, Optional, Set, Tuple
 
+from ._cleanup import run_due_cleanups
 from ._clock import now_ms, require_clock
 from ._errors import Error, error_of
 from ._event_pipe import open_event_pipe
 from ._exit import release_when_finalized
 from ._flag import Flag
+from ._green import has_greenlets, raise_in_main_greenlet
+from ._handlers import is_from_handler
 from ._program import PROTOCOL, cannot_run, choose_program
 from ._request_pipe import RequestPipe
+from ._threads import call_shielded
 
 Event = Dict[str, Any]
 OnEvent = Callable[[Event], None]
 
 LINE_MAX = 65536  # bytes
 BACKLOG_PAUSE = 0.05  # Seconds for the agent to write more events after the pipe was emptied.
+CLEANUP_PERIOD = 0.5  # Seconds between checks for interrupted callers, while a request is open.
 
 _encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 _decode = json.JSONDecoder().raw_decode
@@ -41,6 +49,10 @@ _decode = json.JSONDecoder().raw_decode
 def encode_keys(keys: Dict[str, Any]) -> bytes:
     """Returns the part of a request that follows `id` and `do`."""
     return b"," + _encode(keys)[1:-1].encode() if keys else b""
+
+
+def _request_line(number: int, do: str, keys: bytes) -> bytes:
+    return b'{"id":%d,"do":"%b"%b}\n' % (number, do.encode(), keys)
 
 
 def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
@@ -77,7 +89,7 @@ class Agent:
         self._ids = itertools.count(1)
         self._told: Dict[int, OnEvent] = {}
         self._may_expire: Set[int] = set()
-        self._is_pinging = False
+        self._pinged_at = -1  # This many events had been received before the last ping.
         self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
         self._process, requests, events = _start_process()
@@ -98,7 +110,7 @@ class Agent:
         self.ask_encoded(number, do, on_event, encode_keys(keys))
 
     def ask_encoded(self, number: int, do: str, on_event: OnEvent, keys: bytes) -> None:
-        line = b'{"id":%d,"do":"%b"%b}\n' % (number, do.encode(), keys)
+        line = _request_line(number, do, keys)
         if len(line) > LINE_MAX:
             raise Error("the request is too long for dex-lock agent: %d bytes" % len(line), "bad_argument")
         if self.program != os.getpid():
@@ -117,19 +129,15 @@ class Agent:
 
     def notify(self, do: str, **keys: Any) -> None:
         """Sends a request and ignores the answer."""
-        number = self.new_id()
-        self.ask(number, do, lambda event: self.forget(number), **keys)
+        if self.program == os.getpid():
+            self._input.send(_request_line(self.new_id(), do, encode_keys(keys)))
 
     def ping(self) -> None:
-        """Makes the agent send an event, unless it has not answered the previous ping."""
-        def on_answer(event: Event) -> None:
-            self.forget(number)
-            self._is_pinging = False
-
-        if not self._is_pinging:
-            self._is_pinging = True
-            number = self.new_id()
-            self.ask(number, "remaining", on_answer, lock=0)  # Every version refuses this immediately.
+        """Makes the agent send an event, unless it has been silent since the previous ping."""
+        events = self.events_received
+        if events != self._pinged_at:
+            self.notify("remaining", lock=0)  # Every version refuses this immediately.
+            self._pinged_at = events
 
     def expects(self, number: int) -> bool:
         return number in self._told
@@ -167,6 +175,8 @@ class Agent:
             if self.program == os.getpid():
                 # Work may still be running, so the leases must expire. Closing the input would release them.
                 self._process.kill()
+            if _has_interrupted_greenlet(error):
+                raise_in_main_greenlet(error)
         if self.program != os.getpid():
             # The threading module has forgotten this greenlet in the child, and would print an error if it returned.
             threading.Event().wait()
@@ -175,6 +185,7 @@ class Agent:
     def _read_events(self) -> None:
         partial = b""
         while self.program == os.getpid():  # A greenlet survives fork(), and must not take its parent's events.
+            run_due_cleanups()
             checked_at = now_ms()
             data = self._output.read()
             if data is None:
@@ -191,6 +202,8 @@ class Agent:
 
     def _wait_for_events(self, least: float) -> None:
         limit = max(least, (self._look_at - now_ms()) / 1000, 0.001)
+        if self._told:
+            limit = min(limit, CLEANUP_PERIOD)
         self._output.wait(None if limit == math.inf else limit)
 
     def _end_overdue(self, now: int) -> None:
@@ -263,11 +276,18 @@ class Agent:
         return {"event": "ended", "why": "dex-lock agent has exited: " + self._why_ended}
 
 
+def _has_interrupted_greenlet(error: BaseException) -> bool:
+    """Signal handlers never run on the thread that reads events, unless that thread is a greenlet."""
+    return has_greenlets() and (isinstance(error, KeyboardInterrupt) or is_from_handler(error))
+
+
 def _tell(told: OnEvent, event: Event) -> None:
     """Whoever is told must not end the thread that tells all others."""
     try:
         told(event)
-    except Exception:
+    except Exception as error:
+        if _has_interrupted_greenlet(error):
+            raise
         traceback.print_exc()
 
 
@@ -284,13 +304,25 @@ _agent: Optional[Agent] = None
 # The pipes to the agents of parent processes stay open. If a parent is killed, this process may still be working for
 # it, and the open pipe makes that agent let its leases expire.
 _parents: List[Agent] = []
-# Servers such as uWSGI fork without Python's hooks, so each process ID has its own mutex.
-_mutexes: Dict[int, threading.RLock] = {}
+# These agents have exited. They are kept so that their finalizers run on a thread that starts a later agent.
+_retired: Deque[Optional[Agent]] = collections.deque(maxlen=4)
 
 
-def _starting() -> threading.RLock:
-    """Returns the mutex that prevents a fork() while an agent starts. The child would inherit the agent's ends."""
-    return _mutexes.get(os.getpid()) or _mutexes.setdefault(os.getpid(), threading.RLock())
+class _StartMutexes(Dict[int, "threading.RLock"]):
+    """A mutex prevents a fork() while an agent starts, because the child would inherit the agent's ends of the pipes.
+
+    Servers such as uWSGI fork without Python's hooks, so each process ID has its own mutex.
+    """
+
+    def __missing__(self, process: int) -> threading.RLock:
+        return self.setdefault(process, threading.RLock())
+
+    def hook(self, method: str) -> Callable[[], object]:
+        """Returns a fork hook without Python code, in which an exception from a signal handler would be lost."""
+        return functools.partial(next, map(operator.methodcaller(method), map(self.__getitem__, iter(os.getpid, None))))
+
+
+_mutexes = _StartMutexes()
 
 
 def _leave_parents_agent() -> None:
@@ -302,14 +334,19 @@ def _leave_parents_agent() -> None:
 
 
 def agent() -> Agent:
-    """That of this process, started if there is none."""
-    global _agent
+    """Returns the agent of this process. It is started if there is none."""
     running = _agent
     if running is not None and not running.ended and running.program == os.getpid():
         return running
-    with _starting():
+    return call_shielded(_start_agent)
+
+
+def _start_agent() -> Agent:
+    global _agent
+    with _mutexes[os.getpid()]:
         _leave_parents_agent()
         if _agent is None or _agent.ended:
+            _retired.append(_agent)
             _agent = Agent()
         return _agent
 
@@ -322,11 +359,12 @@ def _after_fork_in_child() -> None:
 
 
 def _at_exit() -> None:
+    run_due_cleanups()
     _leave_parents_agent()
     if _agent is not None and not _agent.ended:
         _agent.on_program_exit()
 
 
-os.register_at_fork(before=lambda: _starting().acquire(), after_in_parent=lambda: _starting().release(),
+os.register_at_fork(before=_mutexes.hook("acquire"), after_in_parent=_mutexes.hook("release"),
                     after_in_child=_after_fork_in_child)
 atexit.register(_at_exit)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import functools
 import inspect
 import time
@@ -13,12 +12,14 @@ from typing import Any, Awaitable, Callable, Optional, Set, Type, TypeVar
 from . import _arguments
 from ._agent import agent
 from ._calls import AsyncFlag, call_soon, wait_for_async
+from ._claim import Claim, Scope, anchored, scope_of_block
+from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
+from ._handlers import reraise_if_from_handler
 from ._hold import Hold
-from ._lock_base import LockBase
+from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._outcome import has_left_thread_running, has_succeeded
-from ._owners import Owner, current_owner
-from ._turns import Turn
+from ._turns import Turns
 
 Function = TypeVar("Function", bound=Callable[..., Awaitable[Any]])
 
@@ -56,24 +57,35 @@ class AsyncLock(LockBase):
 
         `wait` overrides the lock's own. `timeout` is another name for it.
         """
+        scope = Scope()
         try:
-            await self._take(_arguments.wait_of_call(blocking, wait, timeout, self.wait))
-        except Busy:
+            with Guard(scope.undo):
+                await self._take(scope, _arguments.wait_of_call(blocking, wait, timeout, self.wait))
+            return True
+        except BaseException as error:
+            scope.undo()
+            if not isinstance(error, Busy):
+                raise
+            reraise_if_from_handler()
             return False
-        return True
 
     async def release(self) -> None:
         """Releases the lock. Stop the work first. Raises Lost if the lock was lost while it was held.
 
         After mark_done(), any other Error means that the job may not have been recorded as done.
         """
-        hold, turn = self._take_hold()
-        self._task = None
+        scope = None
         try:
-            await hold.release_async()
-        finally:
-            self._turns.leave(turn)
-        if hold.loss:
+            scope = self._scope_to_end()
+            with Guard(scope.end):
+                hold = self._begin_release(scope)
+                if hold is not None:
+                    await hold.release_async()
+                scope.end()
+        except BaseException:
+            (scope or self._scope_to_end()).end()
+            raise
+        if hold is not None and hold.loss:
             raise Lost("the lock was lost: " + hold.loss)
 
     async def check(self, need: float = 0) -> None:
@@ -82,8 +94,8 @@ class AsyncLock(LockBase):
         if not hold.lasts(need) and not hold.loss:
             try:
                 hold.learn(await hold.call_async("remaining", expected=0))
-            except Error:
-                pass  # it is lost, or what is known must do
+            except Error:  # The lock is lost, or the known deadline must do.
+                reraise_if_from_handler()
         hold.require(need)
 
     async def fenced(self) -> None:
@@ -99,28 +111,43 @@ class AsyncLock(LockBase):
         await self._held().call_async("answer", text=text)
 
     async def __aenter__(self) -> AsyncLock:
-        await self._take(self.wait)
-        self._task = asyncio.current_task()
-        if self._lost is not None and self._lost.is_set():
-            self._cancel_task()
-        return self
+        scope = scope_of_block(self)
+        try:
+            with Guard(scope.undo):
+                hold = await self._take(scope, self.wait)
+            hold.is_in_block = hold.may_leave_thread = True
+            self._task = asyncio.current_task()
+            if self._lost is not None and self._lost.is_set():
+                self._cancel_task()
+            return self
+        except BaseException:
+            scope.undo()
+            raise
 
+    @anchored
     async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                         trace: Optional[TracebackType]) -> None:
-        task, self._task = self._task, None
-        cancelled_by_loss = self._has_cancelled  # Another task may use this object once the lock is released.
-        if cancelled_by_loss and hasattr(task, "uncancel"):  # Python 3.11
-            cancelled_by_loss = task.uncancel() == 0  # type: ignore[union-attr]
-        if self._hold is not None:
-            self._hold.note_outcome(error)
+        scope, cancelled_by_loss = None, False
         try:
-            if self._hold is not None and has_left_thread_running(error):
-                self._abandon()
+            scope = self._scope_to_end()
+            task, self._task = self._task, None
+            cancelled_by_loss = self._has_cancelled  # Another task may use this object once the lock is released.
+            if cancelled_by_loss and hasattr(task, "uncancel"):  # Python 3.11
+                cancelled_by_loss = task.uncancel() == 0  # type: ignore[union-attr]
+            hold = scope.last_hold()
+            if hold is not None:
+                hold.may_leave_thread = has_left_thread_running(error)
+                hold.note_outcome(error)
+            if hold is not None and hold.may_leave_thread:
+                self._abandon(scope, hold)
             else:
                 await self.release()
-        except Error:
-            if has_succeeded(error) or (cancelled_by_loss and kind is asyncio.CancelledError):
+        except BaseException as failure:
+            (scope or self._scope_to_end()).end()
+            if (not isinstance(failure, Error) or has_succeeded(error)
+                    or (cancelled_by_loss and kind is asyncio.CancelledError)):
                 raise
+            reraise_if_from_handler()
 
     def __call__(self, function: Function) -> Function:
         """Decorates a function so that each call acquires and releases the lock."""
@@ -129,60 +156,71 @@ class AsyncLock(LockBase):
 
         @functools.wraps(function)
         async def locked(*arguments: Any, **named: Any) -> Any:
-            async with contextlib.AsyncExitStack() as held:
-                try:
-                    call = await held.enter_async_context(self._copy_for_call())
-                except AlreadyDone:
-                    return None
-                with self._answering_for(call):
-                    return await function(*arguments, **named)
+            call, outer_calls = None, calls_here.get()
+            try:
+                async with self._copy_for_call() as call:
+                    try:
+                        calls_here.set((*outer_calls, call))
+                        return await function(*arguments, **named)
+                    finally:
+                        calls_here.set(outer_calls)
+            except AlreadyDone:
+                if call is not None:
+                    raise
+                reraise_if_from_handler()
+                return None
 
         return locked  # type: ignore[return-value]
 
-    def _begin_anew(self) -> None:
-        super()._begin_anew()
+    def _begin_anew(self, turns: Optional[Turns] = None) -> None:
+        super()._begin_anew(turns)
         self._lost = None
         self._task = None
         self._has_cancelled = False
 
-    def _abandon(self) -> None:
-        hold, turn = self._take_hold()
+    def _abandon(self, scope: Scope, hold: Hold) -> None:
         hold.abandon()
-        self._turns.leave(turn)
+        scope.end()
         if hold.loss:
             raise Lost("the lock was lost: " + hold.loss)
 
     def _cancel_task(self) -> None:
-        if self._task is not None and not self._has_cancelled:
+        if self._task is not None and not self._has_cancelled and self._hold is not None:
             self._has_cancelled = True
             self._task.cancel()
 
-    async def _take(self, wait: Optional[float]) -> None:
+    async def _take(self, scope: Scope, wait: Optional[float]) -> Hold:
+        """After an exception, the caller must undo the scope."""
         self._prepare()
         if wait == -1:
             _arguments.warn("wait=-1 waits indefinitely, as it does for Lock; pass None for that, or 0 not to wait")
         woken = AsyncFlag()
-        turn = Turn(current_owner(), woken.set)
-        with self._deadlock_check(_arguments.wait_seconds(wait), turn.owner, blocks_thread=False) as wait:
-            if self._turn is not None and self._turn.owner == turn.owner:
-                raise RuntimeError("this task already holds the lock through this object: " + self.name)
-            began = time.monotonic()
-            try:
-                self._turns.join(turn)
-                if self._turns.first() is not turn and not await woken.wait(wait):
-                    raise Busy("another task of this program holds the lock: " + self.name)
-                hold = await self._ask(turn.owner, self._rest_of(wait, began))
-            except BaseException:
-                self._turns.leave(turn)
-                raise
-        self._turn, self._hold = turn, hold
+        claim = Claim(scope, self._turns, woken.set)
+        wait = _arguments.wait_seconds(wait)
+        waits_for_itself = self._waits_for_itself(wait, claim.owner, blocks_thread=False)
+        wait = SELF_WAIT if waits_for_itself else wait
+        holder = self._claim
+        if holder is not None and holder.owner == claim.owner:
+            raise RuntimeError("this task already holds the lock through this object: " + self.name)
+        began = time.monotonic()
+        try:
+            self._turns.join(claim)
+            while self._turns.first() is not claim:
+                await woken.wait(self._turn_pause(wait, began, "task"))
+            hold = await self._ask(claim, self._rest_of(wait, began))
+        except Busy as busy:
+            self._on_busy(busy, waits_for_itself)
+            raise
+        self._note_acquired(claim, hold)
         if self._on_wanted is not None:
             hold.listen(functools.partial(call_soon, asyncio.get_running_loop(), _run_callback, self._on_wanted))
+        return hold
 
-    async def _ask(self, owner: Owner, wait: Optional[float]) -> Hold:
+    async def _ask(self, claim: Claim, wait: Optional[float]) -> Hold:
         loop = asyncio.get_running_loop()
         settled = AsyncFlag()
         lost = self._lost = asyncio.Event()
+        self._task = None
         self._has_cancelled = False
 
         def on_loss(why: str) -> None:
@@ -192,13 +230,10 @@ class AsyncLock(LockBase):
             if self._on_lost is not None:
                 _run_callback(self._on_lost, why)
 
-        hold = Hold(agent(), owner, settled.set, lambda why: call_soon(loop, on_loss, why), self._on_wait)
-        try:
-            hold.begin(self._request(wait))
-            await wait_for_async(settled, hold.agent, wait)
-        except BaseException:  # the task is cancelled, most likely
-            hold.cancel()
-            raise
+        hold = claim.hold = Hold(agent(), claim.owner, settled.set, lambda why: call_soon(loop, on_loss, why),
+                                 self._on_wait)
+        hold.begin(self._request(wait))
+        await wait_for_async(settled, hold.agent, wait)
         hold.granted()
         if self._decorator is not None:
             self._decorator._lost = lost

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
+import functools
 import time
 from typing import Any, Callable, List, Optional
 
 from ._agent import Agent, Event, checked
+from ._cleanup import Guard
 from ._errors import Error
 from ._flag import Flag
+from ._handlers import reraise_if_from_handler
 
 USUAL_ANSWER_TIME = 5.0  # seconds
 PING_PERIOD = 0.25  # seconds
@@ -53,8 +55,13 @@ def wait_for(answered: Flag, agent: Agent, expected: Optional[float]) -> None:
 
 
 def call_soon(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *arguments: Any) -> None:
-    with contextlib.suppress(RuntimeError):  # The loop is closed, so no task is waiting.
-        loop.call_soon_threadsafe(function, *arguments)
+    try:
+        if asyncio._get_running_loop() is loop:
+            loop.call_soon(function, *arguments)  # The other method discards any OSError, even a signal handler's.
+        else:
+            loop.call_soon_threadsafe(function, *arguments)
+    except RuntimeError:  # The loop is closed, so no task is waiting.
+        reraise_if_from_handler()
 
 
 class AsyncFlag:
@@ -86,9 +93,11 @@ async def wait_for_async(answered: AsyncFlag, agent: Agent, expected: Optional[f
         watchdog.check()
 
 
-def _collector(answers: List[Event], wake: Callable[[], None]) -> Callable[[Event], None]:
+def _collector(agent: Agent, number: int, answers: List[Event], wake: Callable[[], None]) -> Callable[[Event], None]:
+    """Returns a callback that stores the answer and closes the request."""
     def on_event(event: Event) -> None:
         answers.append(event)
+        agent.forget(number)
         wake()
 
     return on_event
@@ -99,11 +108,9 @@ def call(agent: Agent, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any
     number = agent.new_id()
     answers: List[Event] = []
     answered = Flag()
-    try:
-        agent.ask(number, do, _collector(answers, answered.set), **keys)
+    with Guard(functools.partial(agent.forget, number)):
+        agent.ask(number, do, _collector(agent, number, answers, answered.set), **keys)
         wait_for(answered, agent, expected)
-    finally:
-        agent.forget(number)
     return checked(answers[0])
 
 
@@ -112,12 +119,13 @@ def call_release(agent: Agent, keys: bytes) -> Event:
     number = agent.new_id()
     answers: List[Event] = []
     answered = Flag()
-    try:
-        agent.ask_encoded(number, "release", _collector(answers, answered.set), keys)
+    try:  # A Guard would slow every release down, and only save a table entry after a second interruption.
+        agent.ask_encoded(number, "release", _collector(agent, number, answers, answered.set), keys)
         agent.read_reply(number, answered)
         wait_for(answered, agent, USUAL_ANSWER_TIME)
-    finally:
+    except BaseException:
         agent.forget(number)
+        raise
     return checked(answers[0])
 
 
@@ -126,20 +134,18 @@ def call_briefly(agent: Agent, do: str, limit: float, **keys: Any) -> Optional[E
     number = agent.new_id()
     answers: List[Event] = []
     answered = Flag()
-    try:
-        agent.ask(number, do, _collector(answers, answered.set), **keys)
-        return answers[0] if answered.wait(limit) else None
-    finally:
+    with Guard(functools.partial(agent.forget, number)):
+        agent.ask(number, do, _collector(agent, number, answers, answered.set), **keys)
+        answered.wait(limit)
         agent.forget(number)
+    return answers[0] if answers else None
 
 
 async def call_async(agent: Agent, do: str, expected: float = USUAL_ANSWER_TIME, **keys: Any) -> Event:
     number = agent.new_id()
     answers: List[Event] = []
     answered = AsyncFlag()
-    try:
-        agent.ask(number, do, _collector(answers, answered.set), **keys)
+    with Guard(functools.partial(agent.forget, number)):
+        agent.ask(number, do, _collector(agent, number, answers, answered.set), **keys)
         await wait_for_async(answered, agent, expected)
-    finally:
-        agent.forget(number)
     return checked(answers[0])

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import queue
-from typing import AsyncGenerator, Iterator, NamedTuple, Optional
+import collections
+from typing import AsyncGenerator, Deque, Iterator, NamedTuple, Optional
 
 from ._agent import Event, agent, checked
 from ._calls import call_soon
+from ._cleanup import reference_to, watch
+from ._flag import Flag
 
 
 class Leader(NamedTuple):
@@ -19,14 +21,26 @@ def observe(name: str) -> Iterator[Optional[Leader]]:
     """Yields the current leader, then each new one. Yields None if there is none or it has stored no value yet."""
     asked = agent()
     number = asked.new_id()
-    events: queue.Queue[Event] = queue.Queue()  # SimpleQueue would block all greenlets under eventlet.
-    try:
-        asked.ask(number, "observe", events.put, name=name)
-        while True:
-            yield _leader(events.get())
-    finally:
-        asked.forget(number)
+    events: Deque[Event] = collections.deque()
+    changed = Flag()
+
+    def on_event(event: Event) -> None:
+        events.append(event)
+        changed.set()
+
+    def cancel() -> None:
         asked.notify("cancel", request=number)
+        asked.forget(number)
+
+    # A `finally` block would run in the generator's finalizer, where an exception from a signal handler is lost.
+    anchor = Flag()
+    watch(reference_to(anchor), cancel)
+    asked.ask(number, "observe", on_event, name=name)
+    while True:
+        changed.is_set = False
+        while events:
+            yield _leader(events.popleft())
+        changed.wait(None)
 
 
 async def observe_async(name: str) -> AsyncGenerator[Optional[Leader], None]:

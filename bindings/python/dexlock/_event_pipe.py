@@ -21,10 +21,11 @@ import select
 import sys
 import threading
 import time
-from typing import Callable, Deque, Dict, Optional
+from typing import Any, Callable, Deque, Dict, Optional
 
 from ._flag import Flag
 from ._green import has_greenlets, ready_waiter
+from ._handlers import reraise_if_from_handler
 
 READ_BYTES = 65536
 # A caller waits this many seconds for its reply. The reader checks as often for data that a caller has left behind.
@@ -83,16 +84,16 @@ class SharedEventPipe(EventPipe):
             self._opened = opened.pop_all()
         # Each step of this iterator locks the mutex, appends one read to the queue, and unlocks the mutex. It runs no
         # Python code, so no signal handler can drop the data or keep the mutex locked.
-        self._mutex = threading.RLock()
+        self._mutex: Any = threading.RLock()
         reads = map(io.FileIO(fd, closefd=False).read, itertools.repeat(READ_BYTES))
-        self._fetches = zip(iter(self._mutex.acquire, None), map(self._queue.append, reads),
-                            iter(self._mutex.release, True))
+        self._fetches: Any = zip(iter(self._mutex.acquire, None), map(self._queue.append, reads),
+                                 iter(self._mutex.release, True))
 
     def read(self) -> Optional[bytes]:
         try:
             next(self._fetches)
         except OSError:
-            with contextlib.suppress(RuntimeError):  # The error came from a signal handler.
+            if self._mutex._is_owned():  # It is not if the error came from a signal handler.
                 self._mutex.release()
             raise
         for data in self._queue.copy():
@@ -125,9 +126,11 @@ class SharedEventPipe(EventPipe):
             if self._is_supervised and len(self._callers) == 1 and not has_greenlets() and not sys.is_finalizing():
                 self._read_directly(answered, handle)
         except OSError as error:
+            reraise_if_from_handler()
             if error.errno != errno.EBADF:  # The reader reports that the program has closed its descriptors.
                 raise
         except ValueError:
+            reraise_if_from_handler()
             if self._process == os.getpid():  # A signal handler may have forked, which closes the child's descriptors.
                 raise
         finally:
@@ -156,14 +159,7 @@ class SharedEventPipe(EventPipe):
         try:
             self._queue.remove(data)
         except ValueError:
-            if _is_from_handler():
-                raise
-
-
-def _is_from_handler() -> bool:
-    """Returns True if the current exception was raised by Python code, and not by a built-in function."""
-    trace = sys.exc_info()[2]
-    return trace is not None and trace.tb_next is not None
+            reraise_if_from_handler()
 
 
 def _open_waker(opened: contextlib.ExitStack) -> io.FileIO:

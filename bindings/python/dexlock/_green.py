@@ -36,6 +36,16 @@ def current_thread() -> object:
     return greenlet.getcurrent() if greenlet is not None and _patcher() else threading.current_thread()
 
 
+def raise_in_main_greenlet(error: BaseException) -> None:
+    """Raises the error in the program's main greenlet once the calling greenlet waits."""
+    if _patcher() == "gevent":
+        hub = getattr(importlib.import_module("gevent"), "get_hub")()
+        hub.loop.run_callback(hub.parent.throw, error)
+    else:
+        hub = getattr(importlib.import_module("eventlet.hubs"), "get_hub")()
+        hub.schedule_call_global(0, hub.greenlet.parent.throw, error)
+
+
 def ready_waiter() -> WaitReady:
     """Returns the way in which a thread that is started now can wait without blocking other threads."""
     return {"gevent": _wait_in_gevent, "eventlet": _wait_in_eventlet, None: _wait_in_thread}[_patcher()]

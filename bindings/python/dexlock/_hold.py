@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import queue
 import warnings
@@ -16,7 +15,9 @@ from ._calls import USUAL_ANSWER_TIME, call, call_async, call_briefly, call_rele
 from ._clock import now_ms
 from ._errors import Error, Lost, error_of
 from ._flag import Flag
+from ._handlers import reraise_if_from_handler
 from ._outcome import failure_status, has_succeeded, is_clean_exit, is_interruption
+from ._threads import call_shielded
 
 ANSWER_LIMIT = 1.0  # seconds for a question that needs no server
 
@@ -62,6 +63,10 @@ class Hold:
         self.job_done = False
         self.interrupted = False  # A signal has ended the work, and may have left its children running.
         self.seen_expired = False  # The latest time that the work checked, the lease had expired.
+        self.is_in_use = False  # The work may have started.
+        self.is_in_block = False  # The outcome of a `with` block is not known yet.
+        self.may_leave_thread = False  # A canceled task may have left a thread that still works under the lock.
+        self._is_abandoned = False
         self._owner = owner
         self._is_job = False
         self._is_once = False
@@ -87,15 +92,17 @@ class Hold:
         self._on_wanted = on_wanted
         self._tell_wanted()
 
-    def cancel(self) -> None:
-        """Nothing of it is left soon, whatever has come of it."""
-        self.agent.notify("cancel", request=self._number)
-        self.forget()
-
-    def cancel_unless_forgotten(self) -> None:
-        """Cleans up after an exception, which a signal handler may have raised at any point."""
+    def give_up(self) -> None:
+        """Ends whatever an exception has left of the request, without waiting. This can be repeated."""
         if self.agent.expects(self._number):
-            self.cancel()
+            if not self.is_in_use:
+                self.agent.notify("cancel", request=self._number)
+            elif self._is_abandoned or (self.may_leave_thread and _owners.is_any_pool_job_running()):
+                self.abandon()
+            else:
+                self.interrupted = self.interrupted or self.is_in_block
+                self.agent.notify("release", lock=self._number, **self._release_keys())
+        self.forget()
 
     def remaining(self) -> float:
         """Never too much, but for what it was renewed since the agent told last."""
@@ -151,11 +158,14 @@ class Hold:
         if has_succeeded(error):
             self.note_done()
         elif self._is_job and is_clean_exit(error):
-            with contextlib.suppress(RuntimeWarning):  # The release must follow even if warnings are errors.
+            try:
                 warn("the job is not recorded as done, because a signal or an event loop may have caused the exit")
+            except RuntimeWarning:  # The release must follow even if warnings are errors.
+                reraise_if_from_handler()
         if error is not None:
             self.interrupted = is_interruption(error)
             self._failure_status = failure_status(error)
+        self.is_in_block = False
 
     def note_done(self) -> None:
         """Marks the job as done, unless the work may have stopped early because it saw a loss.
@@ -174,10 +184,7 @@ class Hold:
             self.on_released(call_release(self.agent, keys))
         except Error as error:
             self.on_unconfirmed(error)
-        except BaseException:  # Ctrl-C, perhaps before anything was sent
-            self.cancel()
-            raise
-        finally:
+        else:
             self.forget()
 
     async def release_async(self) -> None:
@@ -186,7 +193,7 @@ class Hold:
             self.on_released(await self.call_async("release", **self._release_keys()))
         except Error as error:
             self.on_unconfirmed(error)
-        finally:
+        else:
             self.forget()
 
     def abandon(self) -> None:
@@ -194,14 +201,16 @@ class Hold:
         def on_answer(event: Event) -> None:
             self.agent.forget(number)
             if event["event"] == "refused":  # The agent of version 0.2.0 can only release it.
-                self.cancel()
+                self.agent.notify("cancel", request=self._number)
 
+        self._is_abandoned = True
         number = self.agent.new_id()
-        self.forget()
         self.agent.ask(number, "abandon", on_answer, lock=self._number)
+        self.forget()
 
     def begin_release(self) -> None:
         """Recording a finished job may take the rest of the lease. Its expiry during that time is not a loss."""
+        self.is_in_block = self.may_leave_thread = False
         if self.job_done:
             self.agent.ignore_deadline(self._number)
 
@@ -212,8 +221,10 @@ class Hold:
 
     def on_unconfirmed(self, error: Error) -> None:
         """The release: the lease runs out, and nobody here can do more. But a job may be done once more."""
+        reraise_if_from_handler()
+        self.forget()
         if isinstance(error, Lost) and not self.loss:
-            self._lose(str(error))
+            call_shielded(lambda: self._lose(str(error)))
         elif self.job_done and not self.loss:
             if self._is_once:
                 raise error
@@ -270,5 +281,6 @@ class Hold:
             try:
                 wanted = self._unheard.get_nowait()
             except queue.Empty:
+                reraise_if_from_handler()
                 return
             self._on_wanted(wanted)

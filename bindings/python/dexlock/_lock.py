@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import inspect
+import os
 import threading
 import time
 from types import TracebackType
@@ -12,13 +12,16 @@ from typing import Any, Callable, Optional, Type, TypeVar
 
 from . import _arguments
 from ._agent import agent
+from ._claim import Claim, Scope, anchored, scope_of_block
+from ._cleanup import Guard
 from ._errors import AlreadyDone, Busy, Error, Lost
 from ._flag import Flag
+from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Wanted
-from ._lock_base import LockBase
+from ._lock_base import SELF_WAIT, LockBase, calls_here
 from ._outcome import has_succeeded
-from ._owners import Owner, current_owner
-from ._turns import Turn
+from ._threads import call_shielded, start_thread
+from ._turns import Turns
 
 SomeLock = TypeVar("SomeLock", bound="Lock")
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -45,29 +48,34 @@ class Lock(LockBase):
 
         `wait` overrides the lock's own. `timeout` is another name for it, as in threading.Lock.
         """
+        scope = Scope()
         try:
-            self._take(_arguments.wait_of_call(blocking, wait, timeout, self.wait))
-        except Busy:
+            with Guard(scope.undo):
+                self._take(scope, _arguments.wait_of_call(blocking, wait, timeout, self.wait))
+            return True
+        except BaseException as error:
+            scope.undo()
+            if not isinstance(error, Busy):
+                raise
+            reraise_if_from_handler()
             return False
-        return True
 
     def release(self) -> None:
         """Releases the lock. Stop the work first. Raises Lost if the lock was lost while it was held.
 
         After mark_done(), any other Error means that the job may not have been recorded as done.
         """
-        if self._is_parents():
-            return
-        hold, turn = self._take_hold()
+        scope = None
         try:
-            hold.release()
-            self._turns.leave(turn)
+            scope = self._scope_to_end()
+            if scope.anchor is not None:
+                self._release(scope)
+            else:
+                with Guard(scope.end):
+                    self._release(scope)
         except BaseException:
-            hold.cancel_unless_forgotten()
-            self._turns.leave(turn)
+            (scope or self._scope_to_end()).end()
             raise
-        if hold.loss:
-            raise Lost("the lock was lost: " + hold.loss)
 
     def check(self, need: float = 0) -> None:
         """Raises Lost unless the lease lasts `need` more seconds. Call this before each critical step."""
@@ -89,18 +97,36 @@ class Lock(LockBase):
         self._held().call("answer", text=text)
 
     def __enter__(self: SomeLock) -> SomeLock:
-        self._take(self.wait)
-        return self
+        scope = scope_of_block(self)
+        try:
+            if scope.anchor is not None:
+                self._take(scope, self.wait)
+            else:
+                with Guard(scope.undo):
+                    self._take(scope, self.wait)
+            hold = scope.last_hold()
+            if hold is not None:
+                hold.is_in_block = True
+            return self
+        except BaseException:
+            scope.undo()
+            raise
 
+    @anchored
     def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
-        if self._hold is not None:
-            self._hold.note_outcome(error)
+        scope = None
         try:
+            scope = self._scope_to_end()
+            hold = scope.last_hold()
+            if hold is not None:
+                hold.note_outcome(error)
             self.release()
-        except Error:
-            if has_succeeded(error):
+        except BaseException as failure:
+            (scope or self._scope_to_end()).end()
+            if not isinstance(failure, Error) or has_succeeded(error):
                 raise
+            reraise_if_from_handler()
 
     def __call__(self, function: Function) -> Function:
         """Decorates a function so that each call acquires and releases the lock."""
@@ -111,18 +137,24 @@ class Lock(LockBase):
 
         @functools.wraps(function)
         def locked(*arguments: Any, **named: Any) -> Any:
-            with contextlib.ExitStack() as held:
-                try:
-                    call = held.enter_context(self._copy_for_call())
-                except AlreadyDone:
-                    return None
-                with self._answering_for(call):
-                    return function(*arguments, **named)
+            call, outer_calls = None, calls_here.get()
+            try:
+                with self._copy_for_call() as call:
+                    try:
+                        calls_here.set((*outer_calls, call))
+                        return function(*arguments, **named)
+                    finally:
+                        calls_here.set(outer_calls)
+            except AlreadyDone:
+                if call is not None:
+                    raise
+                reraise_if_from_handler()
+                return None
 
         return locked  # type: ignore[return-value]
 
-    def _begin_anew(self) -> None:
-        super()._begin_anew()
+    def _begin_anew(self, turns: Optional[Turns] = None) -> None:
+        super()._begin_anew(turns)
         self._lost = threading.Event()
 
     def _time_left(self, hold: Hold) -> float:
@@ -130,46 +162,53 @@ class Lock(LockBase):
             hold.refresh()  # Under gevent, no renewals are read while the work keeps the processor.
         return hold.remaining()
 
-    def _take(self, wait: Optional[float]) -> None:
+    def _release(self, scope: Scope) -> None:
+        is_inherited = self._is_parents() if scope.claim is None else scope.claim.owner.process != os.getpid()
+        hold = None if is_inherited else self._begin_release(scope)
+        if hold is not None:
+            hold.release()
+        scope.end()
+        if hold is not None and hold.loss:
+            raise Lost("the lock was lost: " + hold.loss)
+
+    def _take(self, scope: Scope, wait: Optional[float]) -> None:
+        """After an exception, the caller must undo the scope."""
         self._prepare()
         woken = Flag()
-        turn = Turn(current_owner(), woken.set)
-        with self._deadlock_check(_arguments.wait_seconds(wait), turn.owner, blocks_thread=True) as wait:
-            began = time.monotonic()
-            try:
-                self._turns.join(turn)
-                if self._turns.first() is not turn and not woken.wait(wait):
-                    raise Busy("another thread of this program holds the lock: " + self.name)
-                hold = self._ask(turn.owner, self._rest_of(wait, began))
-                self._turn, self._hold = turn, hold
-            except BaseException:
-                self._turns.leave(turn)
-                raise
-        hold.listen(self._tell_wanted)
+        claim = Claim(scope, self._turns, woken.set)
+        wait = _arguments.wait_seconds(wait)
+        waits_for_itself = self._waits_for_itself(wait, claim.owner, blocks_thread=True)
+        wait = SELF_WAIT if waits_for_itself else wait
+        began = time.monotonic()
+        try:
+            self._turns.join(claim)
+            while self._turns.first() is not claim:
+                woken.wait(self._turn_pause(wait, began, "thread"))
+            self._ask(claim, self._rest_of(wait, began))
+        except Busy as busy:
+            self._on_busy(busy, waits_for_itself)
+            raise
 
-    def _ask(self, owner: Owner, wait: Optional[float]) -> Hold:
+    def _ask(self, claim: Claim, wait: Optional[float]) -> None:
         settled = Flag()
         if self._lost.is_set():
-            self._lost.clear()
-        hold = Hold(agent(), owner, settled.set, self._tell_lost, self._on_wait)
-        try:
-            hold.begin(self._request(wait))
-            hold.wait(settled, wait)
-            hold.granted()
-        except BaseException:  # Ctrl-C, most likely
-            hold.cancel_unless_forgotten()
-            raise
-        if self._decorator is not None and not hold.loss:
-            self._decorator._lost.clear()
-        return hold
+            call_shielded(self._lost.clear)
+        hold = claim.hold = Hold(agent(), claim.owner, settled.set, self._tell_lost, self._on_wait)
+        hold.begin(self._request(wait))
+        hold.wait(settled, wait)
+        hold.granted()
+        if self._decorator is not None and not hold.loss and self._decorator._lost.is_set():
+            call_shielded(self._decorator._lost.clear)
+        self._note_acquired(claim, hold)
+        hold.listen(self._tell_wanted)
 
     def _tell_lost(self, why: str) -> None:
         self._lost.set()
         if self._decorator is not None:
             self._decorator._lost.set()
         if self._on_lost is not None:
-            threading.Thread(target=self._on_lost, args=(why,), name="dex-lock on_lost", daemon=True).start()
+            start_thread("dex-lock on_lost", self._on_lost, why)
 
     def _tell_wanted(self, wanted: Wanted) -> None:
         if self._on_wanted is not None:
-            threading.Thread(target=self._on_wanted, args=(wanted,), name="dex-lock on_wanted", daemon=True).start()
+            start_thread("dex-lock on_wanted", self._on_wanted, wanted)

@@ -2,36 +2,40 @@
 
 from __future__ import annotations
 
-import contextlib
 import contextvars
+import functools
 import os
 import sys
 import time
-from typing import Any, Callable, ContextManager, Dict, Iterator, List, Optional, Tuple, TypeVar
+from typing import Any, Callable, Dict, List, Optional, Tuple, TypeVar
 
 from . import _arguments
 from ._acquire_request import AcquireRequest
 from ._arguments import Names
+from ._claim import Claim, Scope
+from ._cleanup import run_due_cleanups
 from ._errors import Busy, Deadlock, Lost
+from ._handlers import reraise_if_from_handler
 from ._hold import Hold, Predecessor, Wanted
 from ._owners import Owner, is_any_held, is_held_by_waiter
-from ._turns import Turn, Turns
+from ._turns import Turns
 
 OneLock = TypeVar("OneLock", bound="LockBase")
 
 # A caller that holds the lock itself waits this many seconds for an answer such as LineFull or AlreadyDone.
 SELF_WAIT = 2.0
+# A caller that waits for its turn runs due cleanups this often, in case no agent is running to trigger them.
+TURN_CHECK_PERIOD = 5.0  # seconds
 
 # The calls of decorated functions that are under way in this thread or task. Each has its own copy of the lock.
-_calls_here: contextvars.ContextVar[Tuple[LockBase, ...]] = contextvars.ContextVar("dexlock calls", default=())
+calls_here: contextvars.ContextVar[Tuple[LockBase, ...]] = contextvars.ContextVar("dexlock calls", default=())
 
 
 class LockBase:
     """The lock called `name`. See __init__ for the options."""
 
     _AWAITS_CALLBACKS = False
-    _RUNTIME_STATE: Tuple[str, ...] = ("_hold", "_turns", "_turn", "_calls", "_process", "_decorator", "_lost",
-                                       "_last_request")
+    _RUNTIME_STATE: Tuple[str, ...] = ("_turns", "_calls", "_process", "_decorator", "_lost", "_last_request")
 
     def __init__(self, name: str, *, wait: Optional[float] = None, timeout: float = 30, stop_timeout: float = 0,
                  shared: bool = False, permits: int = 1, of: Optional[int] = None, also: Names = (),
@@ -155,12 +159,10 @@ class LockBase:
         self.__dict__.update(state)
         self._begin_anew()
 
-    def _begin_anew(self) -> None:
+    def _begin_anew(self, turns: Optional[Turns] = None) -> None:
         """It is held by nobody who uses this object."""
-        self._hold: Optional[Hold] = None
-        self._turns = Turns()
-        self._turn: Optional[Turn] = None
-        self._calls: List[Any] = []  # These are the copies that calls of a decorated function hold.
+        self._turns = turns or Turns()
+        self._calls: Dict[Any, None] = {}  # These are the copies that calls of a decorated function hold.
         self._decorator: Any = None  # This object is such a copy of that lock.
         self._last_request: Optional[AcquireRequest] = None
         self._process = os.getpid()
@@ -177,24 +179,25 @@ class LockBase:
         other._decorator = self
         return other
 
-    @contextlib.contextmanager
-    def _answering_for(self: OneLock, call: OneLock) -> Iterator[None]:
-        """Makes this object report on the copy that a call of a decorated function holds."""
-        calls = self._calls
-        calls.append(call)
-        previous = _calls_here.set((*_calls_here.get(), call))
-        try:
-            yield
-        finally:
-            calls.remove(call)
-            _calls_here.reset(previous)
+    @property
+    def _claim(self) -> Optional[Claim]:
+        """The claim through which this object holds the lock."""
+        run_due_cleanups()
+        first = self._turns.first()
+        return first if isinstance(first, Claim) and first.is_held else None
+
+    @property
+    def _hold(self) -> Optional[Hold]:
+        claim = self._claim
+        return None if claim is None else claim.hold
 
     def _active(self: OneLock) -> OneLock:
         """Returns the object that holds the lock for the caller."""
-        calls: List[OneLock] = self._calls[:]
+        run_due_cleanups()
+        calls: List[OneLock] = list(self._calls)
         if not calls:
             return self
-        for here in reversed(_calls_here.get()):
+        for here in reversed(calls_here.get()):
             if here._decorator is self:
                 return here  # type: ignore[return-value]
         # A callback, or a thread that the function has started, does not inherit the context.
@@ -206,38 +209,55 @@ class LockBase:
             raise Lost("the lock is not held: " + self.name)
         return hold
 
-    def _take_hold(self) -> Tuple[Hold, Optional[Turn]]:
-        """Marks this object as released, and returns what has to be given back."""
-        hold, turn = self._hold, self._turn
-        if hold is None:
-            raise RuntimeError("cannot release a lock that is not held: " + self.name)
-        self._hold = self._turn = None
-        return hold, turn
+    def _scope_to_end(self) -> Scope:
+        """Returns the scope that a release would end. The scope has no claim if the lock is not held."""
+        claim = self._claim
+        return Scope() if claim is None else claim.next_to_end()
 
-    def _deadlock_check(self, wait: Optional[float], caller: Owner,
-                        blocks_thread: bool) -> ContextManager[Optional[float]]:
-        """Raises Deadlock if the caller would wait for itself indefinitely. It yields the time to wait."""
+    def _note_acquired(self, claim: Claim, hold: Hold) -> None:
+        hold.is_in_use = claim.is_held = True
+        if self._decorator is not None:
+            claim.on_release = functools.partial(self._decorator._calls.pop, self, None)
+            self._decorator._calls[self] = None
+
+    def _begin_release(self, scope: Scope) -> Optional[Hold]:
+        """Marks this object as released and returns its hold, unless the scope is a nested one."""
+        if scope.claim is None:
+            raise RuntimeError("cannot release a lock that is not held: " + self.name)
+        hold = scope.last_hold()
+        if hold is not None:
+            scope.claim.mark_released()
+        return hold
+
+    def _waits_for_itself(self, wait: Optional[float], caller: Owner, blocks_thread: bool) -> bool:
+        """Raises Deadlock if the caller would wait for itself indefinitely, or returns True if it may be refused."""
         is_exclusive = not self._keys["shared"] and "of" not in self._keys
         if wait is not None or not is_exclusive or not self._is_held_by(caller, blocks_thread):
-            return contextlib.nullcontext(wait)
-        return self._waiting_for_itself()
-
-    @contextlib.contextmanager
-    def _waiting_for_itself(self) -> Iterator[Optional[float]]:
-        deadlock = Deadlock("this thread or task already holds the lock %r and would wait for itself indefinitely; "
-                            "release it first, or use dexlock.RLock in both places" % self.name)
+            return False
         if self._keys["once"] is None and self._keys["waiting_max"] is None:
-            raise deadlock
-        try:
-            yield SELF_WAIT
-        except Busy as busy:
-            if type(busy) is Busy:
-                raise deadlock from None
-            raise
+            raise self._deadlock()
+        return True
+
+    def _on_busy(self, busy: Busy, waits_for_itself: bool) -> None:
+        if waits_for_itself and type(busy) is Busy:
+            reraise_if_from_handler()
+            raise self._deadlock() from None
+
+    def _deadlock(self) -> Deadlock:
+        return Deadlock("this thread or task already holds the lock %r and would wait for itself indefinitely; "
+                        "release it first, or use dexlock.RLock in both places" % self.name)
+
+    def _turn_pause(self, wait: Optional[float], began: float, kind: str) -> float:
+        """Returns how long to sleep while another thread or task has the turn. Raises Busy when the wait is over."""
+        run_due_cleanups()
+        left = TURN_CHECK_PERIOD if wait is None else began + wait - time.monotonic()
+        if left <= 0:
+            raise Busy("another %s of this program holds the lock: %s" % (kind, self.name))
+        return min(left, TURN_CHECK_PERIOD)
 
     def _is_held_by(self, caller: Owner, blocks_thread: bool) -> bool:
-        turn = self._turn
-        if turn is not None and turn.owner.is_blocked_by(caller, blocks_thread):
+        claim = self._claim
+        if claim is not None and claim.owner.is_blocked_by(caller, blocks_thread):
             return True
         if not is_any_held():
             return False
@@ -252,8 +272,9 @@ class LockBase:
         return max(wait - (time.monotonic() - began), 0.001) if wait else wait
 
     def _prepare(self) -> None:
+        run_due_cleanups()
         if self._is_parents():
-            self._begin_anew()
+            self._begin_anew(self._turns.in_this_process())
         if self._last_request is None:
             _arguments.check_types(self._keys)
 

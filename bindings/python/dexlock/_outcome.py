@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import signal
-import traceback
-from types import FrameType
-from typing import List, Optional
+from typing import Optional
+
+from ._handlers import frames_of, is_from_handler
 
 # An exit that passes through one of these modules may have been raised by another greenlet, callback or task.
 _EVENT_LOOPS = ("gevent", "eventlet", "asyncio")
@@ -32,13 +31,12 @@ def is_interruption(error: Optional[BaseException]) -> bool:
     seen = set()
     has_exited = isinstance(error, SystemExit)
     while error is not None and id(error) not in seen:
-        frames = _frames(error)
-        if isinstance(error, KeyboardInterrupt) or _include_signal_handler(frames):
+        if isinstance(error, KeyboardInterrupt) or is_from_handler(error):
             return True
         if isinstance(error, asyncio.CancelledError) and has_exited:
             return True
-        if isinstance(error, SystemExit) and any(
-                str(frame.f_globals.get("__name__")).partition(".")[0] in _EVENT_LOOPS for frame in frames):
+        if isinstance(error, SystemExit) and any([
+                str(frame.f_globals.get("__name__")).partition(".")[0] in _EVENT_LOOPS for frame in frames_of(error)]):
             return True
         seen.add(id(error))
         error = error.__context__
@@ -53,24 +51,8 @@ def has_left_thread_running(error: Optional[BaseException]) -> bool:
         if one is None or id(one) in seen:
             continue
         seen.add(id(one))
-        if isinstance(one, asyncio.CancelledError) and any(
-                frame.f_code is asyncio.threads.to_thread.__code__ for frame in _frames(one)):
+        if isinstance(one, asyncio.CancelledError) and asyncio.threads.to_thread.__code__ in [
+                frame.f_code for frame in frames_of(one)]:
             return True
         pending += [one.__cause__, one.__context__]
-    return False
-
-
-def _frames(error: BaseException) -> List[FrameType]:
-    return [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-
-
-def _include_signal_handler(frames: List[FrameType]) -> bool:
-    """A handler may have uninstalled itself. It still has the interrupted frame, its predecessor, as an argument."""
-    handlers = [getattr(signal.getsignal(number), "__code__", None) for number in signal.valid_signals()]
-    for interrupted, frame in zip(frames, frames[1:]):
-        if frame.f_code in handlers:
-            return True
-        for value in list(frame.f_locals.values()):
-            if value is interrupted or (type(value) is tuple and any(part is interrupted for part in value[-1:])):
-                return True
     return False

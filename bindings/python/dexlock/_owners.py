@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import os
 import sys
 import weakref
@@ -25,11 +26,10 @@ class Owner(NamedTuple):
         return same_thread and (blocks_thread or self.task is None or self.task is waiter.task)
 
 
-def _pool_job() -> Optional[object]:
-    """Returns an object that identifies the job that a ThreadPoolExecutor is running on this thread."""
+def _pool_job(frame: Optional[FrameType]) -> Optional[object]:
+    """Returns an object that identifies the job that a ThreadPoolExecutor is running on the thread of `frame`."""
     if "concurrent.futures.thread" not in sys.modules:
         return None
-    frame: Optional[FrameType] = sys._getframe()
     while frame is not None:
         if frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
             return frame
@@ -40,7 +40,11 @@ def _pool_job() -> Optional[object]:
 def current_owner() -> Owner:
     loop = asyncio._get_running_loop()
     task = None if loop is None else asyncio.current_task(loop)
-    return Owner(os.getpid(), current_thread(), task, _pool_job())
+    return Owner(os.getpid(), current_thread(), task, _pool_job(sys._getframe(1)))
+
+
+def is_any_pool_job_running() -> bool:
+    return any([_pool_job(frame) is not None for frame in sys._current_frames().values()])
 
 
 class Holders:
@@ -50,20 +54,29 @@ class Holders:
         self.owners: Dict[object, Owner] = {}
 
 
-_by_name: weakref.WeakValueDictionary[str, Holders] = weakref.WeakValueDictionary()
+# The callbacks of a WeakValueDictionary are Python code, in which an exception from a signal handler would be lost.
+_by_name: Dict[str, weakref.ref[Holders]] = {}
 # An entry of _by_name exists for as long as one of these lists refers to it.
 _by_hold: Dict[object, Iterable[Holders]] = {}
 
 
+def _holders_of(name: str) -> Holders:
+    holders, new = None, Holders()
+    while holders is None:
+        holders = _by_name.setdefault(name, weakref.ref(new, functools.partial(_by_name.pop, name)))()
+    return holders
+
+
 def register(hold: object, owner: Owner, names: Iterable[str]) -> None:
-    _by_hold[hold] = entries = [_by_name.setdefault(name, Holders()) for name in names]
+    _by_hold[hold] = entries = [_holders_of(name) for name in names]
     for holders in entries:
         holders.owners[hold] = owner
 
 
 def unregister(hold: object) -> None:
-    for holders in _by_hold.pop(hold, ()):
+    for holders in _by_hold.get(hold, ()):
         holders.owners.pop(hold, None)
+    _by_hold.pop(hold, None)
 
 
 def is_any_held() -> bool:
@@ -72,6 +85,7 @@ def is_any_held() -> bool:
 
 def is_held_by_waiter(name: str, waiter: Owner, blocks_thread: bool) -> bool:
     """Returns True if the lock cannot be released while `waiter` waits."""
-    holders = _by_name.get(name)
-    return holders is not None and any(
-        owner.is_blocked_by(waiter, blocks_thread) for owner in holders.owners.copy().values())
+    reference = _by_name.get(name)
+    holders = None if reference is None else reference()
+    return holders is not None and any([
+        owner.is_blocked_by(waiter, blocks_thread) for owner in holders.owners.copy().values()])

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import _thread
 import collections
 import os
 import posix  # eventlet makes os.write() wait.
 import sys
 import threading
-from typing import Deque, Optional
+from typing import Any, Deque, Optional
 
 from ._green import ready_waiter
+from ._handlers import reraise_if_from_handler
 
 ATOMIC_BYTES = 4096 if sys.platform == "linux" else 512  # PIPE_BUF: a shorter write is never split.
 
@@ -26,16 +28,22 @@ class RequestPipe:
         self._fd: Optional[int] = fd
         self._process = os.getpid()
         self._backlog: Deque[bytes] = collections.deque()
-        self._sender: Optional[threading.Thread] = None
-        self._guard = threading.RLock()  # A signal handler may send a line too.
+        self._has_sender = False
+        self._guard: Any = threading.RLock()  # A signal handler may send a line too.
 
     def send(self, line: bytes) -> None:
-        with self._guard:
-            if self._backlog or len(line) > ATOMIC_BYTES or self._write(line) == 0:
-                self._backlog.append(line)
-                if self._sender is None or not self._sender.is_alive():
-                    self._sender = threading.Thread(target=self._send_backlog, name="dex-lock requests", daemon=True)
-                    self._sender.start()
+        is_nested = self._guard._is_owned()
+        try:
+            with self._guard:
+                if self._backlog or len(line) > ATOMIC_BYTES or self._write(line) == 0:
+                    if not self._has_sender:  # A second sender after an interruption does no harm.
+                        _thread.start_new_thread(self._send_backlog, ())
+                        self._has_sender = True
+                    self._backlog.append(line)
+        except BaseException:
+            if not is_nested and self._guard._is_owned():  # Python 3.9 runs handlers between a block and its __exit__.
+                self._guard.release()
+            raise
 
     def detach(self) -> Optional[int]:
         """Returns the descriptor, which the caller must close. Later lines are discarded."""
@@ -53,8 +61,10 @@ class RequestPipe:
         try:
             return len(data) if self._fd is None else posix.write(self._fd, data)
         except BlockingIOError:
+            reraise_if_from_handler()
             return 0
         except OSError:
+            reraise_if_from_handler()
             return len(data)  # The agent has exited, and the thread that reads its events reports that.
 
     def _send_backlog(self) -> None:
@@ -62,7 +72,7 @@ class RequestPipe:
         while self._process == os.getpid():  # A greenlet survives fork().
             with self._guard:
                 if not self._backlog:
-                    self._sender = None
+                    self._has_sender = False
                     return
                 written = self._write(self._backlog[0])
                 self._backlog[0] = self._backlog[0][written:]

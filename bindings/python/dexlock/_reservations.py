@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-import contextlib
 import math
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional
+from typing import Any, Callable, Dict, List, NamedTuple, Optional
 
 from . import _arguments
 from ._agent import Event, agent, checked
 from ._arguments import Names
 from ._calls import USUAL_ANSWER_TIME, AsyncFlag, call, call_async, wait_for, wait_for_async
+from ._cleanup import Guard
 from ._errors import Deadlock, Error, OutcomeUnknown
 from ._flag import Flag
+from ._handlers import reraise_if_from_handler
 from ._owners import current_owner, is_held_by_waiter
 
 OnWait = Optional[Callable[[str], object]]
@@ -46,8 +47,9 @@ def reserve(name: str, key: Optional[str] = None, *, duration: Optional[float] =
     answered = Flag()
     change = _Change(answered.set, on_wait)
     wait = _arguments.wait_seconds(wait)
-    with change.reserving(keys, wait, blocks_thread=True):
-        wait_for(answered, change.agent, wait)
+    with Guard(change.give_up):
+        change.send_reserve(keys, wait, blocks_thread=True)
+        change.wait(answered, wait)
     return _reserved(change.answer())
 
 
@@ -59,8 +61,9 @@ async def reserve_async(name: str, key: Optional[str] = None, *, duration: Optio
     answered = AsyncFlag()
     change = _Change(answered.set, on_wait)
     wait = _arguments.wait_seconds(wait)
-    with change.reserving(keys, wait, blocks_thread=False):
-        await wait_for_async(answered, change.agent, wait)
+    with Guard(change.give_up):
+        change.send_reserve(keys, wait, blocks_thread=False)
+        await change.wait_async(answered, wait)
     return _reserved(change.answer())
 
 
@@ -105,31 +108,39 @@ class _Change:
         self._reply: Event = {}
         self._waits_for_itself = False
 
-    @contextlib.contextmanager
-    def pending(self, do: str, **keys: Any) -> Iterator[None]:
-        """Sends the request. The caller waits for the reply inside the block."""
-        is_sent = False
-        try:
-            self.agent.ask(self._number, do, self._on_event, **keys)
-            is_sent = True
-            yield
-        except BaseException as error:
-            if do == "reserve":
-                self.agent.notify("cancel", request=self._number)
-            if is_sent and type(error) is Error:
-                raise _unknown(str(error)) from None
-            raise
-        finally:
-            self.agent.forget(self._number)
+    def send(self, do: str, **keys: Any) -> None:
+        self.agent.ask(self._number, do, self._on_event, **keys)
 
-    def reserving(self, keys: Dict[str, Any], wait: Optional[float],
-                  blocks_thread: bool) -> contextlib.AbstractContextManager[None]:
+    def send_reserve(self, keys: Dict[str, Any], wait: Optional[float], blocks_thread: bool) -> None:
         # A holder can extend its reservation without waiting, so only a `waiting` event proves the deadlock.
         if wait is None and not keys["shared"] and "of" not in keys:
             caller = current_owner()
-            self._waits_for_itself = all(
-                is_held_by_waiter(name, caller, blocks_thread) for name in [keys["name"], *keys["any"]])
-        return self.pending("reserve", wait_ms=None if wait is None else round(wait * 1000), **keys)
+            self._waits_for_itself = all([
+                is_held_by_waiter(name, caller, blocks_thread) for name in [keys["name"], *keys["any"]]])
+        self.send("reserve", wait_ms=None if wait is None else round(wait * 1000), **keys)
+
+    def wait(self, answered: Flag, expected: Optional[float]) -> None:
+        try:
+            wait_for(answered, self.agent, expected)
+        except Error as error:
+            reraise_if_from_handler()
+            raise _unknown(str(error)) from None
+        self.forget()
+
+    async def wait_async(self, answered: AsyncFlag, expected: Optional[float]) -> None:
+        try:
+            await wait_for_async(answered, self.agent, expected)
+        except Error as error:
+            reraise_if_from_handler()
+            raise _unknown(str(error)) from None
+        self.forget()
+
+    def give_up(self) -> None:
+        self.agent.notify("cancel", request=self._number)
+        self.forget()
+
+    def forget(self) -> None:
+        self.agent.forget(self._number)
 
     def answer(self) -> Event:
         if self._reply["event"] == "ended":
@@ -157,16 +168,18 @@ def _unknown(why: str) -> OutcomeUnknown:
 def _end(name: str, **keys: Any) -> List[Reservation]:
     answered = Flag()
     change = _Change(answered.set)
-    with change.pending("unreserve", name=name, **keys):
-        wait_for(answered, change.agent, USUAL_ANSWER_TIME)
+    with Guard(change.forget):
+        change.send("unreserve", name=name, **keys)
+        change.wait(answered, USUAL_ANSWER_TIME)
     return _reservations(name, change.answer())
 
 
 async def _end_async(name: str, **keys: Any) -> List[Reservation]:
     answered = AsyncFlag()
     change = _Change(answered.set)
-    with change.pending("unreserve", name=name, **keys):
-        await wait_for_async(answered, change.agent, USUAL_ANSWER_TIME)
+    with Guard(change.forget):
+        change.send("unreserve", name=name, **keys)
+        await change.wait_async(answered, USUAL_ANSWER_TIME)
     return _reservations(name, change.answer())
 
 

@@ -2,83 +2,64 @@
 
 from __future__ import annotations
 
-from types import TracebackType
-from typing import Any, Dict, Optional, Tuple, Type
+from typing import Any, Dict, Optional, Tuple
 
 from . import _arguments
+from ._claim import Scope
+from ._cleanup import run_due_cleanups
+from ._hold import Hold
 from ._lock import Lock
 from ._owners import Owner, current_owner
 
-
-class _Entry:
-    """The plain lock that an owner has taken, and how often the owner has acquired it."""
-
-    def __init__(self, lock: Lock) -> None:
-        self.lock = lock
-        self.depth = 1
-
-
-_entries: Dict[Tuple[Owner, str], _Entry] = {}
+# These are the plain locks that owners have taken. Only its owner removes an entry, which can outlast the hold.
+_entries: Dict[Tuple[Owner, str], Lock] = {}
 
 
 class RLock(Lock):
     """A Lock that the thread or task which holds it may acquire again. The last release frees it.
 
     The holder may use any RLock object with the same names, sharing and `once` key. The times and callbacks of the
-    outermost acquisition apply.
+    outermost acquisition apply. release() raises RuntimeError if the caller does not hold the lock.
     """
-
-    def release(self) -> None:
-        """Raises Lost if the lock was lost, and RuntimeError if the caller does not hold it."""
-        lock = self._leave()
-        if lock is not None:
-            lock.release()
-
-    def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                 trace: Optional[TracebackType]) -> None:
-        lock = self._leave()
-        if lock is not None:
-            lock.__exit__(kind, error, trace)
 
     def _key(self) -> Tuple[Owner, str]:
         identity = [self._keys.get(key) for key in ("name", "also", "any", "shared", "permits", "of", "once")]
         return current_owner()._replace(pool_job=None), repr(identity)
 
-    def _take(self, wait: Optional[float]) -> None:
+    def _take(self, scope: Scope, wait: Optional[float]) -> None:
         if self._is_parents():
             self._begin_anew()
-        entry = _entries.get(self._key())
-        if entry is not None:
+        key = self._key()
+        lock = _entries.get(key)
+        claim = None if lock is None else lock._claim
+        if lock is not None and claim is not None:
             _arguments.wait_seconds(wait)
-            entry.lock.check()
-            entry.depth += 1
+            lock.check()
+            scope.nest_in(claim)
             return
         lock = Lock.__new__(Lock)
         lock.__setstate__({**self.__dict__})
         lock._decorator = self._decorator or self
-        lock._take(wait)
-        _entries[self._key()] = _Entry(lock)
-        lock._decorator._calls.append(lock)
+        lock._take(scope, wait)
+        _entries[key] = lock
 
-    def _leave(self) -> Optional[Lock]:
-        """Returns the plain lock if this was the outermost acquisition."""
-        entry = _entries.get(self._key())
-        if entry is None and self._is_parents():
-            return None
-        if entry is None:
+    def _scope_to_end(self) -> Scope:
+        lock = _entries.get(self._key())
+        return Scope() if lock is None else lock._scope_to_end()
+
+    def _begin_release(self, scope: Scope) -> Optional[Hold]:
+        if scope.claim is None:
             raise RuntimeError("cannot release a lock that this thread or task does not hold: " + self.name)
-        entry.depth -= 1
-        if entry.depth > 0:
-            return None
-        del _entries[self._key()]
-        if entry.lock in entry.lock._decorator._calls:
-            entry.lock._decorator._calls.remove(entry.lock)
-        return entry.lock
+        hold = super()._begin_release(scope)
+        if hold is not None:
+            del _entries[self._key()]
+        return hold
 
     def _active(self) -> Any:
-        entry = _entries.get(self._key())
-        if entry is not None:
-            return entry.lock
+        run_due_cleanups()
+        lock = _entries.get(self._key())
+        if lock is not None and lock._claim is not None:
+            return lock
         # Callbacks run on other threads. They see the lock if it has exactly one holder.
-        holders = [call for call in self._calls[:] if type(call) is Lock]
+        holders = list(self._calls)
         return holders[0] if len(holders) == 1 else self

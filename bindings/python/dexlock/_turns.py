@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import collections
-from typing import Callable, Deque, Optional
+import os
+from typing import Callable, Deque, Dict, Optional
 
+from ._handlers import reraise_if_from_handler
 from ._owners import Owner
 
 
@@ -25,19 +27,28 @@ class Turns:
 
     def __init__(self) -> None:
         self._queue: Deque[Turn] = collections.deque()
+        self._process = os.getpid()
+        self._in_children: Dict[int, Turns] = {}
+
+    def in_this_process(self) -> Turns:
+        """Returns a new queue after fork(). All threads of the child get the same one."""
+        return self if self._process == os.getpid() else self._in_children.setdefault(os.getpid(), Turns())
 
     def first(self) -> Optional[Turn]:
         try:
             return self._queue[0] if self._queue else None
         except IndexError:  # Another thread has just left.
+            reraise_if_from_handler()
             return None
 
     def join(self, turn: Turn) -> None:
         self._queue.append(turn)
 
-    def leave(self, turn: Optional[Turn]) -> None:
-        if turn is not None and turn in self._queue:
+    def leave(self, turn: Turn) -> None:
+        try:
             self._queue.remove(turn)
+        except ValueError:  # The turn has never joined, or has already left.
+            reraise_if_from_handler()
         first = self.first()
         if first is not None:
             first.wake()

@@ -43,11 +43,13 @@ class PlaceTest(unittest.TestCase):
         sockets = ["%s/%s.sock" % (directory.name, name) for name in "abc"]
         (self.place / "lock_servers").write_text(" ".join("unix:" + socket for socket in sockets))
         for socket in sockets:
-            self.start(["dex-lock", "serve", "--store", socket + ".store", "--listen", "unix:" + socket],
-                       stderr=subprocess.DEVNULL, of=self.servers)
+            self.start_server(["dex-lock", "serve", "--store", socket + ".store", "--listen", "unix:" + socket])
         for socket in sockets:
             eventually(pathlib.Path(socket).exists)
         self.addCleanup(self.end_agent)  # it has the environment of this test
+
+    def start_server(self, words: List[str]) -> None:
+        self.start(words, stderr=subprocess.DEVNULL, of=self.servers)
 
     def start(self, words: List[str], of: List[subprocess.Popen[bytes]], **options: Any) -> subprocess.Popen[bytes]:
         process = subprocess.Popen(words, start_new_session=True, **options)

@@ -129,6 +129,24 @@ except SystemExit:
     os.wait()
 """))
 
+    def test_a_signal_in_the_greenlet_that_reads_events_reaches_the_program(self):
+        for library, patch in PATCHES.items():
+            with self.subTest(library):
+                self.assertEqual("interrupted\n", self.output_of(patch + """
+import signal, sys, time, dexlock
+def on_signal(number, frame):
+    raise TimeoutError
+signal.signal(signal.SIGUSR1, on_signal)
+try:
+    dexlock.Lock(sys.argv[1]).acquire()
+    try:
+        dexlock.Lock(sys.argv[1], on_wait=lambda why: signal.raise_signal(signal.SIGUSR1)).acquire(wait=30)
+    except dexlock.Error:
+        time.sleep(30)
+except TimeoutError:
+    print("interrupted")
+""", library))
+
     def test_a_celery_time_limit_does_not_free_the_lock_of_a_running_child(self):
         (self.place / "queue").mkdir()
         (self.place / "tasks.py").write_text("""

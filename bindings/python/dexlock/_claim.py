@@ -1,0 +1,157 @@
+"""What an acquisition owns, and the one way in which it is given back after a release or an exception."""
+
+from __future__ import annotations
+
+import datetime
+import dis
+import functools
+import inspect
+import sys
+import weakref
+from typing import Any, Callable, Dict, Optional, Tuple, TypeVar
+
+from ._cleanup import reference_to, run_to_end, unwatch, watch
+from ._hold import Hold
+from ._owners import current_owner
+from ._turns import Turn, Turns
+
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+# A `with` statement looks up its methods with one of these instructions, depending on the version of CPython. Other
+# interpreters do not count references, so their statements cannot be anchors.
+_WITH_INSTRUCTIONS = {dis.opmap.get(name) for name in ("SETUP_WITH", "BEFORE_WITH", "BEFORE_ASYNC_WITH", "LOAD_SPECIAL")
+                      if sys.implementation.name == "cpython"}
+
+
+class Claim(Turn):
+    """A place in the queue of a lock object, and the hold that is requested from that place.
+
+    The claim lasts until its last scope has ended. Only an RLock has more than one scope.
+    """
+
+    def __init__(self, scope: Scope, turns: Turns, wake: Callable[[], None]) -> None:
+        super().__init__(current_owner(), wake)
+        self.scopes = {scope: None}
+        self.exiting: Optional[Scope] = None  # The `with` block of this scope is ending.
+        self.hold: Optional[Hold] = None
+        self.is_held = False
+        self.on_release: Optional[Callable[[], object]] = None
+        self._turns = turns
+        scope.claim = self
+
+    def next_to_end(self) -> Scope:
+        if self.exiting is not None and self.exiting in self.scopes:
+            return self.exiting
+        scopes = list(self.scopes)
+        return scopes[-1] if scopes else Scope()
+
+    def mark_released(self) -> None:
+        self.is_held = False
+        if self.on_release is not None:
+            self.on_release()
+
+    def leave(self, scope: Scope) -> None:
+        self.scopes.pop(scope, None)
+        if not self.scopes:
+            self.mark_released()
+            self.exiting = None
+            if self.hold is not None:
+                self.hold.give_up()
+            self._turns.leave(self)
+
+
+class Scope:
+    """The time from the start of an acquisition to the end of its release. Both ways to end it can be repeated."""
+
+    claim: Optional[Claim] = None
+    anchor: Optional[weakref.ref[Any]] = None  # Only the scope of a `with` statement has an anchor.
+    is_nested = False
+
+    def nest_in(self, claim: Claim) -> None:
+        self.is_nested = True
+        self.claim = claim
+        claim.scopes[self] = None
+
+    def last_hold(self) -> Optional[Hold]:
+        """Returns the hold if it ends with this scope."""
+        return self.claim.hold if self.claim is not None and len(self.claim.scopes) == 1 else None
+
+    def end(self) -> None:
+        run_to_end(self._leave_claim)
+
+    def undo(self) -> None:
+        """Ends a scope whose acquisition has not returned, so that no work has started."""
+        if not self.is_nested and self.claim is not None and self.claim.hold is not None:
+            self.claim.hold.is_in_use = False
+        self.end()
+
+    def _leave_claim(self) -> None:
+        if self.claim is not None:
+            self.claim.leave(self)
+        unwatch(self.anchor)
+
+
+# These statements have looked up __exit__ and are about to call __enter__. The keys identify a frame and a lock.
+_entering: Dict[Tuple[int, int], Tuple[Scope, object]] = {}
+
+
+def scope_of_block(lock: object) -> Scope:
+    """Returns the scope for a call of __enter__(). If a `with` statement made the call, the scope cannot outlive it."""
+    entry = _entering.pop((id(sys._getframe(1).f_back), id(lock)), None)
+    scope = Scope() if entry is None else entry[0]
+    if scope.anchor is not None:
+        watch(scope.anchor, scope.end)
+    return scope
+
+
+def anchored(method: Method) -> Method:
+    """Makes __exit__ or __aexit__ the anchor of a `with` statement. For other callers, it is an ordinary method."""
+    return _AnchoredExit(method)  # type: ignore[return-value]
+
+
+class _AnchoredExit:
+
+    def __init__(self, method: Callable[..., Any]) -> None:
+        self._method = method
+        self._call = _exit_async_block if inspect.iscoroutinefunction(method) else _exit_block
+
+    def __get__(self, lock: object, kind: Optional[type] = None) -> Any:
+        caller = sys._getframe().f_back
+        if lock is None or caller is None or caller.f_code.co_code[caller.f_lasti] not in _WITH_INSTRUCTIONS:
+            return self._method.__get__(lock, kind)
+        scope = Scope()
+        anchor = functools.partial(self._call, scope, self._method, lock)
+        scope.anchor = _reference_until_freed(anchor)
+        key = id(caller), id(lock)
+        _entering[key] = scope, weakref.ref(anchor, functools.partial(_entering.pop, key))
+        return anchor
+
+
+class _Marker(datetime.tzinfo):
+    """The garbage collector does not look inside a datetime.time, so it never regards a marker in one as garbage."""
+
+
+def _reference_until_freed(anchor: object) -> weakref.ref[Any]:
+    """Returns a reference that lasts until the anchor has really been freed.
+
+    A direct reference would be cleared as soon as the collector finds that a suspended generator is garbage. The
+    generator is closed only afterwards, and can still run `finally` clauses inside its `with` block.
+    """
+    marker = _Marker()  # type: ignore[abstract]
+    setattr(anchor, "marker", datetime.time(0, 0, 0, 0, marker))
+    return reference_to(marker)
+
+
+def _exit_block(scope: Scope, method: Callable[..., Any], *arguments: object) -> Any:
+    if scope.claim is not None:
+        scope.claim.exiting = scope
+    return method(*arguments)
+
+
+def _exit_async_block(scope: Scope, method: Callable[..., Any], *arguments: object) -> Any:
+    """The statement drops __aexit__ before it awaits the result, so the coroutine becomes the anchor."""
+    coroutines = [method(*arguments)]
+    old = scope.anchor
+    scope.anchor = reference_to(coroutines[0])
+    watch(scope.anchor, scope.end)
+    return (coroutines.pop(), unwatch(old))[0]  # type: ignore[func-returns-value]  # No variable may keep it by then.
