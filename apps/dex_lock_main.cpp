@@ -3,10 +3,10 @@
 #include <exception>
 #include <string_view>
 
+#include "cli/acceptor_command.hpp"
 #include "cli/command_line.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "dexlock/exit_status.hpp"
-#include "server/stream_server.hpp"
 
 int main(int argc, char** argv) {
   if (!dexlock::occupy_standard_streams()) {
@@ -14,10 +14,9 @@ int main(int argc, char** argv) {
   }
   std::signal(SIGCHLD, SIG_DFL);  // a caller may ignore it: then no end of a child is told
   try {
-    // The far end of a connection over ssh; started by the bootstrap, not by people.
     if (argc == 4 && std::string_view(argv[1]) == "acceptor" &&
         std::string_view(argv[2]) == "--stdio") {
-      return dexlock::serve_streams(argv[3], 0, 1);
+      return dexlock::acceptor_command(argv[3]);
     }
     return dexlock::run_command_line(argc, argv);
   } catch (const std::exception& error) {

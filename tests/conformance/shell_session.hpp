@@ -43,7 +43,9 @@ struct ShellKind {
 struct Connecting {
   std::string root;
   std::string path;       // PATH of the server
-  std::string cwd = "/";  // the login directory
+  std::string cwd = "/";  // the working directory after the login scripts
+  std::string home = {};  // HOME is empty by default.
+  bool looks = false;
   bool native = false;
   bool unsynced = false;
   std::size_t piece = 1U << 20U;  // the payload goes out in writes of this size; 0: not at all
@@ -69,8 +71,11 @@ class ShellSession {
     words.emplace_back("-c");
     words.emplace_back(script);
     start(words, how);
-    std::string payload = store_payload(
-        {.root = how.root, .unique = unique_, .native = how.native, .unsynced = how.unsynced});
+    std::string payload = store_payload({.root = how.root,
+                                         .unique = unique_,
+                                         .native = how.native,
+                                         .unsynced = how.unsynced,
+                                         .looks = how.looks});
     if (how.taught) {
       payload.replace(0, payload.find('\n') + 1, group_program());
       payload.insert(0, inspect_program());
@@ -94,6 +99,7 @@ class ShellSession {
   }
 
   [[nodiscard]] const std::string& unique() const { return unique_; }
+  [[nodiscard]] bool needed_locate() const { return needed_locate_; }
   [[nodiscard]] pid_t pid() const { return pid_; }
 
   // Bytes as they are. A peer that is gone shows at the next receive().
@@ -113,7 +119,10 @@ class ShellSession {
       if (const auto at = buffer_.find('\n'); at != std::string::npos) {
         std::string line = buffer_.substr(0, at);
         buffer_.erase(0, at + 1);
-        return line;
+        if (line != kLocateRequest) return line;
+        needed_locate_ = true;
+        send(locate_reply());
+        continue;
       }
       const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(
           end - std::chrono::steady_clock::now());
@@ -169,7 +178,8 @@ class ShellSession {
     argv.push_back(nullptr);
     std::string path = "PATH=" + how.path;
     std::string locale = "LC_ALL=C";
-    std::array<char*, 3> env{path.data(), locale.data(), nullptr};
+    std::string home = "HOME=" + how.home;
+    std::array<char*, 4> env{path.data(), locale.data(), home.data(), nullptr};
 
     posix_spawn_file_actions_t files;
     posix_spawn_file_actions_init(&files);
@@ -211,6 +221,7 @@ class ShellSession {
   int in_ = -1;
   int out_ = -1;
   int asked_ = 0;
+  bool needed_locate_ = false;
   bool ended_ = false;
 };
 

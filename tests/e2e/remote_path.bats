@@ -111,3 +111,46 @@ told_once() {
   run -0 --separate-stderr with_path ./locks/ one get-lock another
   [[ $stderr != *"a different set of locks"* ]]
 }
+
+# all_log_in_to COMMAND: each server's login script runs this command.
+all_log_in_to() {
+  for server in 1 2 3; do
+    mkdir -p "$(server_home "$server")/app"
+    server_profile "$server" <<<"$1"
+  done
+}
+
+@test "a cd in a login script does not give a new host other locks" {
+  get-lock x 300
+  all_log_in_to 'cd app'
+  run -1 --separate-stderr on_host new get-lock x
+  [ -z "$stderr" ]
+  [ "$(server_home 1)/app/locks" -ef "$(server_home 1)/locks" ]
+}
+
+@test "a cd does not change the store of a server that has dex-lock, even behind a forced command" {
+  all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH"
+  get-lock x 300
+  all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH; cd app"
+  run -1 --separate-stderr on_host new get-lock x
+  [ -z "$stderr" ]
+
+  local home
+  home=$(server_home 1)
+  mkdir "$home/other" "$home/second"
+  run -0 env -C "$home/other" HOME="$home" dex-lock acceptor --stdio locks </dev/null
+  [[ $output == *" lmdb inc=$(<"$home/locks/incarnation") "* ]]
+  dex-lock acceptor --stdio "$home/second/locks" </dev/null
+  run -1 env -C "$home/second" HOME="$home" dex-lock acceptor --stdio locks </dev/null
+  [[ $output == *"there are two stores"* ]]
+}
+
+@test "an empty native store does not hide the one that a removed cd had selected" {
+  for server in 1 2 3; do
+    dex-lock acceptor --stdio "$(server_home "$server")/locks" </dev/null
+  done
+  all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH"
+  with_path app/locks old get-lock x 300
+  run --separate-stderr on_host new get-lock x
+  refused "may have put the locks in $(server_home 1)/app/locks"
+}

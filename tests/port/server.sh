@@ -13,7 +13,7 @@ without_comments() { sed -e '/^ *#/d' -e "s/  *# [^'\"]*\$//" "$sources/$1.sh"; 
 
 # connect DIGIT sends the requests on standard input. Concurrent connections need different digits.
 connect() {
-  payload="root=store connection=${incarnation%0}$1 native=0 unsynced=0 looks=0 older_root= misread=
+  payload="root='$PWD/store' connection=${incarnation%0}$1 native=0 unsynced=0 looks=0 older_root= misread=
 $store_program"
   { printf '%s\n%s' "${#payload}" "$payload" && cat parts -; } | env LC_ALL=C "${VERIFY_SHELL:-/bin/sh}" -c "$login"
 }

@@ -168,6 +168,10 @@ Result<std::string> check_lock_store(const std::string& path) {
     if (place.is_relative()) {
       const auto home = home_directory();
       place = home ? *home / place : place;
+      // A login script may have put the store elsewhere, so opening this one must not create it.
+      if (std::error_code ignored; std::filesystem::is_empty(place, ignored)) {
+        return place.string() + ": no store yet; it is created on first use";
+      }
     }
   }
   std::error_code ignored;

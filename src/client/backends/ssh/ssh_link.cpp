@@ -313,6 +313,10 @@ class SshLink final : public ConversationLink {
   }
 
   void on_rival(std::string_view line) {
+    if (line == kLocateRequest) {
+      rival_->write(locate_reply());
+      return;
+    }
     const auto decision = GreetingFinder(options_.target.shown).feed(line);
     if (decision && *decision) {
       process_ = std::move(rival_);
@@ -399,6 +403,10 @@ class SshLink final : public ConversationLink {
         handlers_.on_down(
             Error{Errc::store_damaged, options_.target.shown + ": sent an invalid response"});
       }
+      return;
+    }
+    if (line == kLocateRequest) {
+      process_->write(locate_reply());
       return;
     }
     const auto decision = finder_->feed(line);

@@ -49,18 +49,18 @@ serve_nothing() {                             # to those who only look
   printf '%s\n' "dex-lock 1 files inc=- boot=- sync=$sync_by proposed=- active=- dir=$root"; exec 2> /dev/null
   while read -r id verb rest; do
     case $verb in N) answer=ok;; P) eval "$rest"; answer=ok;; S) tell_facts;; W) try_write;; *) answer='! gone';; esac; echo "$id $answer"; done; exit; }
-nothing=; test "$looks" != 1 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
 if test -n "$older_root"; then
   refuse_store_in "$older_root"; file=$place; fi
 if test -n "$older_root" && test "$looks" != 1; then
   test -e "$file" || { mkdir -p "${file%/*}"; echo "the locks are in $root" > "$file"; sync; } 2> /dev/null
   refuse_store_in "$older_root"; until test -e "$place"; do place=${place%/*}; place=${place:-/}; done
   test -e "$file" || test ! -w "$place" || die unusable "cannot create $file"; fi
-if test ! -e "$root/proposed" && test ! -e "$root/records"; then
-  IFS=$newline; for other in $misread; do IFS=' '; refuse_store_in "$other"; done; IFS=' '
-  set +f; set -- "$root #"*; set -f             # a comment that has a slash in it makes directories around the store
-  for other do other=$(find "$other" -type f -name incarnation 2> /dev/null); other=${other%%"$newline"*}
-    test -z "$other" || refuse_store_in "${other%/*}"; done; fi
+# shellcheck disable=SC3013  # A shell without -ef only needs locate.sh more often.
+is_located() {
+  test -e "$root/proposed" || test -e "$root/has-group" || test "$misread${root%%/*}" = '' || return
+  case $root in .*) test "$PWD" = "${HOME-}" || test "$root" -ef "${HOME-}/$root";; esac; }
+is_located 2> /dev/null || { echo dex-lock-locate; read -r line || exit; eval "$line"; }
+nothing=; test "$looks" != 1 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
 read_line "$root/format"; format=$line
 case $format in
 'dex-lock files '[123]) ;;                    # 2: it has left the first epoch; 3: it has been pruned

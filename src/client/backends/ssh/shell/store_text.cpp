@@ -55,6 +55,12 @@ std::string create_lesson() { return lesson_of(create_program()); }
 
 std::string inspect_lesson() { return lesson_of(inspect_program()); }
 
+std::string locate_reply() {
+  std::string text(locate_program());
+  std::ranges::replace(text, '\n', ' ');
+  return text + '\n';
+}
+
 std::string store_payload(const StoreStart& start) {
   std::string text =
       "root=" + payload_word(start.root) + "\nconnection=" + payload_word(start.unique);

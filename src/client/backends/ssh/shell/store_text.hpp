@@ -4,8 +4,7 @@
 // Invariants:  The command is a constant: it works under any login shell (no !, no newline, no
 //              backslash, nothing that csh or fish read otherwise) and fits a forced command of
 //              authorized_keys.
-//              It reads exactly the payload, so requests may be sent right behind it, before the
-//              greeting.
+//              It reads exactly the payload, so later input is left for the program.
 // Threads:     any.     Never does: I/O.
 #pragma once
 
@@ -16,7 +15,7 @@
 namespace dexlock {
 
 struct StoreStart {
-  std::string root;    // the store's directory: absolute, or relative to the login directory; no
+  std::string root;    // the store's directory: absolute, or relative to the home directory; no
                        // newline, no NUL
   std::string unique;  // 24 lower-case hexadecimal digits, random, fresh for each connection
   bool native = true;  // let an installed dex-lock serve a store of its format, or a blank one
@@ -48,6 +47,12 @@ std::string create_lesson();
 std::string_view create_program();
 std::string inspect_lesson();
 std::string_view inspect_program();
+
+// The program prints this line before its handshake if it needs locate.sh. The client must then
+// send locate_reply(), and nothing else before it.
+inline constexpr std::string_view kLocateRequest = "dex-lock-locate";
+std::string locate_reply();
+std::string_view locate_program();
 
 // What /bin/sh is to run there: reads one line with the size of the payload, then the payload, and
 // evaluates it.

@@ -1,0 +1,58 @@
+# Finds the store that $root means, or refuses to serve.  store.sh requests this file before its handshake, and only if the
+# store has no group yet or a login script has changed the directory.  A blank must be able to replace every newline.
+#
+# Versions up to 0.4.0 resolve a relative path in the working directory, so their store can be there, in the home directory,
+# or wherever a login script led earlier.  A symbolic link makes the first two places one store for all versions.
+
+# shellcheck disable=SC2034,SC2154  # the variables of store.sh
+is_store() { test -e "$1/format" || test -e "$1/incarnation"; };
+is_same_directory() { test -d "$1" && test -d "$2" && test "$(cd -P "$1" && pwd -P)" = "$(cd -P "$2" && pwd -P)"; };
+refuse_two_stores() {
+  ! is_store "$here" || ! is_store "$home" || is_same_directory "$here" "$home" ||
+    die unusable "there are two stores, $PWD/$below and $home, because a login script changes the directory, so a lock could have two holders. Stop all jobs, then remove the store that they do not use"; };
+
+# A store in a third place could also be a backup or belong to other clients, so it is reported but never used.
+# shellcheck disable=SC3067,SC2319  # A shell without -O returns a status above 1.
+refuse_stray_store() {
+  for one do if { test -e "$one/proposed" || test -e "$one/records"; } && test ! -e "$one/unrelated" && test -w "$one" &&
+    { test -O "$one" || test $? -gt 1; } 2> /dev/null && ! is_same_directory "$one" "$root"; then
+    die unusable "a cd in a login script may have put the locks in $one. If so, replace $home with a symbolic link to that directory. If not, create the file $one/unrelated"; fi; done; };
+search_stores() {
+  for place in "$login" "/home/${LOGNAME:-root}" /srv /opt /var/www /app /data; do set +f;
+    set -- "$place/$below" "$place"/*/"$below" "$place"/*/*/"$below" "$place"/*/*/*/"$below"; set -f;
+    refuse_stray_store "$@"; done;
+  test -z "$other" || { set +f; set -- "${PWD%/*}"/*/"$below"; set -f; refuse_stray_store "$@"; }; };
+
+# Version 0.1.0 took quotes and comments in remote_path literally.  A comment with a slash made directories around the store.
+refuse_misread_store() {
+  IFS=$newline; for one in $misread; do IFS=' '; refuse_store_in "$one"; done; IFS=' ';
+  set +f; set -- "$root #"*; set -f;
+  for one do one=$(find "$one" -type f -name incarnation 2> /dev/null); one=${one%%"$newline"*};
+    test -z "$one" || refuse_store_in "${one%/*}"; done; };
+
+# Sets $root, and $other to the place that should become a link to it.  A new store belongs in the home directory.
+choose_root() {
+  below=${root#./}; while test "$below" != "${below%/}"; do below=${below%/}; done;
+  case ${HOME-} in /*) login=$HOME;; *) login=$PWD;; esac;
+  here=./$below home=${login%/}/$below; refuse_two_stores;
+  if is_same_directory . "$login"; then other=;
+  elif is_store "$here"; then other=$home;
+  elif is_store "$home" || { test ! -e "$here" && test -w "$login"; }; then root=$home other=$here; fi;
+  test ! -h "$home" || test -e "$home" || is_store "$here" ||
+    die unusable "$home is a link to a store that is missing. Mount its file system, or remove the link if the store is lost"; };
+
+# ln is given the parent directory, so that it fails if an older client has just created a store at the link's place.
+link_other() {
+  case $root in /*) one=$home;; *) one=$PWD/$below;; esac;
+  mkdir -p "${one%/*}/" "${other%/*}/" && ! is_same_directory "${one%/*}/" "${other%/*}/" && ln -s "$one" "${other%/*}/"; };
+
+# Only dex-lock can read a native store's group.  The file has-group saves later connections this step.
+has_group() {
+  if test -e "$root/proposed" || test -e "$root/has-group"; then return 0; fi; test -e "$root/records" || return;
+  case $root in /*) one=$root;; *) one=$PWD/$root;; esac;
+  case $("${dex_lock_program:-dex-lock}" acceptor --stdio "$one" < /dev/null 2> /dev/null) in *' proposed=- '*) return 1;;
+    *' proposed='*) test "$looks" = 1 || (true > "$root/has-group") 2> /dev/null;; esac; return 0; };
+
+below='' other=''; case $root in /*) ;; *) choose_root;; esac;
+if ! has_group; then test -z "$misread" || refuse_misread_store; test -z "$below" || search_stores; fi;
+if test -n "$other" && test "$looks" != 1; then link_other 2> /dev/null; refuse_two_stores; fi;
