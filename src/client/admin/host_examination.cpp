@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <future>
+#include <iterator>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "base/fields.hpp"
 #include "base/try.hpp"
 #include "client/admin/disk_room.hpp"
+#include "client/config/hidden_config.hpp"
 #include "os/platform/abilities.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
@@ -89,8 +91,13 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   const std::string check = "configuration";
   const auto loaded =
       checked<Config>(check, "the configuration", limit, tell, []() -> Result<Config> {
-        TRY_ASSIGN(Config found, load_config(standard_config_places()));
+        const ConfigPlaces places = standard_config_places();
+        TRY_ASSIGN(Config found, load_config(places));
         choose_place(found);
+        if (const auto paths = local_paths()) {  // The next check reports a failure.
+          std::ranges::move(hidden_config_warnings(places, found, paths->state()),
+                            std::back_inserter(found.warnings));
+        }
         return found;
       });
   if (!loaded) {

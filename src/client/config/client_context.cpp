@@ -9,6 +9,7 @@
 
 #include "base/try.hpp"
 #include "client/config/cluster_switch.hpp"
+#include "client/config/hidden_config.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/used_groups.hpp"
 #include "client/host/warn.hpp"
@@ -47,6 +48,9 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   TRY_ASSIGN(auto config, load_config(places));
   const bool has_chosen = choose_place(config);
   TRY_ASSIGN(auto paths, local_paths());
+  for (const std::string& warning : hidden_config_warnings(places, config, paths.state())) {
+    warn_once("warning: " + warning);
+  }
   HostMemory memory = memory_of_servers(paths.state(), config);
   ClientContext context{std::move(config), std::move(paths), std::move(memory)};
   if (const auto warning = has_chosen ? cluster_switch_warning(context) : std::nullopt) {

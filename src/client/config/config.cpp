@@ -308,6 +308,14 @@ Result<Config> first_config(const ConfigPlaces& places) {
       continue;
     }
     TRY_ASSIGN(const auto texts, read_texts(dir, false));
+    if (!texts.is_empty() && !texts.lock_servers && !places.servers && dir != places.system_dir &&
+        read_lock_selection(places.system_dir, std::nullopt)) {
+      return refuse_config(
+          dir / kServersFile,
+          fmt::format("is missing, and the other files in its directory hide {0}; remove that "
+                      "directory, or copy the missing files from {0} into it",
+                      places.system_dir.native()));
+    }
     if (!texts.is_empty()) {
       return config_from(dir, texts, places.servers);
     }
@@ -422,6 +430,30 @@ Result<Config> load_config(const ConfigPlaces& places) {
   if (config && places.misnamed) {
     config->warnings.push_back(*places.misnamed);
   }
+  return config;
+}
+
+std::optional<Config> read_lock_selection(const path& dir,
+                                          const std::optional<std::string>& servers) {
+  const auto text_of = [&dir](std::string_view name) {
+    return read_config_file(dir / name).value_or(std::nullopt);
+  };
+  const auto list = text_of(kServersFile);
+  if (!list && !servers) {
+    return std::nullopt;
+  }
+  const auto remote_path = text_of("remote_path");
+  const auto options = text_of("options");
+  if (!list && !remote_path && !options) {
+    return std::nullopt;
+  }
+  Config config;
+  config.servers =
+      parse_servers(dir, servers ? *servers : *list).value_or(std::vector<ServerEntry>());
+  if (remote_path) {
+    config.remote_path = parse_remote_path_file(dir, *remote_path).value_or(RemotePath());
+  }
+  static_cast<void>(parse_options(dir, options.value_or(""), config));
   return config;
 }
 

@@ -45,6 +45,12 @@ struct Config {
 // bad_config: one line that names the file or entry and what to do.
 Result<Config> load_config(const ConfigPlaces& places);
 
+// Reads the settings in `dir` that select locks, and does not check credentials. `servers` is the
+// value of DEXLOCK_SERVERS. Returns nothing if `dir` has no configuration or an unreadable list,
+// and a Config without servers if the list is invalid.
+[[nodiscard]] std::optional<Config> read_lock_selection(const std::filesystem::path& dir,
+                                                        const std::optional<std::string>& servers);
+
 [[nodiscard]] std::vector<std::string> shown_names(const Config& config);
 
 // Returns each backend once, in the order of all_backends().

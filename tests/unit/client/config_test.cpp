@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
+#include "client/config/hidden_config.hpp"
 #include "os/config_file.hpp"
 #include "scratch_directory.hpp"
 #include "store/embedded_store.hpp"
@@ -41,6 +42,12 @@ class ConfigTest : public ::testing::Test {
     return config.error().text;
   }
   std::string refusal() { return refusal(places()); }
+
+  std::vector<std::string> hidden(const ConfigPlaces& from) {
+    const auto config = load_config(from);
+    EXPECT_TRUE(config) << (config ? "" : config.error().text);
+    return hidden_config_warnings(from, config.value_or(Config{}), scratch_.path() / "state");
+  }
 
   std::vector<std::string> shown() {
     std::vector<std::string> out;
@@ -95,6 +102,65 @@ TEST_F(ConfigTest, TheFirstPlaceThatHoldsAnythingWins) {
   ConfigPlaces from = places();
   from.explicit_dir = scratch_.path() / "named";
   EXPECT_EQ(load_config(from)->servers[0].shown, "n1");
+}
+
+TEST_F(ConfigTest, WarnsOfAHiddenListOnlyIfItSelectsOtherLocks) {
+  struct Case {
+    std::string_view user;
+    std::string_view system;
+    bool differ;
+  };
+  for (const auto& [user, system, differ] : {
+           Case{"a b c", "d e f", true},
+           Case{"a b c", "# ours\nc b\n'a'", false},
+           Case{"a b c", "a:22 ssh://b/~/.dex-lock/ ssh://c", false},
+           Case{"a b c", "a b d", false},
+           Case{"a b c", "a d e", true},
+           Case{"me@a", "you@a", true},
+           Case{"ssh://me@a/srv/x", "ssh://you@a/srv/x", false},
+           Case{"dir:/a", "dir:/b", true},
+           Case{"dir:/a", "", true},
+           Case{"postgresql://u@h/d", "postgresql://u:secret@h/d", false},
+           Case{"postgresql://u@h/d", "postgresql://u@h/d?lock_schema=other", true},
+           Case{"s3://bucket/a", "s3://bucket/b", true},
+           Case{"kubernetes://a", "kubernetes://a?context=other", true},
+       }) {
+    SCOPED_TRACE(std::string(user) + " hides " + std::string(system));
+    put("user/lock_servers", user);
+    put("system/lock_servers", system);
+    EXPECT_EQ(hidden(places()).size(), differ ? 1U : 0U);
+  }
+}
+
+TEST_F(ConfigTest, WarnsOfHiddenSettingsThatSelectLocks) {
+  put("user/lock_servers", "a b c");
+  put("system/lock_servers", "a b c");
+  put("system/sshopt", "-i key");
+  EXPECT_EQ(hidden(places()), Words{});
+  put("system/remote_path", "/srv/locks");
+  ASSERT_EQ(hidden(places()).size(), 1U);
+  EXPECT_TRUE(hidden(places())[0].starts_with(places().system_dir.native() +
+                                              " is ignored because " + places().user_dir.native()));
+  ConfigPlaces from = places();
+  from.servers = "d e f";
+  EXPECT_EQ(hidden(from).size(), 1U);
+  from.servers = "tcp://d:1";
+  EXPECT_EQ(hidden(from), Words{});
+  from.servers = "etcd://d:1";
+  EXPECT_EQ(hidden(from), Words{});
+  put("system/options", "etcd_prefix /other/");
+  EXPECT_EQ(hidden(from).size(), 1U);
+  from = places();
+  from.explicit_dir = from.user_dir;
+  EXPECT_EQ(hidden(from), Words{});
+  put("installation/lock_servers", "d e f");
+  EXPECT_EQ(hidden(places()).size(), 2U);
+}
+
+TEST_F(ConfigTest, ADirectoryWithoutAListNamesTheListThatItHides) {
+  put("user/sshopt", "-i key");
+  put("system/lock_servers", "a b c");
+  EXPECT_TRUE(refusal().contains("hide " + places().system_dir.native())) << refusal();
 }
 
 TEST_F(ConfigTest, PlacesWithoutOneOfItsFilesAreNoConfiguration) {
