@@ -18,7 +18,7 @@ endif()
 # the same name in posix/.
 function(dexlock_keep_platform_sources list)
   set(wanted_linux "linux/")
-  set(wanted_posix "posix/|linux/(machine|process_table)[.]")  # POSIX has no interface for these two.
+  set(wanted_posix "posix/|linux/(machine|open_files|process_table)[.]")  # POSIX has no interface for these.
   set(wanted_darwin "posix/|bsd/|darwin/")
   set(wanted_freebsd "posix/|bsd/|freebsd/")
   set(sources ${${list}})

@@ -79,6 +79,37 @@ END
   [[ $stderr == *"Permission denied"* ]]
 }
 
+@test "commands and doctor warn if the user's list hides the system's, unless both have led to one group" {
+  [ "$EUID" -eq 0 ] || skip "needs root"
+  unshare --mount true || skip "needs a mount namespace"
+  mkdir -p home/.config/dex-lock etc/dex-lock
+  cp /etc/passwd etc
+  echo "dir:$PWD/trial" >home/.config/dex-lock/lock_servers
+  echo "dir:$PWD/real" >etc/dex-lock/lock_servers
+  write_script session <<'END'
+mount --bind etc /etc && exec "$@"
+END
+  local warning="/etc/dex-lock is ignored because $PWD/home/.config/dex-lock comes first"
+  run -0 --separate-stderr unshare --mount session dex-lock run job -- true
+  [[ $stderr == *"warning: $warning"* ]]
+  run unshare --mount session dex-lock doctor --clock-time 1
+  [ "$(grep -c "$warning" <<<"$output")" = 1 ]
+  [[ $output == *"warn  configuration: $warning"* ]]
+
+  ln -s trial real
+  DEXLOCK_CONF=$PWD/etc/dex-lock dex-lock run job -- true
+  run -0 --separate-stderr unshare --mount session dex-lock run job -- true
+  [ -z "$stderr" ]
+}
+
+@test "get-lock warns if it cannot see whether its caller is a script without a #! line" {
+  two_users
+  echo 'setpriv --reuid 65533 --regid 65533 --clear-groups get-lock job; exit $?' >plain
+  chmod +x plain
+  DEXLOCK_STATE=$SHARED/one HOME=$SHARED/one run -0 --separate-stderr bash -c './plain; exit $?'
+  [[ $stderr == *"script without a #! line"*"--owner"* ]]
+}
+
 @test "a list of lock servers under a name that is not read is refused" {
   mkdir -p home/.config/dex-lock home/.config/dexlock
   echo 's1 s2 s3' >home/.config/dex-lock/lock_servers.txt

@@ -248,6 +248,36 @@ END
   run -1 env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$SHELL_CLIENT:$PATH" backup
 }
 
+@test "scripts without a #! line are separate owners, together with their subshells" {
+  cat >plain <<'END'
+get-lock "$1" 600 0 60 || exit
+(get-lock "$1" 600 0 60; exit $?) || exit 9
+[ -z "$2" ] || release-lock "$1"
+END
+  chmod +x plain
+  local shell
+  for shell in bash ksh93; do
+    command -v "$shell" || continue
+    # shellcheck disable=SC2016
+    run -0 env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$SHELL_CLIENT:$PATH" "$shell" -c \
+      './plain "$0" release; echo $?; ./plain "$0"; echo $?; ./plain "$0"; echo $?' "$shell"
+    [ "${lines[*]}" = '0 0 1' ]
+  done
+}
+
+@test "a configuration that hides other lock servers causes a warning" {
+  mkdir -p installed/bin xdg/dex-lock
+  cp "$SHELL_CLIENT/get-lock" installed/bin
+  cp -R "$CLIENT/conf" installed
+  CLIENT_ENV+=(DEXLOCK_CONF= "XDG_CONFIG_HOME=$PWD/xdg")
+  { echo '# the same servers' && cat installed/conf/lock_servers; } >xdg/dex-lock/lock_servers
+  SHELL_CLIENT=$PWD/installed/bin run -0 --separate-stderr get
+  [ -z "$stderr" ]
+  echo other >xdg/dex-lock/lock_servers
+  SHELL_CLIENT=$PWD/installed/bin run -0 --separate-stderr get
+  [[ $stderr == *"warning: $PWD/xdg/dex-lock is ignored because "* ]]
+}
+
 @test "a hold survives a new host name, on a host without id" {
   mkdir copy
   sed "s|:-/tmp}|:-$PLACE}|" "$SHELL_CLIENT/get-lock" >copy/get-lock

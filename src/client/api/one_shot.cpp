@@ -65,6 +65,14 @@ Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
         ", which exits after this call, so the lock cannot be renewed or released. " +
         kNameTheOwner);
   }
+  if (outcome && outcome->held && call.lock.owner.may_be_shared) {
+    remarks.warnings.push_back(
+        "warning: cannot see whether the caller is a subshell or a script without a #! line, so "
+        "all such scripts of " +
+        call.lock.owner.shown +
+        " share this lock | add a #! line to the script, or pass --owner with a name that only "
+        "this job uses");
+  }
   return outcome;
 }
 

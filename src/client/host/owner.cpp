@@ -11,6 +11,7 @@
 
 #include "base/quoted_text.hpp"
 #include "base/try.hpp"
+#include "client/host/forked_script.hpp"
 #include "client/host/program_role.hpp"
 #include "os/platform/machine.hpp"
 #include "os/platform/process_table.hpp"
@@ -55,6 +56,7 @@ bool is_same_process(const ProcessStat& a, const ProcessStat& b) {
 struct Ancestor {
   ProcessStat stat;
   Program program;
+  bool may_be_shared = false;  // A fork below it could be a script of its own.
 };
 
 std::string invisible_text(pid_t pid) {
@@ -104,6 +106,7 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
   if (is_known(key_of(*child, realm))) {
     return Ancestor{.stat = *child, .program = {}};
   }
+  bool may_be_shared = false;
   for (int depth = 0; depth < kAncestorsMax; ++depth) {
     if (child->parent <= 1) {
       return no_owner(
@@ -111,7 +114,8 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
               ? "the calling process has exited or is PID 1, which starts many unrelated jobs"
               : "the calling process is outside this PID namespace");
     }
-    TRY_ASSIGN(const auto parent, parent_of(*child));
+    TRY_ASSIGN(auto parent, parent_of(*child));
+    parent.may_be_shared = may_be_shared;
     const ProcessStat& stat = parent.stat;
     if (is_adopted(*child, stat)) {
       return no_owner(
@@ -127,6 +131,13 @@ Result<Ancestor> calling_program(const std::string& realm, const IsKnownOwner& i
     }
     if (was_started_by_exec && (role == ProgramRole::ordinary || is_known(key_of(stat, realm)))) {
       return parent;
+    }
+    if (!was_started_by_exec) {
+      const ForkKind kind = kind_of_fork(stat, parent.program);
+      if (kind == ForkKind::script) {
+        return parent;
+      }
+      may_be_shared = may_be_shared || kind == ForkKind::unknown;
     }
     child = stat;
   }
@@ -172,7 +183,9 @@ Result<OwnerIdentity> find_owner(const std::optional<std::string>& given,
                        .command = caller.stat.command,
                        .pid = caller.stat.pid,
                        .began = boot_time_of_start(caller.stat.start),
-                       .ends_with_call = ends_with(caller.program, "get-lock")};
+                       .ends_with_call = (caller.stat.flags & kForkedWithoutExec) == 0 &&
+                                         ends_with(caller.program, "get-lock"),
+                       .may_be_shared = caller.may_be_shared};
 }
 
 bool has_ended(const std::string& key, const ProcessView& view) {

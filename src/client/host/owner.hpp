@@ -5,6 +5,8 @@
 // service manager and a parent that died meanwhile own nothing: under them unrelated callers would
 // be one owner and all be told that they hold the lock.
 //
+// A script without a #! line is an owner too, even without an exec (see forked_script.hpp).
+//
 // A shell may run its last command in its own place (bash -c 'get-lock x && work; release-lock x').
 // Then the process that calls is the owner itself. So an owner that is known already is looked for
 // from this very process on, through all that is passed over on the way to the calling program.
@@ -39,6 +41,7 @@ struct OwnerIdentity {
   std::optional<Nanoseconds> began;
   bool ends_with_call = false;  // it is a shell that was started for this call alone
   bool is_named = false;        // It comes from --owner or DEXLOCK_OWNER.
+  bool may_be_shared = false;   // The caller could also be a script without a #! line.
 };
 
 // Whether an owner with this key has been seen with the lock at hand.

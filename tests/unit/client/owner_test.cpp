@@ -132,6 +132,33 @@ TEST_F(OwnerTest, ScriptsStartedByOneScriptAreOwnersOfTheirOwn) {
   EXPECT_EQ((std::set{lines[1], lines[3], lines[6], lines[9]}.size()), 4U);
 }
 
+TEST_F(OwnerTest, IsAScriptWithoutAnInterpreterLineTogetherWithItsSubshells) {
+  const auto plain = [this](const std::string& name, const std::string& text) {
+    const auto file = scratch_.write(name, text + "\n:\n");
+    std::filesystem::permissions(file, std::filesystem::perms::owner_all);
+    return file.native();
+  };
+  // The redirections make the shells save a regular file on another descriptor.
+  const std::string calls =
+      "echo $$; \"$PROBE\"; ( \"$PROBE\"; : ); { \"$PROBE\"; :; } & wait\n"
+      "( { { \"$PROBE\"; :; } </dev/null; } <\"$0\"; : ) | cat\n"
+      "{ . '" +
+      plain("library", "\"$PROBE\"") + "'; :; } & wait\n";
+  const std::string inner = plain("inner", calls);
+  const std::string outer = plain("outer", calls + inner);
+  for (const std::string shell : {"bash", "ksh93", "dash", "ulimit -n 100; bash"}) {
+    if (!is_installed(shell.substr(shell.rfind(' ') + 1))) {
+      continue;
+    }
+    SCOPED_TRACE(shell);
+    const Lines lines = run("echo '" + outer + "; " + inner + "; :' | { " + shell + "; }");
+    ASSERT_EQ(lines.size(), 18U);
+    for (auto script = lines.begin(); script != lines.end(); script += 6) {
+      expect_all_belong_to_first({script, script + 6}, 5);
+    }
+  }
+}
+
 TEST_F(OwnerTest, IsFoundThroughWrappers) {
   ::setenv("LOCK", (scratch_.path() / "lock").c_str(), 1);
   // A traced or preloaded program cannot be checked for leaks or load order.
