@@ -300,6 +300,10 @@ int guard_package(PackageGuardOptions options) {
     say(supported.error().text);
     return 1;
   }
+  if (const auto reserved = reserve_descriptors_for_stopping(); !reserved) {
+    say(reserved.error().text);
+    return 1;
+  }
   // Who has inherited it would seem to be a guard that does not answer.
   ::fcntl(options.listener.get(), F_SETFD, FD_CLOEXEC);
   return Guard(std::move(options)).go();

@@ -10,6 +10,8 @@
 
 #include "base/fields.hpp"
 #include "failover/guard_message.hpp"
+#include "os/platform/process_reads.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/platform/system_queries.hpp"
 #include "os/process/process_handle.hpp"
 #include "os/process/process_tree.hpp"
@@ -47,6 +49,8 @@ std::optional<ProcessStat> guard_of(const GuardTrace& trace) {
 
 // Not synced: after a crash of the machine there is no guard.
 Result<void> leave_trace(const std::filesystem::path& directory, const GuardTrace& trace) {
+  const DescriptorLoan loan(1);
+  const ReadFailures failures;
   const std::string text = boot_id() + trace.mark + '\n' + trace.group + '\n' +
                            text_of(words_of(Will{.stop = trace.stop, .fence = {}}));
   if (read_whole(directory / kFile) == text) {
@@ -56,10 +60,10 @@ Result<void> leave_trace(const std::filesystem::path& directory, const GuardTrac
   file << text;
   file.close();
   std::error_code why;
-  if (file) {
+  if (file && !failures.any()) {
     std::filesystem::rename(directory / kNewFile, directory / kFile, why);
   }
-  if (!file || why) {
+  if (!file || why || failures.any()) {
     return fail(Errc::io, (directory / kFile).native() +
                               " cannot be written; check whether the disk is full or read-only");
   }
@@ -75,7 +79,7 @@ void forget_trace(const std::filesystem::path& directory, const std::string& mar
 }
 
 std::optional<GuardTrace> read_trace(const std::filesystem::path& directory) {
-  const auto text = read_whole(directory / kFile);
+  const auto text = read_process_file(directory / kFile);
   const std::string boot = boot_id();
   if (!text || !text->starts_with(boot)) {
     return std::nullopt;
@@ -98,9 +102,10 @@ std::vector<ProcessStat> processes_of(const GuardTrace& trace) {
 }
 
 bool kill_guard(const GuardTrace& trace) {
+  const ReadFailures failures;
   const auto guard = guard_of(trace);
   if (!guard) {
-    return true;
+    return !failures.any();
   }
   const ProcessHandle handle(*guard);
   handle.signal(SIGKILL);

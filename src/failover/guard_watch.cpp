@@ -64,29 +64,43 @@ Result<void> GuardWatch::open(const PackageSettings& settings) {
             "the package's timeout expires; start the supervisor again after that");
   }
   lease_ = link_->greeting().lease;
+  const ReadFailures failures;
   if (auto trace = read_trace(directory_)) {
     will_.stop = std::move(trace->stop);
+  } else if (failures.any() && lease_.token != 0) {
+    return fail(Errc::io, directory_.native() + ": cannot read how to stop the package: " +
+                              ReadFailures::reason() + "; check this host's memory and open files");
   }
   return tell_settings(settings, Up::yes);
 }
 
 // Nobody can say how much of the lease is left: the package is stopped at once.
 Result<void> GuardWatch::end_left(const PackageSettings& settings, const std::string& why) {
+  const ReadFailures failures;
   const auto trace = read_trace(directory_);
+  auto heads = trace ? processes_of(*trace) : std::vector<ProcessStat>{};
+  if (failures.any()) {
+    return fail(Errc::io, settings.name +
+                              ": cannot check whether an earlier guard has left the package "
+                              "running: " +
+                              ReadFailures::reason() + "; check this host's memory and open files");
+  }
   if (!trace) {
     return {};
   }
-  auto heads = processes_of(*trace);
   if (!kill_guard(*trace)) {
     return fail(Errc::io, settings.name + ": the package's guard (process " + number_of(*trace) +
                               ") cannot be killed, even with SIGKILL; reboot this host");
   }
-  std::ranges::copy(inherited(), std::back_inserter(heads));
   say(settings.name + ": the package's guard " + why + "; stopping the package");
   will_.stop = trace->stop;
   take_will(settings, Up::yes);
   lease_ = {};
   left_ = stop_left(*trace, std::move(heads), boot_time() + settings.stop_timeout);
+  if (failures.any() && !left_->empty()) {
+    return fail(Errc::io,
+                settings.name + ": cannot confirm that the package has stopped: " + *left_);
+  }
   forget_left();
   return {};
 }
@@ -161,9 +175,13 @@ bool GuardWatch::is_late() const { return boot_time() >= late_at(); }
 
 std::string GuardWatch::stop_package() {
   link_->wait_for_end();  // what it leaves has its heir then
-  auto trouble = stop_left({link_->greeting().mark, link_->greeting().group, {}}, inherited(),
+  const ReadFailures failures;
+  auto trouble = stop_left({link_->greeting().mark, link_->greeting().group, {}}, {},
                            lease_.term + lease_.kill_at);
-  forget_left();
+  // If the processes could not be listed, the trace makes the next open() search for them again.
+  if (trouble.empty() || !failures.any()) {
+    forget_left();
+  }
   return trouble;
 }
 
@@ -182,13 +200,17 @@ std::vector<ProcessStat> GuardWatch::inherited() const {
 
 std::string GuardWatch::stop_left(const GuardTrace& trace, std::vector<ProcessStat> heads,
                                   nanoseconds kill_at) {
+  const ReadFailures failures;
+  std::ranges::copy(inherited(), std::back_inserter(heads));
+  // The package is stopped in any case, but an incomplete list cannot confirm the stop.
+  const std::string doubt = failures.any() ? why_not_killed(failures) : "";
   const PackageTree tree = PackageTree::left_by(trace.mark, trace.group, std::move(heads));
   LastWill will(will_, tree, children_,
                 {"DEXLOCK_NAME=" + lock_, "DEXLOCK_TOKEN=" + std::to_string(lease_.token)},
                 kill_at);
   while (true) {
     if (const auto trouble = will.go_on()) {
-      return *trouble;
+      return trouble->empty() ? doubt : *trouble;
     }
     std::array<pollfd, 2> watched{pollfd{will.end_fd(), POLLIN, 0},
                                   pollfd{will.output_fd(), POLLIN, 0}};

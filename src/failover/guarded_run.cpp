@@ -8,6 +8,7 @@
 
 #include "failover/saying.hpp"
 #include "os/platform/clock.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/process/unit_processes.hpp"
 
 namespace dexlock {
@@ -114,6 +115,7 @@ void GuardedRun::kill_on() {
   if (!killing_) {
     return;
   }
+  const ReadFailures failures;
   const bool in_tree = tree_.kill();
   const bool left = kill_units(units_) || in_tree;
   if (!left) {
@@ -121,13 +123,13 @@ void GuardedRun::kill_on() {
   }
   if (!left || boot_time() >= killing_->until) {
     tell_({"ran", std::exchange(killing_, std::nullopt)->id, "0", left ? "1" : "0",
-           left ? "some of its processes cannot be killed" : ""});
+           left ? why_not_killed(failures) : ""});
   }
 }
 
-// It may speak for as long as it likes.
+// A daemon may keep writing to this pipe. The descriptors for stopping the package take priority.
 void GuardedRun::keep_voice(UniqueFd voice) {
-  if (voice.get() >= 0 && voices_.size() < kVoicesMax) {
+  if (voice.get() >= 0 && voices_.size() < kVoicesMax && refill_spare_descriptors()) {
     voices_.push_back(std::move(voice));
   }
 }

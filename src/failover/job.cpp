@@ -13,6 +13,7 @@
 
 #include "os/platform/clock.hpp"
 #include "os/platform/descriptors.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/process/process_handle.hpp"
 #include "os/start_child.hpp"
 
@@ -40,6 +41,7 @@ Job::Job(const PackageStep& step, const PackageTree& tree, const std::vector<std
          Children& children, const JobOutput& kept,
          std::optional<std::chrono::nanoseconds> not_after)
     : children_(children), said_max_(kept.bytes_max), deadline_(boot_time() + step.limit) {
+  const DescriptorLoan loan(kSpareDescriptorsMax);
   auto pipe = open_pipe();
   if (!pipe) {
     end_ = StepEnd{.status = kNotExecutable, .output = std::strerror(errno)};
@@ -75,6 +77,9 @@ Job::~Job() {
     kill();
   }
   children_.forget(pid_);
+  output_.reset();
+  handle_.reset();
+  refill_spare_descriptors();
 }
 
 std::chrono::nanoseconds Job::next_time() const {

@@ -68,11 +68,12 @@ std::optional<std::string> LastWill::go_on() {
       phase_ = Phase::sweep;
       sweep_until_ = boot_time() + kSweepLimit;
     } else if (phase_ == Phase::sweep) {
+      const ReadFailures failures;
       if (kill_all()) {
         if (boot_time() < sweep_until_) {
           return std::nullopt;
         }
-        give_up("some of its processes cannot be killed");
+        give_up(why_not_killed(failures));
       } else {
         phase_ = Phase::done;
       }

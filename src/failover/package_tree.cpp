@@ -4,10 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "os/own_helpers.hpp"
 #include "os/platform/processes.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/process/process_tree.hpp"
 #include "os/small_file.hpp"
 
@@ -56,14 +59,32 @@ std::vector<ProcessStat> PackageTree::processes() const {
 }
 
 bool PackageTree::kill() const {
+  const ReadFailures failures;
   const auto left = processes();
-  if (!left.empty()) {
+  const bool may_run = !left.empty() || failures.any();
+  if (may_run) {
     if (group_) {
       group_->kill();
     }
     signal_each(left, SIGKILL);
   }
-  return !left.empty();
+  return may_run;
+}
+
+std::string why_not_killed(const ReadFailures& failures) {
+  return failures.any() ? "its processes cannot be listed: " + ReadFailures::reason()
+                        : "some of its processes cannot be killed";
+}
+
+Result<void> reserve_descriptors_for_stopping() {
+  // Starting a command takes nine descriptors, and the rest allows for some that are lost.
+  constexpr std::size_t kDescriptors = 12;
+  if (!reserve_descriptors(kDescriptors)) {
+    return fail(Errc::io,
+                std::string("cannot reserve the file descriptors for stopping the package: ") +
+                    std::strerror(errno) + "; raise the limit on open files (ulimit -n)");
+  }
+  return {};
 }
 
 }  // namespace dexlock

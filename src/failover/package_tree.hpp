@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "dexlock/error.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/platform/process_table.hpp"
 #include "os/process/cgroup.hpp"
 
@@ -30,8 +32,8 @@ class PackageTree {
   [[nodiscard]] const Cgroup* group() const { return group_ ? &*group_ : nullptr; }
 
   [[nodiscard]] std::vector<ProcessStat> processes() const;
-  // SIGKILL to all of it; what was just starting something may have to be killed again. False:
-  // nothing was there.
+  // Sends SIGKILL to all processes. One of them may just have started another, so repeat the call.
+  // Returns false only if a complete search found none.
   bool kill() const;
 
  private:
@@ -44,5 +46,11 @@ class PackageTree {
   pid_t root_;  // 0: it is gone
   std::vector<ProcessStat> heads_;
 };
+
+// Explains why kill() still returns true. Create `failures` before that call.
+[[nodiscard]] std::string why_not_killed(const ReadFailures& failures);
+
+// A process that may have to stop a package calls this first, on the thread that would stop it.
+[[nodiscard]] Result<void> reserve_descriptors_for_stopping();
 
 }  // namespace dexlock

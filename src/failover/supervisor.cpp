@@ -21,6 +21,7 @@
 #include "failover/guard_trace.hpp"
 #include "failover/package_driver.hpp"
 #include "failover/package_load.hpp"
+#include "failover/package_tree.hpp"
 #include "failover/rules/outlook.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_lock.hpp"
@@ -327,6 +328,9 @@ Result<void> supervise(SupervisorOptions options) {
   auto lock = lock_as_supervisor(options.directory);
   if (!lock) {
     return std::unexpected(lock.error());
+  }
+  if (const auto reserved = reserve_descriptors_for_stopping(); !reserved) {
+    return reserved;
   }
   // If an earlier guard has left a trace, the package may be running and needs its supervisor.
   const UnitReview& units = options.settings.units;

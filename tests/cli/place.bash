@@ -25,6 +25,7 @@
 #   thaw_store                   ... and can again
 #   stop_between_writes PID...   sends SIGSTOP while none of them is writing to the local store
 #   is_stopped PID               true if all of its threads are stopped
+#   use_up_descriptors PID       lowers the limit on open files so that the process can open no more
 #   judge FILE                   checks a journal of `start TOKEN`, `at TOKEN`, `stop TOKEN` lines
 #
 # Must be sourced by a bats file (bash).  Never sleeps for a guessed time.
@@ -201,6 +202,15 @@ for lock in fcntl.lockf, fcntl.flock:
 
 is_stopped() {
   [ "$(ps -L -o state= -p "$1" | sort -u)" = T ]
+}
+
+use_up_descriptors() {
+  local free=0
+  kill -STOP "$1"
+  eventually is_stopped "$1"
+  while [ -L "/proc/$1/fd/$free" ]; do free=$((free + 1)); done
+  prlimit --pid "$1" --nofile="$free:"
+  kill -CONT "$1"
 }
 
 # The order of the lines is what a storage that all holders write to has seen: a new holder has a higher

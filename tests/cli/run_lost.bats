@@ -68,6 +68,34 @@ nobody_is_left() {
   nobody_is_left
 }
 
+@test "a run that has used up its descriptors still stops the processes outside the command's group" {
+  needs_linux "prlimit"
+  needs_real_processor "a change of the limit on open files"
+  beside holder dex-lock run --no-cgroup --timeout=3 --stop-timeout=5 x -- sh -c 'setsid deaf; true'
+  eventually ticking
+  use_up_descriptors "${PID[holder]}"
+  freeze_store "$DEXLOCK_STATE/store"
+  [[ $(status_of holder) == 12[12] ]]
+  nobody_is_left
+  [ -s asked ]
+  run ! grep 'cannot check' holder.err
+}
+
+@test "a run that cannot list processes does not exit until it can" {
+  needs_linux "prlimit"
+  needs_real_processor "a change of the limit on open files"
+  beside holder dex-lock run --no-cgroup --timeout=3 x -- sh -c 'deaf; true'
+  eventually ticking
+  prlimit --pid "${PID[holder]}" --nofile=3: # This puts even the reserve out of reach.
+  freeze_store "$DEXLOCK_STATE/store"
+  eventually grep -q 'x is lost' holder.err
+  eventually nobody_is_left
+  eventually grep -q 'cannot check whether the command has stopped: Too many open files' holder.err
+  runs holder
+  prlimit --pid "${PID[holder]}" --nofile=64:
+  [[ $(status_of holder) == 12[12] ]]
+}
+
 @test "a command is stopped in time although nobody reads the complaint" {
   mkfifo words
   # A reader that reads nothing, and a pipe that is full.

@@ -47,6 +47,20 @@ has_exited() {
   has_exited "$SERVICE"
 }
 
+@test "a guard that has used up its descriptors runs the stop command and kills what it leaves behind" {
+  supervise_without clone3
+  # No health check may have descriptors on loan while the limit is set.
+  dex-lock failover maintenance web on
+  guard=$(guard_of a web)
+  # shellcheck disable=SC2317 # It is called through `eventually`.
+  is_idle() { [ "$(ps -o pid= --ppid "$guard" | xargs)" = "$SERVICE" ]; }
+  eventually is_idle
+  use_up_descriptors "$guard"
+  dex-lock failover stop web
+  has_exited "$SERVICE"
+  grep -q '^stop a' journal-web
+}
+
 @test "without pidfd_send_signal, the supervisor kills a hung guard and the package" {
   supervise_without pidfd_send_signal
   guard=$(guard_of a web)

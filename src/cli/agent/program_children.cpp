@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "os/platform/clock.hpp"
+#include "os/platform/process_reads.hpp"
+#include "os/platform/spare_descriptors.hpp"
 
 namespace dexlock {
 namespace {
@@ -32,8 +34,14 @@ bool is_still_running(const ProcessStat& earlier) {
 
 }  // namespace
 
-ProgramChildren::ProgramChildren(pid_t program)
-    : program_(read_process_stat(program)), listed_at_(program_ ? program_->start : 0) {}
+ProgramChildren::ProgramChildren(pid_t program) {
+  // Without the reserve, a failed search only makes the locks expire instead of being released.
+  static_cast<void>(reserve_descriptors(1));
+  const ReadFailures failures;
+  program_ = read_process_stat(program);
+  listed_at_ = program_ ? program_->start : 0;
+  is_program_unknown_ = failures.any();
+}
 
 std::chrono::nanoseconds ProgramChildren::track() {
   if (boot_time() >= due_) {
@@ -44,6 +52,7 @@ std::chrono::nanoseconds ProgramChildren::track() {
 }
 
 void ProgramChildren::list() {
+  const ReadFailures failures;
   const std::uint64_t began = current_start_time();
   auto pending = program_ ? children_of(program_->pid) : std::nullopt;
   if (!pending) {
@@ -72,8 +81,10 @@ void ProgramChildren::list() {
       found.push_back(std::move(earlier));
     }
   }
-  listed_ = std::move(found);
-  listed_at_ = began;
+  if (!failures.any()) {
+    listed_ = std::move(found);
+    listed_at_ = began;
+  }
 }
 
 // The agent has been given the same new parent as the program's other children.
@@ -83,14 +94,18 @@ bool ProgramChildren::is_recent_orphan(const ProcessStat& process) const {
 }
 
 bool ProgramChildren::any_running() {
+  const ReadFailures failures;
   list();
   return std::ranges::any_of(listed_,
                              [](const ProcessStat& process) {
                                return is_still_running(process) && !is_agent(process);
                              }) ||
-         std::ranges::any_of(all_processes(), [this](const ProcessStat& process) {
-           return is_recent_orphan(process) && process.pid != program_->pid && !is_agent(process);
-         });
+         std::ranges::any_of(all_processes(),
+                             [this](const ProcessStat& process) {
+                               return is_recent_orphan(process) && process.pid != program_->pid &&
+                                      !is_agent(process);
+                             }) ||
+         failures.any() || is_program_unknown_;
 }
 
 }  // namespace dexlock

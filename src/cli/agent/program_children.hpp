@@ -24,7 +24,7 @@ class ProgramChildren {
   // Lists the descendants again if that is due, and returns the boot time of the next call.
   std::chrono::nanoseconds track();
 
-  // Returns true if a process that the program started, other than an agent, is still running.
+  // Returns true if a process that the program started, other than an agent, may still be running.
   [[nodiscard]] bool any_running();
 
  private:
@@ -32,6 +32,7 @@ class ProgramChildren {
   [[nodiscard]] bool is_recent_orphan(const ProcessStat& process) const;
 
   std::optional<ProcessStat> program_;
+  bool is_program_unknown_ = false;
   std::vector<ProcessStat> listed_;
   std::uint64_t listed_at_ = 0;  // This has the unit of a start time.
   std::chrono::nanoseconds due_{};

@@ -7,9 +7,12 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 #include "cli/run/rules/stop_deadline.hpp"
 #include "cli/run/terminal.hpp"
+#include "cli/text/complain.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/platform/processes.hpp"
 #include "os/process/process_tree.hpp"
 
@@ -34,9 +37,10 @@ std::vector<ProcessStat> orphans_of(const std::string& mark, const Cgroup* group
 void end_orphans(const Sentinel& sentinel, const Sentinel::Program& program,
                  std::chrono::nanoseconds deadline) {
   while (boot_time() < deadline) {
+    const ReadFailures failures;
     const auto left = sentinel.mark().empty() ? orphans_of(program.settings.front(), program.group)
                                               : traceable_processes(0, 0, sentinel.mark());
-    if (left.empty()) {
+    if (left.empty() && !failures.any()) {
       return;
     }
     signal_each(left, SIGKILL);
@@ -50,10 +54,11 @@ void end_unresponsive(Sentinel& sentinel, const Cgroup* group) {
   constexpr std::chrono::seconds kLimit{5};  // A process of another user cannot be killed.
   ::kill(sentinel.pid(), SIGSTOP);
   for (const auto limit = boot_time() + kLimit; boot_time() < limit;) {
+    const ReadFailures failures;
     const auto left = sentinel.mark().empty()
                           ? processes_below(sentinel.pid(), group)
                           : traceable_processes(sentinel.pid(), 0, sentinel.mark());
-    if (left.empty()) {
+    if (left.empty() && !failures.any()) {
       break;
     }
     signal_each(left, SIGKILL);
@@ -180,14 +185,19 @@ ProgramReport GuardedProcess::take_report() {
 }
 
 bool GuardedProcess::anything_left() {
+  const ReadFailures failures;
   // /proc may hide some members of the control group.
-  const bool found = !survivors().empty() || (group_ != nullptr && !group_->processes().empty());
+  bool found = !survivors().empty() || (group_ != nullptr && !group_->processes().empty());
   // If the sentinel has died since the command exited, that search may have missed its orphans.
   if (ended() && sentinel_.alive() && sentinel_.next(kAtOnce) && !sentinel_.alive()) {
     report_.sentinel_died = has_new_report_ = true;
-    return found || !survivors().empty();
+    found = found || !survivors().empty();
   }
-  return found;
+  if (failures.any() && !std::exchange(has_reported_read_failure_, true)) {
+    complain_at_once("cannot check whether the command has stopped: " + ReadFailures::reason() +
+                     "; dex-lock keeps trying, and does not release the lock until then");
+  }
+  return found || failures.any();
 }
 
 void GuardedProcess::give_terminal() const {

@@ -54,7 +54,7 @@ class GuardedProcess {
   // One that takes no signal from this user, if there is any: as those of sudo.
   [[nodiscard]] std::optional<ProcessStat> of_another_user() const;
 
-  // True while anything of it runs.
+  // Returns false only if a complete search has found none of its processes.
   [[nodiscard]] bool anything_left();
 
   // The terminal follows the command, where the guardian was in its foreground.
@@ -81,6 +81,7 @@ class GuardedProcess {
   std::string mark_;
   ProgramReport report_;
   bool has_new_report_ = false;
+  bool has_reported_read_failure_ = false;
 };
 
 }  // namespace dexlock

@@ -15,6 +15,7 @@
 #include "cli/run/sentinel.hpp"
 #include "cli/text/complain.hpp"
 #include "os/environment.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/process/process_handle.hpp"
 #include "os/start_child.hpp"
 
@@ -23,15 +24,21 @@ namespace {
 
 constexpr int kNotRun = 127;
 
+// A hook often runs during an outage, when connections may have used up all other descriptors.
+std::expected<pid_t, int> start_with_spare_descriptors(const ChildProgram& program) {
+  const DescriptorLoan loan(kSpareDescriptorsMax);
+  return start_child(program);
+}
+
 }  // namespace
 
 Hook::Hook(std::string option, const std::string& command, const std::vector<std::string>& settings,
            std::chrono::milliseconds limit)
     : option_(std::move(option)), deadline_(boot_time() + limit) {
-  const auto started = start_child({.words = shell_words(command),
-                                    .settings = settings,
-                                    .descriptors = {kNothing},
-                                    .dies_with_us = true});
+  const auto started = start_with_spare_descriptors({.words = shell_words(command),
+                                                     .settings = settings,
+                                                     .descriptors = {kNothing},
+                                                     .dies_with_us = true});
   if (!started) {
     complain_at_once("cannot start the " + option_ + " hook: " + std::strerror(started.error()));
     status_ = kNotRun;

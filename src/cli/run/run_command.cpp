@@ -4,7 +4,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -28,12 +30,16 @@
 #include "dexlock/lease.hpp"
 #include "dexlock/one_shot.hpp"
 #include "os/platform/machine.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/process/cgroup.hpp"
 #include "os/process/watchdog.hpp"
 #include "protocol/record/lock_name.hpp"
 
 namespace dexlock {
 namespace {
+
+// A search for the command's processes needs one descriptor, and starting a hook needs four.
+constexpr std::size_t kDescriptorsForStopping = 4;
 
 int run_status_of(const RunOptions& options, const Error& error) {
   switch (error.code) {
@@ -120,6 +126,11 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
     return W_EXITCODE(static_cast<int>(ExitStatus::failed), 0);
   }
   Sentinel sentinel = std::move(*begun);  // ends before the group goes
+  if (!reserve_descriptors(kDescriptorsForStopping)) {
+    complain(std::string("cannot reserve the file descriptors for stopping the command: ") +
+             std::strerror(errno) + "; raise the limit on open files (ulimit -n)");
+    return W_EXITCODE(static_cast<int>(ExitStatus::failed), 0);
+  }
   // The window of --min-hold outlives all work.
   if (group && !options.min_hold) {
     options.lease.work = WorkPlace{.cgroup = group->path(), .process = sentinel.pid()};

@@ -23,7 +23,9 @@
 #include "os/platform/descriptors.hpp"
 #include "os/platform/events.hpp"
 #include "os/platform/machine.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/platform/processes.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/platform/stop_support.hpp"
 #include "os/process/process_handle.hpp"
 #include "os/process/process_tree.hpp"
@@ -65,6 +67,7 @@ class Watch {
     sigaddset(&child, SIGCHLD);
     ended_ = SignalReader(child);
     require(ended_.fd() >= 0);
+    require(reserve_descriptors(1));  // A search opens one file at a time.
   }
 
   [[noreturn]] void go_on() {
@@ -199,6 +202,13 @@ class Watch {
     return ::waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 || errno != ECHILD;
   }
 
+  // Such a child proves that no unrelated group has been given the number since the command exited.
+  [[nodiscard]] bool has_child_in_process_group() const {
+    siginfo_t child{};
+    return process_group_ != 0 && ::waitid(P_PGID, static_cast<id_t>(process_group_), &child,
+                                           WEXITED | WNOHANG | WNOWAIT) == 0;
+  }
+
   void reap() {
     int status = 0;
     for (pid_t pid = 0; (pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0;) {
@@ -235,14 +245,18 @@ class Watch {
     // Looked at twice: a process may have got a number that one look had passed already.
     int looks = 0;
     for (int empty = 0; empty < 2;) {
+      const ReadFailures failures;
       const auto left = below();
-      if (left.empty()) {
+      if (left.empty() && !failures.any()) {
         ++empty;
         continue;
       }
       empty = 0;
       if (group_) {
         group_->kill();
+      }
+      if (has_child_in_process_group()) {
+        ::kill(-process_group_, SIGKILL);
       }
       signal_each(left, SIGKILL);
       ::poll(nullptr, 0, ++looks < kQuickLooks ? kKillPollMs : kSlowPollMs);
@@ -341,7 +355,7 @@ void Sentinel::end() {
 }
 
 void Sentinel::go_on() const {
-  if (const auto stat = read_process_stat(pid_); alive_ && stat && stat->state == 'T') {
+  if (const auto stat = read_process_stat(pid_); alive_ && (!stat || stat->state == 'T')) {
     ::kill(pid_, SIGCONT);
   }
 }

@@ -1,5 +1,7 @@
 // Reads the system's table of processes. POSIX has no interface for it.
 //
+// A result can be incomplete, for example if memory runs out. process_reads.hpp detects that.
+//
 // Threads: any.
 #pragma once
 

@@ -7,12 +7,14 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
-#include <fstream>
+#include <sstream>
 #include <string_view>
 #include <utility>
 
 #include "os/platform/control_groups.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/platform/process_table.hpp"
+#include "os/platform/spare_descriptors.hpp"
 #include "os/platform/unique_fd.hpp"
 #include "os/small_file.hpp"
 
@@ -56,7 +58,8 @@ void remove_left(const std::string& parent) {
     const pid_t maker = static_cast<pid_t>(std::strtol(name.c_str() + kPrefix.size(), nullptr, 10));
     std::error_code ignored;
     const auto age = std::filesystem::file_time_type::clock::now() - at->last_write_time(ignored);
-    if (!ignored && age > kOld && !read_process_stat(maker)) {
+    const ReadFailures failures;
+    if (!ignored && age > kOld && !read_process_stat(maker) && !failures.any()) {
       remove_group(at->path());
     }
   }
@@ -127,12 +130,13 @@ std::expected<pid_t, int> Cgroup::start(ChildProgram program) const {
 
 void Cgroup::kill() const {
   killed_ = true;
+  const DescriptorLoan loan(1);
   write_to((path_ + "/cgroup.kill").c_str(), "1");
 }
 
 std::vector<pid_t> Cgroup::processes() const {
   std::vector<pid_t> found;
-  std::ifstream file(path_ + "/cgroup.procs");
+  std::istringstream file(read_process_file(path_ + "/cgroup.procs").value_or(""));
   for (pid_t pid = 0; file >> pid;) {
     if (pid > 0) {
       found.push_back(pid);  // 0: of another pid namespace

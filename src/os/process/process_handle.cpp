@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "os/platform/clock.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/platform/processes.hpp"
 #include "os/process/process_tree.hpp"
 
@@ -40,13 +41,21 @@ void ProcessHandle::signal(int signal) const {
   }
 }
 
+bool ProcessHandle::has_exited() const {
+  const ReadFailures failures;
+  if (const auto stat = read_process_stat(pid_)) {
+    return has_ended(*stat) || (start_ && stat->start != start_);
+  }
+  return !failures.any() || (::kill(pid_, 0) != 0 && errno == ESRCH);
+}
+
 bool ProcessHandle::exits_within(std::chrono::milliseconds limit) const {
   if (fd_.get() >= 0) {
     pollfd exited{.fd = fd_.get(), .events = POLLIN, .revents = 0};
     return ::poll(&exited, 1, static_cast<int>(limit.count())) == 1;
   }
   const auto until = boot_time() + limit;
-  for (auto stat = current(); stat && !has_ended(*stat); stat = current()) {
+  while (!has_exited()) {
     if (boot_time() >= until) {
       return false;
     }

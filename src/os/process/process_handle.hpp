@@ -36,6 +36,8 @@ class ProcessHandle {
  private:
   // Returns nothing if the pid is unused or belongs to another process.
   [[nodiscard]] std::optional<ProcessStat> current() const;
+  // Returns false if the process is running, or may be.
+  [[nodiscard]] bool has_exited() const;
 
   pid_t pid_ = 0;
   UniqueFd fd_;

@@ -1,5 +1,7 @@
 // Finds the descendants of a process. Below a process that adopts orphans, none can escape.
 //
+// An empty result proves nothing unless a ReadFailures (process_reads.hpp) has seen no failure.
+//
 // Threads: any.
 #pragma once
 

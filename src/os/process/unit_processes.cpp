@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "os/platform/control_groups.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/process/process_tree.hpp"
 
 namespace dexlock {
@@ -115,9 +116,10 @@ std::vector<ProcessStat> processes_of_units(const std::set<std::string>& units) 
 }
 
 bool kill_units(const std::set<std::string>& units) {
+  const ReadFailures failures;
   const auto left = processes_of_units(units);
   signal_each(left, SIGKILL);
-  return !left.empty();
+  return !left.empty() || failures.any();
 }
 
 }  // namespace dexlock

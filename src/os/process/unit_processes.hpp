@@ -22,7 +22,8 @@ namespace dexlock {
 // Those that have not ended. Units may be called by their aliases.
 [[nodiscard]] std::vector<ProcessStat> processes_of_units(const std::set<std::string>& units);
 
-// SIGKILL to all of these; a unit may start something more then. False: nothing was there.
+// Sends SIGKILL to these processes. A unit may start new ones in response. Returns false only if a
+// complete search found none.
 bool kill_units(const std::set<std::string>& units);
 
 }  // namespace dexlock

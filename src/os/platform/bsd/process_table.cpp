@@ -5,10 +5,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <climits>
 
 #include "os/platform/bsd/sysctl.hpp"
 #include "os/platform/clock.hpp"
+#include "os/platform/process_reads.hpp"
 
 #ifdef __APPLE__
 #include <libproc.h>
@@ -112,7 +114,13 @@ std::optional<ProcessStat> read_process_stat(pid_t pid) {
 
 std::optional<ProcessStat> read_own_stat() { return read_process_stat(::getpid()); }
 
-std::vector<ProcessStat> all_processes() { return read_processes(kEveryProcess, 0); }
+std::vector<ProcessStat> all_processes() {
+  auto found = read_processes(kEveryProcess, 0);
+  if (found.empty()) {
+    record_read_failure(errno);  // The table always contains this process.
+  }
+  return found;
+}
 
 std::optional<std::vector<pid_t>> children_of(pid_t parent) {
   std::vector<pid_t> children;

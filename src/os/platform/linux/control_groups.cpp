@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "os/platform/files.hpp"
+#include "os/platform/process_reads.hpp"
 
 namespace dexlock {
 namespace {
@@ -58,7 +59,7 @@ std::optional<OwnControlGroup> own_control_group() {
 }
 
 std::string read_control_groups(pid_t pid) {
-  return read_whole("/proc/" + std::to_string(pid) + "/cgroup").value_or("");
+  return read_process_file("/proc/" + std::to_string(pid) + "/cgroup").value_or("");
 }
 
 }  // namespace dexlock

@@ -11,6 +11,7 @@
 
 #include "os/platform/files.hpp"
 #include "os/platform/linux/kernel_formats.hpp"
+#include "os/platform/process_reads.hpp"
 #include "os/platform/system_queries.hpp"
 
 namespace dexlock {
@@ -53,7 +54,7 @@ constexpr std::array kShared = {
 }  // namespace
 
 std::string read_boot_id() {
-  return read_small("/proc/sys/kernel/random/boot_id", 64).value_or("");
+  return read_process_file("/proc/sys/kernel/random/boot_id", 64).value_or("");
 }
 
 std::string read_machine_id() { return read_small("/etc/machine-id", 64).value_or(""); }

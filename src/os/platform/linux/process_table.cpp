@@ -3,16 +3,18 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <filesystem>
-#include <fstream>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "os/platform/clock.hpp"
-#include "os/platform/files.hpp"
 #include "os/platform/linux/kernel_formats.hpp"
+#include "os/platform/process_reads.hpp"
+#include "os/platform/spare_descriptors.hpp"
 
 namespace dexlock {
 namespace {
@@ -48,21 +50,33 @@ std::vector<std::string_view> words_of(std::string_view text) {
 }
 
 std::optional<ProcessStat> read_stat_file(const std::string& path) {
-  const auto text = read_small(path, kStatBytesMax);
+  const auto text = read_process_file(path, kStatBytesMax);
   return text.has_value() ? parse_process_stat(*text) : std::nullopt;
 }
 
 std::filesystem::path proc_directory(pid_t pid) { return "/proc/" + std::to_string(pid); }
 
-// Returns the entries that are numbers, which name processes or threads.
-std::vector<pid_t> numbers_in(const std::filesystem::path& directory) {
+std::vector<pid_t> list_numbers(const std::filesystem::path& directory, std::error_code& error) {
   std::vector<pid_t> numbers;
-  std::error_code error;
   for (std::filesystem::directory_iterator at(directory, error), end; !error && at != end;
        at.increment(error)) {
     if (const auto number = number_of<pid_t>(at->path().filename().native())) {
       numbers.push_back(*number);
     }
+  }
+  return numbers;
+}
+
+// Returns the entries that are numbers, which name processes or threads.
+std::vector<pid_t> numbers_in(const std::filesystem::path& directory) {
+  std::error_code error;
+  auto numbers = list_numbers(directory, error);
+  if (means_out_of_descriptors(error.value())) {
+    const DescriptorLoan loan(1);
+    numbers = list_numbers(directory, error);
+  }
+  if (error && !means_gone_or_hidden(error.value())) {
+    record_read_failure(error.value());
   }
   return numbers;
 }
@@ -129,11 +143,15 @@ std::optional<ProcessStat> read_own_stat() {
 }
 
 std::vector<ProcessStat> all_processes() {
+  const ReadFailures failures;
   std::vector<ProcessStat> found;
   for (const pid_t pid : numbers_in("/proc")) {
     if (auto stat = read_process_stat(pid)) {
       found.push_back(std::move(*stat));
     }
+  }
+  if (found.empty() && !failures.any()) {
+    record_read_failure(ENOENT);  // A working /proc shows at least this process.
   }
   return found;
 }
@@ -142,10 +160,11 @@ std::optional<std::vector<pid_t>> children_of(pid_t parent) {
   std::optional<std::vector<pid_t>> children;
   const auto threads = proc_directory(parent) / "task";
   for (const pid_t thread : numbers_in(threads)) {
-    std::ifstream list(threads / std::to_string(thread) / "children");
-    if (list && !children) {
+    const auto text = read_process_file(threads / std::to_string(thread) / "children");
+    if (text && !children) {
       children.emplace();
     }
+    std::istringstream list(text.value_or(""));
     for (pid_t child = 0; children && list >> child;) {
       children->push_back(child);
     }
@@ -182,9 +201,11 @@ std::optional<std::vector<ProcessStat>> live_descendants(pid_t root) {
 
 // The first thread of a process may exit before the others.
 bool has_ended(const ProcessStat& process) {
+  const ReadFailures failures;
   return (process.state == 'Z' || process.state == 'X') &&
          std::ranges::all_of(numbers_in(proc_directory(process.pid) / "task"),
-                             [&](pid_t thread) { return thread == process.pid; });
+                             [&](pid_t thread) { return thread == process.pid; }) &&
+         !failures.any();
 }
 
 std::uint64_t current_start_time() {
@@ -197,11 +218,11 @@ std::chrono::nanoseconds boot_time_of_start(std::uint64_t start) {
 
 std::string read_arguments(pid_t pid) {
   constexpr std::size_t kBytesRead = 4096;
-  return read_small(proc_directory(pid) / "cmdline", kBytesRead).value_or("");
+  return read_process_file(proc_directory(pid) / "cmdline", kBytesRead).value_or("");
 }
 
 std::string read_environment(pid_t pid) {
-  return read_whole(proc_directory(pid) / "environ").value_or("");
+  return read_process_file(proc_directory(pid) / "environ").value_or("");
 }
 
 std::string executable_of(pid_t pid) {
