@@ -3,6 +3,7 @@
 // Threads: plain values.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "dexlock/inspection.hpp"
@@ -16,5 +17,14 @@ void confirm(PackageViews& views, const PackageViews& earlier);
 // Of all packages that `sights` tells something about. Of one that was forgotten there are locks
 // without a word.
 [[nodiscard]] PackageViews package_views(const std::vector<LockStatus>& sights);
+
+enum class MigrationStage { none, leaving, moved, arriving };
+
+[[nodiscard]] MigrationStage migration_stage(const LockStatus& lock);
+
+// Explains why these locks do not show whether the package is stopped or in maintenance. Returns an
+// empty string if they do.
+[[nodiscard]] std::string why_control_is_unknown(const std::vector<LockStatus>& locks,
+                                                 const std::string& package);
 
 }  // namespace dexlock

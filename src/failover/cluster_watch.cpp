@@ -90,9 +90,15 @@ void ClusterWatch::go() {
   } while (wait(why.empty() ? period_ : std::min(period_, kLookAgain)));
   news_.reset();
   publish();
+  release_report();
+}
+
+void ClusterWatch::release_report() {
   if (lease_ != nullptr) {
     static_cast<void>(lease_->release(limit_for_servers(kReportRelease)));
   }
+  lease_.reset();
+  published_.reset();
 }
 
 bool ClusterWatch::wait(milliseconds length) {
@@ -120,7 +126,7 @@ void ClusterWatch::publish() {
     lease_.reset();
     published_.reset();
   }
-  if (lease_ == nullptr) {
+  if (lease_ == nullptr && !is_report_closed_) {
     acquire_report();
   }
   if (lease_ != nullptr && published_ != report &&
@@ -152,20 +158,54 @@ void ClusterWatch::acquire_report() {
   }
 }
 
+void ClusterWatch::follow_configuration() {
+  if (has_seen_migration_ && has_configuration_changed_()) {
+    inspector_.reset();
+    news_.reset();
+    client_.reset();
+    may_report_elsewhere_ = true;
+  }
+}
+
+// A lock can move only while it has no holder, so the report's lock is released for a migration.
+void ClusterWatch::notice_migration(const std::vector<LockStatus>& locks) {
+  bool shows_own_lease = false;
+  is_report_closed_ = false;
+  for (const LockStatus& lock : locks) {
+    const bool is_migrating = migration_stage(lock) != MigrationStage::none;
+    if (lock.name == lock_of(package_) || lock.name.starts_with(lock_of(package_) + '/')) {
+      has_seen_migration_ = has_seen_migration_ || is_migrating;
+    }
+    if (lock.name == report_of(package_, host_)) {
+      is_report_closed_ = is_migrating;
+      shows_own_lease = lease_ != nullptr &&
+                        std::ranges::count(lock.holders, lease_->token(), &HolderStatus::token) > 0;
+    }
+  }
+  may_report_elsewhere_ = may_report_elsewhere_ && !shows_own_lease;
+  if (lease_ != nullptr && (is_report_closed_ || may_report_elsewhere_)) {
+    release_report();
+    news_.reset();
+  }
+}
+
 std::string ClusterWatch::look() {
+  // The time is read first, so a look that began after a grant never uses an older configuration.
+  const auto begun = boot_time();
+  follow_configuration();
   // A longer patience would also be spent on a dead server, so it is only for slow ones.
   const milliseconds patience = std::max(kPatience, report_timeout_ - kReportTimeout);
   if (std::exchange(patience_, patience) != patience) {
     inspector_.reset();
   }
   if (inspector_ == nullptr) {
+    has_configuration_changed_ = watch_configuration();
     auto opened = Inspector::open({.patience = patience, .live = true});
     if (!opened) {
       return opened.error().text;
     }
     inspector_ = std::move(*opened);
   }
-  const auto begun = boot_time();
   const auto sights = inspector_->locks(lock_of("*"));
   if (!sights) {
     return sights.error().text;
@@ -176,6 +216,10 @@ std::string ClusterWatch::look() {
   if (sights->servers.group.empty()) {  // the first report forms it, and greetings are from before
     inspector_.reset();
     return "the lock servers do not form a group yet";
+  }
+  notice_migration(sights->locks);
+  if (std::string why = why_control_is_unknown(sights->locks, package_); !why.empty()) {
+    return why;
   }
   auto views = package_views(sights->locks);
   listen(views);

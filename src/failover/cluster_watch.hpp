@@ -2,17 +2,22 @@
 // of one of them. On a thread of its own: lock servers may be slow. Where they tell of changes it
 // looks as soon as what operators want, or what another host says, has changed.
 //
+// An edit of the configuration alone does not make it reconnect, because other servers would not
+// know that the package is stopped. Once it has seen a migration of the package, it follows edits.
+//
 // Threads: any; take() is called where fd() is watched.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <stop_token>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "dexlock/client.hpp"
 #include "dexlock/lease.hpp"
@@ -52,6 +57,9 @@ class ClusterWatch {
   void acquire_report();
   // Empty, or why too little was told.
   std::string look();
+  void follow_configuration();
+  void notice_migration(const std::vector<LockStatus>& locks);
+  void release_report();
   void listen(const PackageViews& views);
   // False: it is time to end.
   bool wait(std::chrono::milliseconds length);
@@ -78,6 +86,11 @@ class ClusterWatch {
   std::unique_ptr<LockNews> news_;
   std::unique_ptr<Lease> lease_;
   std::optional<HostReport> published_;
+  std::function<bool()> has_configuration_changed_;  // It compares with that of `inspector_`.
+  bool has_seen_migration_ = false;
+  bool is_report_closed_ = false;  // A migration keeps the report's lock from being granted.
+  bool may_report_elsewhere_ =
+      false;  // `lease_` may be on the servers of an earlier configuration.
 
   std::thread thread_;  // the last: it uses the others
 };

@@ -54,6 +54,9 @@ Result<PackagesSight> look(Inspector& inspector, const std::string& package) {
   }
   PackagesSight sight{.packages = package_views(sights->locks),
                       .doubt = sights->servers.has_majority() ? "" : sights->servers.verdict()};
+  if (sight.doubt.empty() && !package.empty()) {
+    sight.doubt = why_control_is_unknown(sights->locks, package);
+  }
   std::erase_if(sight.packages,
                 [&](const auto& view) { return !package.empty() && view.first != package; });
   return sight;

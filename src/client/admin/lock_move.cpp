@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/admin/new_names.hpp"
+#include "client/admin/package_locks.hpp"
 #include "client/ops/record_description.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/carried_state.hpp"
@@ -18,6 +19,15 @@ namespace {
 constexpr int kCopyAttempts = 4;
 // This takes the place of the move's ID while the new servers have not drawn one.
 constexpr const char* kPendingMove = "pending";
+// A supervisor releases its report when it sees the freeze. A dead one's lease ends by then too.
+constexpr std::chrono::milliseconds kReportReleaseWait{15'000};
+
+std::string advice_for_held(const std::string& name) {
+  return package_role(name) == PackageRole::package
+             ? " | a running package cannot move; stop it with dex-lock failover stop " +
+                   name.substr(kPackageLockPrefix.size())
+             : "";
+}
 
 ChangeOutcome not_moved(std::string reason, const Record& record) {
   return {.done = false, .reason = std::move(reason), .holders = shown_holders(record)};
@@ -276,6 +286,10 @@ Result<Record> LockMove::drained(MigrationSide& side, const MigrationSide::Step&
   const bool is_new = &side == &run_.to;
   const std::string where = is_new ? "on the new lock servers" : "on the old lock servers";
   const MigrationOptions& options = run_.options;
+  const auto wait = package_role(name_) == PackageRole::report
+                        ? std::max(options.wait, kReportReleaseWait)
+                        : options.wait;
+  const std::string advice = advice_for_held(name_);
   for (;;) {
     TRY_ASSIGN(const auto outcome, side.alter(hold));
     const Record& record = record_after(outcome);
@@ -288,19 +302,19 @@ Result<Record> LockMove::drained(MigrationSide& side, const MigrationSide::Step&
     if (record.is_free()) {
       return record;
     }
-    if (options.wait == std::chrono::milliseconds(0)) {
-      stopped_ = not_moved(where + ": on hold, but still " + held_text(record), record);
+    if (wait == std::chrono::milliseconds(0)) {
+      stopped_ = not_moved(where + ": on hold, but still " + held_text(record) + advice, record);
       return record;
     }
     const auto on_wait = [&](const std::string& why) {
       if (options.on_wait) {
-        options.on_wait(where + " " + why);
+        options.on_wait(where + " " + why + advice);
       }
     };
-    TRY_ASSIGN(const auto waited, side.drain(options.wait, on_wait));
+    TRY_ASSIGN(const auto waited, side.drain(wait, on_wait));
     if (!waited.done) {
       stopped_ = waited;
-      stopped_->reason = where + ": " + waited.reason;
+      stopped_->reason = where + ": " + waited.reason + advice;
       return record;
     }
   }

@@ -11,6 +11,7 @@
 #include "client/admin/lock_move.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/new_names.hpp"
+#include "client/admin/package_locks.hpp"
 #include "client/host/used_groups.hpp"
 #include "protocol/wire/closed_fact.hpp"
 #include "protocol/wire/closed_store.hpp"
@@ -258,6 +259,46 @@ class GroupMove {
   std::set<std::string> paused_;
 };
 
+// Closes the lock with a package's settings on the new servers. Returns false if there are no
+// settings to move.
+Result<bool> begin_settings_move(MigrationRun& run, const std::string& settings) {
+  if (!LockName::parse(settings)) {
+    return false;
+  }
+  const auto begun = LockMove(run, settings).begin();
+  if (begun) {
+    return begun;
+  }
+  return is_unknown_name(begun.error()) ? Result<bool>(false)
+                                        : failure_of_lock(settings, begun.error());
+}
+
+// A package would start on the new servers if its stop and maintenance settings stayed behind. They
+// move after the package's lock, so that `failover stop` keeps working while that lock is held.
+Result<ChangeOutcome> move_with_settings(MigrationRun& run, const std::string& name,
+                                         bool& is_returning) {
+  const std::string settings = name + std::string(kPackageSettingsSuffix);
+  bool has_settings = false;
+  if (package_role(name) == PackageRole::package) {
+    TRY_ASSIGN(has_settings, begin_settings_move(run, settings));
+  }
+  LockMove lock(run, name);
+  TRY_ASSIGN(auto outcome, lock.move());
+  is_returning = lock.is_returning();
+  if (!outcome.done || !has_settings) {
+    return outcome;
+  }
+  auto followed = LockMove(run, settings).move();
+  if (!followed) {
+    return failure_of_lock(settings, followed.error());
+  }
+  if (!followed->done) {
+    followed->reason = "its settings are still in " + settings + "; " + followed->reason;
+    return followed;
+  }
+  return outcome;
+}
+
 }  // namespace
 
 void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientContext& target,
@@ -267,14 +308,17 @@ void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientCo
   std::size_t handled = 0;
   bool has_returned_one = false;
   for (const std::string& name : names) {
-    LockMove lock(run, name);
-    const auto outcome = lock.move();
+    bool is_returning = false;
+    const auto outcome = move_with_settings(run, name, is_returning);
     if (outcome && outcome->done) {
       if (is_local_group(target.paths, run.to.group().id)) {
         note_lock_moved(source.paths, run.from.group().id, name);
+        if (package_role(name) == PackageRole::package) {
+          note_lock_moved(source.paths, run.from.group().id,
+                          name + std::string(kPackageSettingsSuffix));
+        }
       }
-      if (lock.is_returning() && !std::exchange(has_returned_one, true) &&
-          run.is_destination_closed()) {
+      if (is_returning && !std::exchange(has_returned_one, true) && run.is_destination_closed()) {
         remarks.warnings.emplace_back(kClosedDestination);
       }
     }
@@ -296,6 +340,7 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
   if (const auto noted = note_group_moved(source.paths, migration.from, migration.to); !noted) {
     remarks.warnings.push_back(noted.error().text);
   }
+  std::ranges::stable_sort(names, {}, package_role);
   return names;
 }
 

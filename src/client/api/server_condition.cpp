@@ -33,4 +33,11 @@ std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual) {
                   std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
 }
 
+std::function<bool()> watch_configuration() {
+  return [earlier = ClientContext::load()] {
+    const auto current = ClientContext::load();
+    return current && !(earlier && earlier->config == current->config);
+  };
+}
+
 }  // namespace dexlock

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <string>
 
 #include "dexlock/lease.hpp"
@@ -17,5 +18,8 @@ namespace dexlock {
 
 // Returns `usual`, or more if the open connections of this process have been too slow for that.
 [[nodiscard]] std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual);
+
+// Returns a function that reports whether another valid configuration has replaced the current one.
+[[nodiscard]] std::function<bool()> watch_configuration();
 
 }  // namespace dexlock

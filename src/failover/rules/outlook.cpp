@@ -1,10 +1,35 @@
 #include "failover/rules/outlook.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace dexlock {
+namespace {
+
+// A host's report is unavailable while it moves to other lock servers. The packages that depend on
+// this one would stop if they concluded that it no longer runs.
+void keep_active_host(PackageView& view, const PackageView& before) {
+  const HostView* was = before.active();
+  const bool may_be_held = view.is_arriving || (view.token != 0 && view.token == before.token);
+  if (was == nullptr || !may_be_held || view.active() != nullptr) {
+    return;
+  }
+  const auto place = std::ranges::lower_bound(view.hosts, was->name, {}, &HostView::name);
+  if (place == view.hosts.end() || place->name != was->name) {
+    view.hosts.insert(place, *was);
+  } else if (!place->alive && place->report.state != PackageState::standby) {
+    *place = *was;
+  }
+}
+
+}  // namespace
 
 void Outlook::saw(PackageViews views, Nanoseconds begun) {
+  for (auto& [name, view] : views) {
+    if (const auto before = views_.find(name); before != views_.end()) {
+      keep_active_host(view, before->second);
+    }
+  }
   views_ = std::move(views);
   seen_ = begun;
 }

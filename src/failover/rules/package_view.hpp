@@ -38,6 +38,8 @@ struct PackageView {
   std::uint64_t token = 0;  // the package's lock is held under it; 0: it is not
   ControlRecord control;
   std::vector<HostView> hosts;  // by name
+  // The package's lock is still moving to these servers, so it may be held on the old ones.
+  bool is_arriving = false;
 
   // The one that has it, or null. Of two the one that had the lock later: the other has died, and
   // its word is not over yet.
@@ -51,7 +53,13 @@ struct PackageView {
     return latest;
   }
   // Nobody has it. Who gets its lock from here on looks first at what operators want.
-  [[nodiscard]] bool is_stopped() const { return token == 0 && active() == nullptr; }
+  [[nodiscard]] bool is_stopped() const {
+    const auto stands_by = [](const HostView& one) {
+      return one.report.state == PackageState::standby;
+    };
+    return token == 0 && active() == nullptr &&
+           (!is_arriving || (!hosts.empty() && std::ranges::all_of(hosts, stands_by)));
+  }
   [[nodiscard]] const HostView* host(const std::string& host_name) const {
     const auto found = std::ranges::find(hosts, host_name, &HostView::name);
     return found == hosts.end() ? nullptr : &*found;

@@ -81,5 +81,30 @@ TEST(Outlook, TheLastWordStandsUntilANewSupervisorHasLooked) {
   EXPECT_EQ(outlook.report("web", other), other);
 }
 
+TEST(Outlook, APackageKeepsRunningWhileTheReportOfItsDependencyMoves) {
+  const PlacementSettings web{.name = "web", .after = {"db"}};
+  const PackageMachine machine({}, 0s);
+  Outlook outlook("a");
+  const auto must_wait = [&](const PackageView& db) {
+    outlook.saw({{"db", db}}, 1s);
+    return outlook.wish(web, machine, false, 1s).elsewhere;
+  };
+  const HostReport runs{.state = running, .token = 7};
+  EXPECT_FALSE(must_wait({.token = 7, .hosts = {{.name = "b", .alive = true, .report = runs}}}));
+  EXPECT_FALSE(must_wait({.token = 7}));           // The report has left the old servers.
+  EXPECT_FALSE(must_wait({.is_arriving = true}));  // It has not reached the new ones.
+  EXPECT_FALSE(must_wait({.hosts = {{.name = "b", .report = runs}}, .is_arriving = true}));
+  EXPECT_TRUE(must_wait({.hosts = {{.name = "b", .alive = true}}, .is_arriving = true}));
+}
+
+TEST(Outlook, APackageWhoseLockIsStillMovingIsStoppedOnlyIfEveryHostReportsThat) {
+  PackageView view{.is_arriving = true};
+  EXPECT_FALSE(view.is_stopped());
+  view.hosts = {{.name = "a"}, {.name = "b", .report = {.state = running}}};
+  EXPECT_FALSE(view.is_stopped());
+  view.hosts.back().report.state = standby;
+  EXPECT_TRUE(view.is_stopped());
+}
+
 }  // namespace
 }  // namespace dexlock::outlook_test
