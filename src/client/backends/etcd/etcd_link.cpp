@@ -75,7 +75,7 @@ class EtcdLink final : public Link {
         EtcdCalls::Options{.endpoints = access_.service.endpoints.size(),
                            .user = access_.user,
                            .password = access_.password,
-                           .revision = known_.revision,
+                           .revision = std::max(known_.revision, last_revision_),
                            .cluster = known_.cluster,
                            .endpoint = known_.endpoint,
                            .probe_key = group_key(),
@@ -108,6 +108,7 @@ class EtcdLink final : public Link {
   void close() override {
     alive_.forget();
     note_known();
+    last_revision_ = calls_ ? calls_->revision() : last_revision_;
     watcher_.reset();
     requests_.reset();
     calls_.reset();
@@ -513,7 +514,8 @@ class EtcdLink final : public Link {
   EtcdAccess access_;                // in use
   std::optional<EtcdAccess> found_;  // the last time
   SteadyTime next_access_check_;
-  EtcdRemembered known_;
+  EtcdRemembered known_;            // This is updated and saved only while the group is active.
+  std::int64_t last_revision_ = 0;  // The previous connection saw this, with or without a group.
   SteadyTime noted_ = runtime_.steady_now();
   Alive alive_;
   std::unique_ptr<EtcdCalls> calls_;  // the last of these three to go

@@ -172,6 +172,28 @@ TEST_F(EtcdLinkTest, RefusesAClusterThatKnowsLessThanItHasTold) {
   EXPECT_EQ(down_->code, Errc::bad_config);
 }
 
+TEST_F(EtcdLinkTest, RefusesARestoredClusterAlthoughItHadNotSeenAnActiveGroup) {
+  const auto connect = [&] {
+    greeting_.reset();
+    down_.reset();
+    link_->open();
+    run_until([&] { return greeting_ || down_; });
+  };
+  etcd_.revision = 20;
+  connect();
+  ASSERT_TRUE(greeting_);
+  etcd_.keys.clear();
+  etcd_.revision = 3;
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    connect();
+    ASSERT_TRUE(down_);
+    EXPECT_TRUE(down_->text.contains("restored from a snapshot")) << down_->text;
+  }
+  make();  // Another process may use the cluster, because this host has never had a lock there.
+  connect();
+  EXPECT_TRUE(greeting_);
+}
+
 TEST_F(EtcdLinkTest, MakesNoLocksWhereTheEndpointsAreOfTwoClusters) {
   etcd_.clusters = {{2, 9}};
   open();
