@@ -210,7 +210,8 @@ class Cluster {
   // The group has other members than were listed.
   [[nodiscard]] bool has_moved() const { return has_moved_; }
   [[nodiscard]] ReachedGroup reached() const;  // Requires that the group is known.
-  // Returns true while a server that has not answered yet could still name other members.
+  // Returns true while a server that has not answered yet could still name other members, and
+  // until the cluster has moved to the members that it has learned of.
   [[nodiscard]] bool may_learn_of_members() const;
   // Returns true if a majority of the stores is gone, and no other address can lead to the group.
   [[nodiscard]] bool has_lost_majority() const;

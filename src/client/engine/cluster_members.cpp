@@ -73,9 +73,8 @@ ReachedGroup Cluster::reached() const {
 }
 
 bool Cluster::may_learn_of_members() const {
-  return !group() && std::ranges::any_of(servers_, [](const Server& server) {
-    return !server.greeting && !server.down;
-  });
+  const auto is_awaited = [](const Server& server) { return !server.greeting && !server.down; };
+  return !group() && (moves_ || std::ranges::any_of(servers_, is_awaited));
 }
 
 std::size_t Cluster::voters() const {

@@ -1,4 +1,7 @@
 // How long the operations of a lease wait for slow servers, and which causes their failures name.
+#include "client/ops/operation_deadline.hpp"
+
+#include "client/admin/admin.hpp"
 #include "client/ops/reservation_ops.hpp"
 #include "engine_fixture.hpp"
 
@@ -95,6 +98,35 @@ TEST_F(SlowOperations, ALockCanBeReserved) {
   const auto reserved = source.engine->run<LockReservation>(
       [&](Engine& engine, auto done) { return start_reserve(engine, asked, std::move(done)); });
   EXPECT_TRUE(reserved) << reserved.error().text;
+}
+
+// The cluster decides to move when the last silent server times out, and moves in a later task. The
+// timer of a deadline can expire in between, and then does so again in every call of a loop.
+TEST_F(SlowOperations, ADeadlineDoesNotPassWhileTheClusterIsAboutToFollowARecoveredGroup) {
+  const auto old = start_group(5);
+  ReconfigurationOptions options;
+  options.from_minority = old[0]->identity().proposed->id;
+  options.longest_timeout = 1s;
+  options.from = old[0]->address();
+  for (std::size_t lost = 1; lost < old.size(); ++lost) {
+    lost == 1 ? old[lost]->set_hung(true) : old[lost]->stop();
+    options.from = *options.from + " " + old[lost]->address();
+  }
+  Host& admin =
+      add_host({old[0], &sim.add_server(old[0]->kind()), &sim.add_server(old[0]->kind())});
+  ASSERT_TRUE(
+      prepare_reconfiguration(start_process(admin), admin.context(), options).value()->run());
+
+  Process& process = start_process(old);
+  std::optional<OperationDeadline> deadline;
+  bool is_ready = false;
+  Cluster cluster(process, cluster_options(process.host().context()),
+                  {.on_ready = [&] { is_ready = true; },
+                   .on_fatal = [](const Error& why) { ADD_FAILURE() << why.text; },
+                   .on_change = [&](std::size_t) { EXPECT_GT(deadline->next_check(), 0ms); }});
+  deadline.emplace(cluster, "job", TimeLimit::at_least(5s));
+  cluster.open();
+  EXPECT_TRUE(advance_until([&] { return is_ready; }, 20s));
 }
 
 using FailureCauses = EngineTest;
