@@ -23,6 +23,14 @@ Result<void> commit_both(LmdbEnv::Txn& records, LmdbEnv::Txn& soft, std::uint64_
                   [&] { return soft.commit(); });
 }
 
+// A synced table stays in use after a remount. Log entries that came back then would overwrite its
+// newer heartbeats.
+void sync_cleared_log(const RedoLog& log, SoftTable& table) {
+  if (table.is_synced() && !log.sync()) {
+    table.env().discard();
+  }
+}
+
 }  // namespace
 
 // What is kept is given back first, so that nobody sees less than was told.
@@ -125,6 +133,7 @@ Result<bool> EmbeddedStore::recover(Writing& writing) {
     return std::unexpected(done.error());
   }
   log->clear(**checkpoint + (changed ? 1 : 0));
+  sync_cleared_log(*log, *writing.table);
   if (!log->empty()) {
     return fail(Errc::io, fmt::format("cannot write to {}; check the disk and the kernel log",
                                       log->path().native()));
@@ -220,7 +229,8 @@ Result<void> EmbeddedStore::change_kept(
       batch_ = std::move(kept);
       return sequence([&] { return let_go(); }, [&] { return still_there(); });
     }
-    if (auto done = log->append(kept->puts, changed.durable); !done) {
+    if (auto done = log->append(kept->puts, changed.durable || kept->writing.table->is_synced());
+        !done) {
       if (done.error().code != Errc::store_full) {
         records_->give_up();  // the system may have dropped what it could not write
       }
@@ -252,6 +262,7 @@ Result<void> EmbeddedStore::let_go() {
     return done;
   }
   log()->clear(kept->checkpoint + (kept->durable ? 1 : 0));
+  sync_cleared_log(*log(), *table);
   parsed_ = std::move(kept->parsed);
   parsed_.origin = origin_of(*table);
   return {};

@@ -10,6 +10,7 @@
 #include "base/invariant.hpp"
 #include "base/try.hpp"
 #include "os/platform/machine.hpp"
+#include "os/platform/mounts.hpp"
 #include "os/wall_time.hpp"
 #include "store/machine_facts.hpp"
 #include "store/open_stores.hpp"
@@ -121,6 +122,7 @@ Result<void> EmbeddedStore::start() {
     return std::unexpected(opened.error());
   }
   write_lock_ = std::move(*opened);
+  mount_ = mount_id(directory_.turn());  // The open file keeps the file system mounted.
   const auto held = write_lock_->take(options_.lock_wait);
   if (!held) {
     return std::unexpected(held.error());
@@ -186,6 +188,8 @@ std::shared_ptr<SoftTable> EmbeddedStore::table() const {
 SoftTable::Place EmbeddedStore::place() const {
   return {.store = directory_.path(),
           .machine_boot = machine_boot_,
+          .mount = mount_,
+          .is_server = options_.keeps_lock,
           .check = options_.keeps_lock ? PageCheck::full : PageCheck::quick};
 }
 

@@ -150,6 +150,9 @@ void RedoLog::clear(std::uint64_t checkpoint) {
   inspected_ = true;
 }
 
+// The state is enough, because replay() skips a batch that the state reports as applied.
+bool RedoLog::sync() const { return state_file_.write(state_) && state_file_.sync(); }
+
 std::unexpected<Error> RedoLog::refuse(std::string_view why) const {
   return unusable_store(fmt::format("{} {}", path_.native(), why));
 }

@@ -48,6 +48,8 @@ class RedoLog {
   Result<void> append(std::string_view puts, bool sync);
   // After all of it is in the tables. `checkpoint` is the one that the records have reached.
   void clear(std::uint64_t checkpoint);
+  // Makes clear() durable. Returns false if that fails.
+  [[nodiscard]] bool sync() const;
 
   // Records durably that a server is using the log. Requires an empty log.
   Result<void> note_start();

@@ -4,7 +4,9 @@
 
 #include <cerrno>
 
+#include "base/try.hpp"
 #include "os/platform/machine.hpp"
+#include "os/platform/mounts.hpp"
 #include "store/sequence.hpp"
 #include "store/store_directory.hpp"
 
@@ -16,6 +18,9 @@ namespace fs = std::filesystem;
 constexpr std::string_view kPrefix = "soft.";
 constexpr std::string_view kTableName = "soft";  // in the records: "ID MACHINE-BOOT FILE"
 constexpr std::string_view kIdName = "id";       // in the table
+// The records have "ID MOUNT" under this name. MOUNT is empty if the table is synced. This is a
+// separate key because versions up to 0.4.0 replace the table if "soft" has any other text.
+constexpr std::string_view kMountName = "mount";
 constexpr std::size_t kTableIdBytes = 12;
 constexpr std::size_t kMapBytes = std::size_t{4} << 20U;
 
@@ -23,20 +28,27 @@ fs::path directory_of(const fs::path& store, const std::string& id) {
   return store / (std::string(kPrefix) + id);
 }
 
-Result<std::unique_ptr<LmdbEnv>> open_env(const fs::path& directory, PageCheck check) {
+Result<std::unique_ptr<LmdbEnv>> open_env(const fs::path& directory, PageCheck check,
+                                          bool is_synced) {
   return LmdbEnv::open({.directory = directory,
-                        .sync = LmdbEnv::Sync::never,
+                        .sync = is_synced ? LmdbEnv::Sync::each_commit : LmdbEnv::Sync::never,
                         .map_bytes = kMapBytes,
                         .check = check});
 }
 
-// What the records say of the table in use; nothing before the first.
-Result<std::optional<std::string>> named_in(LmdbEnv& records) {
+Result<std::optional<std::string>> table_fact(LmdbEnv& records, std::string_view name) {
   if (auto snapshot = records.snapshot()) {
-    return snapshot->get_own(kTableName);
+    return snapshot->get_own(name);
   }
   auto txn = records.begin_write();
-  return txn ? txn->get_own(kTableName) : std::unexpected(txn.error());
+  return txn ? txn->get_own(name) : std::unexpected(txn.error());
+}
+
+// Returns nothing if an older version has created the table.
+Result<std::optional<std::string>> mount_of_table(LmdbEnv& records, const std::string& id) {
+  TRY_ASSIGN(const auto text, table_fact(records, kMountName));
+  return text && text->starts_with(id + ' ') ? std::optional(text->substr(id.size() + 1))
+                                             : std::nullopt;
 }
 
 // Only what was made in this boot of the machine, and is the same file still, is opened at all: an
@@ -91,38 +103,51 @@ Result<bool> SoftTable::named_by(LmdbEnv::Txn& txn, const Place& place) const {
 
 Result<std::shared_ptr<SoftTable>> SoftTable::current(LmdbEnv& records, const Place& place,
                                                       std::shared_ptr<SoftTable> open) {
-  const auto named = named_in(records);
+  const auto named = table_fact(records, kTableName);
   if (!named) {
     return std::unexpected(named.error());
   }
   if (!*named) {
-    return make(records, place);
+    return make(records, place, place.mount);
   }
   if (open && **named == open->name(place)) {
-    return open->still_there() ? Result<std::shared_ptr<SoftTable>>(open) : make(records, place);
+    return open->still_there() ? Result<std::shared_ptr<SoftTable>>(open)
+                               : make(records, place, place.mount);
   }
   const std::string id = usable_id(**named, place);
   if (id.empty()) {
-    return make(records, place);
+    return make(records, place, place.mount);
   }
-  auto env = open_env(directory_of(place.store, id), place.check);
+  TRY_ASSIGN(const auto mount, mount_of_table(records, id));
+  if (!mount) {
+    return make(records, place, place.mount);
+  }
+  const bool is_synced = mount->empty();
+  if (!is_synced && *mount != place.mount) {
+    // Processes in different mount namespaces would keep replacing each other's tables, so they
+    // share a synced one. A server that starts cannot cause such a loop.
+    const bool was_remounted = is_global_mount_id(*mount) && is_global_mount_id(place.mount);
+    return make(records, place, was_remounted || (place.is_server && !open) ? place.mount : "");
+  }
+  auto env = open_env(directory_of(place.store, id), place.check, is_synced);
   if (!env && env.error().code != Errc::store_damaged) {
     return std::unexpected(env.error());
   }
   if (!env) {
-    return make(records, place);
+    return make(records, place, place.mount);
   }
-  std::shared_ptr<SoftTable> table(new SoftTable(id, std::move(*env)));
+  std::shared_ptr<SoftTable> table(new SoftTable(id, std::move(*env), is_synced));
   auto txn = table->env_->begin_write();
   const auto inside = txn ? txn->get_own(kIdName) : std::unexpected(txn.error());
   if (!inside && inside.error().code != Errc::store_damaged) {
     return std::unexpected(inside.error());
   }
   const bool right = inside && *inside == id && table->still_there();
-  return right ? Result<std::shared_ptr<SoftTable>>(table) : make(records, place);
+  return right ? Result<std::shared_ptr<SoftTable>>(table) : make(records, place, place.mount);
 }
 
-Result<std::shared_ptr<SoftTable>> SoftTable::make(LmdbEnv& records, const Place& place) {
+Result<std::shared_ptr<SoftTable>> SoftTable::make(LmdbEnv& records, const Place& place,
+                                                   const std::string& mount) {
   const std::string id = random_hex(kTableIdBytes);
   const fs::path directory = directory_of(place.store, id);
   if (::mkdir(directory.c_str(), 0700) != 0) {
@@ -130,11 +155,11 @@ Result<std::shared_ptr<SoftTable>> SoftTable::make(LmdbEnv& records, const Place
         os_error(directory, "cannot create the directory for heartbeats", errno));
   }
   const auto steps = [&]() -> Result<std::shared_ptr<SoftTable>> {
-    auto env = open_env(directory, place.check);
+    auto env = open_env(directory, place.check, mount.empty());
     if (!env) {
       return std::unexpected(env.error());
     }
-    std::shared_ptr<SoftTable> table(new SoftTable(id, std::move(*env)));
+    std::shared_ptr<SoftTable> table(new SoftTable(id, std::move(*env), mount.empty()));
     auto inside = table->env_->begin_write();
     if (!inside) {
       return std::unexpected(inside.error());
@@ -152,6 +177,7 @@ Result<std::shared_ptr<SoftTable>> SoftTable::make(LmdbEnv& records, const Place
       return std::unexpected(txn.error());
     }
     const auto done = sequence([&] { return txn->put_own(kTableName, table->name(place)); },
+                               [&] { return txn->put_own(kMountName, id + ' ' + mount); },
                                [&] { return txn->commit(); });
     return done ? Result<std::shared_ptr<SoftTable>>(table) : std::unexpected(done.error());
   };

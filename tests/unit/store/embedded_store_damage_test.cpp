@@ -3,6 +3,7 @@
 #include <sys/mount.h>
 
 #include "embedded_store_fixture.hpp"
+#include "os/platform/mounts.hpp"
 
 namespace dexlock::embedded_store_fixture::embedded_store_damage_test {
 namespace {
@@ -179,6 +180,64 @@ TEST_F(EmbeddedStoreTest, NeverOpensAVolatileTableOfAnotherBootOfTheMachine) {
   EXPECT_EQ(store->read("k").value().durable, "d");
   EXPECT_FALSE(store->read("k").value().soft);
   EXPECT_FALSE(fs::exists(table));
+}
+
+class StoreOfAnotherMount : public EmbeddedStoreTest {
+ protected:
+  // Leaves a store whose records say `fact` about the mount. "ID" stands for the table's ID.
+  void leave_store(std::string fact) {
+    const Store store = open_store(path());
+    ASSERT_TRUE(store && write(*store, "k", {.durable = "d", .soft = "s"}));
+    old_boot_ = store->boot();
+    fact_ = fact.starts_with("ID") ? fact.replace(0, 2, old_boot_) : fact;
+  }
+
+  Store reopen(bool is_server = false) {
+    rewrite_own("mount", [&](const std::string&) { return fact_; });
+    return EmbeddedStore::open({.path = path(), .keeps_lock = is_server}).value();
+  }
+
+  static bool syncs_heartbeats(EmbeddedStore& store) {
+    EXPECT_TRUE(increment(store, "n", Part::soft));
+    const int before = lmdb_syncs;
+    EXPECT_TRUE(increment(store, "n", Part::soft));
+    return lmdb_syncs > before;
+  }
+
+  std::string old_boot_;
+  std::string fact_;
+};
+
+TEST_F(StoreOfAnotherMount, GetsANewTableAfterARemount) {
+  leave_store("ID fs-0");
+  const Store store = reopen();
+  EXPECT_NE(store->boot(), old_boot_);
+  EXPECT_EQ(store->read("k").value().durable, "d");
+  EXPECT_FALSE(store->read("k").value().soft);
+  EXPECT_EQ(syncs_heartbeats(*store), !is_global_mount_id(mount_id(path())));
+}
+
+TEST_F(StoreOfAnotherMount, GetsANewTableIfAnOlderVersionCreatedTheCurrentOne) {
+  leave_store(std::string(24, 'c') + ' ' + mount_id(scratch_.path()));
+  EXPECT_NE(reopen()->boot(), old_boot_);
+}
+
+TEST_F(StoreOfAnotherMount, SharesOneSyncedTableWithOtherNamespaces) {
+  leave_store("ID mount-0");
+  const std::string boot = reopen()->boot();
+  EXPECT_NE(boot, old_boot_);
+  for (const bool is_server : {false, true}) {
+    const Store store = EmbeddedStore::open({.path = path(), .keeps_lock = is_server}).value();
+    EXPECT_EQ(store->boot(), boot);
+    EXPECT_TRUE(syncs_heartbeats(*store)) << is_server;
+  }
+}
+
+TEST_F(StoreOfAnotherMount, NeedsNoSyncsInAServerThatRestartsInANewNamespace) {
+  leave_store("ID mount-0");
+  const Store store = reopen(true);
+  EXPECT_NE(store->boot(), old_boot_);
+  EXPECT_EQ(syncs_heartbeats(*store), mount_id(path()).empty());
 }
 
 TEST_F(EmbeddedStoreTest, NeverUsesATableWithAnotherIdInside) {

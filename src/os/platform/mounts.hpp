@@ -1,0 +1,28 @@
+// Detects that a file system has been mounted again. A file system that fails loses its unsynced
+// writes, so the kernel's boot ID alone does not show that a file is still current.
+//
+// Threads: any.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <string_view>
+
+namespace dexlock {
+
+// Returns a word that identifies the current mount of the file system that has `path`, or an empty
+// string if the system has none. If two calls in one boot return the same word, the file system has
+// stayed mounted between them.
+[[nodiscard]] std::string mount_id(const std::filesystem::path& path);
+
+// Returns true if the ID is the same in all mount namespaces. Two such IDs differ only after the
+// file system has been mounted again.
+[[nodiscard]] inline bool is_global_mount_id(std::string_view id) { return id.starts_with("fs-"); }
+
+// Stores the global mount ID with a file, without changing its contents. This does nothing if there
+// is no such ID, or if the file system cannot store it.
+void label_with_mount(const std::filesystem::path& file);
+// Returns false for a file without a label.
+[[nodiscard]] bool is_from_earlier_mount(const std::filesystem::path& file);
+
+}  // namespace dexlock

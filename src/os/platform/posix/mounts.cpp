@@ -1,0 +1,12 @@
+// POSIX has no way to identify a mount.
+#include "os/platform/mounts.hpp"
+
+namespace dexlock {
+
+std::string mount_id(const std::filesystem::path& /*path*/) { return ""; }
+
+void label_with_mount(const std::filesystem::path& /*file*/) {}
+
+bool is_from_earlier_mount(const std::filesystem::path& /*file*/) { return false; }
+
+}  // namespace dexlock
