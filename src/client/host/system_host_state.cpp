@@ -14,6 +14,7 @@
 #include "os/of_this_process.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
+#include "os/platform/mounts.hpp"
 #include "os/platform/unique_fd.hpp"
 #include "os/small_file.hpp"
 
@@ -65,6 +66,9 @@ Result<void> replace_unsynced(const fs::path& file, std::string_view text, bool 
   const bool written = write_all(fd, text);
   const int write_error = errno;
   const bool closed = ::close(fd) == 0;
+  if (of_this_boot) {
+    label_with_mount(temporary);
+  }
   const auto install = [&] {
     return of_this_boot ? replace_without_flush(temporary, file)
                         : ::rename(temporary.c_str(), file.c_str()) == 0;
@@ -123,7 +127,8 @@ class SystemHostState final : public HostState {
 
   std::optional<std::string> read(const Path& file, std::size_t bytes_max) override {
     auto text = read_small(file, bytes_max);
-    return text ? std::optional(std::move(*text)) : std::nullopt;
+    // A file system that has failed can bring back an earlier version of an unsynced file.
+    return text && !is_from_earlier_mount(file) ? std::optional(std::move(*text)) : std::nullopt;
   }
 
   Result<void> replace(const Path& file, std::string_view text, Lifetime lifetime) override {
