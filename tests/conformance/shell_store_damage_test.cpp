@@ -1,4 +1,7 @@
 // The shell store with bad disks, damaged files, sealed and lost directories, and hostile clients.
+#include <sched.h>
+
+#include <cstdlib>
 #include <thread>
 
 #include "conformance/shell_store_fixture.hpp"
@@ -55,9 +58,9 @@ TEST_P(ShellStoreDisk, SyncsContentThenRenamesThenSyncsThenAnswers) {
                                 "mv -f " + k + "/p.0.0-w1.0 " + k + "/p.1.1-w2.0", "sync " + k}));
   EXPECT_EQ(logged(on('D')), (std::vector<std::string>{"sync " + k + " " + place}));
   const std::string beat = "mv -f " + k + "/p.1.1-w2.0 " + k + "/p.2.1-w2.1";
-  const bool boot = greeting_.find(" boot=- ") == std::string::npos;
+  const bool mount = ::testing::Matches(::testing::ContainsRegex(" boot=[^ ]*-m"))(greeting_);
   EXPECT_EQ(logged(on('H', "k 1.1-w2.0 1")),
-            boot ? std::vector<std::string>{beat} : (std::vector<std::string>{beat, "sync " + k}));
+            mount ? std::vector<std::string>{beat} : (std::vector<std::string>{beat, "sync " + k}));
 }
 
 TEST_P(ShellStoreDisk, SyncsHeartbeatsWhereABootDoesNotShow) {
@@ -67,6 +70,19 @@ TEST_P(ShellStoreDisk, SyncsHeartbeatsWhereABootDoesNotShow) {
              with_tool("sync", R"(echo "$*" >> "$DIR/log"; exec $REAL "$@")").path;
   const auto store = open(how);
   EXPECT_THAT(greeting_, HasSubstr(" boot=- "));
+  fs::remove(scratch_.path() / "log");
+  EXPECT_EQ(store->ask(on('H', "k 0.0-w1.0 1")), "ok 1.0-w1.1");
+  EXPECT_EQ(text_of(scratch_.path() / "log"), lock().native() + "\n");
+}
+
+// Clients up to 0.4.0 leave heartbeats unsynced here, so the boot ID must still show a reboot.
+TEST_P(ShellStoreDisk, SyncsHeartbeatsWhereARemountDoesNotShow) {
+  open_active()->ask(on('C', "k - w1 0 K v"));
+  Connecting how = with_tool("stat", R"(test "$1" = -f && echo zfs || echo 42)");
+  how.path = how.path.substr(0, how.path.find(':') + 1) +
+             with_tool("sync", R"(echo "$*" >> "$DIR/log"; exec $REAL "$@")").path;
+  const auto store = open(how);
+  EXPECT_THAT(greeting_, ::testing::ContainsRegex(" boot=[-0-9a-f]{36} "));
   fs::remove(scratch_.path() / "log");
   EXPECT_EQ(store->ask(on('H', "k 0.0-w1.0 1")), "ok 1.0-w1.1");
   EXPECT_EQ(text_of(scratch_.path() / "log"), lock().native() + "\n");
@@ -98,6 +114,33 @@ TEST_P(ShellStoreDisk, BelievesItsEyesWhenARenameIsDenied) {
   EXPECT_EQ(denied->ask(on('G')), "= 1.1-w2.0 K v2");
   EXPECT_EQ(names_in(lock()), (std::vector<std::string>{"c.1-w2", "p.1.1-w2.0"}));
   EXPECT_EQ(names_in(root_ / "tmp"), std::vector<std::string>{});
+}
+
+TEST_P(ShellStoreDamage, ARemountEndsTheConnectionAndChangesTheBootId) {
+  const auto run = [&](const std::string& command) {
+    const std::string line = "cd " + scratch_.path().native() + " && " + command;
+    return std::system(line.c_str()) == 0;  // NOLINT(cert-env33-c,concurrency-mt-unsafe)
+  };
+  // The thread's mounts are private, because a copy in another namespace would prevent the remount.
+  std::jthread([&] {
+    if (::unshare(CLONE_NEWNS) != 0 ||
+        !run("mount --make-rprivate / && mkdir disk && truncate -s 8M image && "
+             "mkfs.ext4 -q image && mount -o loop image disk")) {
+      GTEST_SKIP() << "only root can mount an image";
+    }
+    root_ = scratch_.path() / "disk" / "store";
+    const auto store = open_active();
+    const std::string before = greeting_;
+    if (shell_.name == "posh") GTEST_SKIP() << "posh lacks test -ef, so it syncs heartbeats";
+    open();
+    EXPECT_EQ(greeting_, before);
+    EXPECT_EQ(store->ask(on('C', "k - w1 0 K v")), "ok 0.0-w1.0");
+    EXPECT_EQ(store->ask("N"), "ok");  // The shell has now finished cleaning up.
+    ASSERT_TRUE(run("umount disk && mount -o loop image disk"));
+    EXPECT_EQ(store->ask(on('G')), "EOF");
+    EXPECT_EQ(open()->ask(on('G')), "= 0.0-w1.0 K v");
+    EXPECT_NE(greeting_, before);
+  });
 }
 
 TEST_P(ShellStoreDamage, AFullDiskKeepsWhatWas) {

@@ -228,7 +228,7 @@ class FilesSession final : public Conversation {
     if (output.line) {
       if (output.line->starts_with("T ")) {
         teach();
-      } else if (output.line->starts_with("C ") && lock.acceptor->pointer().starts_with('-')) {
+      } else if (output.line->starts_with("C ")) {
         teach(create_lesson);
       }
       send(*output.line, [this, id](std::string_view result) {

@@ -1,5 +1,5 @@
-# Creates locks, and deletes the directories of removed ones.  The client sends this file in front of the first request
-# that needs it, as it does group.sh, so a blank must be able to replace every newline.
+# Creates and updates locks, and deletes the directories of removed ones.  The client sends this file in front of the first
+# request that needs it, as it does group.sh, so a blank must be able to replace every newline.
 
 # shellcheck disable=SC2034,SC2154  # the variables of store.sh
 unmark() { for file do shift; set -- ${1+"$@"} "${file%/*}/m.${file##*/}"; done; rm -f "$@"; };
@@ -10,6 +10,23 @@ bury() {
   for file do shift; if is_removed "$file"; then set -- ${1+"$@"} "$file"; fi; done;
   test $# != 0 && unmark "$@" && flush "$dir/$where" "$@" || return;
   for file do (cd "$file" && is_removed "$file" . && test ! -e "$marker" && set +f && exec rm -rf ./*); done; rmdir "$@"; };
+
+is_valid_content() {
+  writer=$field2 beats=$field3 new_name=$field4 new_value=$field5;
+  case $writer/$beats in *[!a-z0-9]*/*|*/*[!0-9_]*) return 1;; esac;
+  test ${#writer} -le 40 && test ${#beats} -le 180 && is_word "$new_name" && is_word "$new_value"; };
+
+write_content() {
+  echo "$new_name $new_value end" > "$1" && read -r name_read value_read end < "$1" &&
+    test "$name_read $value_read $end" = "$new_name $new_value end"; };
+
+update() {
+  next=$((version + 1))-$writer;
+  test "$name" = "$new_name" || { answer="! corrupt content of $name: $where/$key"; return; };
+  test ! -e "$lock/c.$next" || { answer='! bad'; return; };
+  write_content "$lock/c.$next" ||
+    { rm -f "$lock/c.$next"; look; test "$answer$pointer" != "=$old" || full "$lock"; return; };
+  sync_shared "$lock/c.$next" "$lock" && swap "${next%-*}.$next.$beats" "$next"; };
 
 create() {
   # shellcheck disable=SC2034  # again if a sweep from another host took it

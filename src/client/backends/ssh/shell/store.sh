@@ -104,6 +104,18 @@ test ${#incarnation} = 24 || die corrupt "$dir/incarnation is missing or damaged
 test -d "$dir/tmp" || mkdir "$dir/tmp"
 boot=-; case $(stat -f -c %T "$dir") in       # elsewhere a rename may be lost without a new boot
 ext*|xfs|btrfs|zfs|f2fs|jfs|reiserfs|bcachefs) read_line /proc/sys/kernel/random/boot_id; boot=${line:--};; esac
+# A remount also loses renames.  Each mount gets a new directory in /sys/fs, and Linux 4.14 and later never reuse its inode.
+find_mount() {
+  read_line /proc/sys/kernel/osrelease; case $line in [23].*|4.?.*|4.1[0-3].*) return 1;; esac
+  one=$(stat -c %d "$dir/incarnation"); case $one in ''|*[!0-9]*) return 1;; esac
+  one=/sys/dev/block/$((one >> 8 & 4095)):$((one & 255 | one >> 20 << 8))
+  set +f; set -- /sys/fs/ext4/* /sys/fs/xfs/* /sys/fs/f2fs/*; set -f
+  # shellcheck disable=SC3013
+  for file do mount=$file; test "/sys/class/block/${file##*/}" -ef "$one" && test -r "$file" && exec 8< "$file" &&
+    one=$(stat -c %i "$file") && is_mounted && boot=$boot-m$one && return; done; }
+# shellcheck disable=SC3013
+is_mounted() { test "$mount" -ef /dev/fd/8; }
+test "$boot" != - && find_mount || mount=     # Heartbeats are synced if $mount is empty.
 find_newest() {                               # the highest NUMBER for which there is $1NUMBER; 0: none
   newest=0; set +f; set -- "$1"*; set -f
   for file do file=${file##*e}; case $file in ''|*[!0-9]*|??????????*) ;;
@@ -132,6 +144,7 @@ test "$tested" = ok || find_tools        # This runs while the handshake is on i
 
 # --- What a verb answers stands in $answer; "=" stands for "= $pointer $name $value".
 reply() {
+  test -z "$mount" || is_mounted || exit 1    # The boot ID of this connection is out of date.
   case $answer in =) echo "$id = $pointer $name $value";; *) echo "$id $answer";; esac
   test "$answer" != '! sync' || exit 1; }
 absent() { answer='! gone'; test ! -d "$dir/sealed.$where" || answer='! sealed'; return 1; }
@@ -210,20 +223,8 @@ swap() {
   if mv -f "$lock/p.$old" "$lock/p.$1"; then pointer=$1 version=${1%%.*} content=$2
   else look; fi                               # NFS may deny what it did
   after_reply=clean; case $answer$pointer in
-  "=$1") case $verb$boot in C*|H-) sync_moved "$lock" || return;; esac; mark && answer="ok $1";;
+  "=$1") case $verb$mount in C*|H) sync_moved "$lock" || return;; esac; mark && answer="ok $1";;
   "=$old") test "$content" = "$2" || rm -f "$lock/c.$2"; full "$lock";; esac; }
-
-write_content() {
-  echo "$new_name $new_value end" > "$1" && read -r name_read value_read end < "$1" &&
-    test "$name_read $value_read $end" = "$new_name $new_value end"; }
-
-update() {
-  next=$((version + 1))-$writer
-  test "$name" = "$new_name" || { answer="! corrupt content of $name: $where/$key"; return; }
-  test ! -e "$lock/c.$next" || { answer='! bad'; return; }
-  write_content "$lock/c.$next" ||
-    { rm -f "$lock/c.$next"; look; test "$answer$pointer" != "=$old" || full "$lock"; return; }
-  sync_shared "$lock/c.$next" "$lock" && swap "${next%-*}.$next.$beats" "$next"; }
 
 # Names the fields of a request by its verb, and refuses what makes no sense.
 is_valid() {
@@ -233,9 +234,7 @@ is_valid() {
   test ${#key} -le 200 || return
   case $where in *[!a-z0-9.]*|*.*.*.*) return 1;; ?*".$incarnation.e"?*) ;; *) absent; return;; esac
   case $verb in
-  C) writer=$field2 beats=$field3 new_name=$field4 new_value=$field5
-    case $writer/$beats in *[!a-z0-9]*/*|*/*[!0-9_]*) return 1;; esac
-    test ${#writer} -le 40 && test ${#beats} -le 180 && is_word "$new_name" && is_word "$new_value";;
+  C) is_valid_content;;
   H) beats=$field2; case $beats in *[!0-9_]*) return 1;; esac; test ${#beats} -le 180;;
   T) owner=$field1 ticket=$field2; case $owner in *[!a-z0-9_-]*) return 1;; esac
     test ${#owner} -le 64 && test ${#ticket} -le 800 && { test "$ticket" = - || is_word "$ticket"; };;
