@@ -14,6 +14,8 @@ constexpr std::array kPlantedErrors{
     PlantedError{Plant::fence_not_checked, "fence-not-checked",
                  "heartbeats are taken in spite of the fence"},
     PlantedError{Plant::boot_kept, "boot-kept", "heartbeats are lost under an unchanged boot id"},
+    PlantedError{Plant::remount_unnoticed, "remount-unnoticed",
+                 "a server keeps using its volatile table after a remount has undone writes to it"},
     PlantedError{Plant::evict_unchecked, "evict-unchecked",
                  "an eviction is promised without a look at the heartbeats"},
     PlantedError{Plant::evict_any_boot, "evict-any-boot",

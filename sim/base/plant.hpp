@@ -21,6 +21,7 @@ enum class Plant : std::uint32_t {
   fence_missing,
   fence_not_checked,
   boot_kept,
+  remount_unnoticed,
   evict_unchecked,
   evict_any_boot,
   gone_acknowledged,

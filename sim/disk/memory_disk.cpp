@@ -13,13 +13,17 @@ void MemoryDisk::create(std::string incarnation) {
 }
 
 std::shared_ptr<Storage> MemoryDisk::open(bool forms_batches) {
+  if (contents_.is_soft_of_earlier_mount) {
+    lose_volatile_table();
+  }
   return std::make_shared<MemoryStorage>(*this, forms_batches);
 }
 
 void MemoryDisk::lose_volatile_table() {
   constexpr std::size_t kBootIdDigits = 24;
   const std::string number = std::to_string(next_boot_number());
-  edit().soft = {};
+  edit().soft = contents_.soft_on_disk = {};
+  contents_.is_soft_of_earlier_mount = false;
   contents_.boot = std::string(kBootIdDigits - number.size(), '0') + number;
 }
 
@@ -29,6 +33,12 @@ void MemoryDisk::reboot() {
   if (contents_.sealed) {
     contents_.sealed->soft = {};
   }
+}
+
+void MemoryDisk::remount() {
+  kill_processes();
+  edit().soft = contents_.soft_on_disk;
+  contents_.is_soft_of_earlier_mount = true;
 }
 
 DiskContents& MemoryDisk::edit() {

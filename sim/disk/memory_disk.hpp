@@ -23,6 +23,8 @@ struct DiskContents {
   std::string boot;
   MemoryTable records;
   MemoryTable soft;
+  MemoryTable soft_on_disk;  // This is the volatile table at its latest write-back.
+  bool is_soft_of_earlier_mount = false;
   std::shared_ptr<SealedTables> sealed;
   std::map<std::size_t, std::string> history;
   std::uint64_t replacements = 0;  // This counts how often the records were sealed or compacted.
@@ -46,6 +48,11 @@ class MemoryDisk {
   void lose_volatile_table();
   // Loses everything that was not synced.
   void reboot();
+  // Writes the volatile table to the disk, as the kernel does from time to time.
+  void write_back() { contents_.soft_on_disk = contents_.soft; }
+  // The file system fails and is mounted again. The volatile table keeps its ID, but returns to its
+  // latest write-back. The next process that opens the store replaces it.
+  void remount();
 
   [[nodiscard]] const DiskContents& contents() const { return contents_; }
   // Open storages drop their caches after this call.

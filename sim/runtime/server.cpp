@@ -165,6 +165,16 @@ void Server::crash() {
   }
 }
 
+void Server::remount() {
+  sim_.trace([&] { return name_ + " has its disk mounted again"; });
+  disk_.remount();
+  if (sim_.planted(Plant::remount_unnoticed)) {
+    disk_.edit().is_soft_of_earlier_mount = false;
+  }
+  stop();
+  read_identity();
+}
+
 void Server::lose() {
   sim_.counts.add(Seen::members_lost);
   is_lost_ = is_impaired_ = true;

@@ -46,6 +46,9 @@ class Server {
   void stop();
   // The machine loses power, and with it heartbeats, tickets and unsynced promises.
   void crash();
+  // The server's file system fails and is mounted again, which stops its processes.
+  void remount();
+  void write_back() { disk_.write_back(); }
   void start();
   // The server crashes and never starts again.
   void lose();

@@ -338,6 +338,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
       scenario.hold_max = seconds(2);
       break;
     case Plant::handover_any_boot:
+    case Plant::remount_unnoticed:
       need_forgotten_claims(scenario);
       break;
     case Plant::claim_never_claimed:

@@ -27,6 +27,15 @@ void World::plan_server_faults() {
   const Scenario& scenario = sim_.scenario;
   repeat(scenario.machine_crash_every, [this] { interrupt_server(true); });
   repeat(scenario.process_restart_every, [this] { interrupt_server(false); });
+  if (sim_.plant == Plant::none || sim_.plant == Plant::remount_unnoticed) {
+    repeat(3 * scenario.machine_crash_every, [this] { any_server().write_back(); });
+    repeat(3 * scenario.machine_crash_every, [this] {
+      if (Server& server = any_server(); server.is_up()) {
+        server.remount();
+        sim_.repair_later(sim_.scenario.down_max, [&server] { server.start(); });
+      }
+    });
+  }
   if (sim_.plant == Plant::none) {
     repeat(3 * scenario.machine_crash_every, [this] { any_server().damage_somewhere(); });
   }

@@ -136,7 +136,7 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"removed-unchecked", "chain"}, Expected{"reservation-forgotten", "reservations"},
         Expected{"reservation-key-unchecked", "reservations"},
         Expected{"outcome-forgotten", "outcomes"}, Expected{"failed-run-succeeds", "outcomes"},
-        Expected{"outcome-on-saved-promise", "ballots"},
+        Expected{"outcome-on-saved-promise", "ballots"}, Expected{"remount-unnoticed", "holds"},
         Expected{"latest-stops-holder", "replace"}));
 
 class PlantedInTheRegister : public testing::TestWithParam<const char*> {};
