@@ -18,7 +18,8 @@ struct DatabaseSettings {
   // then call declare_restored() before any client connects.
   std::optional<bool> lossless_failover = {};
   // All locks are blocked for this long after writes may have been lost. Lowering it takes about
-  // 15 seconds. A client with a higher max_timeout raises it again.
+  // 15 seconds. A client with a higher max_timeout raises it again. Setting the current value
+  // confirms that the standbys have it, including those that this user cannot see.
   std::optional<std::chrono::milliseconds> failover_wait = {};
 };
 
@@ -26,6 +27,7 @@ struct DatabaseSettings {
 //   bad_argument  the wait is shorter than a second, or longer than any timeout can be
 //   bad_config    the lock server is not PostgreSQL
 //   no_quorum     the wait cannot be lowered yet, or the database did not confirm the change
+//   not_permitted this user cannot see whether the standbys have a raised wait
 DEXLOCK_API [[nodiscard]] Result<void> change_database(const DatabaseSettings& settings);
 
 }  // namespace dexlock

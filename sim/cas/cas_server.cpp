@@ -3,13 +3,20 @@
 #include <algorithm>
 
 #include "client/backends/cas/rules/cas_root.hpp"
+#include "client/backends/cas/rules/recovery.hpp"
 
 namespace dexlock::sim {
 
 CasRead CasServer::read(const std::string& key) const {
   const auto found = rows_.find(key);
   const Row row = found == rows_.end() ? Row{} : found->second;
-  return {.version = row.version, .text = row.text, .timeline = timeline_, .system = {}};
+  CasRead seen{.version = row.version, .text = row.text, .timeline = timeline_, .system = {}};
+  if (const auto safe = rows_.find(std::string(kCasSafeWaitKey));
+      key == kCasRootKey && safe != rows_.end()) {
+    seen.safe_wait_version = safe->second.version;
+    seen.safe_wait_text = safe->second.text;
+  }
+  return seen;
 }
 
 CasWritten CasServer::write(const CasWrite& change) {
@@ -63,6 +70,7 @@ void CasServer::put(const std::string& key, const std::optional<std::string>& te
   // The guarantees begin when the group's formation has been replicated.
   if (const auto root = parse_root(read(std::string(kCasRootKey)).text); root && root->active) {
     undo_.emplace_back(key, before);
+    ++log_size_;
   }
   rows_[key] = text ? Row{std::to_string(sim_.next_number()), *text} : Row{};
   if (text) {
@@ -152,15 +160,37 @@ void CasServer::delete_lock(const std::string& name) {
   }
 }
 
-// Usually only a few writes are lost, but sometimes all that may be.
+// Usually only a few writes are lost, but a delayed standby lacks all that may be.
 void CasServer::lose_writes() {
   const std::size_t most = happens(sim_.random, 700'000) ? 12 : undo_.size();
-  const std::size_t lost = sim_.random.below(std::min(most, undo_.size()) + 1);
+  const std::size_t lost =
+      standby_delays_ > 0 ? undo_.size() : sim_.random.below(std::min(most, undo_.size()) + 1);
   sim_.trace([&] { return "store: loses " + std::to_string(lost) + " writes"; });
   for (std::size_t left = lost; left > 0; --left) {
     rows_[undo_.back().first] = undo_.back().second;
     undo_.pop_back();
+    --log_size_;
   }
+}
+
+std::chrono::milliseconds CasServer::longest_renewed_span() const {
+  std::chrono::milliseconds longest{};
+  for (const auto& [key, row] : rows_) {
+    const auto lock = key.starts_with(kCasLockPrefix) ? parse_stored_lock(row.text) : std::nullopt;
+    if (!lock) {
+      continue;
+    }
+    for (const Holder& holder : lock->durable.value->holders) {
+      if (lock->beats.find(holder.token) != lock->beats.end()) {
+        longest = std::max(longest, span_of(holder.terms));
+      }
+    }
+  }
+  return longest;
+}
+
+std::chrono::milliseconds CasServer::failover_wait() const {
+  return parse_root(read(std::string(kCasRootKey)).text).value_or(CasRoot{}).longest;
 }
 
 void CasServer::fail_over() {
@@ -168,7 +198,13 @@ void CasServer::fail_over() {
   if (const auto root = parse_root(read(std::string(kCasRootKey)).text); root && root->lossless) {
     undo_.clear();
   }
+  const auto span = longest_renewed_span();
   lose_writes();
+  if (span > failover_wait()) {
+    sim_.findings.add(sim_.now(), "failover-wait",
+                      "the new primary waits " + std::to_string(failover_wait().count()) +
+                          " ms, but a holder may work for " + std::to_string(span.count()) + " ms");
+  }
   timeline_ += sim_.planted(Plant::cas_timeline_ignored) ? 0U : 1U;
   sim_.trace([&] { return "store: is on timeline " + std::to_string(timeline_); });
   disconnect_listeners();
@@ -189,9 +225,36 @@ CasStore::Replication CasServer::await_standbys() {
   return replication;
 }
 
+CasStore::StandbySurvey CasServer::survey_standbys(const std::string& position) {
+  using enum CasStore::Replication;
+  const std::size_t goal =
+      position.empty() ? log_size_ : std::min<std::size_t>(std::stoul(position), log_size_);
+  const std::size_t missing = undo_.size() - std::min(undo_.size(), log_size_ - goal);
+  CasStore::StandbySurvey survey{.position = std::to_string(goal), .connected = standbys};
+  if (standbys == 0) {
+    return survey;
+  }
+  if (replication == complete && standby_delays_ == 0) {
+    undo_.erase(undo_.begin(), undo_.begin() + static_cast<std::ptrdiff_t>(missing));
+  } else if (replication == unknown || missing > 0) {
+    survey.progress = replication == unknown ? unknown : behind;
+  }
+  return survey;
+}
+
+void CasServer::delay_standbys() {
+  sim_.trace([] { return "store: its standbys fall behind"; });
+  ++standby_delays_;
+  sim_.repair_later(8 * sim_.scenario.lease, [this] { --standby_delays_; });
+}
+
 void CasServer::restore_backup() {
   ++restores_;
+  const auto wait = failover_wait();
   lose_writes();
+  if (failover_wait() < wait) {  // The operator's URL has the highest max_timeout of any client.
+    change_root([wait](CasRoot root) { return covering(std::move(root), wait); });
+  }
   declare_restored();
 }
 

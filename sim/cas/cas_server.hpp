@@ -4,6 +4,7 @@
 // Threads: none.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -65,6 +66,10 @@ class CasServer {
   void change_root(const std::function<CasRoot(CasRoot)>& change);
   // The standbys catch up, unless `replication` says otherwise.
   [[nodiscard]] CasStore::Replication await_standbys();
+  // The standbys reach `position` and no more, unless `replication` or `standbys` says otherwise.
+  [[nodiscard]] CasStore::StandbySurvey survey_standbys(const std::string& position);
+  // The standbys receive nothing for a random time.
+  void delay_standbys();
   // A restore ends all calls that were sent before it.
   [[nodiscard]] std::uint64_t restores() const { return restores_; }
 
@@ -72,6 +77,7 @@ class CasServer {
   // This is called after each write of a client.
   std::function<void()> after_write;
   CasStore::Replication replication = CasStore::Replication::complete;
+  std::uint32_t standbys = 1;  // This many are connected.
   // Writes take effect but end with an error, as they do while the synchronous standby is missing.
   bool cancels_commits = false;
   // A call that is sent now takes this much longer to take effect.
@@ -86,6 +92,8 @@ class CasServer {
 
   void put(const std::string& key, const std::optional<std::string>& text);
   void lose_writes();
+  [[nodiscard]] std::chrono::milliseconds longest_renewed_span() const;
+  [[nodiscard]] std::chrono::milliseconds failover_wait() const;
   void notify(const CasWrite& change);
   void set_listening(std::uint64_t id, bool is_listening);
 
@@ -94,6 +102,7 @@ class CasServer {
   std::map<std::string, Row> rows_;
   // These are the keys of the writes that may still be lost, and their earlier rows.
   std::vector<std::pair<std::string, Row>> undo_;
+  std::size_t log_size_ = 0;  // The last writes of the log are those in undo_.
   // These writes to the bucket are delayed until their key has its next placeholder.
   std::map<std::string, BucketObject> held_back_;
   std::map<std::uint64_t, Mailbox> mailboxes_;
@@ -101,6 +110,7 @@ class CasServer {
   std::uint32_t timeline_;
   std::uint32_t outages_ = 0;
   std::uint32_t hangs_ = 0;
+  std::uint32_t standby_delays_ = 0;
   std::uint64_t restores_ = 0;
 };
 

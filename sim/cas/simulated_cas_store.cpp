@@ -133,6 +133,12 @@ class SimulatedCasStore : public CasStore {
     call<Replication>(handler, [&server = server_] { return server.await_standbys(); });
   }
 
+  void survey_standbys(const std::string& position,
+                       const Handler<StandbySurvey>& handler) override {
+    call<StandbySurvey>(handler,
+                        [&server = server_, position] { return server.survey_standbys(position); });
+  }
+
  protected:
   // Returns a function that runs `handler` on the process's event loop, if this still exists then.
   template <class... Arguments>

@@ -18,14 +18,17 @@ std::chrono::milliseconds max_timeout_of(const Scenario& scenario) {
 
 void CasWorld::add_servers() {
   route_cas_links(sim_, server_);
-  if (sim_.scenario.brief) {  // The `idle` checker would count the time that forming a group takes.
+  has_lowered_wait_ = sim_.scenario.failover_every.count() != 0 && sim_.plant == Plant::none &&
+                      happens(sim_.random, 400'000);
+  // In a brief run, the `idle` checker would count the time that forming a group takes.
+  if (sim_.scenario.brief || has_lowered_wait_) {
     const std::string key(kCasRootKey);
     const CasRoot root{.incarnation = "preformed",
                        .group = group_digest("preformed\n"),
                        .active = true,
                        .timeline = server_.read(key).timeline,
                        .longest = sim_.scenario.cas == CasFlavor::postgresql
-                                      ? max_timeout_of(sim_.scenario)
+                                      ? max_timeout_of(sim_.scenario) / (has_lowered_wait_ ? 3 : 1)
                                       : std::chrono::milliseconds(0)};
     static_cast<void>(server_.write({key, "", root.timeline, root_text(root)}));
     server_.bucket.objects[key] = {"preformed", root_text(root)};
@@ -61,6 +64,10 @@ void CasWorld::plan_server_faults() {
   repeat(scenario.failover_every, [this] { server_.fail_over(); });
   repeat(scenario.restore_every, [this] { restore(); });
   plan_root_changes();
+  if (has_lowered_wait_) {
+    server_.delay_standbys();
+    repeat(2 * scenario.failover_every, [this] { server_.delay_standbys(); });
+  }
   // The steps that create or prune a key take only milliseconds, so some faults are aimed at them.
   server_.after_write = [this, &scenario] {
     if (scenario.remove_every.count() != 0 && sim_.fault(scenario.loss_after_write)) {

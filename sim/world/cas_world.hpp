@@ -30,6 +30,7 @@ class CasWorld : public World {
   void restore();
 
   CasServer server_{sim_};
+  bool has_lowered_wait_ = false;
 };
 
 }  // namespace dexlock::sim

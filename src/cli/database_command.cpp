@@ -23,7 +23,8 @@ bool confirms_settings(const DatabaseSettings& settings) {
   }
   if (settings.failover_wait) {
     complain(
-        "lowering the wait takes about 15 s, during which clients of version 0.3.0 are refused");
+        "lowering the wait takes about 15 s, during which clients of version 0.3.0 are refused; "
+        "setting the current value confirms that disconnected or hidden standbys have it");
   }
   return (!declares && !settings.failover_wait) || is_confirmed("nothing was changed");
 }

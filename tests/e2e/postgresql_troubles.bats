@@ -141,6 +141,43 @@ lose_grant_in_failover() {
   lose_grant_in_failover
 }
 
+is_caught_up() {
+  [ "$(sql -c 'SELECT flush_lsn >= pg_current_wal_flush_lsn() FROM pg_stat_replication')" = t ]
+}
+
+has_no_standby() {
+  [ "$(sql -c 'SELECT count(*) FROM pg_stat_replication')" -eq 0 ]
+}
+
+try_long_lease() {
+  in_new_pod within "$PATIENCE" get-lock --verbose --owner long long 200
+}
+
+@test "a longer lease is refused until every standby has the raised wait" {
+  local receiver
+  add_standby
+  dex-lock database --yes --failover-wait "${MAX_TIMEOUT}s"
+  eventually is_caught_up
+  receiver=$(postgresql sql "$STANDBY" -c 'SELECT pid FROM pg_stat_wal_receiver')
+  kill -STOP "$receiver"
+  configured "$URL"
+  run -0 next_token --timeout 6 job
+  [[ $output == *"raised the wait after a failover from 8"*" to 5 m"* ]]
+  run ! try_long_lease
+  [[ $output == *"cannot see their progress"* ]]
+  sql -c 'GRANT pg_read_all_stats TO app'
+  run ! try_long_lease
+  [[ $output == *"a standby is behind"* ]]
+  kill -CONT "$receiver"
+  postgresql halt "$STANDBY" fast
+  eventually has_no_standby
+  run ! try_long_lease
+  [[ $output == *"a standby is disconnected"* ]]
+  postgresql resume "$STANDBY"
+  eventually is_caught_up
+  eventually next_token --try --timeout 100 job
+}
+
 # A cancel request to a server that does not respond blocks forever.
 # bats test_tags=long
 @test "a waiter reaches the new primary although the old one never responds again" {

@@ -11,6 +11,7 @@
 
 #include "client/admin/admin.hpp"
 #include "client/admin/database.hpp"
+#include "client/backends/cas/rules/safe_wait.hpp"
 #include "scripted.hpp"
 #include "sim/cas/simulated_cas_store.hpp"
 
@@ -240,6 +241,152 @@ TEST_F(CasRecovery, AWaitInProgressIsNeverShortened) {
     EXPECT_TRUE(change({.failover_wait = 20s}).error().text.contains("in progress"));
     EXPECT_EQ(root().longest, 60s);
   }
+}
+
+// The wait has been lowered to 20 s, and the hosts have a max_timeout of 60 s.
+class CasRaise : public CasRecovery {
+ protected:
+  void SetUp() override {
+    CasRecovery::SetUp();
+    ASSERT_TRUE(change({.failover_wait = 20s}));
+  }
+
+  Result<LeasePointer> try_long(const std::string& name = "long") {
+    return start_process(host()).lease_source().acquire({.name = name, .timeout = 50s, .wait = 10s},
+                                                        {}, {});
+  }
+  void start_long(const LeaseSource& source, LeasePointer& lease) {
+    source.start_acquire({.name = "a", .timeout = 50s}, {}, {},
+                         [&lease](auto granted) { lease = std::move(granted).value_or(nullptr); });
+  }
+  std::string refusal() {
+    const auto lease = try_long();
+    return lease ? "granted" : lease.error().text;
+  }
+};
+
+TEST_F(CasRaise, ALongLeaseIsGrantedOnlyWhenAFailoverKeepsTheRaise) {
+  server.replication = Replication::behind;
+  LeasePointer first;
+  start_long(start_process(host()).lease_source(), first);
+  advance(30s);
+  EXPECT_FALSE(first);
+  EXPECT_EQ(root().longest, 60s);
+  EXPECT_TRUE(refusal().contains("a standby is behind"))
+      << "the second client did not raise the wait";
+  server.replication = Replication::complete;
+  ASSERT_TRUE(advance_until([&first] { return first != nullptr; }, 10s));
+  server.replication = Replication::behind;
+  EXPECT_TRUE(try_long()) << "the raise is confirmed only once";
+  server.fail_over();
+  EXPECT_EQ(root().longest, 60s);
+}
+
+TEST_F(CasRaise, ALeaseThatFitsTheOldWaitIsNotDelayed) {
+  server.replication = Replication::behind;
+  Nanoseconds began = sim.now();
+  EXPECT_GT(next_token(), 1U);
+  EXPECT_LT(sim.now() - began, 500ms);
+  EXPECT_EQ(root().longest, 60s);
+
+  const LeaseSource source = start_process(host()).lease_source();
+  LeasePointer waiter;
+  start_long(source, waiter);
+  advance(5s);
+  began = sim.now();
+  const auto held = source.acquire({.name = "a", .timeout = 2s, .wait = 5s}, {}, {});
+  ASSERT_TRUE(held);
+  EXPECT_LT(sim.now() - began, 1s);
+  advance(30s);
+  EXPECT_TRUE((*held)->holds());
+}
+
+TEST_F(CasRaise, OnlyAnOperatorCanVouchForADisconnectedStandby) {
+  server.standbys = 0;
+  EXPECT_TRUE(refusal().contains("a standby is disconnected"));
+  ASSERT_TRUE(change({.failover_wait = 60s}));
+  EXPECT_TRUE(try_long());
+}
+
+TEST_F(CasRaise, AnOperatorVouchesOnlyForAnEarlierRaiseAndForHiddenStandbys) {
+  server.replication = Replication::unknown;
+  EXPECT_FALSE(change({.failover_wait = 60s}));
+  EXPECT_TRUE(refusal().contains("pg_read_all_stats"));
+  server.replication = Replication::behind;
+  EXPECT_FALSE(change({.failover_wait = 60s}));
+  EXPECT_FALSE(try_long());
+  server.replication = Replication::unknown;
+  ASSERT_TRUE(change({.failover_wait = 60s}));
+  EXPECT_TRUE(try_long());
+}
+
+TEST_F(CasRaise, TheRaiseOfAnOlderClientIsConfirmedToo) {
+  server.replication = Replication::behind;
+  put("root", root_text(covering(root(), 60s)));
+  EXPECT_TRUE(refusal().contains("a standby is behind"));
+}
+
+TEST_F(CasRaise, ARaiseWhoseCommitWasCanceledIsNotConfirmed) {
+  put("root", root_text(covering(root(), 60s)));
+  server.cancels_commits = true;
+  EXPECT_FALSE(try_long());
+  EXPECT_EQ(safe_wait_in(root(), server.read("root")).value().wait, 20s);
+}
+
+TEST_F(CasRaise, ALosslessFailoverNeedsNoViewOfTheStandbys) {
+  ASSERT_TRUE(change({.lossless_failover = true}));
+  server.replication = Replication::unknown;
+  EXPECT_TRUE(try_long());
+}
+
+TEST_F(CasRecovery, ATableWhoseWaitWasNeverRaisedNeedsNoViewOfTheStandbys) {
+  server.replication = Replication::unknown;
+  EXPECT_TRUE(take(host(), 50s));
+  EXPECT_EQ(server.read("safe-wait").version, "");
+}
+
+// The ticket arrives after the lowering and without a reply, and the lock is then handed to it.
+TEST_F(CasRecovery, AHandoverToATicketThatOutlastedALoweringIsNotReported) {
+  Process& waiter = start_process(host());
+  std::unique_ptr<Link> link;
+  bool is_open = false;
+  link = waiter.make_link(
+      waiter.host().context().config, 0,
+      {[&is_open](const LinkGreeting&) { is_open = true; }, [](const Error&) {}}, {});
+  link->open();
+  ASSERT_TRUE(advance_until([&is_open] { return is_open; }));
+  std::optional<Reply> reply;
+  const auto send = [&](const Request& request) {
+    reply.reset();
+    link->request({root().group, root().incarnation, Epoch{1}}, "a", request,
+                  [&reply](const Reply& got) { reply = got; });
+  };
+  const auto is_answered = [&] {
+    return advance_until([&reply] { return reply.has_value(); }) &&
+           std::holds_alternative<Answer>(*reply);
+  };
+  server.write_delay = 30s;
+  send(Post{{.number = 1, .claim = {{"next"}}, .terms = {50s, 0s, 50s}, .ttl = 60s}});
+  advance(1s);
+  server.write_delay = {};
+  ASSERT_TRUE(change({.failover_wait = 20s}));
+  server.replication = Replication::behind;
+  server.cancels_commits = true;
+  ASSERT_FALSE(is_answered());
+  server.cancels_commits = false;
+  ASSERT_EQ(lock().queue.size(), 1U);
+  start_process(host("20s"))
+      .lease_source()
+      .start_acquire({.name = "a", .timeout = 9s}, {}, {}, [](const auto&) {});
+  ASSERT_TRUE(advance_until(
+      [this] { return lock().durable.value->find(ClientId{"next"}) != nullptr; }, 30s));
+  send(Read{});
+  EXPECT_FALSE(is_answered());
+  server.replication = Replication::complete;
+  advance(3s);
+  send(Read{});
+  EXPECT_TRUE(is_answered());
+  EXPECT_EQ(root().longest, 60s);
 }
 
 TEST_F(CasRecovery, AMovedLockStaysClosedWithoutItsKeyUntilItMovesBack) {

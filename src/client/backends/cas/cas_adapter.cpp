@@ -5,6 +5,7 @@
 #include "base/digest.hpp"
 #include "base/try.hpp"
 #include "client/backends/cas/cas_link.hpp"
+#include "client/host/warn.hpp"
 #include "net/plugin_loop.hpp"
 #include "net/program_output.hpp"
 
@@ -32,7 +33,8 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                         .is_bucket = entry.capabilities.is_bucket,
                         .looks = setup.use.looks,
                         .make_store = std::move(make_store),
-                        .shared = setup.use.shared},
+                        .shared = setup.use.shared,
+                        .on_warning = warn_once},
                        std::move(setup.handlers));
 }
 

@@ -1,5 +1,6 @@
 #include "client/backends/cas/cas_catalog.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace dexlock {
@@ -99,11 +100,25 @@ void CasCatalog::refresh_for_waiting() {
 }
 
 void CasCatalog::change_root(Change change, Handler<void> handler) {
-  update_root(std::move(change), runtime_.steady_now(), std::move(handler));
+  update_root({std::move(change), std::move(handler), runtime_.steady_now()});
 }
 
 void CasCatalog::rewrite_root(Change change, Handler<void> handler) {
-  update_root(std::move(change), runtime_.steady_now(), std::move(handler), true);
+  update_root({.change = std::move(change),
+               .handler = std::move(handler),
+               .began = runtime_.steady_now(),
+               .always_writes = true});
+}
+
+void CasCatalog::raise_wait(std::chrono::milliseconds least, Handler<void> handler) {
+  const auto raise = [least](CasRoot& root) {
+    root.longest = std::max(root.longest, least);
+    root.lowering = {};
+  };
+  update_root({.change = raise,
+               .handler = std::move(handler),
+               .began = runtime_.steady_now(),
+               .reports_raise = false});
 }
 
 Result<std::optional<CasRoot>> CasCatalog::root_in(const CasRead& seen) const {
@@ -117,19 +132,21 @@ Result<std::optional<CasRoot>> CasCatalog::root_in(const CasRead& seen) const {
   return found;
 }
 
-void CasCatalog::keep(CasRoot root, bool is_stored, SteadyTime read_at) {
+void CasCatalog::keep(CasRoot root, std::chrono::milliseconds safe_wait, bool is_stored,
+                      SteadyTime read_at) {
   is_stored_ = is_stored;
   trusted_until_ = read_at + (root.settled ? kRootTrusted : kUnsettledRootTrusted);
+  safe_wait_ = std::min(safe_wait, root.longest);
   root_ = std::move(root);
 }
 
-void CasCatalog::update_root(Change change, SteadyTime began, Handler<void> handler,
-                             bool always_writes) {
+void CasCatalog::update_root(Update update) {
   const SteadyTime read_at = runtime_.steady_now();
-  store_.read(std::string(kCasRootKey), [=, this](const Result<CasRead>& seen) {
+  store_.read(std::string(kCasRootKey), [this, read_at,
+                                         update = std::move(update)](const Result<CasRead>& seen) {
     const auto found = seen ? root_in(*seen) : std::unexpected(seen.error());
     if (!found || (!*found && !options_.may_create)) {
-      handler(found ? Result<void>() : std::unexpected(found.error()));
+      update.handler(found ? Result<void>() : std::unexpected(found.error()));
       return;
     }
     is_root_unused_ = !*found || (!(*found)->active && (*found)->generation == 1);
@@ -138,30 +155,57 @@ void CasCatalog::update_root(Change change, SteadyTime began, Handler<void> hand
                                     .timeline = seen->timeline,
                                     .system = seen->system,
                                     .longest = options_.max_timeout};
-    next = root_for(std::move(next), *seen);
-    if (change) {
-      change(next);
-    }
-    if (const bool is_stored = next == *found;
-        (is_stored && !always_writes) || (*found && !change)) {
-      keep(std::move(next), is_stored, read_at);
-      handler({});
+    const auto old_wait = next.longest;
+    const auto safe = safe_wait_in(next, *seen);
+    if (!safe) {
+      update.handler(foreign_key(kCasSafeWaitKey));
       return;
     }
-    store_.write({std::string(kCasRootKey), seen->version, seen->timeline, root_text(next)},
-                 [=, this](const Result<CasWritten>& written) {
-                   if (!written) {
-                     handler(std::unexpected(written.error()));
-                   } else if (*written) {
-                     keep(next, true, read_at);
-                     handler({});
-                   } else if (may_retry(began)) {
-                     update_root(change, began, handler, always_writes);
-                   } else {
-                     handler(std::unexpected(contended_error()));
-                   }
-                 });
+    next = root_for(std::move(next), *seen);
+    if (update.change) {
+      update.change(next);
+    }
+    if (const bool is_stored = next == *found;
+        (is_stored && !update.always_writes) || (*found && !update.change)) {
+      keep(std::move(next), safe->wait, is_stored, read_at);
+      update.handler({});
+      return;
+    }
+    // Only PostgreSQL has a max_timeout, and standbys that could miss a raise.
+    const bool raises = options_.max_timeout.count() > 0 && next.longest > old_wait;
+    const auto on_written = [=, this] {
+      keep(next, safe->wait, true, read_at);
+      if (raises && update.reports_raise) {
+        options_.on_raise(old_wait);
+      }
+      update.handler({});
+    };
+    const CasWrite change{std::string(kCasRootKey), seen->version, seen->timeline, root_text(next)};
+    if (!raises) {
+      write_for(update, change, on_written);
+      return;
+    }
+    // This write keeps the safe wait at its old value, and makes any earlier confirmation fail.
+    write_for(update,
+              {std::string(kCasSafeWaitKey), seen->safe_wait_version, seen->timeline,
+               safe_wait_text(*safe)},
+              [=, this] { write_for(update, change, on_written); });
   });
+}
+
+void CasCatalog::write_for(const Update& update, CasWrite change, std::function<void()> then) {
+  store_.write(std::move(change),
+               [this, update, then = std::move(then)](const Result<CasWritten>& written) {
+                 if (!written) {
+                   update.handler(std::unexpected(written.error()));
+                 } else if (*written) {
+                   then();
+                 } else if (may_retry(update.began)) {
+                   update_root(update);
+                 } else {
+                   update.handler(std::unexpected(contended_error()));
+                 }
+               });
 }
 
 void CasCatalog::catch_up(std::uint64_t generation, Handler<void> handler) {

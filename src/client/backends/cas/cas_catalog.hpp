@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/backends/cas/rules/registry.hpp"
+#include "client/backends/cas/rules/safe_wait.hpp"
 #include "client/backends/cas/rules/store.hpp"
 #include "client/engine/reply_delay.hpp"
 #include "client/engine/runtime.hpp"
@@ -31,6 +32,8 @@ class CasCatalog {
   struct Options {
     std::chrono::milliseconds max_timeout{};
     bool may_create = true;
+    // This receives the previous wait after a failover when this client has raised it.
+    std::function<void(std::chrono::milliseconds)> on_raise;
   };
   // A client that reads leaves the root alone. One that writes first stores a new generation, and
   // one that holds locks also stores its max_timeout.
@@ -43,16 +46,18 @@ class CasCatalog {
   using Handler = CasStore::Handler<T>;
 
   CasCatalog(Runtime& runtime, CasStore& store, ReplyDelay& delay, Options options)
-      : runtime_(runtime), store_(store), delay_(delay), options_(options) {}
+      : runtime_(runtime), store_(store), delay_(delay), options_(std::move(options)) {}
 
   // This is empty until the root has been read, and if the store has none.
   [[nodiscard]] const std::optional<CasRoot>& root() const { return root_; }
+  // Returns the longest lease that every standby would wait out. It was read with root().
+  [[nodiscard]] std::chrono::milliseconds safe_wait() const { return safe_wait_; }
   // Returns true if the latest read found no root, or one that was never activated or restored.
   [[nodiscard]] bool is_root_unused() const { return is_root_unused_; }
   // Reads the root unless a read began shortly before `as_of` or later. It then stores what `use`
   // requires.
   void refresh(Use use, SteadyTime as_of, Handler<void> handler);
-  // Makes sure that the wait after a failover covers a lease that has just been written.
+  // Makes root() and safe_wait() recent enough for a lease that has just been written.
   void cover_lease(Handler<void> handler);
   // Returns true if cover_lease() would have nothing to do.
   [[nodiscard]] bool covers_lease() const;
@@ -70,6 +75,8 @@ class CasCatalog {
   void change_root(std::function<void(CasRoot&)> change, Handler<void> handler);
   // This writes even an unchanged root, because an earlier commit may not have been replicated.
   void rewrite_root(std::function<void(CasRoot&)> change, Handler<void> handler);
+  // Cancels a lowering, and raises the wait after a failover without calling `on_raise`.
+  void raise_wait(std::chrono::milliseconds least, Handler<void> handler);
 
   // These use the generation and the timeline of `root`, and return nothing if the store has moved
   // on or another client has changed the shard.
@@ -89,19 +96,28 @@ class CasCatalog {
     Handler<void> handler;
   };
 
+  struct Update {
+    Change change;  // Without a change, the update only creates a missing root.
+    Handler<void> handler;
+    SteadyTime began;
+    bool always_writes = false;
+    bool reports_raise = true;
+  };
+
   [[nodiscard]] bool is_fresh(Use use, SteadyTime as_of) const;
   void refresh_for_waiting();
-  // Without a change, this only creates a missing root.
-  void update_root(Change change, SteadyTime began, Handler<void> handler,
-                   bool always_writes = false);
+  void update_root(Update update);
+  // Calls `then` if the write succeeds. Otherwise the update fails or starts over.
+  void write_for(const Update& update, CasWrite change, std::function<void()> then);
   [[nodiscard]] Result<std::optional<CasRoot>> root_in(const CasRead& seen) const;
-  void keep(CasRoot root, bool is_stored, SteadyTime read_at);
+  void keep(CasRoot root, std::chrono::milliseconds safe_wait, bool is_stored, SteadyTime read_at);
 
   Runtime& runtime_;
   CasStore& store_;
   ReplyDelay& delay_;
   Options options_;
   std::optional<CasRoot> root_;
+  std::chrono::milliseconds safe_wait_{};
   SteadyTime trusted_until_ = SteadyTime::min();
   bool is_stored_ = false;  // Otherwise root_ is only derived for a new timeline.
   bool is_root_unused_ = true;

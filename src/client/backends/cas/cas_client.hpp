@@ -6,6 +6,7 @@
 
 #include <any>
 #include <chrono>
+#include <cstddef>
 #include <map>
 #include <memory>
 #include <string>
@@ -32,6 +33,10 @@ class CasClient {
   // Notes that the client holds this token. Returns true if a link has already confirmed that.
   bool note_hold(const std::string& key, FencingToken token) { return holds_[{key, token}]; }
   void confirm_hold(const std::string& key, FencingToken token) { holds_[{key, token}] = true; }
+  [[nodiscard]] bool has_confirmed_hold(const std::string& key, FencingToken token) const {
+    const auto found = holds_.find({key, token});
+    return found != holds_.end() && found->second;
+  }
   void forget_ended_holds(const std::string& key, const Record& record) {
     for (auto at = holds_.lower_bound({key, {}}); at != holds_.end() && at->first.first == key;) {
       if (record.find(at->first.second) == nullptr) {
@@ -62,6 +67,10 @@ class CasClient {
   };
   std::map<std::string, Renewal> slow_renewals;
   bool has_waited = false;  // The client has sent a ticket.
+  // This many writes of a grant or a ticket may have taken effect without a check of the safe wait
+  // afterward. A write that ends with an error is counted permanently.
+  std::size_t unchecked_leases = 0;
+  std::chrono::milliseconds longest_written_span{};
 
  private:
   std::map<std::pair<std::string, FencingToken>, bool> holds_;

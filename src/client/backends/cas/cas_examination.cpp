@@ -13,7 +13,8 @@ namespace {
 
 using LocksByEntry = std::map<std::string, std::string>;
 
-void add_failover_findings(const CasRoot& root, std::vector<StoreFinding>& findings) {
+void add_failover_findings(const CasRoot& root, std::chrono::milliseconds safe_wait,
+                           std::vector<StoreFinding>& findings) {
   const std::string wait = duration_text(root.longest);
   findings.push_back(
       {Grade::ok, "server",
@@ -22,6 +23,12 @@ void add_failover_findings(const CasRoot& root, std::vector<StoreFinding>& findi
              "after a forced promotion or a point-in-time recovery, which blocks all locks for " +
                  wait
            : "a failover stops all holders, and blocks all locks for " + wait});
+  if (safe_wait < root.longest) {
+    findings.push_back({Grade::ok, "server",
+                        "the wait after a failover was raised from " + duration_text(safe_wait) +
+                            "; the first longer lease is granted only when every standby is known "
+                            "to have the raise"});
+  }
   if (!root.lowering.id.empty()) {
     findings.push_back({Grade::warn, "server",
                         "a change of the wait after a failover has not finished, and version 0.3.0 "
@@ -108,7 +115,7 @@ void examine_cas_store(const CasPlace& place, CasScan& scan,
         }
         const bool is_database = root->timeline > 0;
         if (is_database) {
-          add_failover_findings(*root, findings);
+          add_failover_findings(*root, place.catalog.safe_wait(), findings);
         }
         const auto locks = std::make_shared<LocksByEntry>();
         find_unregistered(

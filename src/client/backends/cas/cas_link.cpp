@@ -11,6 +11,7 @@
 #include "client/backends/cas/failover_wait.hpp"
 #include "client/backends/cas/timed_store.hpp"
 #include "os/alive.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -42,10 +43,13 @@ class CasLink final : public Link {
     store_ =
         std::make_unique<TimedCasStore>(runtime_, *client_, std::move(*store), timing_handlers());
     store_->set_role(client_->role());
-    catalog_.emplace(runtime_, *store_, *handlers_.call_delay,
-                     CasCatalog::Options{options_.max_timeout, !options_.looks});
-    place_.emplace(runtime_, *store_, *catalog_, *client_, options_.shown, options_.max_timeout,
-                   options_.is_bucket);
+    catalog_.emplace(
+        runtime_, *store_, *handlers_.call_delay,
+        CasCatalog::Options{options_.max_timeout, !options_.looks,
+                            [this](std::chrono::milliseconds from) { report_raise(from); }});
+    confirmation_.emplace(runtime_, *store_, *catalog_);
+    place_.emplace(runtime_, *store_, *catalog_, *confirmation_, *client_, options_.shown,
+                   options_.max_timeout, options_.is_bucket);
     locks_.emplace(*place_);
     scan_.emplace(*store_);
     changes_.emplace(*place_, *scan_);
@@ -63,6 +67,7 @@ class CasLink final : public Link {
     scan_.reset();
     locks_.reset();
     place_.reset();
+    confirmation_.reset();
     catalog_.reset();
   }
 
@@ -170,6 +175,15 @@ class CasLink final : public Link {
       };
     }
     return timing;
+  }
+  void report_raise(std::chrono::milliseconds from) const {
+    if (options_.on_warning) {
+      options_.on_warning(options_.shown +
+                          ": this client's max_timeout has raised the wait after a failover from " +
+                          duration_text(from) + " to " + duration_text(options_.max_timeout) +
+                          "; to undo that, lower max_timeout in the URL on all clients, and run "
+                          "dex-lock database --failover-wait");
+    }
   }
   void go_down(const Error& why) { posted<Error>(handlers_.on_down)(named(why)); }
   [[nodiscard]] Fault not_member() const {
@@ -348,6 +362,7 @@ class CasLink final : public Link {
   const std::shared_ptr<CasClient> client_;
   std::unique_ptr<TimedCasStore> store_;
   std::optional<CasCatalog> catalog_;
+  std::optional<WaitConfirmation> confirmation_;
   std::optional<CasPlace> place_;
   std::optional<CasLocks> locks_;
   std::optional<CasScan> scan_;

@@ -23,6 +23,7 @@ struct CasLinkOptions {
   bool looks = false;                       // The link does not create a group.
   std::function<Result<std::unique_ptr<CasStore>>()> make_store;
   std::any* shared = nullptr;  // This is ServerLinkUse::shared.
+  std::function<void(const std::string&)> on_warning = {};
 };
 
 [[nodiscard]] std::unique_ptr<Link> make_cas_link(Runtime& runtime, CasLinkOptions options,

@@ -138,6 +138,7 @@ void CasLock::write_deferred(Post post) {
 void CasLock::attempt() {
   if (batch_.empty()) {
     conflicts_ = 0;
+    has_awaited_standbys_ = false;
     use_ = CasCatalog::Use::read;
     batch_began_ = place_.runtime.steady_now();
   }
@@ -169,6 +170,7 @@ void CasLock::attempt() {
       give_up({Errc::store_gone, "its fencing tokens have moved to another range; reconnecting"});
       return;
     }
+    safe_wait_ = place_.catalog.safe_wait();
     if (root != root_) {
       root_ = root;
       registration_.reset();
@@ -227,7 +229,7 @@ void CasLock::load() {
       if (root_.lossless) {
         proof_.on_read(known_->lock, place_.client.mailbox);
       }
-      if (conflicts_ > 0 && !needs_proof()) {
+      if (conflicts_ > 0 && !needs_proof() && unchecked_span().count() == 0) {
         on_served_();  // A successor must learn of its handover even if its own write keeps losing.
       }
       evaluate(true);
@@ -274,13 +276,27 @@ bool CasLock::needs_proof() const {
   return root_.lossless && place_.client.has_waited && proof_.is_needed_for(known_->lock);
 }
 
-void CasLock::evaluate(bool is_fresh) {
+// The acceptor refuses a new lease above max_timeout, with better advice.
+bool CasLock::exceeds_safe_wait(const StoredLock& lock, const Asked& asked) const {
+  if (place_.max_timeout.count() == 0) {
+    return false;
+  }
+  const auto span = leased_span(lock, asked.request);
+  return span > safe_wait_ && (span <= place_.max_timeout || asked.renews());
+}
+
+CasLock::Plan CasLock::plan_batch() {
   const CasAcceptor::Context context{place_.wall_time(), place_.client.mailbox, place_.max_timeout,
                                      tickets_.is_paused()};
   Plan plan{.next = known_->lock};
   const bool is_denied = attempt_began_ < denied_until_;
   for (Asked& asked : batch_) {
     spare_slow_store(asked.request);
+    if (exceeds_safe_wait(plan.next, asked)) {
+      plan.exceeds_safe_wait = true;
+      plan.replies.emplace_back(place_.fault_of(place_.confirmation.refusal()));
+      continue;
+    }
     if (const auto* post = std::get_if<Post>(&asked.request)) {
       context.defers_tickets && !post->remove ? tickets_.defer(*post)
                                               : tickets_.forget(post->ticket.claim.client);
@@ -291,6 +307,30 @@ void CasLock::evaluate(bool is_fresh) {
     plan.replies.push_back(is_denied && !std::holds_alternative<Heartbeat>(asked.request)
                                ? Reply(denial_)
                                : acceptor_.serve(plan.next, asked.request, context, plan.effects));
+  }
+  return plan;
+}
+
+// Returns true if the batch starts over later. While a standby is behind, the long leases are
+// refused immediately, so that they do not delay the other requests for this lock.
+bool CasLock::awaits_safe_wait() {
+  if (!covers(root_, place_.max_timeout)) {
+    use_ = CasCatalog::Use::hold;
+    attempt();
+    return true;
+  }
+  if (std::exchange(has_awaited_standbys_, true) || place_.confirmation.has_just_failed()) {
+    place_.confirmation.confirm({});
+    return false;
+  }
+  place_.confirmation.confirm([this](const Result<void>&) { attempt(); });
+  return true;
+}
+
+void CasLock::evaluate(bool is_fresh) {
+  Plan plan = plan_batch();
+  if (plan.exceeds_safe_wait && awaits_safe_wait()) {
+    return;
   }
   // Every registration has bounds of its own, and prune clears them. If the key has the same bounds
   // as before this client's registration, the entry therefore still exists.
@@ -306,7 +346,7 @@ void CasLock::evaluate(bool is_fresh) {
   if (!plan.effects.changed) {
     is_fresh ? cover(std::move(plan)) : load();
   } else if (use_ == CasCatalog::Use::read ||
-             (plan.effects.starts_lease && !covers(root_, place_.max_timeout))) {
+             (plan.effects.starts_lease() && !covers(root_, place_.max_timeout))) {
     use_ = CasCatalog::Use::hold;
     attempt();
   } else if (!known_->is_stored) {
@@ -402,11 +442,18 @@ void CasLock::write(Plan&& plan) {
                                 const auto* post = std::get_if<Post>(&asked.request);
                                 return post != nullptr && !post->remove;
                               });
+  plan.is_unchecked_lease = plan.effects.starts_lease();
+  place_.client.unchecked_leases += plan.is_unchecked_lease ? 1 : 0;
+  place_.client.longest_written_span =
+      std::max(place_.client.longest_written_span, plan.effects.asked_span);
   place_.store.write(std::move(change),
                      [this, is_for_tickets, began = place_.runtime.steady_now(),
                       plan = std::move(plan)](const Result<CasWritten>& written) mutable {
                        if (written) {
                          place_.client.slowness.on_write(began, place_.runtime.steady_now());
+                       }
+                       if (written && !*written && plan.is_unchecked_lease) {
+                         --place_.client.unchecked_leases;
                        }
                        if (is_for_tickets && written && !*written) {
                          tickets_.on_lost_race(place_.runtime.steady_now() - attempt_began_);
@@ -424,7 +471,7 @@ void CasLock::on_written(const std::string& version, Plan&& plan) {
     proof_.on_written(plan.next, place_.client.mailbox);
   }
   for (const Holder& holder : plan.next.durable.value->holders) {
-    if (plan.effects.starts_lease && !holder.ticket &&
+    if (plan.effects.starts_lease() && !holder.ticket &&
         known_->lock.durable.value->find(holder.token) == nullptr) {
       plan.held.push_back(holder.token);
     }
@@ -446,20 +493,54 @@ void CasLock::on_written(const std::string& version, Plan&& plan) {
       [this, plan](const Result<void>&) mutable { cover(std::move(plan)); });
 }
 
+// A write without a reply may have made this client a holder, and any reply would reveal that. This
+// returns the longest span of such a holder. A holder that has renewed has checked its own span.
+std::chrono::milliseconds CasLock::unchecked_span() const {
+  std::chrono::milliseconds longest{};
+  if (place_.max_timeout.count() == 0 || place_.client.unchecked_leases == 0) {
+    return longest;
+  }
+  for (const Holder& holder : known_->lock.durable.value->holders) {
+    const auto span = span_of(holder.terms);
+    if (span <= place_.client.longest_written_span && holder.client.text != kStandInClient &&
+        known_->lock.beats.find(holder.token) == known_->lock.beats.end() &&
+        !place_.client.has_confirmed_hold(key_, holder.token)) {
+      longest = std::max(longest, span);
+    }
+  }
+  return longest;
+}
+
+// The safe wait of a later generation says nothing about the failover that began that generation.
+bool CasLock::is_covered(std::chrono::milliseconds span) const {
+  return span <= place_.catalog.safe_wait() &&
+         place_.catalog.root()->intact_since() <= root_.generation;
+}
+
 // The wait after a failover may have been lowered while the write was on its way.
 void CasLock::cover(Plan&& plan) {
-  if (!plan.effects.starts_lease || place_.max_timeout.count() == 0 ||
-      place_.catalog.covers_lease()) {
+  const auto span = std::max(plan.effects.asked_span, unchecked_span());
+  if (span.count() == 0 || place_.max_timeout.count() == 0 ||
+      (place_.catalog.covers_lease() && is_covered(span))) {
     conclude(std::move(plan));
     return;
   }
-  place_.catalog.cover_lease([this, plan = std::move(plan)](const Result<void>& done) mutable {
-    done ? conclude(std::move(plan)) : give_up(done.error());
-  });
+  place_.catalog.cover_lease(
+      [this, span, plan = std::move(plan)](const Result<void>& done) mutable {
+        if (!done) {
+          give_up(done.error());
+        } else if (is_covered(span)) {
+          conclude(std::move(plan));
+        } else {
+          place_.confirmation.confirm({});
+          give_up(place_.confirmation.refusal());
+        }
+      });
 }
 
 // migrate acts on the other group after each step, so a step must survive a deletion or a failover.
 void CasLock::conclude(Plan&& plan) {
+  place_.client.unchecked_leases -= plan.is_unchecked_lease ? 1 : 0;
   for (const FencingToken token : plan.held) {
     place_.client.confirm_hold(key_, token);
   }

@@ -16,6 +16,7 @@
 #include "client/backends/cas/rules/cas_acceptor.hpp"
 #include "client/backends/cas/rules/replication_proof.hpp"
 #include "client/backends/cas/ticket_backoff.hpp"
+#include "client/backends/cas/wait_confirmation.hpp"
 #include "client/engine/link.hpp"
 
 namespace dexlock {
@@ -25,6 +26,7 @@ struct CasPlace {
   Runtime& runtime;
   CasStore& store;
   CasCatalog& catalog;
+  WaitConfirmation& confirmation;
   CasClient& client;
   std::string shown;
   std::chrono::milliseconds max_timeout{};
@@ -71,7 +73,9 @@ class CasLock {
     StoredLock next;
     std::vector<Reply> replies;
     CasAcceptor::Effects effects;
-    std::vector<FencingToken> held;  // The replies grant or renew these tokens.
+    std::vector<FencingToken> held;   // The replies grant or renew these tokens.
+    bool exceeds_safe_wait = false;   // A request was refused for that reason.
+    bool is_unchecked_lease = false;  // CasClient::unchecked_leases counts this plan's write.
   };
 
   [[nodiscard]] SteadyTime root_time_of(const Request& request);
@@ -82,12 +86,17 @@ class CasLock {
   void resolve(const std::string& version);
   void evaluate_unregistered();
   [[nodiscard]] bool needs_proof() const;
+  [[nodiscard]] bool exceeds_safe_wait(const StoredLock& lock, const Asked& asked) const;
+  [[nodiscard]] Plan plan_batch();
+  [[nodiscard]] bool awaits_safe_wait();
   void evaluate(bool is_fresh);
   void establish();
   void interrupt_pruning();
   void register_bounds(Plan plan, const LockBounds& bounds);
   void write(Plan&& plan);
   void on_written(const std::string& version, Plan&& plan);
+  [[nodiscard]] std::chrono::milliseconds unchecked_span() const;
+  [[nodiscard]] bool is_covered(std::chrono::milliseconds span) const;
   void cover(Plan&& plan);
   void conclude(Plan&& plan);
   void retry();
@@ -107,6 +116,8 @@ class CasLock {
   std::vector<Asked> batch_;
   CasCatalog::Use use_ = CasCatalog::Use::read;  // The batch needs the root for this.
   CasRoot root_;                                 // The current attempt uses this root.
+  std::chrono::milliseconds safe_wait_{};        // This was read with root_.
+  bool has_awaited_standbys_ = false;            // A batch waits for them only once.
   std::optional<Known> known_;
   std::optional<Registration> registration_;
   std::uint32_t conflicts_ = 0;

@@ -119,26 +119,30 @@ void CasRootChanges::change_settings(const ChangeDatabase& asked, const Done& do
         },
         done);
   });
-  asked.failover_wait ? set_wait(*asked.failover_wait, declare) : declare({});
+  if (!asked.failover_wait) {
+    declare({});
+    return;
+  }
+  // An operator cannot have checked that the standbys have a raise that is yet to be written.
+  const auto checked = place_.catalog.root()->longest;
+  set_wait(*asked.failover_wait, on_success(done, [=, this](const Result<void>&) {
+    place_.confirmation.confirm_for_operator(checked, declare);
+  }));
 }
 
 void CasRootChanges::set_wait(std::chrono::milliseconds wait, const Done& done) {
   const Done lower =
       on_success(done, [=, this](const Result<void>&) { begin_lowering(wait, done); });
-  const auto raise = [wait](CasRoot& root) {
-    root.longest = std::max(root.longest, wait);
-    root.lowering = {};
-  };
-  place_.catalog.change_root(raise, on_success(done, [=, this](const Result<void>&) {
-                               const CasRoot& root = *place_.catalog.root();
-                               if (root.longest == wait) {
-                                 done({});
-                               } else if (!root.settled) {
-                                 done(wait_in_progress());
-                               } else {
-                                 check_leases(wait, lower);
-                               }
-                             }));
+  place_.catalog.raise_wait(wait, on_success(done, [=, this](const Result<void>&) {
+                              const CasRoot& root = *place_.catalog.root();
+                              if (root.longest == wait) {
+                                done({});
+                              } else if (!root.settled) {
+                                done(wait_in_progress());
+                              } else {
+                                check_leases(wait, lower);
+                              }
+                            }));
 }
 
 void CasRootChanges::check_leases(std::chrono::milliseconds wait, const Done& done) {

@@ -75,6 +75,11 @@ void TimedCasStore::await_standbys(const Handler<Replication>& handler) {
   adapter_->await_standbys(timed(handler));
 }
 
+void TimedCasStore::survey_standbys(const std::string& position,
+                                    const Handler<StandbySurvey>& handler) {
+  adapter_->survey_standbys(position, timed(handler));
+}
+
 void TimedCasStore::check_table(const Handler<bool>& handler) {
   adapter_->check_table(timed(handler));
 }

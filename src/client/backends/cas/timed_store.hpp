@@ -27,6 +27,7 @@ class TimedCasStore final : public CasStore {
   void listen(const std::string& mailbox, Listener listener) override;
   void examine(Handler<std::vector<StoreFinding>> handler) override;
   void await_standbys(const Handler<Replication>& handler) override;
+  void survey_standbys(const std::string& position, const Handler<StandbySurvey>& handler) override;
   void check_table(const Handler<bool>& handler) override;
   void set_role(Role role) override;
   [[nodiscard]] std::string why_waiting() const override { return adapter_->why_waiting(); }

@@ -135,7 +135,6 @@ std::string seconds_text(std::chrono::milliseconds span) {
 Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context& context,
                          Effects& effects) {
   const auto span = asked_span(lock, request);
-  effects.starts_lease |= span.count() > 0;
   if (context.max_timeout.count() > 0 && span > context.max_timeout) {
     return Fault{FaultKind::denied, "the timeout plus the stop timeout is " + seconds_text(span) +
                                         ", but max_timeout is " +
@@ -143,6 +142,7 @@ Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context
                                         "; shorten them, or add max_timeout=" + seconds_text(span) +
                                         " to the URL on all clients"};
   }
+  effects.asked_span = std::max(effects.asked_span, span);
   if (const auto* post = std::get_if<Post>(&request)) {
     const bool is_behind = !lock.queue.empty() && senior(lock.queue.front().ticket, post->ticket);
     if (post->remove || !is_behind || !context.defers_tickets) {
@@ -252,6 +252,13 @@ std::vector<std::string> mailboxes_of(const StoredLock& before, const StoredLock
     }
   }
   return mailboxes;
+}
+
+std::chrono::milliseconds leased_span(const StoredLock& lock, const Request& request) {
+  const auto* beat = std::get_if<Heartbeat>(&request);
+  const Holder* renewed = beat != nullptr ? lock.durable.value->find(beat->token) : nullptr;
+  return renewed != nullptr && renewed->client.text != kStandInClient ? span_of(renewed->terms)
+                                                                      : asked_span(lock, request);
 }
 
 bool asks_for_lease(const Request& request) {

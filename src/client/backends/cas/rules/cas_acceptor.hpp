@@ -28,8 +28,11 @@ class CasAcceptor {
   };
   struct Effects {
     bool changed = false;
-    bool starts_lease = false;      // The client has asked for a grant or a ticket of its own.
+    // This is the longest span of the grants and tickets that the client has asked for itself.
+    std::chrono::milliseconds asked_span{};
     std::optional<Holder> evicted;  // This holder was silent for its whole lease.
+
+    [[nodiscard]] bool starts_lease() const { return asked_span.count() > 0; }
   };
 
   [[nodiscard]] Reply serve(StoredLock& lock, const Request& request, const Context& context,
@@ -50,6 +53,9 @@ class CasAcceptor {
 
 // Returns what a reply shows. It lists the head of the queue, and summarizes the rest.
 [[nodiscard]] State shown_state(const StoredLock& lock, bool long_queue = false);
+
+// Returns the longest span of the leases that the request would start or renew.
+[[nodiscard]] std::chrono::milliseconds leased_span(const StoredLock& lock, const Request& request);
 
 // Returns true if the request shows by itself that its client wants to hold the lock.
 [[nodiscard]] bool asks_for_lease(const Request& request);

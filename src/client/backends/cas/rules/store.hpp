@@ -23,6 +23,7 @@
 namespace dexlock {
 
 inline constexpr std::string_view kCasRootKey = "root";
+inline constexpr std::string_view kCasSafeWaitKey = "safe-wait";
 inline constexpr std::string_view kCasRegistryPrefix = "registry/";
 inline constexpr std::string_view kCasLockPrefix = "lock/";
 
@@ -31,6 +32,9 @@ struct CasRead {
   std::string text;
   std::uint32_t timeline = 0;  // This changes whenever the store may have lost writes.
   std::string system;          // This identifies the database. It is read only with the root key.
+  // A store with standbys reads kCasSafeWaitKey together with the root, in one snapshot.
+  std::string safe_wait_version = {};
+  std::string safe_wait_text = {};
 };
 
 struct CasWrite {
@@ -96,6 +100,21 @@ class CasStore {
   // Unlike the others, this handler may be called from inside the call.
   virtual void await_standbys(const Handler<Replication>& handler) {
     handler(Replication::complete);
+  }
+
+  struct StandbySurvey {
+    std::string position;
+    // This covers every connected standby, but it is `complete` for synchronous ones whose progress
+    // is hidden. They have reached the position once a later write has been acknowledged.
+    Replication progress = Replication::complete;
+    std::uint32_t connected = 0;
+    bool has_lagging_slot = false;  // The store keeps its log for a disconnected standby.
+  };
+  // Reports whether the standbys have reached a position in the store's log, and does not wait. An
+  // empty position stands for the end of the log. The handler may be called from inside the call.
+  virtual void survey_standbys(const std::string& /*position*/,
+                               const Handler<StandbySurvey>& handler) {
+    handler(StandbySurvey{});
   }
 
   // The write check calls this if the root is absent. The result is false if keys cannot be written

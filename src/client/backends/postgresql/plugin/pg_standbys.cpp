@@ -1,5 +1,7 @@
 #include "client/backends/postgresql/plugin/pg_standbys.hpp"
 
+#include <cstdint>
+#include <cstdlib>
 #include <utility>
 
 namespace dexlock {
@@ -18,6 +20,27 @@ std::string standby_progress_query() {
          ") END FROM coalesce(nullif($1, '')::pg_lsn, pg_current_wal_flush_lsn()) AS goal";
 }
 
+// Every user can see this. A commit waits for all standbys if they are all listed as synchronous,
+// and if there are no more of them than it needs.
+constexpr const char* kPgAllSynchronous =
+    "(SELECT bool_and(ARRAY['*', nullif(lower(application_name), '')] && "
+    "regexp_split_to_array(lower(current_setting('synchronous_standby_names')), '[ ,()\"]+')) AND "
+    "count(*) <= coalesce(substring(current_setting('synchronous_standby_names'), "
+    "'^[A-Za-z ]*([0-9]+) *[(]')::int, 1) FROM pg_stat_replication)";
+
+// An asynchronous standby can be promoted even if there is a synchronous one.
+std::string standby_survey_query() {
+  return std::string("SELECT goal, CASE WHEN behind THEN 'behind' WHEN hidden AND ") +
+         kPgAllSynchronous +
+         " IS NOT TRUE THEN 'unknown' END, connected, EXISTS (SELECT FROM pg_replication_slots "
+         "WHERE "
+         "slot_type = 'physical' AND NOT active AND restart_lsn < goal) FROM "
+         "coalesce(nullif($1, '')::pg_lsn, pg_current_wal_flush_lsn()) AS goal, LATERAL (SELECT "
+         "count(*) AS connected, bool_or(flushed < goal) AS behind, bool_or(flushed IS NULL) AS "
+         "hidden FROM " +
+         kPgStandbys + ") AS progress";
+}
+
 Result<CasStore::Replication> replication_in(const Result<PgOutcome>& row) {
   using enum CasStore::Replication;
   if (row && row->error_code() == "42501") {
@@ -34,6 +57,20 @@ Result<CasStore::Replication> replication_in(const Result<PgOutcome>& row) {
 void PgStandbys::await(const Handler& handler) {
   poll(waits_.insert(waits_.end(),
                      Wait{handler, std::chrono::steady_clock::now() + kPgStandbyLimit}));
+}
+
+void PgStandbys::survey(const std::string& position,
+                        const CasStore::Handler<CasStore::StandbySurvey>& handler) {
+  pool_.call({standby_survey_query(), {position}}, [handler](const Result<PgOutcome>& row) {
+    const auto progress = replication_in(row);
+    if (!progress) {
+      handler(std::unexpected(progress.error()));
+      return;
+    }
+    const auto connected = std::strtoul(row->at(0, 2).c_str(), nullptr, 10);
+    handler(CasStore::StandbySurvey{row->at(0, 0), *progress, static_cast<std::uint32_t>(connected),
+                                    row->at(0, 3) == "t"});
+  });
 }
 
 // The first poll only sets the goal, so another one follows however slow the server is.

@@ -1,4 +1,4 @@
-// Waits briefly until the connected standbys have every write that has been acknowledged.
+// Checks whether the standbys have the writes that have been acknowledged.
 //
 // Threads: the event loop's.
 #pragma once
@@ -27,7 +27,10 @@ class PgStandbys {
 
   PgStandbys(PluginLoop& loop, CallPool<PgConnection>& pool) : loop_(loop), pool_(pool) {}
 
+  // These implement CasStore::await_standbys() and CasStore::survey_standbys().
   void await(const Handler& handler);
+  void survey(const std::string& position,
+              const CasStore::Handler<CasStore::StandbySurvey>& handler);
 
  private:
   struct Wait {

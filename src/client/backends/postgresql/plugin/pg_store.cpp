@@ -68,6 +68,16 @@ void append_element(std::string& array, std::string_view element) {
   array += "\"}";
 }
 
+std::string read_text(const std::string& table, bool is_root) {
+  const std::string columns = std::string("SELECT t.version, t.value, ") + kTimeline;
+  const std::string source = " FROM (SELECT) AS one LEFT JOIN " + table + " AS t ON t.key = $1";
+  if (!is_root) {
+    return columns + source;
+  }
+  return columns + ", (SELECT system_identifier FROM pg_control_system()), s.version, s.value" +
+         source + " LEFT JOIN " + table + " AS s ON s.key = '" + std::string(kCasSafeWaitKey) + "'";
+}
+
 // This skips locked rows, so batches cannot deadlock and a blocked row does not delay the others.
 std::string batch_update_text(const std::string& table) {
   return "UPDATE " + table +
@@ -109,15 +119,11 @@ class PgStore final : public CasStore {
           handler, [=, this] { read(key, handler); }, is_root ? Result<CasRead>() : no_table());
       return;
     }
-    const std::string text =
-        std::string("SELECT version, value, ") + kTimeline +
-        (is_root ? ", (SELECT system_identifier FROM pg_control_system())" : "") +
-        " FROM (SELECT) AS one LEFT JOIN " + table_.name() + " ON key = $1";
-    call({text, {key}, is_root ? nullptr : "dex_lock_read"},
+    call({read_text(table_.name(), is_root), {key}, is_root ? nullptr : "dex_lock_read"},
          [handler = std::move(handler)](const Result<PgOutcome>& row) {
            if (succeeded(row, handler)) {
              handler(CasRead{row->at(0, 0), row->at(0, 1), number_in<std::uint32_t>(row->at(0, 2)),
-                             row->at(0, 3)});
+                             row->at(0, 3), row->at(0, 4), row->at(0, 5)});
            }
          });
   }
@@ -177,6 +183,11 @@ class PgStore final : public CasStore {
   }
 
   void await_standbys(const Handler<Replication>& handler) override { standbys_.await(handler); }
+
+  void survey_standbys(const std::string& position,
+                       const Handler<StandbySurvey>& handler) override {
+    standbys_.survey(position, handler);
+  }
 
   void check_table(const Handler<bool>& handler) override {
     if (!table_.name().empty()) {

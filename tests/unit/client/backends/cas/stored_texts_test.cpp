@@ -12,6 +12,7 @@
 #include "client/backends/cas/rules/cas_root.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/backends/cas/rules/registry.hpp"
+#include "client/backends/cas/rules/safe_wait.hpp"
 #include "client/backends/cas/rules/stored_lock.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/record/record_text.hpp"
@@ -65,6 +66,25 @@ TEST(CasRootText, UsesTheSecondFormatOnlyForItsFeatures) {
   for (const char* tail : {" 1 lossy 0 0 -", " 0 lossless 0 0 -", " 2 lossy 2 0 -",
                            " 2 maybe 0 0 -", " 2 lossy 0 5 -"}) {
     EXPECT_FALSE(parse_root(head + tail)) << tail;
+  }
+}
+
+TEST(SafeWaitText, ReadsAndWritesTheSample) {
+  const std::string sample = "dex-lock-safe-wait-1 60000 3 2";
+  const CasRoot root = parse_root(kRoot).value();
+  const auto read = [&root](const std::string& text, std::uint32_t timeline = 3) {
+    const auto safe = safe_wait_in(root, {.timeline = timeline,
+                                          .safe_wait_version = text.empty() ? "" : "7",
+                                          .safe_wait_text = text});
+    return safe ? safe_wait_text(*safe) : "refused";
+  };
+  EXPECT_EQ(read(sample), sample);
+  EXPECT_EQ(read(sample, 4), "dex-lock-safe-wait-1 60000 4 0");
+  EXPECT_EQ(read(""), "dex-lock-safe-wait-1 300000 3 0");
+  EXPECT_EQ(read(replaced(sample, "60000", "300001")), "dex-lock-safe-wait-1 300000 3 2");
+  for (const std::string& text : {replaced(sample, "wait-1", "wait-2"), replaced(sample, " 2", ""),
+                                  replaced(sample, "60000", "-1")}) {
+    EXPECT_EQ(read(text), "refused") << text;
   }
 }
 
