@@ -91,6 +91,7 @@ TEST_P(ShellStoreEpochs, LeavesOneAndBeginsTheNext) {
             (std::vector<std::string>{"k a", "k b%2f", "k c", "."}));
   EXPECT_EQ(store->ask("D " + place(2) + " b%2f"), "= 0.0-loaded.0 B/ v4");
   EXPECT_EQ(store->ask("H " + place(2) + " a 0.0-loaded.0 5_0"), "ok 1.0-loaded.5_0");
+  ASSERT_EQ(store->ask(create_lesson()), "ok");
   EXPECT_EQ(store->ask("C " + place(2) + " c 0.0-loaded.0 w 0 C v6"), "ok 1.1-w.0");
   open();
   EXPECT_THAT(greeting_, HasSubstr(" active=" + place(2) + " at="));
