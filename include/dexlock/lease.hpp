@@ -117,9 +117,9 @@ class DEXLOCK_API Lease {
   static void async_release(std::unique_ptr<Lease> lease, std::chrono::milliseconds limit,
                             Executor executor, std::function<void(Result<void>)> done);
 
-  // For a program that ends after its last lease went where the library calls, as by the two calls
-  // above: returns when its connections are closed, or false after `limit`. Requires: no lease is
-  // left, and nobody makes one.
+  // Call this before the program exits. It waits until failed requests have been withdrawn, for as
+  // long as a release may take, and then until the connections are closed. It returns false after
+  // `limit`. No lease may exist or be requested meanwhile.
   static bool wait_for_background(std::chrono::milliseconds limit);
 
   // Releases the lock if it is held. It waits a second for dead servers, and longer for slow ones.

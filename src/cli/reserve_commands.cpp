@@ -17,6 +17,7 @@
 #include "cli/run/die_of.hpp"
 #include "cli/run/outer_runs.hpp"
 #include "cli/run/wait_display.hpp"
+#include "cli/run/withdrawal.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/reservation_json.hpp"
 #include "cli/text/shown_text.hpp"
@@ -166,6 +167,7 @@ ReserveResult wait_for_reservation(const ReserveArguments& arguments) {
       [&result](Result<LockReservation> made) { result.set(std::move(made)); }, stop.get_token());
   const auto signal = display.wait_for(result.fd(), signals, stop);
   auto reservation = result.take();
+  wait_for_withdrawal(signals, arguments.quiet);
   if (is_deadlock && !reservation) {
     reservation = fail(Errc::bad_argument,
                        "the lock is held by the enclosing dex-lock run, so waiting for it would "

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/api/server_condition.hpp"
 #include "failover/children.hpp"
 #include "failover/guard_message.hpp"
 #include "failover/guard_trace.hpp"
@@ -306,7 +307,9 @@ int guard_package(PackageGuardOptions options) {
   }
   // Who has inherited it would seem to be a guard that does not answer.
   ::fcntl(options.listener.get(), F_SETFD, FD_CLOEXEC);
-  return Guard(std::move(options)).go();
+  const int status = Guard(std::move(options)).go();
+  static_cast<void>(Lease::wait_for_background(limit_for_exit(std::chrono::seconds(5))));
+  return status;
 }
 
 }  // namespace dexlock

@@ -220,7 +220,7 @@ examples:
       std::_Exit(static_cast<int>(ExitStatus::not_held));  // threads are at work still
     }
   }
-  static_cast<void>(Lease::wait_for_background(kAgentEndLimit));
+  static_cast<void>(Lease::wait_for_background(limit_for_exit(kAgentEndLimit)));
   return static_cast<int>(ExitStatus::ok);
 }
 

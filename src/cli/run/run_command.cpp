@@ -20,6 +20,7 @@
 #include "cli/run/run_options.hpp"
 #include "cli/run/sentinel.hpp"
 #include "cli/run/waiting.hpp"
+#include "cli/run/withdrawal.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/dropped_keys_text.hpp"
 #include "cli/text/standard_streams.hpp"
@@ -163,10 +164,13 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
     if (acquired.lease) {
       static_cast<void>((*acquired.lease)->release(limit_for_servers(kReleaseLimit)));
     }
+    wait_for_withdrawal(signals, options.quiet);
     return W_EXITCODE(0, *acquired.signal);
   }
   if (!acquired.lease) {
-    return W_EXITCODE(report_refusal(options, acquired), 0);
+    const int status = report_refusal(options, acquired);
+    wait_for_withdrawal(signals, options.quiet);
+    return W_EXITCODE(status, 0);
   }
   Lease& lease = **acquired.lease;
   if (!options.any.empty()) {
@@ -191,7 +195,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
 // unused memory.
 [[noreturn]] void end_run(int wait_status) {
   leave_streams({STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO});
-  static_cast<void>(Lease::wait_for_background(kReleaseLimit));
+  static_cast<void>(Lease::wait_for_background(limit_for_exit(kReleaseLimit)));
   ::_exit(end_like(wait_status));
 }
 

@@ -30,8 +30,8 @@ class HeldLock final : public BlockingLease {
         has_job_(!job.once.empty()),
         facts_(std::make_shared<LeaseFacts>(engine_->engine().runtime(), options.on_lost)) {
     Engine& engine = engine_->engine();
-    auto prepared =
-        preparation ? std::move(*preparation) : prepare_lease(engine, *source.context, options);
+    auto prepared = preparation ? std::move(*preparation)
+                                : prepare_lease(engine, *source.context, options, job.once);
     loop_ = std::make_shared<LeaseLoop>(engine, source.context, std::move(prepared),
                                         std::move(options), std::move(job), facts_);
   }
@@ -65,7 +65,7 @@ class HeldLock final : public BlockingLease {
   }
 
   // `done` is called when the lock is granted, or when the request has failed and the servers have
-  // been told that a late grant is not wanted. It may destroy this object.
+  // had a moment to confirm its withdrawal. It may destroy this object.
   void start_acquire(const std::stop_token& stop, Completion<void> done) {
     on_stop_.emplace(stop, [this] { post([](LeaseLoop& loop) { loop.stop_waiting(); }); });
     post([this, done = std::move(done)](LeaseLoop& loop) mutable {
@@ -73,7 +73,7 @@ class HeldLock final : public BlockingLease {
         if (granted) {
           done(granted);
         } else {
-          // The caller's own limit may have passed, so slow servers get no extra time here.
+          // The caller's own limit may have passed, so the engine waits for slow servers instead.
           start_release(kTidyLimit, [refused = loop_, done, granted](const Result<void>&) {
             refused->verify_refusal(granted.error(), done);
           });

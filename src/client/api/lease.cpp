@@ -2,6 +2,7 @@
 // shared engine.
 #include "dexlock/lease.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 #include "client/api/blocking_lease.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
+#include "client/api/unfinished_engines.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/several_locks.hpp"
@@ -226,6 +228,14 @@ Result<void> answer_wanted(Lease& lease, std::string text, milliseconds limit) {
              : fail(Errc::bad_argument, "answer_wanted() needs a lease on a single lock");
 }
 
-bool Lease::wait_for_background(milliseconds limit) { return SharedEngine::wait_for_none(limit); }
+bool Lease::wait_for_background(milliseconds limit) {
+  const auto began = std::chrono::steady_clock::now();
+  if (wait_for_pending_releases(limit) == PendingReleases::State::awaited) {
+    return false;
+  }
+  drop_pending_releases();
+  const auto used = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - began);
+  return SharedEngine::wait_for_none(limit - std::min(used, limit));
+}
 
 }  // namespace dexlock

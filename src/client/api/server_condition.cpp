@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/api/shared_engine.hpp"
+#include "client/api/unfinished_engines.hpp"
 #include "client/ops/async_lease.hpp"
 #include "client/ops/time_limit.hpp"
 
@@ -38,6 +39,20 @@ std::function<bool()> watch_configuration() {
     const auto current = ClientContext::load();
     return current && !(earlier && earlier->config == current->config);
   };
+}
+
+bool wait_for_releases(std::chrono::milliseconds limit) {
+  return wait_for_pending_releases(limit) != PendingReleases::State::awaited;
+}
+
+std::chrono::milliseconds limit_for_exit(std::chrono::milliseconds usual) {
+  return wait_for_releases({}) ? usual : limit_for_servers(usual);
+}
+
+bool give_up_releases() {
+  const bool had_any = wait_for_pending_releases({}) != PendingReleases::State::none;
+  drop_pending_releases();
+  return had_any;
 }
 
 }  // namespace dexlock

@@ -22,4 +22,12 @@ namespace dexlock {
 // Returns a function that reports whether another valid configuration has replaced the current one.
 [[nodiscard]] std::function<bool()> watch_configuration();
 
+// Waits until the releases in the background are confirmed, or have had as long as a release may
+// take. Returns false after `limit`.
+[[nodiscard]] bool wait_for_releases(std::chrono::milliseconds limit);
+// Returns the limit for Lease::wait_for_background(). It grows only while a release is pending.
+[[nodiscard]] std::chrono::milliseconds limit_for_exit(std::chrono::milliseconds usual);
+// Stops the releases in the background, before an exit. Returns true if there were any.
+bool give_up_releases();
+
 }  // namespace dexlock

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/try.hpp"
+#include "client/api/unfinished_engines.hpp"
 #include "client/host/warn.hpp"
 #include "client/ops/membership_change.hpp"
 #include "client/runtime/system_runtime.hpp"
@@ -53,10 +54,21 @@ struct SharedEngines {
 struct SharedEngine::Core {
   explicit Core(const ClientContext& context)
       : engine(runtime, context,
-               {.complete_change = start_change_completion, .on_warning = warn_once}) {
+               {.complete_change = start_change_completion,
+                .on_warning = warn_once,
+                .on_pending_releases = [this](PendingReleases::State state) {
+                  keep_running(state);
+                }}) {
     runtime.start_file_thread();
   }
 
+  void keep_running(PendingReleases::State state) const {
+    if (const auto shared = handle.lock()) {
+      note_pending_releases(shared, state);
+    }
+  }
+
+  std::weak_ptr<SharedEngine> handle;
   std::atomic<std::size_t> users = 0;
   SystemRuntime runtime;
   LoopLending& lending = runtime.start_lending([this] { return users == 1; });
@@ -112,6 +124,7 @@ std::shared_ptr<SharedEngine> SharedEngine::find_or_start(
     return nullptr;
   }
   std::shared_ptr<SharedEngine> made(new SharedEngine(context));
+  made->core_->handle = made;
   engines.all.push_back(made);
   return made;
 }

@@ -1,5 +1,5 @@
 // The engine that all leases and observers of one configuration share within a process. It runs on
-// a background thread for as long as any of them exists.
+// a background thread for as long as any of them exists, or a release is pending.
 //
 // Invariants:  a child of fork() never uses its parent's engines.
 // Threads:     any.

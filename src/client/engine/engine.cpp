@@ -118,6 +118,7 @@ void Engine::on_group_saved(const Result<void>& saved) {
 void Engine::on_fatal(const Error& error) {
   failed_ = true;
   fatal_ = error;
+  runtime_.post(alive_.only([this] { pending_releases_.clear(); }));
   users_.notify_all([&error](User& user) { user.on_fatal(error); });
 }
 

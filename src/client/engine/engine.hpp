@@ -18,6 +18,7 @@
 #include "client/engine/admission.hpp"
 #include "client/engine/cluster.hpp"
 #include "client/engine/local_queues.hpp"
+#include "client/engine/pending_releases.hpp"
 #include "client/engine/renewal_schedule.hpp"
 #include "client/engine/runtime.hpp"
 #include "client/engine/subscribers.hpp"
@@ -36,6 +37,7 @@ struct EngineOptions {
   std::function<void(const std::string&)> on_warning = {};
   // The warnings also say, once, that the configured list is outdated or leads to other locks.
   bool reports_changes = false;
+  std::function<void(PendingReleases::State)> on_pending_releases = {};
 };
 
 class Engine final : private Cluster::Follower {
@@ -63,6 +65,7 @@ class Engine final : private Cluster::Follower {
   [[nodiscard]] LocalQueues& local_queues() { return local_queues_; }
   [[nodiscard]] RenewalSchedule& renewals() { return renewals_; }
   [[nodiscard]] Admission& admission() { return admission_; }
+  [[nodiscard]] PendingReleases& pending_releases() { return pending_releases_; }
   [[nodiscard]] std::size_t users() const { return users_.size(); }
 
   // Any thread may call these.
@@ -89,6 +92,7 @@ class Engine final : private Cluster::Follower {
   RenewalSchedule renewals_{cluster_};
   Admission admission_{cluster_};
   LocalQueues local_queues_;
+  PendingReleases pending_releases_{cluster_, options_.on_pending_releases};
   bool opened_ = false;
   bool ready_ = false;
   std::optional<Error> fatal_;

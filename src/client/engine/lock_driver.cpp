@@ -134,6 +134,11 @@ void LockDriver::acquire(Patience patience) {
   carry_out(session_.acquire(patience, input_time(), cluster_.all_up()));
 }
 
+void LockDriver::set_paused(bool paused) {
+  is_paused_ = paused;
+  schedule_timer();
+}
+
 void LockDriver::release() {
   wants_news_ = false;
   carry_out(session_.release(input_time()));
@@ -277,7 +282,7 @@ void LockDriver::carry_out(const SessionOutput& output) {
 
 void LockDriver::schedule_timer() {
   const auto at = session_.wake_at();
-  if (!at) {
+  if (!at || is_paused_) {
     timer_.cancel();
     return;
   }

@@ -40,6 +40,9 @@ class LockDriver final : private Cluster::Follower {
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const ClientId& client() const { return client_; }
+  void set_handlers(Handlers handlers) { handlers_ = std::move(handlers); }
+  // A paused driver handles replies, but sets no timer and therefore repeats no attempt.
+  void set_paused(bool paused);
   void resume(const Saved& saved) { session_.resume(saved); }
   void acquire(Patience patience);
   void renew() { carry_out(session_.renew(input_time())); }
@@ -90,6 +93,7 @@ class LockDriver final : private Cluster::Follower {
   bool set_back_ = false;    // the servers know less than was remembered
   bool wants_news_ = false;  // as soon as it has to wait
   bool listens_;             // and while it holds the lock
+  bool is_paused_ = false;
   Handlers handlers_;
   Session session_;
   std::shared_ptr<const Cluster::Asker> asker_;  // of the present members
@@ -102,7 +106,7 @@ class LockDriver final : private Cluster::Follower {
 
 // The shortest lease that anybody may ask for.
 inline constexpr std::chrono::milliseconds kShortestLease{100};
-// Fast servers get this long for a release whose outcome is not reported.
+// A caller waits this long for fast servers to confirm a release whose outcome is not reported.
 inline constexpr std::chrono::milliseconds kTidyLimit{1'000};
 
 }  // namespace dexlock

@@ -12,6 +12,7 @@
 #include "client/ops/stored_value.hpp"
 #include "os/duration_text.hpp"
 #include "protocol/lease/timing.hpp"
+#include "protocol/record/change.hpp"
 
 namespace dexlock {
 namespace {
@@ -126,7 +127,8 @@ class GetLock final : public LockOperation {
       return;
     }
 
-    run_release_step(own_limit(kTidyLimit), [this](bool) { finish(); });
+    run_release_step(own_limit(options_.patience ? kTidyLimit : kShortestCall),
+                     [this](bool) { finish(); });
   }
 
   void finish() {
@@ -139,7 +141,45 @@ class GetLock final : public LockOperation {
     if (is_news_) {
       remarks_.warnings.push_back(reason_);
     }
-    complete(done_, outcome());
+    auto result = outcome();
+    if (!(result && result->held) && may_have_left_grant()) {
+      withdraw_grant(std::move(result));
+    } else {
+      complete(done_, std::move(result));
+    }
+  }
+
+  // A caller that has chosen the length of the call leaves the grant to its next call.
+  [[nodiscard]] bool may_have_left_grant() const {
+    return !options_.patience && !renews_ && !lapsed_ && !was_refused_ && !error() &&
+           driver() != nullptr && !driver()->session().proposed_grant().text.empty();
+  }
+
+  // The calls of an owner share one client ID. The work under an earlier hold that was lost may
+  // still be stopping, so neither that hold nor a grant that has replaced it may be released.
+  void withdraw_grant(Result<GetOutcome> result) {
+    const Saved& before = lock_.saved;
+    const auto change = [client = before.client, op = driver()->session().proposed_grant(),
+                         is_first = before.token.value == 0 && !before.maybe_listed](
+                            const Record& base, ReleaseSpec spec) {
+      const Holder* mine = base.find(client);
+      const bool is_new = mine != nullptr && mine->op == op && mine->mode == Mode::exclusive &&
+                          !(base.last && base.last->client == client);
+      spec.client = client;
+      spec.token = mine != nullptr && (is_first || is_new) ? mine->token : FencingToken{};
+      return release(base, std::move(spec));
+    };
+    const auto on_event = [this](const Event& event) {
+      if (std::holds_alternative<Amended>(event) || std::holds_alternative<NotAmended>(event)) {
+        end_step();
+      }
+    };
+    drop_driver();
+    run_step({.limit = TimeLimit::at_least(kShortestCall),
+              .begin = [this, change] { drive_as_bystander().amend(Alter{.change = change}); },
+              .on_event = on_event,
+              .ends_if_hopeless = true},
+             [this, result = std::move(result)](bool) { complete(done_, result); });
   }
 
   // The holder may be dead according to servers that are slower this time than they were before.
@@ -242,9 +282,11 @@ class GetLock final : public LockOperation {
     } else if (std::holds_alternative<Viewed>(event)) {
       on_viewed();
     } else if (const auto* busy = std::get_if<Busy>(&event)) {
+      was_refused_ = true;
       reason_ = busy_text(*busy, options_.sharing);
       end_unless_dead(busy->record);
     } else if (const auto* closed = std::get_if<Closed>(&event)) {
+      was_refused_ = true;
       reason_ = closed_text(*closed);
       is_news_ = !may_open(*closed);
       if (closed->declined == Declined::set_back) {
@@ -288,6 +330,7 @@ class GetLock final : public LockOperation {
 
   void try_to_acquire() {
     is_trying_ = true;
+    was_refused_ = false;
     driver()->acquire(Patience::once);
   }
 
@@ -374,8 +417,9 @@ class GetLock final : public LockOperation {
   Completion<GetOutcome> done_;
   TimeLimit limit_;
   std::optional<AssumedDelay> delay_;
-  bool is_trying_ = false;  // The call has tried to acquire the lock, and has not only read it.
-  bool renews_ = false;     // the caller holds the lock when the call begins
+  bool is_trying_ = false;    // The call has tried to acquire the lock, and has not only read it.
+  bool renews_ = false;       // the caller holds the lock when the call begins
+  bool was_refused_ = false;  // The servers have refused the latest attempt.
   bool fresh_ = false;
   bool lapsed_ = false;
   bool yielding_ = false;  // to those with a shorter delay

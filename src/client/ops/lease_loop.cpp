@@ -11,6 +11,7 @@
 #include "client/ops/record_description.hpp"
 #include "protocol/lease/timing.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
 #include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
@@ -21,6 +22,9 @@ constexpr std::chrono::seconds kListens{1};
 // A single try waits this long for the group, which is enough for a slow login and for a usual
 // membership change. Copying very many locks can take minutes.
 constexpr std::chrono::seconds kTryGroupLimit{16};
+// A process that exits waits this much longer for a withdrawal. Together with kTidyLimit, that is
+// as long as a command waits for a release.
+constexpr std::chrono::seconds kWithdrawalLimit{4};
 
 Result<void> unknown_value() {
   return fail(Errc::outcome_unknown,
@@ -49,8 +53,8 @@ std::string local_queue_name(std::string name, const Claim& claim) {
 }  // namespace
 
 LeasePreparation prepare_lease(Engine& engine, const LeaseContext& context,
-                               const LeaseOptions& options) {
-  LeasePreparation prepared{.client = engine.runtime().new_client_id(),
+                               const LeaseOptions& options, std::string_view job_key) {
+  LeasePreparation prepared{.client = job_client(engine.runtime().new_client_id(), job_key),
                             .seen_file = key_file_name(options.name)};
   prepared.seen =
       engine.seen().find(prepared.seen_file, context.client.memory, engine.runtime().steady_now());
@@ -152,6 +156,9 @@ void LeaseLoop::close() {
   renewal_overdue_.cancel();
   renewal_.leave();
   local_place_.leave();
+  if (driver_ && given_up_ && !released_ && !engine_.has_failed()) {
+    leave_release_to_engine();
+  }
   admission_.leave();
   quiet_.reset();
   addressing_.reset();
@@ -160,6 +167,23 @@ void LeaseLoop::close() {
   options_ = {};
   job_ = {};
   facts_.reset();
+}
+
+// A holder has already waited for as long as it chose to, so only a withdrawal delays an exit.
+void LeaseLoop::leave_release_to_engine() {
+  PendingReleases::Release release{.driver = std::move(driver_)};
+  if (admission_.waits()) {
+    release.start = queued_job_done_ ? &LockDriver::finish : &LockDriver::release;
+  }
+  if (!taken_) {
+    const TimeLimit limit(kWithdrawalLimit, 2 * options_.timeout);
+    release.time_left = [deadline =
+                             OperationDeadline(cluster_, name_, limit,
+                                               tolerated_silence(options_.timeout))]() mutable {
+      return deadline.next_check();
+    };
+  }
+  engine_.pending_releases().add(std::move(release));
 }
 
 // A request that may be refused or may replace others has to reach the servers immediately.
@@ -193,9 +217,10 @@ void LeaseLoop::start_driver() {
   if (options_.try_once && !options_.wait && acquiring_) {
     acquiring_->cancel_expiry();
   }
-  driver_.emplace(cluster_, prepared_,
-                  LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
-                                       .on_fault = [this] { on_fault(); }});
+  driver_ = std::make_unique<LockDriver>(
+      cluster_, prepared_,
+      LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
+                           .on_fault = [this] { on_fault(); }});
   if (!given_up_ && !refuses_fifo()) {
     ask();
   }
@@ -436,6 +461,7 @@ void LeaseLoop::release(TimeLimit limit, bool job_done, Done done) {
     admission_.leave();
     send_release(job_done);
   } else if (!admission_.waits()) {
+    queued_job_done_ = job_done;
     engine_.admission().release(admission_, [this, job_done] { send_release(job_done); });
   }
 }

@@ -45,6 +45,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void release(TimeLimit limit, bool job_done, Done done);
   // Reports `refusal`, or the outage that has only made the lock look busy.
   void verify_refusal(Error refusal, Done done);
+  // The engine finishes a release that has not been confirmed yet.
   void close();
   // Until close(): a function, or the mark of its work.
   [[nodiscard]] bool keeps_of_holder() const {
@@ -60,6 +61,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   void request_admission();
   void start_driver();
   void send_release(bool job_done);
+  void leave_release_to_engine();
   bool refuses_fifo();
   void ask();
 
@@ -132,7 +134,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   bool asks_first_ = false;  // whoever has the lock to stop, before it asks for it
   std::shared_ptr<LeaseFacts> facts_;
   LockDriverOptions prepared_;
-  std::optional<LockDriver> driver_;
+  std::unique_ptr<LockDriver> driver_;
   RenewalSchedule::Entry renewal_;
   Timer renewal_overdue_{runtime_, [this] { publish_problems(); }};
   LocalQueues::Entry local_place_;
@@ -160,6 +162,7 @@ class LeaseLoop final : public Engine::User, public std::enable_shared_from_this
   std::list<PendingOutcome> releasing_;
   std::optional<Result<void>> released_;
   bool job_done_ = false;
+  bool queued_job_done_ = false;  // The release that waits for admission records the job.
   std::size_t keys_to_drop_ = 0;  // Recording the job drops this many old keys.
 
   Nanoseconds started_;               // This is a time on the boot clock.

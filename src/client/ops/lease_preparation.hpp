@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "client/engine/engine.hpp"
 #include "dexlock/lease.hpp"
@@ -34,6 +35,7 @@ struct LeasePreparation {
 
 // Also marks the holder on this host if `options` say where its work runs.
 [[nodiscard]] LeasePreparation prepare_lease(Engine& engine, const LeaseContext& context,
-                                             const LeaseOptions& options);
+                                             const LeaseOptions& options,
+                                             std::string_view job_key = {});
 
 }  // namespace dexlock

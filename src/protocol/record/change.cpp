@@ -4,6 +4,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/record_text.hpp"
 #include "protocol/record/reservation.hpp"
@@ -142,8 +143,8 @@ Change passed_on(Record next, const ReleaseSpec& spec) {
   next.op = spec.op;
   drop_expired_reservations(next, spec.now);
   if (next.gate.state == GateState::open) {
-    change.heir = grant_to(next, heirs(next, admissible(next, spec.waiting, spec.now)), spec.epoch,
-                           spec.holders_max);
+    const auto waiting = without_done_jobs(admissible(next, spec.waiting, spec.now), next.done);
+    change.heir = grant_to(next, heirs(next, waiting), spec.epoch, spec.holders_max);
   }
   change.next = std::move(next);
   return change;
@@ -273,7 +274,8 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
     return ticket.claim.client == spec.claim.client;
   };
   const auto mine = std::ranges::find_if(waiting, same_client);
-  const std::vector<Ticket> seniors = admissible(base, {waiting.begin(), mine}, spec.now);
+  const std::vector<Ticket> seniors =
+      without_done_jobs(admissible(base, {waiting.begin(), mine}, spec.now), base.done);
   const Holder* own = base.find(spec.claim.client);
   const bool inherited = own != nullptr && own->ticket;
   if (seniors.empty() || base.version > kRecordVersion || base.gate.state != GateState::open ||

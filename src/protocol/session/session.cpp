@@ -245,6 +245,8 @@ void Session::before_sending(SessionOutput& output, const Request& request, Inst
     listed_ = std::max(listed_, fast ? Listed::for_good : Listed::until_released);
     output.save = true;
     acquiring->sent = acquiring->sent.value_or(now);
+    proposed_grant_ = acquiring->op;
+    has_sent_fast_ = has_sent_fast_ || fast;
   } else if (const auto* handing_over = std::get_if<HandingOver>(&task_)) {
     task_ = Releasing{handing_over->op};  // whatever becomes of it
     renewals_.end();
@@ -359,7 +361,8 @@ void Session::next_step(SessionOutput& output, Instant now) {
     start_acquire(output, now);
   } else if (acquiring != nullptr || std::holds_alternative<Viewing>(task_)) {
     look(output, now);
-  } else if (std::holds_alternative<Releasing>(task_)) {
+  } else if (const auto* releasing = std::get_if<Releasing>(&task_)) {
+    post(output, releasing->removal);  // It may have been lost together with the last attempt.
     start_release(output, now);
   } else if (std::holds_alternative<Amending>(task_)) {
     start_amend(output, now);

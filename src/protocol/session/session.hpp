@@ -221,6 +221,8 @@ class Session {
   [[nodiscard]] bool holds(Instant now) const { return belief() && belief()->holds(now); }
   [[nodiscard]] const std::optional<Belief>& belief() const { return renewals_.belief(); }
   [[nodiscard]] FencingToken token() const { return token_; }
+  // Names the latest grant that this session has proposed for itself. It is empty if there is none.
+  [[nodiscard]] const OpId& proposed_grant() const { return proposed_grant_; }
   // Newest ballot of this session's that it knows to be chosen.
   [[nodiscard]] const Ballot& granted_at() const { return granted_at_; }
   [[nodiscard]] Saved saved() const;
@@ -290,6 +292,7 @@ class Session {
   struct Releasing {
     OpId handed_over;  // the operation of a hand-over that may have been chosen
     std::optional<ReleaseEvidence> evidence{};  // It exists if the lock was held until the release.
+    std::optional<Post> removal{};              // This withdraws the ticket of a waiter.
   };
   struct Viewing {};
   struct Amending {
@@ -382,6 +385,8 @@ class Session {
   bool heed(SessionOutput& output, Instant now);
   void hear(SessionOutput& output, const Boxed<Plea>& plea, bool newer);
   void give_up(SessionOutput& output, Event why, Instant now);
+  [[nodiscard]] bool is_passed_over() const;
+  void on_ticket_withdrawn(SessionOutput& output, Instant now);
 
   // session_amend.cpp: changes made on purpose, by the holder or by others
   void start_hand_over(SessionOutput& output, Instant now);
@@ -411,6 +416,8 @@ class Session {
   std::set<OpId> heard_;       // pleas
   std::optional<OpId> newer_;  // the latest newer one that it knows; nothing: not asked yet
   Listed listed_ = Listed::no;
+  OpId proposed_grant_;
+  bool has_sent_fast_ = false;
   // How many grants there were by the last of this client's; nothing: an earlier process had that.
   std::optional<std::uint32_t> last_grant_ = 0;
 

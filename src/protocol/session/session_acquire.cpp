@@ -303,6 +303,10 @@ void Session::on_look_reply(SessionOutput& output, std::size_t server, bool answ
   }
   look_.reset();
   attempt_started_.reset();
+  if (std::holds_alternative<Releasing>(task_)) {
+    on_ticket_withdrawn(output, now);
+    return;
+  }
   if (!std::holds_alternative<Acquiring>(task_)) {
     task_ = Nothing{};
     output.events.emplace_back(Viewed{});

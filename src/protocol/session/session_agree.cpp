@@ -7,6 +7,7 @@
 #include "base/invariant.hpp"
 #include "protocol/paxos/choose.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
 #include "protocol/session/session.hpp"
 
 namespace dexlock {
@@ -53,6 +54,33 @@ void Session::give_up(SessionOutput& output, Event why, Instant now) {
   output.save = true;
   std::ranges::move(release.sends, std::back_inserter(output.sends));
   std::ranges::move(release.events, std::back_inserter(output.events));
+}
+
+// Returns true if this client's job is done, and no client that it knows of would hand it the lock.
+// It can then leave without a write, in which the many waiters for one job would compete. A client
+// whose ID names no job may have an earlier version, which does not skip such waiters.
+bool Session::is_passed_over() const {
+  const State* chosen =
+      is_job_client(setup_.claim.client) ? surely_chosen(view_.states()) : nullptr;
+  if (chosen == nullptr || done_job(record_of(*chosen), setup_.job) == nullptr ||
+      view_.any_lists_me()) {
+    return false;
+  }
+  const auto has_job = [](const Ticket& ticket) { return is_job_client(ticket.claim.client); };
+  return std::ranges::all_of(view_.states(), [&](const std::optional<State>& state) {
+    return !state ||
+           (std::ranges::all_of(record_of(*state).holders, is_job_client, &Holder::client) &&
+            std::ranges::all_of(state->tickets, has_job));
+  });
+}
+
+void Session::on_ticket_withdrawn(SessionOutput& output, Instant now) {
+  if (is_passed_over()) {
+    task_ = Nothing{};
+    output.events.emplace_back(Released{});
+  } else {
+    start_release(output, now);
+  }
 }
 
 SessionOutput Session::finish(std::uint64_t at, Instant now) {

@@ -4,6 +4,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
 #include "protocol/record/ticket_lists.hpp"
 #include "protocol/session/session.hpp"
 
@@ -211,6 +212,9 @@ void Session::on_confirmed(SessionOutput& output, const Chosen& chosen, Instant 
 
 SessionOutput Session::release(Instant now) {
   SessionOutput output;
+  if (std::holds_alternative<Releasing>(task_) && look_) {
+    return output;  // The servers are about to confirm the removal of the ticket.
+  }
   const bool was_held = holds(now);
   // A lock is only handed to the head of the queue. The others need not write to the record, where
   // thousands that give up together would compete with each other and with the holder.
@@ -230,14 +234,24 @@ SessionOutput Session::release(Instant now) {
     sticky_.reset();
   }
   conflicts_ = 0;
-  post(output, place_.drop_ticket());
+  const AttemptId removal_attempt = side_attempt_;
+  const auto removal = place_.drop_ticket();
+  post(output, removal);
   post(output, place_.leave());
   if (!was_listed) {
     task_ = Nothing{};
     output.events.emplace_back(Released{});
     return output;
   }
-  start_release(output, now);
+  if (removal) {
+    std::get<Releasing>(task_).removal = removal;
+  }
+  if (removal && is_passed_over()) {
+    look_.emplace(removal_attempt, setup_.servers);
+    attempt_started_ = now.boot;
+  } else {
+    start_release(output, now);
+  }
   return output;
 }
 
@@ -248,8 +262,10 @@ ReleaseEvidence* Session::release_evidence() {
 
 void Session::start_release(SessionOutput& output, Instant now) {
   const bool again = record_ && record_->last && record_->last->client == setup_.claim.client;
+  // The fast request of a client that gives up may still be on its way, on an earlier connection.
+  const bool opens = token_.value != 0 || !has_sent_fast_;
   Operation operation{
-      .intent = Intent::plain, .want_sticky = setup_.sticky_promises && again, .open = true};
+      .intent = Intent::plain, .want_sticky = setup_.sticky_promises && again, .open = opens};
   std::optional<Sticky> sticky = std::exchange(sticky_, std::nullopt);
   const bool stores_result = done_ || outcome_;
   if (stores_result && !setup_.queues && setup_.saves_promise) {
@@ -264,6 +280,10 @@ void Session::start_release(SessionOutput& output, Instant now) {
   }
   plain_sticky_.reset();
   if (sticky && !waiting.empty()) {
+    waiting = without_done_jobs(std::move(waiting), sticky->base->done);
+    if (done_) {
+      waiting = without_done_jobs(std::move(waiting), {*done_});
+    }
     const TicketLists lists = shown_since(granted_at_, view_.states());
     std::erase_if(waiting, [&](const Ticket& ticket) { return !lists.any_shows(ticket); });
     if (std::ranges::any_of(heirs(Record{}, waiting), [&](const Ticket& heir) {

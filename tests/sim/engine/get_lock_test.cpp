@@ -68,6 +68,53 @@ class GetLockRules : public EngineTest {
   Remarks remarks;
 };
 
+class GetLockWithoutReplies : public GetLockRules {
+ protected:
+  // The replies stop when the servers grant the lock, and return after the call's limit.
+  void fail_after_grant(const OneShotOptions& options) {
+    const std::uint64_t grants = record().count;
+    const auto set_replies = [this](auto change) {
+      for (const Server* server : servers) {
+        (sim.network.*change)(me.host.index(), server->index(), Direction::to_client);
+      }
+    };
+    std::function<void()> watch = [&] {
+      if (record().count == grants) {
+        sim.after(10us, watch);
+      } else {
+        set_replies(&Network::cut);
+        sim.after(6s, [set_replies] { set_replies(&Network::mend); });
+      }
+    };
+    sim.after(10us, watch);
+    EXPECT_FALSE(holds(me, options));
+  }
+
+  const Record& record() { return sim.checkers.lock("job").newest(); }
+};
+
+TEST_F(GetLockWithoutReplies, AFailedCallReleasesItsOwnGrant) {
+  fail_after_grant(terms(30s));
+  EXPECT_TRUE(record().is_free());
+}
+
+TEST_F(GetLockWithoutReplies, AFailedCallReleasesItsOwnGrantAfterEarlierRefusals) {
+  ASSERT_TRUE(holds(other));
+  ASSERT_FALSE(holds(me));
+  ASSERT_TRUE(release(other));
+  fail_after_grant(terms(30s));
+  EXPECT_TRUE(record().is_free());
+  EXPECT_TRUE(holds(me));
+}
+
+TEST_F(GetLockWithoutReplies, AFailedCallDoesNotEndTheStopTimeoutOfAnEarlierHold) {
+  ASSERT_TRUE(holds(me, terms(30s, 1min)));
+  advance(31s);
+  ASSERT_FALSE(holds(me, terms(30s, 1min)));
+  fail_after_grant(terms(30s, 1min));
+  EXPECT_FALSE(holds(other));
+}
+
 // Such a host follows a minority of its list only when it has given up on all the other servers.
 TEST_F(GetLockRules, ALoopOnANewHostFollowsARecoveryAlthoughLostServersAreSilent) {
   for (const std::size_t silent : {4U, 1U}) {

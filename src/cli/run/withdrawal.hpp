@@ -1,0 +1,14 @@
+// A command that has given up its request for a lock waits until the servers confirm that.
+//
+// Threads: one.
+#pragma once
+
+#include "cli/run/caught_signals.hpp"
+
+namespace dexlock {
+
+// Waits as long as a release may take, or until a signal arrives. Unless `quiet` is set, it prints
+// a warning if the servers have not confirmed the withdrawal by then.
+void wait_for_withdrawal(const CaughtSignals& signals, bool quiet);
+
+}  // namespace dexlock

@@ -1,0 +1,85 @@
+#include "client/api/unfinished_engines.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <cstdlib>
+#include <map>
+#include <ranges>
+#include <vector>
+
+#include "client/api/shared_engine.hpp"
+#include "os/longest_wait.hpp"
+#include "os/mutex.hpp"
+#include "os/of_this_process.hpp"
+
+namespace dexlock {
+namespace {
+
+using ReleaseState = PendingReleases::State;
+
+// A program that returns from main() waits this long for pending releases, and then for the thread.
+constexpr std::chrono::seconds kReleasesAtExitLimit{5};
+constexpr std::chrono::seconds kThreadAtExitLimit{1};
+
+struct UnfinishedEngines {
+  Mutex mutex;
+  std::condition_variable changed;
+  std::map<std::shared_ptr<EngineHandle>, ReleaseState> states GUARDED_BY(mutex);
+
+  [[nodiscard]] ReleaseState most_urgent() const REQUIRES(mutex) {
+    return states.empty() ? ReleaseState::none : std::ranges::max(states | std::views::values);
+  }
+
+  [[nodiscard]] std::vector<std::shared_ptr<EngineHandle>> all() {
+    const MutexLock lock(mutex);
+    const auto engines = states | std::views::keys;
+    return {engines.begin(), engines.end()};
+  }
+};
+
+// The program has no object left whose destructor would stop the background thread, and that thread
+// must not be running when libraries such as OpenSSL clean up.
+void finish_releases_at_exit() {
+  if (std::ranges::any_of(of_this_process<UnfinishedEngines>().all(), &EngineHandle::in_callback)) {
+    return;
+  }
+  static_cast<void>(wait_for_pending_releases(kReleasesAtExitLimit));
+  drop_pending_releases();
+  static_cast<void>(SharedEngine::wait_for_none(kThreadAtExitLimit));
+}
+
+}  // namespace
+
+void note_pending_releases(const std::shared_ptr<EngineHandle>& engine, ReleaseState state) {
+  [[maybe_unused]] static const int kRegistered = std::atexit(finish_releases_at_exit);
+  auto& engines = of_this_process<UnfinishedEngines>();
+  const MutexLock lock(engines.mutex);
+  if (state == ReleaseState::none) {
+    engines.states.erase(engine);
+  } else {
+    engines.states[engine] = state;
+  }
+  engines.changed.notify_all();
+}
+
+ReleaseState wait_for_pending_releases(std::chrono::milliseconds limit) {
+  auto& engines = of_this_process<UnfinishedEngines>();
+  MutexLock lock(engines.mutex);
+  const auto end = std::chrono::steady_clock::now() + countable(limit);
+  while (engines.most_urgent() == ReleaseState::awaited &&
+         engines.changed.wait_until(lock, end) == std::cv_status::no_timeout) {
+  }
+  return engines.most_urgent();
+}
+
+void drop_pending_releases() {
+  auto& engines = of_this_process<UnfinishedEngines>();
+  // Without a reference of its own, this thread never has to wait for a stalled event loop.
+  const MutexLock lock(engines.mutex);
+  for (const auto& handle : engines.states | std::views::keys) {
+    Engine& engine = handle->engine();
+    engine.runtime().post([&engine] { engine.pending_releases().clear(); });
+  }
+}
+
+}  // namespace dexlock

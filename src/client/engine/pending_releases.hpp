@@ -1,0 +1,68 @@
+// Finishes the releases that their callers no longer wait for. Most of them withdraw a request that
+// has failed or was canceled, and that the servers may have granted or may still grant.
+//
+// Invariants:  a release removes only the client ID of its own driver, which no other request uses;
+//              one release for each lock retries at a time, so an outage causes little traffic.
+// Threads:     the event loop's.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace dexlock {
+
+class Cluster;
+class LockDriver;
+
+class PendingReleases {
+ public:
+  // A process that is about to exit waits while the state is `awaited`.
+  enum class State { none, overdue, awaited };
+
+  struct Release {
+    std::unique_ptr<LockDriver> driver;
+    // Starts the release. It is empty if the driver has already started it.
+    std::function<void(LockDriver&)> start = {};
+    // Returns the time after which to call it again, or zero once the release is overdue. It is
+    // empty if the release is overdue already.
+    std::function<std::chrono::milliseconds()> time_left = {};
+  };
+
+  // `on_change` may be empty. The destructor does not call it.
+  PendingReleases(Cluster& cluster, std::function<void(State)> on_change);
+  PendingReleases(const PendingReleases&) = delete;
+  PendingReleases& operator=(const PendingReleases&) = delete;
+  ~PendingReleases();
+
+  void add(Release release);
+  // Gives up all releases. A lock that one of them would have freed expires instead.
+  void clear();
+
+  [[nodiscard]] State state() const { return state_; }
+
+ private:
+  struct Entry;
+
+  [[nodiscard]] bool is_useless(const Entry& entry) const;
+  void check(Entry& entry);
+  void remove(const Entry& entry);
+  void resume_next();
+  void publish();
+
+  Cluster& cluster_;
+  std::function<void(State)> on_change_;
+  std::map<std::string, std::list<Entry>> locks_;  // Only the first of each list may be retrying.
+  std::deque<std::string> paused_locks_;
+  std::size_t size_ = 0;
+  std::size_t retrying_ = 0;
+  std::size_t awaited_ = 0;
+  State state_ = State::none;
+};
+
+}  // namespace dexlock

@@ -1,0 +1,44 @@
+#include "protocol/record/job_client.hpp"
+
+#include <algorithm>
+#include <string>
+
+#include "base/digest.hpp"
+
+namespace dexlock {
+namespace {
+
+// The rest of an ID is hexadecimal, apart from the "z" that marks a call of `reserve`.
+constexpr char kJobMark = 'y';
+constexpr std::size_t kJobHashDigits = 7;
+
+std::string job_id_suffix(std::string_view key) {
+  return kJobMark + sha256_hex(key).substr(0, kJobHashDigits);
+}
+
+}  // namespace
+
+ClientId job_client(const ClientId& client, std::string_view key) {
+  return key.empty() ? client : ClientId{std::string(client.text) + job_id_suffix(key)};
+}
+
+bool is_job_client(const ClientId& client) {
+  const std::string_view id(client.text);
+  return id.size() > kJobHashDigits && id[id.size() - kJobHashDigits - 1] == kJobMark;
+}
+
+std::vector<Ticket> without_done_jobs(std::vector<Ticket> waiting,
+                                      const std::vector<DoneJob>& done) {
+  if (std::ranges::none_of(waiting,
+                           [](const Ticket& one) { return is_job_client(one.claim.client); })) {
+    return waiting;
+  }
+  for (const DoneJob& job : done) {
+    std::erase_if(waiting, [suffix = job_id_suffix(job.key)](const Ticket& one) {
+      return std::string_view(one.claim.client.text).ends_with(suffix);
+    });
+  }
+  return waiting;
+}
+
+}  // namespace dexlock
