@@ -86,6 +86,8 @@ enum class Plant : std::uint32_t {
   failed_job_done,
   replaced_at_work,
   plea_takes_lock,
+  done_waiter_granted,
+  withdrawal_given_up,
   // These are bugs of reservations, outcomes and `latest`.
   reservation_forgotten,
   reservation_key_unchecked,

@@ -138,7 +138,8 @@ struct Scenario {
 
   ClockFaults clocks = ClockFaults::drift;
   Nanoseconds suspend_every{};
-  bool calm = false;  // no faults at all, so that even the order of the queue can be judged
+  bool rests = false;  // After the faults, the users make no new requests for a while.
+  bool calm = false;   // no faults at all, so that even the order of the queue can be judged
   // Many want the lock for a moment, and are gone then. Links keep the order of what is sent, and
   // servers tell only those next in line, as real ones do: some hear of a grant late, or never.
   bool brief = false;

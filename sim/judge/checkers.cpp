@@ -25,6 +25,10 @@ void RegisterCheckers::on_sent(const Peer& peer, const Request& request) {
   const bool is_first = proposals_.on_sent(peer, request, now);
   if (const auto* beat = std::get_if<Heartbeat>(&request)) {
     evictions.on_beat_sent(beat->token, beat->beat, peer.members, now);
+  } else if (const auto* fast = std::get_if<Fast>(&request)) {
+    lock_.abandoned.on_request(fast->asker);
+  } else if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
+    lock_.abandoned.on_request(post->ticket);
   } else if (const auto* accept = std::get_if<Accept>(&request); accept != nullptr && is_first) {
     queue.on_proposed(accept->ballot, accept->value, now);
   } else if (const auto* prepare = std::get_if<Prepare>(&request); prepare != nullptr && is_first) {
@@ -52,6 +56,7 @@ bool RegisterCheckers::on_vote(std::size_t member, const Ballot& ballot, const R
   }
   evictions.on_chosen(ballot, value, now);
   queue.on_chosen(value, now);
+  lock_.abandoned.on_chosen(ballot, value);
   lock_.on_chosen(value);
   return true;
 }
@@ -101,7 +106,8 @@ void RegisterCheckers::on_removed(std::size_t member, const Durable& durable) {
 }
 
 LockCheckers::LockCheckers(Checkers& all)
-    : holds(all.scenario.capacity, all.scenario.clocks != ClockFaults::unbounded, all.findings),
+    : abandoned(all.findings),
+      holds(all.scenario.capacity, all.scenario.clocks != ClockFaults::unbounded, all.findings),
       idle(longest_idle(all.scenario), all.findings),
       jobs(all.findings),
       reservations(all.findings),
@@ -244,6 +250,12 @@ Peer Checkers::peer_at(const Where& where) const {
   const std::vector<std::string>& members = group->second.at(where.epoch);
   const auto at = std::ranges::find(members, std::string(where.incarnation));
   return {.member = static_cast<std::size_t>(at - members.begin()), .members = members.size()};
+}
+
+void Checkers::check_abandoned(Nanoseconds latest) {
+  for (auto& [_, one] : locks_) {
+    one.abandoned.check(one.newest(), latest, now());
+  }
 }
 
 void Checkers::summarize(RunReport& report) const {

@@ -18,6 +18,7 @@
 #include "sim/base/run_report.hpp"
 #include "sim/base/scenario.hpp"
 #include "sim/base/schedule.hpp"
+#include "sim/judge/abandonment_judge.hpp"
 #include "sim/judge/eviction_judge.hpp"
 #include "sim/judge/forming_judge.hpp"
 #include "sim/judge/hold_judge.hpp"
@@ -83,6 +84,7 @@ class LockCheckers {
   // Returns true if another run had superseded the holder `who` before it was granted `token`.
   [[nodiscard]] bool was_superseded(const std::string& who, FencingToken token) const;
 
+  AbandonmentJudge abandoned;
   HoldJudge holds;
   IdleJudge idle;
   JobJudge jobs;
@@ -117,6 +119,8 @@ class Checkers {
   [[nodiscard]] Peer peer_at(const Where& where) const;
 
   [[nodiscard]] Nanoseconds now() const { return schedule_.now(); }
+  // Checks that no lock is still held for a request that was given up by the time `latest`.
+  void check_abandoned(Nanoseconds latest);
   // Adds the checkers' statistics to the report.
   void summarize(RunReport& report) const;
 

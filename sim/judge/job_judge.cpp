@@ -28,6 +28,12 @@ void JobJudge::on_found_done(const std::string& key, Nanoseconds now) {
 
 void JobJudge::on_chosen(const Record& value, Nanoseconds now) {
   for (const DoneJob& job : value.done | std::views::reverse) {
+    for (const Holder& holder : value.holders) {
+      const auto request = requests_.find(holder.who);
+      if (holder.token > job.token && request != requests_.end() && request->second == job.key) {
+        findings_.add(now, "jobs", holder.who + " has the lock although " + job.key + " is done");
+      }
+    }
     if (!worked_.contains({job.key, job.token})) {
       findings_.add(now, "jobs",
                     job.key + " counts as done with token " + std::to_string(job.token.value) +

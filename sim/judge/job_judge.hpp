@@ -1,10 +1,11 @@
 // Judges what is known of jobs that are done once ("jobs"): one that counts as done was done, and
-// none that counts as done is begun again.
+// none that counts as done is begun again or granted the lock.
 //
 // Threads: none.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,6 +24,8 @@ class JobJudge {
   // What somebody comes for: mostly what others have come for as well.
   [[nodiscard]] std::string draw(Random& random);
 
+  // The request `who` is for the job `key`.
+  void on_requested(const std::string& who, const std::string& key) { requests_[who] = key; }
   void on_begun(const std::string& key, Nanoseconds now);
   // A client was told that the job is already done.
   void on_found_done(const std::string& key, Nanoseconds now);
@@ -34,6 +37,7 @@ class JobJudge {
  private:
   Findings& findings_;
   std::uint32_t latest_ = 0;
+  std::map<std::string, std::string> requests_;
   std::set<std::pair<std::string, FencingToken>> worked_;
   std::vector<std::string> done_;  // in the order in which it became known
 };

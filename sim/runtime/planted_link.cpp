@@ -52,6 +52,7 @@ class PlantedLink final : public ForwardingLink {
     } else if (const auto* prepare = std::get_if<Prepare>(&request)) {
       prepared_ = prepare->ballot;
     }
+    restore_job_marks(request);
     const std::uint64_t id = ++last_id_;
     pending_[id] = {request, sim_.now(), process_.now(), std::move(handler)};
     ForwardingLink::request(where, name, request, [this, id, where, name](Reply&& reply) {
@@ -221,8 +222,39 @@ class PlantedLink final : public ForwardingLink {
     note_handover_boots({}, record, boots);
   }
 
+  static void replace_mark(ClientId& client, char from, char to) {
+    std::string text(client.text);
+    std::ranges::replace(text, from, to);
+    client = ClientId{text};
+  }
+
+  // The client does not see the jobs of other waiters. The servers keep their real IDs.
+  void hide_job_marks(State& state) const {
+    for (Ticket& ticket : state.tickets) {
+      if (!ticket.who.starts_with(process_.host().name() + '.')) {
+        replace_mark(ticket.claim.client, 'y', 'x');
+      }
+    }
+  }
+
+  void restore_job_marks(Request& request) const {
+    if (!sim_.planted(Plant::done_waiter_granted)) {
+      return;
+    }
+    if (auto* post = std::get_if<Post>(&request)) {
+      replace_mark(post->ticket.claim.client, 'x', 'y');
+    } else if (auto* accept = std::get_if<Accept>(&request)) {
+      for (Holder& holder : accept->value.edit().holders) {
+        replace_mark(holder.client, 'x', 'y');
+      }
+    }
+  }
+
   void inspect(Answer& answer) {
     latest_ = answer.state;
+    if (sim_.planted(Plant::done_waiter_granted)) {
+      hide_job_marks(answer.state);
+    }
     if (sim_.planted(Plant::handover_any_boot) && answer.state.value &&
         answer.verdict == Verdict::state &&
         std::ranges::none_of(answer.state.value->holders,

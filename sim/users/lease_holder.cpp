@@ -35,6 +35,9 @@ void LeaseHolder::request(LeaseRequest asked) {
     on_lost(why);
   });
   who_ = with_command(source.context->who, options.command);
+  if (!asked.job.once.empty()) {
+    sim_.checkers.lock(options.name).jobs.on_requested(who_, asked.job.once);
+  }
   if ((sim_.planted(Plant::lease_from_reply) || sim_.planted(Plant::following_renews)) &&
       std::exchange(hooked_process_, process_->number()) != process_->number()) {
     process_->after_each_task.emplace_back([this] { track_lease(); });
@@ -62,6 +65,10 @@ void LeaseHolder::on_outcome(Result<LeasePointer> outcome) {
   if (!outcome) {
     ++requests_;
     check_error(outcome.error());
+    note_given_up();
+    if (sim_.planted(Plant::withdrawal_given_up)) {
+      process_->lease_source().engine->engine().pending_releases().clear();
+    }
     sim_.checkers.lock(names_.front()).idle.on_gives_up(number_, sim_.now());
     withdrawal_.stop_requested() ? on_released() : on_refused(outcome.error());
     return;
@@ -85,7 +92,20 @@ void LeaseHolder::on_outcome(Result<LeasePointer> outcome) {
   withdrawal_.stop_requested() ? release() : on_granted();
 }
 
+void LeaseHolder::note_given_up() {
+  const auto is_alive = [weak = process_->weak_from_this()] {
+    const auto process = weak.lock();
+    return process && process->alive();
+  };
+  for (const std::string& name : names_) {
+    sim_.checkers.lock(name).abandoned.on_given_up(who_, is_alive, sim_.now());
+  }
+}
+
 void LeaseHolder::release(bool job_done) {
+  if (process_ && (is_requesting_ || lease_)) {
+    note_given_up();
+  }
   if (is_requesting_) {
     note("gives up");
     withdrawal_.request_stop();

@@ -70,6 +70,7 @@ class LeaseHolder : public User {
   void on_outcome(Result<LeasePointer> outcome);
   void on_release_outcome(const Result<void>& outcome, bool job_done);
   void drop_lease();
+  void note_given_up();
 
   std::uint64_t requests_ = 0;
   std::stop_source withdrawal_;

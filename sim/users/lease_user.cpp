@@ -18,7 +18,9 @@ std::string LeaseUser::state_text() const {
 }
 
 void LeaseUser::on_user_timer() {
-  if (aim_ == Aim::idle && work_.on) {
+  if (aim_ == Aim::idle && is_resting_) {
+    until_.reset();
+  } else if (aim_ == Aim::idle && work_.on) {
     until_ = true_moment(work_.limit) + kAtOnce;  // The work of a killed process is still running.
   } else if (aim_ == Aim::idle) {
     begin_asking();
@@ -185,7 +187,18 @@ void LeaseUser::on_process_lost() {
   }
 }
 
+void LeaseUser::begin_rest() {
+  is_resting_ = true;
+  if (aim_ == Aim::waiting) {
+    until_ = sim_.now();
+  } else if (is_running()) {
+    finish_command(up_to(terms_.lease / 20));
+  }
+  rearm();
+}
+
 void LeaseUser::on_healed() {
+  is_resting_ = false;
   if (aim_ == Aim::idle) {
     until_ = sim_.now();
   } else if (aim_ == Aim::waiting) {

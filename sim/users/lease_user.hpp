@@ -18,6 +18,9 @@ class LeaseUser final : public RunUser {
   using SharedProcess = std::shared_ptr<std::weak_ptr<Process>>;
   LeaseUser(Host& host, const std::vector<std::string>& names, SharedProcess shared = nullptr);
 
+  [[nodiscard]] bool can_rest() const override { return true; }
+  void begin_rest() override;
+
  private:
   enum class Aim { idle, waiting, holding, releasing, done };
 
@@ -43,6 +46,7 @@ class LeaseUser final : public RunUser {
   std::optional<Nanoseconds> until_;  // A holder stores a value then, and any other aim ends.
   std::string job_;
   bool served_ = false;
+  bool is_resting_ = false;
 };
 
 }  // namespace dexlock::sim

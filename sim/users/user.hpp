@@ -32,6 +32,9 @@ class User {
   void resume();
   void kill();
   void heal();
+  // A resting user gives up what it holds or has requested, and waits for heal().
+  [[nodiscard]] virtual bool can_rest() const { return false; }
+  virtual void begin_rest() {}
 
   [[nodiscard]] bool is_paused() const { return is_paused_; }
   // Returns true if the user has been served since the faults stopped.

@@ -166,6 +166,7 @@ Scenario draw_mix(std::uint64_t seed, const MixLimits& limits) {
   scenario.only_judge = limits.only_judge;
   if (limits.plant == Plant::none) {
     draw_extras(scenario, random);
+    scenario.rests = seed % 3 == 1;
   } else {
     scenario.events_max *= 2;
   }

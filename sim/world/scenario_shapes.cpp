@@ -396,6 +396,17 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::plea_takes_lock:
       need_jobs(scenario);
       break;
+    case Plant::done_waiter_granted:
+      need_jobs(scenario);
+      need_queue(scenario);
+      break;
+    case Plant::withdrawal_given_up:
+      scenario.rests = true;
+      scenario.once_share = scenario.package_share = scenario.exit_share = 0;
+      scenario.patience_max = scenario.lease / 2;
+      scenario.cut_every = scenario.lease / 4;
+      scenario.cut_max = seconds(5);
+      break;
     case Plant::loaded_from_one:
     case Plant::loaded_unsealed:
     case Plant::loaded_by_first_answer:

@@ -17,6 +17,8 @@ namespace {
 
 // Starting a process takes about as long to simulate as this many events.
 constexpr std::uint64_t kEventsPerProcess = 40;
+// The engine needs up to this long to notice a dead connection and open a new one.
+constexpr std::chrono::seconds kReconnecting{45};
 
 }  // namespace
 
@@ -170,7 +172,7 @@ RunReport World::run() {
                    .hash = sim_.log.hash(),
                    .last_draw = sim_.random.next(),
                    .simulated = sim_.now(),
-                   .healed_in = sim_.now() - healed_at,
+                   .healed_in = sim_.now() - healed_at - rested_,
                    .bound = progress_bound(),
                    .trace = {sim_.log.lines().begin(), sim_.log.lines().end()}};
   report.counts.add(Seen::events, sim_.schedule.done());
@@ -191,9 +193,30 @@ void World::run_faulty_phase() {
   }
 }
 
+// Any waiter would evict the holder of an abandoned lock, so all users give up and stay away. A
+// store that has lost writes may bring back a holder whose release it had confirmed.
+void World::run_resting_phase() {
+  const Scenario& scenario = sim_.scenario;
+  if (!scenario.rests || scenario.loses_records() || scenario.restore_every.count() != 0 ||
+      !std::ranges::all_of(users_, &User::can_rest)) {
+    return;
+  }
+  const Nanoseconds began = sim_.now();
+  for (const auto& user : users_) {
+    user->begin_rest();
+  }
+  const Nanoseconds given_up_by = began + std::chrono::seconds(2);
+  const Nanoseconds end = given_up_by + kReconnecting + 2 * scenario.slow_max;
+  while (!sim_.findings.first() && !sim_.ends_at && sim_.step(end)) {
+  }
+  sim_.checkers.check_abandoned(given_up_by);
+  rested_ = sim_.now() - began;
+}
+
 void World::run_healed_phase() {
   sim_.heal();
   on_healed();
+  run_resting_phase();
   for (const auto& user : users_) {
     user->heal();
   }
@@ -224,7 +247,6 @@ bool World::is_settled() const {
 // out. Then the users get the lock one after the other.
 Nanoseconds World::progress_bound() const {
   const Scenario& scenario = sim_.scenario;
-  constexpr std::chrono::seconds kReconnecting{45};
   const Nanoseconds whole = Nanoseconds(scenario.lease + scenario.stop) * scenario.lease_times_max;
   const Nanoseconds turn =
       Nanoseconds(scenario.lease) * scenario.lease_times_max + std::chrono::seconds(3);

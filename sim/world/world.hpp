@@ -67,8 +67,10 @@ class World {
   void cut_somewhere();
   void interrupt_server(bool machine);
   void run_faulty_phase();
+  void run_resting_phase();
   void run_healed_phase();
 
+  Nanoseconds rested_{};
   std::vector<std::string> reserved_names_;  // A lock is listed once for each of its pipelines.
 };
 

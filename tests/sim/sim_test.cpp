@@ -130,6 +130,7 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"ticket-of-all-servers", "queue"}, Expected{"package-wishes-assumed", "wishes"},
         Expected{"package-first-look-old", "wishes"}, Expected{"package-seen-by-reports", "wishes"},
         Expected{"package-parts-forgotten", "holds"}, Expected{"done-job-forgotten", "jobs"},
+        Expected{"done-waiter-granted", "jobs"}, Expected{"withdrawal-given-up", "abandoned"},
         Expected{"failed-job-done", "jobs"}, Expected{"replaced-at-work", "holds"},
         Expected{"plea-takes-lock", "holds"}, Expected{"floor-count-ignored", "chain"},
         Expected{"floor-round-ignored", "ballots"}, Expected{"floor-outvotes", "linearizable"},

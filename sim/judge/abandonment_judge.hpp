@@ -1,0 +1,48 @@
+// Checks that, soon after the faults have ended, no lock belongs to a live client that does not
+// know it ("abandoned").
+//
+// A client cannot prevent a grant that comes after its own release has been chosen, through a
+// ticket that a server has kept or a fast request that was delayed. Such a grant is not reported.
+//
+// Threads: none.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "base/instant.hpp"
+#include "protocol/paxos/ballot.hpp"
+#include "protocol/record/record.hpp"
+#include "protocol/record/ticket.hpp"
+#include "sim/base/finding.hpp"
+
+namespace dexlock::sim {
+
+class AbandonmentJudge {
+ public:
+  explicit AbandonmentJudge(Findings& findings) : findings_(findings) {}
+
+  // A client has sent a ticket or a fast request.
+  void on_request(const Ticket& asker);
+  void on_chosen(const Ballot& ballot, const Record& value);
+  // The user has canceled the request `who`, has seen it fail, or has released its lease.
+  void on_given_up(const std::string& who, std::function<bool()> is_alive, Nanoseconds now);
+
+  // Reports a holder in `record` that was given up by the time `latest`.
+  void check(const Record& record, Nanoseconds latest, Nanoseconds now);
+
+ private:
+  struct GivenUp {
+    std::function<bool()> is_alive;
+    Nanoseconds at;
+  };
+
+  Findings& findings_;
+  std::map<ProposerId, ClientId> clients_;
+  std::set<ClientId> withdrawn_;
+  std::map<std::string, GivenUp> given_up_;
+};
+
+}  // namespace dexlock::sim
