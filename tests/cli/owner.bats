@@ -67,6 +67,27 @@ END
   run -0 parent
 }
 
+@test "under ksh93, scripts without a #! line are separate owners or cause a warning" {
+  command -v ksh93 || skip "ksh93 is missing"
+  # The first call does not end before the second one has.
+  echo 'get-lock "$1" 600; echo $? >>"$1"; until [ "$(wc -l <"$1")" = 2 ]; do /bin/sleep 0.05; done' | tee a >b
+  chmod +x a b
+  touch x
+  ksh93 -c './a x & ./b x & exec sh -c "until [ -e done ]; do sleep 0.05; done"' 3>&- &
+  eventually sh -c '[ "$(wc -l <x)" = 2 ]'
+  touch "done"
+  [ "$(sort x | xargs)" = "0 1" ]
+  run -0 --separate-stderr ksh93 -c './a y & ./a y'
+  [[ $(sort y | xargs) == "0 1" || $stderr == *"without a #! line"* ]]
+}
+
+@test "under ksh93, a subshell that opens a file still belongs to its script" {
+  command -v ksh93 || skip "ksh93 is missing"
+  echo 'get-lock x && ( ( exec 3</etc/passwd; get-lock x; echo $? ) | cat; : ) & wait' >script
+  run -0 ksh93 script
+  [ "$output" = 0 ]
+}
+
 @test "scripts with the same DEXLOCK_OWNER are one owner, with others they are others" {
   write_script try <<'END'
 get-lock --print-token x

@@ -1,6 +1,8 @@
 #include "client/host/forked_script.hpp"
 
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "os/platform/open_files.hpp"
 
@@ -21,21 +23,38 @@ ForkKind kind_of_bash_fork(const ProcessStat& fork) {
              : ForkKind::subshell;
 }
 
+bool is_ksh_name(std::string_view path) {
+  std::string_view name = path.substr(path.find_last_of('/') + 1);
+  name.remove_prefix(name.starts_with('-') ? 1 : 0);
+  return name.starts_with("ksh") || name.starts_with("rksh");
+}
+
+// ksh93 reads its script from the first descriptor above those that the script can name.
+std::string ksh_script_file(pid_t pid) {
+  constexpr int kKshScriptDescriptorMin = 10;
+  for (const InputFile& file : private_input_files(pid).value_or(std::vector<InputFile>())) {
+    if (file.descriptor >= kKshScriptDescriptorMin) {
+      return file.path;
+    }
+  }
+  return "";
+}
+
 // ksh93 overwrites its arguments with those of the script, and its subshells inherit them. The new
-// text is cut to the length of the old one, so a script that another starts may look the same. Its
-// first open file then differs.
-bool is_ksh_script(const ProcessStat& fork, const Program& program) {
-  const auto parent = read_process_stat(fork.parent);
-  if (!parent || parent->command != program.command) {
-    return false;  // The shell that forked has exited or called exec.
+// text is cut to the length of the old one, so another script may differ only in its open file. A
+// second instance of the same script looks exactly like a subshell.
+ForkKind kind_of_ksh_fork(const ProcessStat& fork, const Program& program) {
+  const std::string_view first = program.arguments.empty() ? "sh" : program.arguments[0].c_str();
+  if (is_ksh_name(first) || first == "sh" || first == "-sh" || first.ends_with("/sh")) {
+    return ForkKind::subshell;
   }
-  if (read_arguments(fork.pid) != read_arguments(parent->pid)) {
-    return true;
+  if (read_arguments(fork.pid) != read_arguments(fork.parent)) {
+    return ForkKind::script;
   }
-  const auto own = private_input_files(fork.pid);
-  const auto inherited = private_input_files(parent->pid);
-  return (parent->flags & kForkedWithoutExec) != 0 && own && inherited && !own->empty() &&
-         !inherited->empty() && own->front().path != inherited->front().path;
+  const std::string own = ksh_script_file(fork.pid);
+  const std::string inherited = ksh_script_file(fork.parent);
+  return own.empty() || inherited.empty() || own == inherited ? ForkKind::unknown
+                                                              : ForkKind::script;
 }
 
 }  // namespace
@@ -49,8 +68,7 @@ ForkKind kind_of_fork(const ProcessStat& fork, const Program& program) {
   if (shell.contains("bash")) {
     return kind_of_bash_fork(fork);
   }
-  const bool is_ksh93 = shell.starts_with("ksh") || shell.starts_with("rksh");
-  return is_ksh93 && is_ksh_script(fork, program) ? ForkKind::script : ForkKind::subshell;
+  return is_ksh_name(shell) ? kind_of_ksh_fork(fork, program) : ForkKind::subshell;
 }
 
 }  // namespace dexlock

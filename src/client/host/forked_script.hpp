@@ -12,7 +12,7 @@ namespace dexlock {
 enum class ForkKind { subshell, script, unknown };
 
 // `fork` is a process that has not called exec. The result is unknown for a fork of bash whose open
-// files this user cannot see.
+// files this user cannot see, and for a fork of ksh93 that runs the same script as its parent.
 [[nodiscard]] ForkKind kind_of_fork(const ProcessStat& fork, const Program& program);
 
 }  // namespace dexlock
