@@ -16,7 +16,7 @@ class ShellLocate : public ShellStore {
   std::unique_ptr<ShellSession> log_in(const fs::path& cwd, bool looks = false) {
     fs::create_directories(home());
     fs::create_directories(cwd);
-    Connecting how = connecting();
+    Connecting how = has_network_home_ ? with_tool("stat", "echo nfs") : connecting();
     how.root = "var/.locks/";
     how.cwd = cwd;
     how.home = home();
@@ -32,6 +32,8 @@ class ShellLocate : public ShellStore {
     EXPECT_EQ(store->ask("F gid 1 a"), "= gid 1 a");
     return " inc=" + store->unique();
   }
+
+  bool has_network_home_ = false;
 };
 
 INSTANTIATE_TEST_SUITE_P(Shells, ShellLocate, ::testing::ValuesIn(all_shells()),
@@ -72,6 +74,33 @@ TEST_P(ShellLocate, RefusesTwoStores) {
   older_store(home() / "app");
   log_in(home() / "app");
   EXPECT_THAT(greeting_, StartsWith("dex-lock 1 error unusable there are two stores"));
+}
+
+TEST_P(ShellLocate, KeepsStoresApartThatAreMarkedAsUnrelated) {
+  older_store(home());
+  const std::string id = older_store(home() / "app");
+  std::ofstream(home() / "var/.locks/unrelated").close();
+  log_in(home() / "app");
+  EXPECT_THAT(greeting_, HasSubstr(id));
+}
+
+TEST_P(ShellLocate, IgnoresASecondStoreWithoutAGroup) {
+  const std::string id = older_store(home());
+  Connecting blank = connecting();
+  blank.root = home() / "app/var/.locks";
+  open(blank);
+  log_in(home() / "app");
+  EXPECT_THAT(greeting_, HasSubstr(id));
+}
+
+TEST_P(ShellLocate, GivesEachServerItsOwnStoreIfTheyShareAHomeDirectory) {
+  has_network_home_ = true;
+  const std::string id = older_store(scratch_.path() / "one/disk");
+  log_in(scratch_.path() / "one/disk");
+  EXPECT_THAT(greeting_, HasSubstr(id));
+  log_in(scratch_.path() / "two/disk");
+  EXPECT_THAT(greeting_, HasSubstr(" proposed=- "));
+  EXPECT_TRUE(fs::is_empty(home()));
 }
 
 TEST_P(ShellLocate, ReportsAStoreThatAnEarlierCdSelected) {

@@ -140,7 +140,7 @@ all_log_in_to() {
   mkdir "$home/other" "$home/second"
   run -0 env -C "$home/other" HOME="$home" dex-lock acceptor --stdio locks </dev/null
   [[ $output == *" lmdb inc=$(<"$home/locks/incarnation") "* ]]
-  dex-lock acceptor --stdio "$home/second/locks" </dev/null
+  DEXLOCK_SERVERS=dir:$home/second/locks on_host second init-lock
   run -1 env -C "$home/second" HOME="$home" dex-lock acceptor --stdio locks </dev/null
   [[ $output == *"there are two stores"* ]]
 }

@@ -7,18 +7,30 @@
 # shellcheck disable=SC2034,SC2154  # the variables of store.sh
 is_store() { test -e "$1/format" || test -e "$1/incarnation"; };
 is_same_directory() { test -d "$1" && test -d "$2" && test "$(cd -P "$1" && pwd -P)" = "$(cd -P "$2" && pwd -P)"; };
+is_on_network() {
+  case $(stat -f -c %T "$1" 2> /dev/null) in nfs*|cifs|smb*|*afs|ceph|lustre|gpfs|autofs|fuse*) return 0;; esac; return 1; };
+
+# Only dex-lock can read a native store's group.  The file has-group saves later connections this step.
+has_group() {
+  if test -e "$1/proposed" || test -e "$1/has-group"; then return 0; fi; test -e "$1/records" || return;
+  case $1 in /*) one=$1;; *) one=$PWD/$1;; esac;
+  case $("${dex_lock_program:-dex-lock}" acceptor --stdio "$one" < /dev/null 2> /dev/null) in *' proposed=- '*) return 1;;
+    *' proposed='*) test "$looks" = 1 || (true > "$1/has-group") 2> /dev/null;; esac; return 0; };
+
+# A store without a group has no locks.
+are_unrelated() { test -e "$here/unrelated" || test -e "$home/unrelated"; };
 refuse_two_stores() {
-  ! is_store "$here" || ! is_store "$home" || is_same_directory "$here" "$home" ||
-    die unusable "there are two stores, $PWD/$below and $home, because a login script changes the directory, so a lock could have two holders. Stop all jobs, then remove the store that they do not use"; };
+  ! is_store "$here" || ! is_store "$home" || is_same_directory "$here" "$home" || are_unrelated || ! has_group "$here" || ! has_group "$home" ||
+    die unusable "there are two stores, $PWD/$below and $home, because a login script changes the directory, so a lock could have two holders. Stop all jobs, then remove the store that they do not use. If both are intended, create the file $home/unrelated"; };
 
 # A store in a third place could also be a backup or belong to other clients, so it is reported but never used.
 # shellcheck disable=SC3067,SC2319  # A shell without -O returns a status above 1.
 refuse_stray_store() {
   for one do if { test -e "$one/proposed" || test -e "$one/records"; } && test ! -e "$one/unrelated" && test -w "$one" &&
     { test -O "$one" || test $? -gt 1; } 2> /dev/null && ! is_same_directory "$one" "$root"; then
-    die unusable "a cd in a login script may have put the locks in $one. If so, replace $home with a symbolic link to that directory. If not, create the file $one/unrelated"; fi; done; };
+    die unusable "a cd in a login script may have put the locks in $one. If that store is a backup or serves other clients, create the file $one/unrelated. Otherwise, replace $home with a symbolic link to it"; fi; done; };
 search_stores() {
-  for place in "$login" "/home/${LOGNAME:-root}" /srv /opt /var/www /app /data; do set +f;
+  for place in "$login" "/home/${LOGNAME:-root}" /srv /opt /var/www /app /data; do ! is_on_network "$place" || continue; set +f;
     set -- "$place/$below" "$place"/*/"$below" "$place"/*/*/"$below" "$place"/*/*/*/"$below"; set -f;
     refuse_stray_store "$@"; done;
   test -z "$other" || { set +f; set -- "${PWD%/*}"/*/"$below"; set -f; refuse_stray_store "$@"; }; };
@@ -30,13 +42,15 @@ refuse_misread_store() {
   for one do one=$(find "$one" -type f -name incarnation 2> /dev/null); one=${one%%"$newline"*};
     test -z "$one" || refuse_store_in "${one%/*}"; done; };
 
-# Sets $root, and $other to the place that should become a link to it.  A new store belongs in the home directory.
+# Sets $root, and $other to the place that should become a link to it.  A new store belongs in the home directory,
+# unless that is on the network, where other servers may share it.
 choose_root() {
   below=${root#./}; while test "$below" != "${below%/}"; do below=${below%/}; done;
   case ${HOME-} in /*) login=$HOME;; *) login=$PWD;; esac;
   here=./$below home=${login%/}/$below; refuse_two_stores;
   if is_same_directory . "$login"; then other=;
-  elif is_store "$here"; then other=$home;
+  elif are_unrelated || { ! is_store "$home" && is_on_network "$login"; }; then return 0;
+  elif is_store "$here" && { has_group "$here" || ! has_group "$home"; }; then other=$home;
   elif is_store "$home" || { test ! -e "$here" && test -w "$login"; }; then root=$home other=$here; fi;
   test ! -h "$home" || test -e "$home" || is_store "$here" ||
     die unusable "$home is a link to a store that is missing. Mount its file system, or remove the link if the store is lost"; };
@@ -46,13 +60,6 @@ link_other() {
   case $root in /*) one=$home;; *) one=$PWD/$below;; esac;
   mkdir -p "${one%/*}/" "${other%/*}/" && ! is_same_directory "${one%/*}/" "${other%/*}/" && ln -s "$one" "${other%/*}/"; };
 
-# Only dex-lock can read a native store's group.  The file has-group saves later connections this step.
-has_group() {
-  if test -e "$root/proposed" || test -e "$root/has-group"; then return 0; fi; test -e "$root/records" || return;
-  case $root in /*) one=$root;; *) one=$PWD/$root;; esac;
-  case $("${dex_lock_program:-dex-lock}" acceptor --stdio "$one" < /dev/null 2> /dev/null) in *' proposed=- '*) return 1;;
-    *' proposed='*) test "$looks" = 1 || (true > "$root/has-group") 2> /dev/null;; esac; return 0; };
-
 below='' other=''; case $root in /*) ;; *) choose_root;; esac;
-if ! has_group; then test -z "$misread" || refuse_misread_store; test -z "$below" || search_stores; fi;
+if ! has_group "$root"; then test -z "$misread" || refuse_misread_store; test -z "$below" || search_stores; fi;
 if test -n "$other" && test "$looks" != 1; then link_other 2> /dev/null; refuse_two_stores; fi;
