@@ -123,11 +123,12 @@ Result<std::shared_ptr<SoftTable>> SoftTable::current(LmdbEnv& records, const Pl
     return make(records, place, place.mount);
   }
   const bool is_synced = mount->empty();
-  if (!is_synced && *mount != place.mount) {
+  const bool is_starting_server = place.is_server && !open;
+  if (*mount != place.mount && (!is_synced || is_starting_server)) {
     // Processes in different mount namespaces would keep replacing each other's tables, so they
     // share a synced one. A server that starts cannot cause such a loop.
     const bool was_remounted = is_global_mount_id(*mount) && is_global_mount_id(place.mount);
-    return make(records, place, was_remounted || (place.is_server && !open) ? place.mount : "");
+    return make(records, place, was_remounted || is_starting_server ? place.mount : "");
   }
   auto env = open_env(directory_of(place.store, id), place.check, is_synced);
   if (!env && env.error().code != Errc::store_damaged) {

@@ -226,11 +226,15 @@ TEST_F(StoreOfAnotherMount, SharesOneSyncedTableWithOtherNamespaces) {
   leave_store("ID mount-0");
   const std::string boot = reopen()->boot();
   EXPECT_NE(boot, old_boot_);
-  for (const bool is_server : {false, true}) {
-    const Store store = EmbeddedStore::open({.path = path(), .keeps_lock = is_server}).value();
-    EXPECT_EQ(store->boot(), boot);
-    EXPECT_TRUE(syncs_heartbeats(*store)) << is_server;
-  }
+  const Store store = EmbeddedStore::open({.path = path()}).value();
+  EXPECT_EQ(store->boot(), boot);
+  EXPECT_TRUE(syncs_heartbeats(*store));
+}
+
+TEST_F(StoreOfAnotherMount, StopsSyncingHeartbeatsWhenTheServerRestarts) {
+  leave_store("ID mount-0");
+  EXPECT_TRUE(syncs_heartbeats(*reopen()));
+  EXPECT_EQ(syncs_heartbeats(*reopen(true)), mount_id(path()).empty());
 }
 
 TEST_F(StoreOfAnotherMount, NeedsNoSyncsInAServerThatRestartsInANewNamespace) {
