@@ -38,7 +38,7 @@ teardown() {
   echo '{"id":1,"do":"acquire","name":"other","timeout_ms":300000}' >&"$requests"
   eventually grep -q '"held"' "$PLACE/agent.out"
   kill -STOP "${PID[server]}"
-  echo '{"id":2,"do":"acquire","name":"job","timeout_ms":300000,"wait_ms":500}' >&"$requests"
+  echo '{"id":2,"do":"acquire","name":"job","timeout_ms":300000,"wait_ms":3000}' >&"$requests"
   eventually grep -q '"refused"' "$PLACE/agent.out"
   exec {requests}>&-
   kill -CONT "${PID[server]}"
