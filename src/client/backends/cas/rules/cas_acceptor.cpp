@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "client/backends/cas/rules/recovery.hpp"
+#include "protocol/record/job_client.hpp"
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
@@ -41,6 +42,10 @@ Verdict promise_on(Durable& durable, const StoredLock& lock, const Prepare& prep
 
 // What the only acceptor accepts is chosen, so a grant uses up its ticket, and a token that has
 // left the record never returns.
+bool waits_for_done_job(const Ticket& ticket, const Record& record) {
+  return is_job_client(ticket.claim.client) && without_done_jobs({ticket}, record.done).empty();
+}
+
 void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall_time) {
   const Record& before = lock.durable.value;
   const Record& after = next.value;
@@ -54,6 +59,11 @@ void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall
       lock.history.add({.token = holder.token, .from = wall_time, .who = holder.who});
       std::erase_if(lock.queue, [&](const auto& one) { return client_of(one) == holder.client; });
     }
+  }
+  // These waiters all leave together, and many of their removals would lose the race for the key.
+  if (after.done != before.done) {
+    std::erase_if(lock.queue,
+                  [&](const auto& one) { return waits_for_done_job(one.ticket, after); });
   }
   lock.beats.erase_if([&](const auto& beat) { return after.find(beat.first) == nullptr; });
   // A refused `run --try` writes the record again, which must not make a dead holder look alive.
@@ -145,7 +155,8 @@ Reply CasAcceptor::serve(StoredLock& lock, const Request& request, const Context
   effects.asked_span = std::max(effects.asked_span, span);
   if (const auto* post = std::get_if<Post>(&request)) {
     const bool is_behind = !lock.queue.empty() && senior(lock.queue.front().ticket, post->ticket);
-    if (post->remove || !is_behind || !context.defers_tickets) {
+    if (post->remove || ((!is_behind || !context.defers_tickets) &&
+                         !waits_for_done_job(post->ticket, lock.durable.value))) {
       effects.changed |= store_ticket(lock, *post, context.mailbox);
     }
     State state = shown_state(lock);

@@ -10,6 +10,7 @@
 #include "client/backends/cas/rules/cas_acceptor.hpp"
 #include "client/backends/cas/rules/moved_mark.hpp"
 #include "client/backends/cas/rules/recovery.hpp"
+#include "protocol/record/job_client.hpp"
 
 namespace dexlock::cas_rules_test {
 namespace {
@@ -49,6 +50,21 @@ class CasRules : public ::testing::Test {
   CasAcceptor acceptor;
   StoredLock lock = lock_without_key(kFirst, {}, "entry");
 };
+
+TEST_F(CasRules, TheWriteThatFinishesAJobRemovesItsWaiters) {
+  const auto post = [this](const std::string& client, const std::string& key) {
+    serve(Post{.ticket = {.number = 1, .claim = {job_client({client}, key)}, .terms = kTerms}});
+  };
+  post("bob", "today");
+  post("cat", "tomorrow");
+  ASSERT_EQ(lock.queue.size(), 2U);
+  Record finished{.count = 7, .op = {"end"}};
+  finished.done.push_back({.key = "today", .token = {7}});
+  ASSERT_EQ(verdict(Accept{ballot(2, 1), finished}), Verdict::accepted);
+  post("dan", "today");
+  ASSERT_EQ(lock.queue.size(), 1U);
+  EXPECT_EQ(lock.queue.front().ticket.claim.client, job_client({"cat"}, "tomorrow"));
+}
 
 TEST_F(CasRules, AHeartbeatAfterThePromiseDefeatsAnEviction) {
   const Prepare evict{.ballot = ballot(5, 2),
