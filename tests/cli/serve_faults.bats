@@ -307,6 +307,8 @@ time.sleep(3600)' "$PLACE/a.sock"
   kill -STOP "${PID[b]}" "${PID[c]}"
   run --separate-stderr -124 dex-lock run --wait 1 x -- true
   kill -CONT "${PID[b]}" "${PID[c]}"
+  # This warning follows if the request has been sent to the stopped servers.
+  stderr=${stderr%$'\n'"dex-lock: warning: the lock servers did not confirm that the request was withdrawn"*}
   [[ $stderr == *"not acquired in time: too few lock servers have answered (2 of 3 needed)"$'\n'"  unix:$PLACE/b.sock: no answer yet"$'\n'"  unix:$PLACE/c.sock: no answer yet" ]]
 }
 
