@@ -19,7 +19,7 @@ Result<void> locate_acceptor_store(const std::string& path) {
   std::error_code ignored;
   if (!store.is_relative() || store.empty() ||
       (home != nullptr && std::filesystem::equivalent(store, home / store, ignored) &&
-       std::filesystem::exists(store / "has-group", ignored))) {
+       std::filesystem::exists(store / "history", ignored))) {
     return {};
   }
   const std::string script =

@@ -10,12 +10,11 @@ is_same_directory() { test -d "$1" && test -d "$2" && test "$(cd -P "$1" && pwd 
 is_on_network() {
   case $(stat -f -c %T "$1" 2> /dev/null) in nfs*|cifs|smb*|*afs|ceph|lustre|gpfs|autofs|fuse*) return 0;; esac; return 1; };
 
-# Only dex-lock can read a native store's group.  The file has-group saves later connections this step.
+# Only dex-lock can read a native store's group, but the file history appears with the first grant.
 has_group() {
-  if test -e "$1/proposed" || test -e "$1/has-group"; then return 0; fi; test -e "$1/records" || return;
+  if test -e "$1/proposed" || test -e "$1/history"; then return 0; fi; test -e "$1/records" || return;
   case $1 in /*) one=$1;; *) one=$PWD/$1;; esac;
-  case $("${dex_lock_program:-dex-lock}" acceptor --stdio "$one" < /dev/null 2> /dev/null) in *' proposed=- '*) return 1;;
-    *' proposed='*) test "$looks" = 1 || (true > "$1/has-group") 2> /dev/null;; esac; return 0; };
+  case $("${dex_lock_program:-dex-lock}" acceptor --stdio "$one" < /dev/null 2> /dev/null) in *' proposed=- '*) return 1;; esac; return 0; };
 
 # A store without a group has no locks.
 are_unrelated() { test -e "$here/unrelated" || test -e "$home/unrelated"; };

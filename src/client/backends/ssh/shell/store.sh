@@ -57,7 +57,7 @@ if test -n "$older_root" && test "$looks" != 1; then
   test -e "$file" || test ! -w "$place" || die unusable "cannot create $file"; fi
 # shellcheck disable=SC3013  # A shell without -ef only needs locate.sh more often.
 is_located() {
-  test -e "$root/proposed" || test -e "$root/has-group" || test "$misread${root%%/*}" = '' || return
+  test -e "$root/proposed" || test -e "$root/history" || test "$misread${root%%/*}" = '' || return
   case $root in .*) test "$PWD" = "${HOME-}" || test "$root" -ef "${HOME-}/$root";; esac; }
 is_located 2> /dev/null || { echo dex-lock-locate; read -r line || exit; eval "$line"; }
 nothing=; test "$looks" != 1 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
