@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <fmt/format.h>
 
+#include <cstdint>
 #include <filesystem>
 #include <string>
 #include <string_view>
@@ -38,6 +39,16 @@ void* opened(const char* file) {
   return nullptr;
 }
 
+// A plugin may bring OpenSSL along, for example through libpq. Its cleanup at exit would free memory
+// that a background thread may still use. Only the first initialization can turn that off.
+void disable_openssl_cleanup(void* library) {
+  constexpr std::uint64_t kInitNoAtexit = 0x80000;
+  using Init = int (*)(std::uint64_t, const void*);
+  if (const auto init = reinterpret_cast<Init>(::dlsym(library, "OPENSSL_init_crypto"))) {
+    init(kInitNoAtexit, nullptr);
+  }
+}
+
 std::string_view place_of(const void* symbol, std::string_view file) {
   Dl_info place{};
   return symbol != nullptr && ::dladdr(symbol, &place) != 0 ? place.dli_fname : file;
@@ -67,6 +78,7 @@ Result<void*> plugin_function(const Plugin& plugin, const char* function) {
                                place_of(version_symbol != nullptr ? version_symbol : found, file)),
                    "install the same version of dex-lock and the plugin");
   }
+  disable_openssl_cleanup(library);
   return found;
 }
 

@@ -50,6 +50,24 @@ called() {
   [[ $stderr == "dex-lock: "*"TLS: "*"$TLS"* ]]
 }
 
+@test "OpenSSL does not clean up at exit, when a background thread may still use it" {
+  cat >spy.c <<'END'
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdio.h>
+int __cxa_atexit(void (*function)(void*), void* argument, void* library) {
+  Dl_info place;
+  if (dladdr(function, &place) && place.dli_sname) fprintf(stderr, "at exit: %s\n", place.dli_sname);
+  return 0;
+}
+END
+  cc -shared -fPIC -o spy.so spy.c
+  for servers in "$(<conf/lock_servers)" "postgresql://app@127.0.0.1:$(free_port)/app?sslmode=require"; do
+    run ! env LD_PRELOAD="$PWD/spy.so" ASAN_OPTIONS=verify_asan_link_order=0 DEXLOCK_SERVERS="$servers" dex-lock status
+    [[ $output != *"at exit: OPENSSL_cleanup"* ]]
+  done
+}
+
 @test "the plugins show what the program looks for" {
   local plugin name expected
   for plugin in "$DEXLOCK_BIN/../$LIB"/*"-$VERSION.so"; do

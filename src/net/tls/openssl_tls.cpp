@@ -285,6 +285,8 @@ enum class TlsPeer { dex_lock, http2, https };
 Result<TlsContext> make(TlsSide side, TlsPeer peer, const Pem& certificate, const Pem& key,
                         const Pem& authority) {
   const bool foreign = peer != TlsPeer::dex_lock;
+  // OpenSSL's cleanup at exit would free memory that a background thread may still use.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   ERR_clear_error();
   std::unique_ptr<SSL_CTX, Free> context(
       SSL_CTX_new(side == TlsSide::client ? TLS_client_method() : TLS_server_method()));
