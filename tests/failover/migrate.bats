@@ -50,6 +50,8 @@ both_report() { [ "$(dex-lock failover status --json | grep -o '"alive": *true' 
   dex-lock migrate --all --to new
   run -1 dex-lock failover status web
   [[ $output == *"failover/web/control) have moved"*"switch this host to the new configuration"* ]]
+  run -0 dex-lock failover status
+  [[ $output == *"may be wrong"*"failover/web/control) have moved"* && $output != *"no supervisor"* ]]
   switch_to new
   both_follow
   [[ $(dex-lock value failover/web/control) == *" run=no maintenance=yes "* ]]

@@ -57,6 +57,15 @@ Result<PackagesSight> look(Inspector& inspector, const std::string& package) {
   if (sight.doubt.empty() && !package.empty()) {
     sight.doubt = why_control_is_unknown(sights->locks, package);
   }
+  for (const LockStatus& lock : sights->locks) {
+    const std::string rest = lock.name.substr(lock_of("").size());
+    const std::string name = rest.substr(0, rest.find('/'));
+    if (package.empty() && lock.name == control_of(name)) {
+      if (std::string why = why_control_is_unknown(sights->locks, name); !why.empty()) {
+        sight.migrations.push_back(std::move(why));
+      }
+    }
+  }
   std::erase_if(sight.packages,
                 [&](const auto& view) { return !package.empty() && view.first != package; });
   return sight;

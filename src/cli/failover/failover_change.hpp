@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "dexlock/error.hpp"
 #include "failover/cluster_view.hpp"
@@ -22,6 +23,8 @@ enum class Maintenance { off, on };
 struct PackagesSight {
   PackageViews packages;
   std::string doubt;  // why this may be old: there is no majority; or empty
+  std::vector<std::string>
+      migrations{};  // Each entry explains why a package's settings are unknown.
 };
 // Looks again for a moment, until all hosts that seem to be there have given a sign of life. Where
 // a lock server is slow, only once.

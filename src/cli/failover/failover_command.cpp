@@ -238,7 +238,11 @@ int show_status(const FailoverOptions& options) {
   if (!sight) {
     return failed_by(sight.error());
   }
-  if (sight->doubt.empty() && sight->packages.empty() && !options.json) {
+  for (const std::string& migration : sight->migrations) {
+    complain("warning: this status may be wrong, because " + migration);
+  }
+  if (sight->doubt.empty() && sight->packages.empty() && sight->migrations.empty() &&
+      !options.json) {
     complain(fmt::format("no supervisor for {} has reported yet; start one on each host with {} {}",
                          options.names.empty() ? "any package" : options.names.front(),
                          "dex-lock failover run",

@@ -36,7 +36,7 @@ std::optional<std::string> second_group_warning(const ClientContext& context, co
       "warning: the locks on {} are separate from those on {} | this host has now used both "
       "groups, and two jobs can hold the same lock, one in each group | if you meant to move the "
       "locks, stop the jobs that use the new servers, then run dex-lock {} to see the "
-      "next steps",
+      "next steps | if dex-lock migrate has already moved all of them, you can ignore this warning",
       fmt::join(shown_names(context.config), " "), used_group_text(used.front()),
       needs_migration ? "migrate --help" : "reconfigure");
 }
