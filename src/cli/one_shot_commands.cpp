@@ -7,9 +7,12 @@
 #include "cli/args/keeper_use.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/args/sharing_options.hpp"
+#include "cli/deferred_signal.hpp"
+#include "cli/run/die_of.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/interruptible_get_lock.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
 #include "os/duration_text.hpp"
@@ -137,7 +140,11 @@ int get_lock_command(std::span<const std::string> words) {
     return *status;
   }
   Remarks remarks;
-  const auto result = get_lock(arguments.options, remarks);
+  const auto result = get_lock_unless({defer_ending_signals, [] { return deferred_signal() != 0; }},
+                                      arguments.options, remarks);
+  if (deferred_signal() != 0) {
+    return die_of(deferred_signal());
+  }
   if (result && !result->held) {
     remarks.notes.push_back(result->reason);
   }

@@ -46,3 +46,14 @@ teardown() {
   run -0 dex-lock run --try job -- sh -c 'echo $DEXLOCK_TOKEN'
   [ "$output" = 3 ]
 }
+
+@test "an interrupted get-lock releases the lock that it is granted" {
+  kill -STOP "${PID[server]}"
+  beside call get-lock --owner script job 600 0 60
+  eventually compgen -G "$DEXLOCK_STATE/state/owners/job/env-*"
+  kill -TERM "${PID[call]}"
+  kill -CONT "${PID[server]}"
+  [ "$(status_of call)" = 143 ]
+  run -0 dex-lock run --try job -- sh -c 'echo $DEXLOCK_TOKEN'
+  [ "$output" = 3 ]
+}

@@ -5,6 +5,7 @@
 
 #include "base/try.hpp"
 #include "client/api/call_engine.hpp"
+#include "client/api/interruptible_get_lock.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
 #include "client/config/data_loss_advice.hpp"
@@ -46,6 +47,12 @@ CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& kee
   return {call.context, call.lock.name, {.keeper = keeper, .remarks = &remarks}};
 }
 
+// The work under a hold that was lost may still be stopping, unless the owner has queued since.
+bool may_have_work(const OwnerState& state) {
+  const Saved saved = state.load().value_or(Saved{});
+  return saved.token.value != 0 || (saved.record && saved.maybe_listed && !saved.place);
+}
+
 }  // namespace
 
 Result<std::vector<std::string>> check_configuration() {
@@ -54,11 +61,26 @@ Result<std::vector<std::string>> check_configuration() {
 }
 
 Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
+  return get_lock_unless({}, options, remarks);
+}
+
+Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneShotOptions& options,
+                                   Remarks& remarks) {
   TRY_ASSIGN(auto call, prepare_owner_call(options, get_lock_limit(options)));
-  auto outcome =
-      engine_for(call, options.keeper, remarks).run<GetOutcome>([&](Engine& engine, auto done) {
-        return start_get_lock(engine, call.lock, options, remarks, std::move(done));
-      });
+  const bool is_watched = interruption.start_watching && !may_have_work(call.lock.state);
+  if (is_watched) {
+    interruption.start_watching();
+  }
+  CallEngine own = engine_for(call, options.keeper, remarks);
+  auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
+    return start_get_lock(engine, call.lock, options, remarks, std::move(done));
+  });
+  if (is_watched && outcome && outcome->held && interruption.has_happened()) {
+    TRY(own.run<void>([&](Engine& engine, auto done) {
+      return start_release_lock(engine, call.lock, remarks, std::move(done));
+    }));
+    return GetOutcome{.reason = "the call was interrupted"};
+  }
   if (outcome && outcome->held && call.lock.owner.ends_with_call) {
     remarks.warnings.push_back(
         "held by " + call.lock.owner.shown +
