@@ -194,11 +194,12 @@ void World::run_faulty_phase() {
 }
 
 // Any waiter would evict the holder of an abandoned lock, so all users give up and stay away. A
-// store that has lost writes may bring back a holder whose release it had confirmed.
+// store that has lost writes may bring back a holder whose release it had confirmed. The programs
+// of a brief run exit without waiting for a withdrawal, so they must not give up.
 void World::run_resting_phase() {
   const Scenario& scenario = sim_.scenario;
-  if (!scenario.rests || scenario.loses_records() || scenario.restore_every.count() != 0 ||
-      !std::ranges::all_of(users_, &User::can_rest)) {
+  if (!scenario.rests || scenario.brief || scenario.loses_records() ||
+      scenario.restore_every.count() != 0 || !std::ranges::all_of(users_, &User::can_rest)) {
     return;
   }
   const Nanoseconds began = sim_.now();
