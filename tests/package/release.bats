@@ -159,6 +159,7 @@ with dexlock.Lock("x") as lock: print(lock.token)'
 # bats test_tags=long
 @test "the npm package for all architectures works, and the bundled program refuses etcd" {
   [ -n "${DEXLOCK_RELEASE-}" ] || skip "needs a real release; tests/package/check-release builds one"
+  compgen -G "$FILES/dexlock-*.[0-9].tgz" || skip "the release has only one architecture"
   npm_install "$FILES"/dexlock-*.[0-9].tgz
   [ "$(token_of_node)" = 1 ]
   [ "$(token_of_command node_modules/.bin/dex-lock)" = 2 ]
@@ -169,6 +170,7 @@ with dexlock.Lock("x") as lock: print(lock.token)'
 # bats test_tags=long
 @test "every file for arm64 contains the same program, which takes a lock under QEMU" {
   [ -n "${DEXLOCK_RELEASE-}" ] || skip "needs a real release; tests/package/check-release builds one"
+  compgen -G "$FILES/dex-lock-*-linux-aarch64.tar.gz" || skip "the release has no program for arm64"
   tar -xzf "$FILES"/dex-lock-*-linux-aarch64.tar.gz --strip-components=1
   tar -xzf "$FILES"/dexlock-*-linux-arm64.tgz
   dpkg-deb --extract "$FILES"/dex-lock-static_*_arm64.deb root
