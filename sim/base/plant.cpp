@@ -217,6 +217,8 @@ constexpr std::array kPlantedErrors{
                  "a transfer acquires the lock if the hold is not listed"},
     PlantedError{Plant::hold_id_reused, "hold-id-reused",
                  "a shell client uses a hold ID again after an unanswered release"},
+    PlantedError{Plant::later_holds_abandoned, "later-holds-abandoned",
+                 "a call releases every hold of its client's series, not only the earlier ones"},
     PlantedError{Plant::old_generation_trusted, "old-generation-trusted",
                  "a shell client accepts a late reply for an earlier generation"},
     PlantedError{Plant::group_activated_unseen, "group-activated-unseen",

@@ -141,6 +141,7 @@ enum class Plant : std::uint32_t {
   shell_lease_from_reply,
   transfer_acquires,
   hold_id_reused,
+  later_holds_abandoned,
   old_generation_trusted,
   // what is done wrong when a group is formed
   group_activated_unseen,

@@ -40,6 +40,10 @@ void disturb_gateway(Simulation& sim, std::uint32_t risk, const std::weak_ptr<Pr
 }
 
 Result<GatewayReply> act_as_gateway(Process& process, GatewayCall call) {
+  if (process.sim().fault(process.sim().scenario.gateway_fault)) {  // Version 0.4.0 ignores these.
+    call.new_hold.clear();
+    call.abandoned.clear();
+  }
   Remarks remarks;
   DrivenEngine engine(process, process.host().context(), Process::call_options());
   auto reply = run_gateway_call(engine, call, remarks);

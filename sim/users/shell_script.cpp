@@ -1,5 +1,7 @@
 #include "sim/users/shell_script.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -68,8 +70,18 @@ bool ShellScript::acquire(Process& process) {
     if (kind == Kind::restart) {
       note_request();
     }
-    if (const auto reply = call(process, kind, terms_.lease - 2 * step_)) {
-      file_ = {.next = Kind::acquire, .hold = {reply->hold}};
+    if (file_.series.empty()) {
+      file_.series = fmt::format("5{:016x}", sim_.random.next());
+    }
+    GatewayCall request = request_for(kind);
+    request.new_hold = file_.series + std::to_string(++file_.attempt);
+    const std::string abandoned = std::exchange(file_.abandoned, request.new_hold);
+    if (const auto reply = call(process, request, terms_.lease - 2 * step_)) {
+      file_ = {.next = Kind::acquire,
+               .hold = {reply->hold},
+               .series = file_.series,
+               .attempt = file_.attempt,
+               .abandoned = abandoned};
       hold_until_ =
           within(sim_.healed || sim_.planted(Plant::hold_id_reused) ? step_ : 3 * terms_.lease);
       return reply->kind == GatewayReply::Kind::held && report_held(*reply);
@@ -82,7 +94,7 @@ bool ShellScript::renew(Process& process) {
   for (std::size_t attempt = 1; process.alive() && lease_left() > step_; ++attempt) {
     const Kind kind = std::exchange(file_.next, Kind::transfer);
     file_.hold.generation += kind == Kind::transfer ? 1 : 0;
-    const auto reply = call(process, kind, (lease_left() - step_ / 2) / 2);
+    const auto reply = call(process, request_for(kind), (lease_left() - step_ / 2) / 2);
     if (reply && reply->kind == GatewayReply::Kind::held && lease_left().count() > 0) {
       sim_.counts.add(kind == Kind::transfer ? Seen::hold_transfers : Seen::gateway_renewals);
       return report_held(*reply);
@@ -105,7 +117,8 @@ bool ShellScript::release(Process& process) {
   const bool reuses = sim_.planted(Plant::hold_id_reused) && file_.hold.generation == 0;
   file_.next = reuses ? Kind::acquire : Kind::restart;
   for (std::size_t left = gateways_.size(); left > 0 && process.alive(); --left) {
-    if (file_.hold.id.empty() || call(process, Kind::release, terms_.lease / 2)) {
+    const GatewayCall request = request_for(Kind::release);
+    if (request.hold.id.empty() || call(process, request, terms_.lease / 2)) {
       sim_.counts.add(Seen::releases);
       file_ = {};
       return true;
@@ -140,13 +153,28 @@ bool ShellScript::report_held(const GatewayReply& reply) {
   return true;
 }
 
-std::optional<GatewayReply> ShellScript::call(Process& process, Kind kind, Nanoseconds limit) {
+GatewayCall ShellScript::request_for(Kind kind) const {
+  return {.kind = kind,
+          .name = kLockName,
+          .timeout = terms_.lease,
+          .stop_timeout = terms_.stop,
+          .step = step_,
+          .who = name_,
+          .hold = file_.hold.id.empty() ? RemoteHold{file_.abandoned} : file_.hold,
+          .token = file_.token,
+          .abandoned = sim_.planted(Plant::later_holds_abandoned) ? file_.series + "9999999"
+                                                                  : file_.abandoned};
+}
+
+std::optional<GatewayReply> ShellScript::call(Process& process, GatewayCall request,
+                                              Nanoseconds limit) {
   constexpr std::array kVerbs{"check", "acquire", "restart", "renew", "transfer", "release"};
   if (!process.survives_output()) {
     return std::nullopt;
   }
-  note("asks " + gateways_.front()->name() + " to " + kVerbs.at(static_cast<std::size_t>(kind)) +
-       ' ' + std::string(file_.hold.client().text));
+  note("asks " + gateways_.front()->name() + " to " +
+       kVerbs.at(static_cast<std::size_t>(request.kind)) + ' ' +
+       std::string(request.hold.client().text) + ' ' + request.new_hold);
   sent_ = host_.now();
   reply_.reset();
   const auto on_reply = [this, number = ++calls_](const Result<GatewayReply>& reply) {
@@ -157,17 +185,8 @@ std::optional<GatewayReply> ShellScript::call(Process& process, Kind kind, Nanos
       waiting->deliver([] {});
     }
   };
-  send_gateway_call(*gateways_.front(),
-                    {.kind = kind,
-                     .name = kLockName,
-                     .timeout = terms_.lease,
-                     .stop_timeout = terms_.stop,
-                     .step = step_,
-                     .limit = std::chrono::ceil<std::chrono::milliseconds>(limit * 3 / 4),
-                     .who = name_,
-                     .hold = file_.hold,
-                     .token = file_.token},
-                    on_reply);
+  request.limit = std::chrono::ceil<std::chrono::milliseconds>(limit * 3 / 4);
+  send_gateway_call(*gateways_.front(), request, on_reply);
   bool is_late = false;
   Timer timer(process, [&is_late] { is_late = true; });
   timer.set(process.steady_now() + limit);

@@ -28,6 +28,9 @@ class ShellScript final : public User {
     FencingToken token;
     Nanoseconds lease{};
     Instant since;
+    std::string series;
+    std::uint32_t attempt = 1'000'000;
+    std::string abandoned;
   };
 
   std::optional<Nanoseconds> own_timer() const override;
@@ -44,7 +47,8 @@ class ShellScript final : public User {
   bool report_held(const GatewayReply& reply);
 
   // Calls the first gateway. If that fails, the next one becomes the first.
-  std::optional<GatewayReply> call(Process& process, Kind kind, Nanoseconds limit);
+  std::optional<GatewayReply> call(Process& process, GatewayCall request, Nanoseconds limit);
+  [[nodiscard]] GatewayCall request_for(Kind kind) const;
   void plan_next_call(bool has_succeeded);
   [[nodiscard]] bool renews() const {
     return file_.next == Kind::renew || file_.next == Kind::transfer;

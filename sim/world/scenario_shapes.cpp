@@ -486,6 +486,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::shell_lease_from_reply:
     case Plant::transfer_acquires:
     case Plant::hold_id_reused:
+    case Plant::later_holds_abandoned:
     case Plant::old_generation_trusted:
     case Plant::group_activated_unseen:
     case Plant::vote_while_proposed:

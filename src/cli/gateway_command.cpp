@@ -43,7 +43,11 @@ int gateway_command(std::span<const std::string> words) {
     static_cast<void>(print("dex-lock-reason " + shown_text(note) + '\n'));
   }
   complain_of(remarks, false);
-  return ended(result);
+  const int status = ended(result);
+  if (status != 0) {  // ssh does not exit while a process of a login script keeps its output open.
+    static_cast<void>(print("\ndex-lock-status " + std::to_string(status) + '\n'));
+  }
+  return status;
 }
 
 }  // namespace dexlock

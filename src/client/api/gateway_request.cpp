@@ -8,6 +8,7 @@
 #include <limits>
 #include <map>
 
+#include "base/escape.hpp"
 #include "base/try.hpp"
 #include "client/host/who_text.hpp"
 #include "protocol/record/lock_name.hpp"
@@ -78,7 +79,9 @@ Result<GatewayRequest> parse_gateway_request(std::string_view text) {
   const GatewayFields fields(text);
   GatewayRequest request{.call = {.name = fields.text("name"),
                                   .group = fields.text("group"),
-                                  .hold = {fields.text("hold")}},
+                                  .hold = {fields.text("hold")},
+                                  .new_hold = fields.text("new_hold"),
+                                  .abandoned = fields.text("abandoned")},
                          .lock_servers = fields.text("lock_servers"),
                          .remote_path = fields.text("remote_path")};
   GatewayCall& call = request.call;
@@ -103,6 +106,16 @@ Result<GatewayRequest> parse_gateway_request(std::string_view text) {
       (call.kind == GatewayCall::Kind::acquire && call.hold.generation != 0)) {
     return bad_gateway_field("hold");
   }
+  for (const char* key : {"new_hold", "abandoned"}) {
+    if (const std::string id = fields.text(key); !id.empty() && !is_hold_id(id)) {
+      return bad_gateway_field(key);
+    }
+  }
+  if (!fields.text("delay").empty()) {
+    constexpr int kDayMilliseconds = 86'400'000;
+    TRY_ASSIGN(const int delay, fields.number("delay", 0, kDayMilliseconds));
+    call.delay = std::chrono::milliseconds(delay);
+  }
   TRY_ASSIGN(const auto pid, fields.number<pid_t>("pid"));
   call.who = who_text({fields.text("user"), fields.text("host"), pid, fields.text("command")});
   TRY_ASSIGN(const auto gateways, fields.number<int>("gateways", 1));
@@ -113,7 +126,13 @@ Result<GatewayRequest> parse_gateway_request(std::string_view text) {
 // The first line break ends whatever a login script has printed.
 std::string gateway_reply_text(const GatewayReply& reply) {
   constexpr std::array kVerdicts{"done", "held", "busy", "lost"};
-  return fmt::format("\n{} {} {} {} {} {} end\n", kGatewayProtocol,
+  const auto word = [](const std::string& who) { return who.empty() ? "-" : escape_text(who); };
+  const std::string holder =
+      reply.holder_token == 0
+          ? ""
+          : fmt::format("dex-lock-holder {} {} {} {}\n", reply.holder_token, reply.heartbeat,
+                        word(reply.holder), word(reply.departed));
+  return fmt::format("\n{}{} {} {} {} {} {} end\n", holder, kGatewayProtocol,
                      kVerdicts.at(static_cast<std::size_t>(reply.kind)), reply.group,
                      reply.hold.empty() ? "-" : reply.hold, reply.token.value,
                      std::chrono::floor<std::chrono::seconds>(reply.lease).count());

@@ -7,6 +7,7 @@
 #include "base/try.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/owner_operations.hpp"
+#include "client/ops/record_description.hpp"
 #include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
@@ -40,42 +41,65 @@ class GatewayOperation final : public LockOperation {
         return renew();
       case GatewayCall::Kind::transfer:
         return transfer();
-      case GatewayCall::Kind::release:
-        TRY(release());
-        break;
       case GatewayCall::Kind::check:
-        TRY(await([this] { drive_as_bystander(false).view(); },
-                  [](const Event& event) { return std::holds_alternative<Viewed>(event); }));
+        return check();
+      case GatewayCall::Kind::release:
+        TRY(release(true));
         break;
     }
     return GatewayReply{.group = group_};
   }
 
  private:
+  Result<GatewayReply> check() {
+    TRY(await([this] { drive_as_bystander(false).view(); },
+              [](const Event& event) { return std::holds_alternative<Viewed>(event); }));
+    const Record record = newest_record(driver()->session());
+    return GatewayReply{.group = group_, .reason = record.is_free() ? "" : held_text(record)};
+  }
+
   Result<GatewayReply> acquire() {
     RemoteHold hold = call_.hold;
     if (call_.kind == GatewayCall::Kind::restart || !saved_of(hold)) {
-      TRY(release());
-      hold = {.id = runtime().new_client_id().text};
+      TRY(release(false));
+      hold = {.id = call_.new_hold.empty() ? std::string(runtime().new_client_id().text)
+                                           : call_.new_hold};
       TRY(state_of(hold).save({.client = hold.client(), .group = group_}));
     }
+    OwnedLock lock = owned(hold);
+    TRY_ASSIGN(auto outcome, try_once(lock, call_.delay));
+    const auto is_own = [this](const Holder& rival) {
+      return is_abandoned(rival.client, call_.abandoned);
+    };
+    if (!outcome.held && std::ranges::any_of(lock.rivals, is_own)) {
+      TRY(release_by_id({.id = call_.abandoned}));
+      TRY_ASSIGN(outcome, try_once(lock, {}));
+    }
+    GatewayReply reply{.kind = GatewayReply::Kind::busy,
+                       .group = group_,
+                       .hold = hold.id,
+                       .reason = outcome.reason};
+    if (outcome.held) {
+      TRY_ASSIGN(reply, confirmed(hold, saved_of(hold).value_or(Saved{})));
+    }
+    reply.holder = outcome.holder;
+    reply.holder_token = outcome.holder_token;
+    reply.heartbeat = outcome.heartbeat;
+    reply.departed = outcome.departed;
+    return reply;
+  }
+
+  Result<GetOutcome> try_once(OwnedLock& lock, std::chrono::milliseconds delay) {
     OneShotOptions options;
     options.name = name();
     options.timeout = call_.timeout;
     options.stop_timeout = call_.stop_timeout;
     options.step = call_.step;
+    options.delay = delay;
     options.patience = time_left();
-    OwnedLock lock = owned(hold);
-    TRY_ASSIGN(const auto outcome, handle_.run<GetOutcome>([&](Engine& on, auto done) {
+    return handle_.run<GetOutcome>([&](Engine& on, auto done) {
       return start_get_lock(on, lock, options, remarks_, std::move(done));
-    }));
-    if (outcome.held) {
-      return confirmed(hold, saved_of(hold).value_or(Saved{}));
-    }
-    return GatewayReply{.kind = GatewayReply::Kind::busy,
-                        .group = group_,
-                        .hold = hold.id,
-                        .reason = outcome.reason};
+    });
   }
 
   Result<GatewayReply> renew() {
@@ -125,25 +149,34 @@ class GatewayOperation final : public LockOperation {
     return confirmed(call_.hold, saved);
   }
 
-  Result<void> release() {
+  // An acquisition need not be thorough, because it sees whether an abandoned hold is in its way.
+  Result<void> release(bool is_thorough) {
     if (call_.hold.id.empty()) {
       return {};
     }
     OwnedLock lock = owned(call_.hold);
-    if (call_.hold.generation == 0 && saved_of(call_.hold)) {  // This also leaves the queue.
+    const bool has_state = call_.hold.generation == 0 && saved_of(call_.hold);
+    if (has_state) {  // This also leaves the queue.
       TRY(handle_.run<void>([&](Engine& on, auto done) {
         return start_release_lock(on, lock, remarks_, std::move(done));
       }));
-    } else {
-      const auto change = [this](const Record& base, const ReleaseSpec& spec) {
-        return release_hold(base, call_.hold, spec);
-      };
-      TRY_ASSIGN(const auto outcome, amend({.change = change, .opens = true}));
-      if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
-        return fail(Errc::bad_config, why_not(*declined));
-      }
+    }
+    if (!has_state || (is_thorough && !call_.abandoned.empty())) {
+      TRY(release_by_id(call_.hold));
     }
     lock.state.remove();
+    return {};
+  }
+
+  // The lock stays closed to fast requests if one of an abandoned hold may still be on its way.
+  Result<void> release_by_id(const RemoteHold& hold) {
+    const auto change = [this, hold](const Record& base, const ReleaseSpec& spec) {
+      return release_hold(base, hold, spec, call_.abandoned);
+    };
+    TRY_ASSIGN(const auto outcome, amend({.change = change, .opens = call_.abandoned.empty()}));
+    if (const auto* declined = std::get_if<NotAmended>(&outcome)) {
+      return fail(Errc::bad_config, why_not(*declined));
+    }
     return {};
   }
 
@@ -155,7 +188,10 @@ class GatewayOperation final : public LockOperation {
                         .group = group_,
                         .hold = hold.id,
                         .token = saved.token,
-                        .lease = std::chrono::floor<std::chrono::milliseconds>(saved.lease)};
+                        .lease = std::chrono::floor<std::chrono::milliseconds>(saved.lease),
+                        .holder = call_.who,
+                        .holder_token = saved.token.value,
+                        .heartbeat = saved.beat};
   }
 
   Result<AmendOutcome> amend(const Alter& alter) {

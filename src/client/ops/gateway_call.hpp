@@ -36,6 +36,10 @@ struct GatewayCall {
   std::string group{};  // If this is set, the gateway must use that group.
   RemoteHold hold{};    // The ID is empty before the first attempt to acquire the lock.
   FencingToken token{};
+  // Clients of 0.4.0 send none of the remaining fields.
+  std::string new_hold{};   // A new acquisition gets this ID. Without it, the gateway draws one.
+  std::string abandoned{};  // This is the `new_hold` of the latest call that went unanswered.
+  std::chrono::milliseconds delay{};  // See OneShotOptions.
 };
 
 struct GatewayReply {
@@ -47,6 +51,11 @@ struct GatewayReply {
   FencingToken token{};
   std::chrono::milliseconds lease{};  // It began after the shell client started the call.
   std::string reason{};
+  // These describe the lock for back-to-work's status file, as in GetOutcome.
+  std::string holder{};
+  std::uint64_t holder_token = 0;
+  std::uint32_t heartbeat = 0;
+  std::string departed{};
 };
 
 // After an error, the outcome is unknown, as it is when the reply is lost.

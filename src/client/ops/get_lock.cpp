@@ -283,6 +283,7 @@ class GetLock final : public LockOperation {
       on_viewed();
     } else if (const auto* busy = std::get_if<Busy>(&event)) {
       was_refused_ = true;
+      lock_.rivals = busy->record.holders;
       reason_ = busy_text(*busy, options_.sharing);
       end_unless_dead(busy->record);
     } else if (const auto* closed = std::get_if<Closed>(&event)) {

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/engine/async_operation.hpp"
 #include "client/engine/engine.hpp"
@@ -32,7 +33,8 @@ struct OwnedLock {
   OwnerIdentity owner;
   std::string who;  // See who_text().
   OwnerState state;
-  Saved saved{};  // The operation loads this.
+  Saved saved{};                 // The operation loads this.
+  std::vector<Holder> rivals{};  // get-lock sets this if it finds the lock held.
 
   void load(Runtime& runtime) {
     auto found = state.load();

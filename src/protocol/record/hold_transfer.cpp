@@ -8,6 +8,7 @@ namespace dexlock {
 namespace {
 
 constexpr std::size_t kHoldIdBytes = 24;
+constexpr std::size_t kHoldSeriesBytes = 17;
 constexpr char kGenerationMark = 'g';
 
 }  // namespace
@@ -28,6 +29,13 @@ std::optional<std::uint32_t> RemoteHold::generation_of(const ClientId& other) co
 }
 
 bool is_hold_id(std::string_view text) { return text.size() == kHoldIdBytes && is_id_text(text); }
+
+bool is_abandoned(const ClientId& client, std::string_view abandoned) {
+  const std::string text = client.text;
+  const RemoteHold hold{.id = text.substr(0, kHoldIdBytes)};
+  return is_hold_id(abandoned) && hold.id.starts_with(abandoned.substr(0, kHoldSeriesBytes)) &&
+         hold.id <= abandoned && hold.generation_of(client).has_value();
+}
 
 Change transfer_hold(const Record& base, const RemoteHold& hold, FencingToken token,
                      const ReleaseSpec& spec) {
@@ -62,9 +70,10 @@ Change transfer_hold(const Record& base, const RemoteHold& hold, FencingToken to
   return Change::write_if_room(std::move(next));
 }
 
-Change release_hold(const Record& base, const RemoteHold& hold, ReleaseSpec spec) {
+Change release_hold(const Record& base, const RemoteHold& hold, ReleaseSpec spec,
+                    std::string_view abandoned) {
   const auto belongs = [&](const ClientId& client) {
-    return hold.generation_of(client).has_value();
+    return hold.generation_of(client).has_value() || is_abandoned(client, abandoned);
   };
   const auto holder = std::ranges::find_if(base.holders, belongs, &Holder::client);
   spec.client = holder == base.holders.end() ? hold.client() : holder->client;

@@ -67,6 +67,45 @@ TEST_F(Gateways, ATransferKeepsTheTermsAndNeverTakesAFreeLock) {
   EXPECT_EQ(call(first, holder, Call::transfer), Said::lost);
 }
 
+std::string attempt(char number) { return std::string(23, 'a') + number; }
+
+TEST_F(Gateways, AClientTakesTheLockFromItsOwnUnansweredAttempt) {
+  GatewayCall unanswered = holder;
+  unanswered.new_hold = attempt('1');
+  ASSERT_EQ(call(first, unanswered, Call::restart), Said::held);
+  holder.abandoned = attempt('2');
+  holder.new_hold = attempt('3');
+  ASSERT_EQ(call(second, holder, Call::restart), Said::held);
+  EXPECT_EQ(holder.hold.id, attempt('3'));
+  EXPECT_FALSE(rival_wins_within(5s));
+}
+
+TEST_F(Gateways, AReleaseEndsAnEarlierAttemptThatWasGrantedLate) {
+  ASSERT_EQ(call(first, rival, Call::restart), Said::held);
+  GatewayCall late = holder;
+  late.new_hold = holder.abandoned = attempt('1');
+  holder.new_hold = attempt('2');
+  ASSERT_EQ(call(second, holder, Call::restart), Said::busy);
+  ASSERT_EQ(call(first, rival, Call::release), Said::done);
+  ASSERT_EQ(call(first, late, Call::restart), Said::held);
+  ASSERT_EQ(call(second, holder, Call::release), Said::done);
+  EXPECT_TRUE(rival_wins_within(1s));
+}
+
+TEST_F(Gateways, ALateCallReleasesNeitherALaterAttemptNorAnotherSeries) {
+  GatewayCall late = holder;
+  holder.new_hold = attempt('3');
+  ASSERT_EQ(call(first, holder, Call::restart), Said::held);
+  for (const std::string& abandoned : {attempt('1'), std::string(24, 'f')}) {
+    for (const Call kind : {Call::restart, Call::release}) {
+      late.hold.id = late.abandoned = abandoned;
+      late.new_hold = attempt('2');
+      EXPECT_NE(call(second, late, kind), Said::held);
+    }
+  }
+  EXPECT_EQ(call(first, holder, Call::renew), Said::held);
+}
+
 TEST_F(Gateways, ALateReleaseDoesNotEndTheNextHold) {
   ASSERT_EQ(call(first, holder, Call::restart), Said::held);
   GatewayCall late = holder;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 
@@ -49,6 +50,23 @@ TEST(GatewayRequestText, RefusesInvalidValues) {
                            "token 0", "token 18446744073709551616", "gateways 0"}) {
     EXPECT_FALSE(parse_gateway_request(renewal_with(line))) << line;
   }
+}
+
+TEST(GatewayRequestText, ChecksTheOptionalFields) {
+  const auto with = [](const std::string& line) {
+    return parse_gateway_request(renewal_with("call renew\n" + line));
+  };
+  EXPECT_EQ(with("delay 1500").value().call.delay, 1500ms);
+  EXPECT_EQ(with("abandoned " + std::string(24, '7')).value().call.abandoned, std::string(24, '7'));
+  for (const char* line : {"delay -1", "abandoned 7", "new_hold ../3456789abcdef01234567"}) {
+    EXPECT_FALSE(with(line)) << line;
+  }
+}
+
+TEST(GatewayRequestText, AHolderCannotForgeALineOfTheReply) {
+  const std::string text = gateway_reply_text({.holder = "a\nb c", .holder_token = 4});
+  EXPECT_TRUE(text.starts_with("\ndex-lock-holder 4 0 a%0")) << text;
+  EXPECT_EQ(std::ranges::count(text, '\n'), 3);
 }
 
 TEST(GatewayRequestText, AReplyRoundsTheLeaseDown) {
