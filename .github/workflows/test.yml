@@ -38,6 +38,10 @@ jobs:
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: .ci/nightly
 
+  platforms:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/platforms.yml
+
   # The macOS program is built on Linux, with the same script as the programs that are released.
   build-macos:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -41,6 +41,7 @@ run_workflow() { # NAME
 
 @test "actionlint accepts the action and the workflows, and knows the inputs" {
   actionlint
+  (cd "$TOP" && actionlint .github/workflows/*.yml)
   sed -i 's/wait:/wiat:/' .github/workflows/job.yml
   run -1 actionlint
   [[ $output == *'input "wiat" is not defined'* ]]
