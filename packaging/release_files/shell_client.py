@@ -25,8 +25,9 @@ def archive(release: Release) -> pathlib.Path:
     """Old systems lack gzip and the newer tar formats, and some file systems lack links, so this uses none of them."""
     tree = {"LICENSE": source("LICENSE"), "README.md": _readme(), "verify-port": source("tests/verify-port", 0o755),
             **sources("tests", "port/*.sh"), **below("port/store", sources("src/client/backends/ssh/shell", "*.sh"))}
-    for command in ("init-lock", "get-lock", "release-lock"):
-        tree["bin/" + command] = source("bindings/sh/bin/" + command, 0o755)
+    for directory in ("bin", "compat"):
+        commands = sources("bindings/sh/" + directory, "*")
+        tree.update({directory + "/" + name: File(file.data, 0o755) for name, file in commands.items()})
     name = "dex-lock-sh-" + release.version
     path = release.output / (name + ".tar")
     with tarfile.open(path, "w", format=tarfile.USTAR_FORMAT) as tar:

@@ -133,6 +133,92 @@ has_ended() {
   [ "$(get)" -eq "$token" ]
 }
 
+@test "a client recognizes its own unanswered request, through any gateway" {
+  touch "$GATEWAYS/s1/mute"
+  [ "$(get)" -eq 2 ]
+  client release-lock x
+  touch "$GATEWAYS/s2/mute"
+  run -1 get
+  is_taken
+  rm "$GATEWAYS/s1/mute"
+  client release-lock x
+  is_free
+}
+
+@test "a request that arrives after the next one does not block its own client" {
+  echo s1 >"$CLIENT/conf/gateways"
+  touch "$GATEWAYS/s1/down"
+  run -1 get
+  rm "$GATEWAYS/s1/down"
+  get-lock --owner rival x 300
+  run -1 get
+  dex-lock freeze x
+  release-lock --owner rival x
+  dex-lock unfreeze x
+  [[ $(deliver s1 restart) =~ " held "|" busy " ]]
+  eventually get
+  client release-lock x
+  is_free
+}
+
+@test "a gateway of 0.4.0 draws the ID itself, and releases the attempt that a newer one has granted" {
+  touch "$GATEWAYS/s1/mute" "$GATEWAYS/s2/old"
+  [ "$(get)" -eq 2 ]
+  rm "$GATEWAYS/s1/mute"
+  check_transfer touch "$GATEWAYS/s2/down"
+}
+
+@test "a host without random numbers lets the gateway draw the ID" {
+  write_script od <<<'exit 1'
+  write_script hexdump <<<'exit 1'
+  check_transfer touch "$GATEWAYS/s1/down"
+}
+
+@test "after a full disk, release-lock still frees the lock" {
+  get
+  write_script mv <<<'exit 1'
+  run -74 get
+  run -74 client release-lock x
+  rm bin/mv
+  client release-lock x
+  is_free
+}
+
+@test "the directory of a killed call does not block an owner after its process ID is reused" {
+  get
+  state=$(echo "$CLIENT"/saved-state/*/*/lock.x)
+  mkdir "$state=1.$$" "$state=1"
+  get
+}
+
+@test "DEXLOCK_SSH may have arguments" {
+  CLIENT_ENV+=("DEXLOCK_SSH=env A=b $BATS_TEST_DIRNAME/direct-gateway")
+  get
+}
+
+@test "a gateway's own login problem is not blamed on the client's key" {
+  write_script failing <<<'echo "dex-lock: s3: Permission denied (publickey)" >&2; exit 77'
+  CLIENT_ENV+=(DEXLOCK_SSH=failing)
+  run -77 get
+  [[ $output == *"gateway's own account"* && $output != *sshopt* ]]
+}
+
+@test "without /proc, ps shows the wrappers, and a shell's last command finds its hold" {
+  mkdir copy
+  sed 's|/proc/sys/kernel/random/boot_id|/missing|g' "$SHELL_CLIENT/get-lock" | tee copy/get-lock >copy/release-lock
+  chmod +x copy/*
+  env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$PWD/copy:$PATH" bash -ec \
+    'timeout 600 get-lock x 600 0 60; echo x 600 0 60 | xargs get-lock; release-lock x'
+  is_free
+}
+
+@test "both clients know the same wrappers and service managers" {
+  for name in $(sed -n '/kWrappers =/,/kStarterBeginnings =/p' "$BATS_TEST_DIRNAME/../../src/client/host/program_role.cpp" |
+    grep -o '"[^"]*"' | tr -d '"()' | cut -c -15); do
+    sed -n '/^find_role/,/^}/p' "$SHELL_CLIENT/get-lock" | grep -qwF -- "$name"
+  done
+}
+
 @test "a delayed renewal or transfer neither disturbs nor revives the hold" {
   get
   cp -R "$GATEWAYS/s2" "$GATEWAYS/s3"
@@ -246,23 +332,6 @@ END
   run -0 dex-lock show x
   [[ $output == *"$(id -un)@router"*"$pid"*backup* ]]
   run -1 env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$SHELL_CLIENT:$PATH" backup
-}
-
-@test "scripts without a #! line are separate owners, together with their subshells" {
-  cat >plain <<'END'
-get-lock "$1" 600 0 60 || exit
-(get-lock "$1" 600 0 60; exit $?) || exit 9
-[ -z "$2" ] || release-lock "$1"
-END
-  chmod +x plain
-  local shell
-  for shell in bash ksh93; do
-    command -v "$shell" || continue
-    # shellcheck disable=SC2016
-    run -0 env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$SHELL_CLIENT:$PATH" "$shell" -c \
-      './plain "$0" release; echo $?; ./plain "$0"; echo $?; ./plain "$0"; echo $?' "$shell"
-    [ "${lines[*]}" = '0 0 1' ]
-  done
 }
 
 @test "a configuration that hides other lock servers causes a warning" {

@@ -13,6 +13,7 @@ setup() {
 }
 
 teardown() {
+  [ -z "${stopped-}" ] || kill -KILL "${stopped[@]}" || true
   sshd_teardown
   place_teardown
   [ -z "${short_state-}" ] || rm -rf "$short_state"
@@ -65,12 +66,42 @@ has_waiter() {
   share_connections
   echo s1 >"$CLIENT/conf/gateways"
   get warm-up
-  # A grant whose reply came too late blocks its lock, so each attempt uses a new one.
-  acquire_new() { name=x$RANDOM && token=$(client get-lock --print-token "$name" 600); }
-  eventually acquire_new
+  name=x
+  acquire() { token=$(client get-lock --print-token "$name" 600); }
+  eventually acquire
   echo s2 >>"$CLIENT/conf/gateways"
   sshd_pause 1
   [ "$(client get-lock --print-token "$name" 600)" -gt "$token" ]
+}
+
+@test "a dead shared connection to the only gateway costs neither an acquisition, a renewal nor a release" {
+  share_connections
+  echo s1 >"$CLIENT/conf/gateways"
+  # This relay passes on nothing more once it is stopped, but a new login starts a new one.
+  write_script relay <<'END'
+echo $$ >"$PLACE/relay"
+exec busybox nc "$@"
+END
+  echo "-o 'ProxyCommand=relay %h %p'" >>"$CLIENT/conf/sshopt"
+  get warm-up
+  for command in get-lock get-lock release-lock; do
+    stopped+=("$(<relay)")
+    kill -STOP "${stopped[-1]}"
+    client "$command" x 600
+    [ "$(<relay)" != "${stopped[-1]}" ]
+  done
+  is_free
+}
+
+@test "a process that a login script leaves behind does not delay a call" {
+  server_profile 1 <<<"export PATH=$DEXLOCK_BIN:\$PATH DEXLOCK_CONF=$GATEWAYS/s1/conf DEXLOCK_STATE=$GATEWAYS/s1/state
+    while [ -d $PLACE ]; do sleep 1; done &"
+  began=$SECONDS
+  get
+  rm "$GATEWAYS/s1/conf/lock_servers"
+  echo s1 >"$CLIENT/conf/gateways"
+  run -78 get y
+  ((SECONDS - began < 90)) # One call would take 180 seconds.
 }
 
 @test "the original's loop runs from an unpacked directory, with SSH lock servers as gateways" {
@@ -98,7 +129,9 @@ END
   get
   echo -oPubkeyAuthentication=no >>"$CLIENT/conf/sshopt"
   run -77 client init-lock
-  for option in -oUnknown=1 -n; do
+  echo -q >>"$CLIENT/conf/sshopt"
+  run -77 client init-lock
+  for option in -oUnknown=1 -n -oRemoteCommand=true; do
     echo "-F $SSHD_DIR/ssh_config $option" >"$CLIENT/conf/sshopt"
     run -78 get y
     [[ $output == *sshopt* ]]

@@ -50,7 +50,7 @@ list(FILTER files EXCLUDE REGEX "/(containers|refused_calls|run_watchdog|keeper|
 foreach(file ${files})
   string(REGEX REPLACE "(.*)/(.*)[.]bats" "\\1.\\2" name ${file})
   set(allowed)
-  if(name MATCHES "^(cli[.]owner|e2e[.].*)$")
+  if(name MATCHES "^(cli[.](owner|script_owners)|e2e[.].*)$")
     set(allowed --lenient)
   endif()
   posix_test(${name} ${allowed} ${tests}/run-bats ${tests}/${file})
