@@ -340,7 +340,8 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
   if (const auto noted = note_group_moved(source.paths, migration.from, migration.to); !noted) {
     remarks.warnings.push_back(noted.error().text);
   }
-  std::ranges::stable_sort(names, {}, package_role);
+  std::ranges::sort(names, {},
+                    [](const std::string& name) { return std::pair(package_role(name), name); });
   return names;
 }
 
