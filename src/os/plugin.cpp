@@ -39,8 +39,8 @@ void* opened(const char* file) {
   return nullptr;
 }
 
-// A plugin may bring OpenSSL along, for example through libpq. Its cleanup at exit would free memory
-// that a background thread may still use. Only the first initialization can turn that off.
+// A plugin may bring OpenSSL along, for example through libpq. Its cleanup at exit would free
+// memory that a background thread may still use. Only the first initialization can turn that off.
 void disable_openssl_cleanup(void* library) {
   constexpr std::uint64_t kInitNoAtexit = 0x80000;
   using Init = int (*)(std::uint64_t, const void*);

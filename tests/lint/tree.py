@@ -11,14 +11,14 @@ CPP = (".cpp", ".hpp", ".h")
 SKIPPED_FOLDERS = re.compile(r"^(build.*|stage|__pycache__|\.(?!ci$).*)$")
 
 
-def root(folder="src"):
+def root(folders=("src",)):
     """The tree to check: the only argument, or the one this file is in."""
     if len(sys.argv) > 2:
         sys.exit("usage: %s [TREE]" % sys.argv[0])
     here = os.path.dirname(os.path.abspath(__file__))
     top = sys.argv[1] if len(sys.argv) == 2 else os.path.join(here, "..", "..")
-    if not os.path.isdir(os.path.join(top, folder)):
-        sys.exit("%s: %s holds no %s/" % (sys.argv[0], top, folder))
+    if not any(os.path.isdir(os.path.join(top, folder)) for folder in folders):
+        sys.exit("%s: %s holds no %s/" % (sys.argv[0], top, folders[0]))
     return os.path.abspath(top)
 
 

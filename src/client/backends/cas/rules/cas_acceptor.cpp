@@ -40,12 +40,12 @@ Verdict promise_on(Durable& durable, const StoredLock& lock, const Prepare& prep
   return apply(durable, soft, boot_of(lock), prepare).verdict;
 }
 
-// What the only acceptor accepts is chosen, so a grant uses up its ticket, and a token that has
-// left the record never returns.
 bool waits_for_done_job(const Ticket& ticket, const Record& record) {
   return is_job_client(ticket.claim.client) && without_done_jobs({ticket}, record.done).empty();
 }
 
+// What the only acceptor accepts is chosen, so a grant uses up its ticket, and a token that has
+// left the record never returns.
 void store_record(StoredLock& lock, Durable next, std::chrono::milliseconds wall_time) {
   const Record& before = lock.durable.value;
   const Record& after = next.value;
