@@ -76,7 +76,7 @@ status_is() { # NAME PATTERN
 @test "a monitor that keeps calling after a loss does not release the lock while its package stops" {
   add_node alpha
   on alpha dex-lock web 600 300 60 0
-  printf '#!/bin/sh\nexec /bin/date -d "700 seconds" "$@"\n' >alpha/tools/date
+  printf '#!/bin/sh\nexec /bin/date -d "7000 seconds" "$@"\n' >alpha/tools/date
   chmod +x alpha/tools/date
   for _ in 1 2 3; do run -1 on alpha dex-lock web 600 300 60; done
   status_is alpha '-invalid- 1 * alpha'
