@@ -78,7 +78,10 @@ status_is() { # NAME PATTERN
   on alpha dex-lock web 600 300 60 0
   printf '#!/bin/sh\nexec /bin/date -d "7000 seconds" "$@"\n' >alpha/tools/date
   chmod +x alpha/tools/date
-  for _ in 1 2 3; do run -1 on alpha dex-lock web 600 300 60; done
+  run -1 on alpha dex-lock web 600 300 1
+  began=$(now_ms)
+  for _ in 1 2; do run -1 on alpha dex-lock web 600 300 1; done
+  (($(now_ms) - began >= 2000)) # The monitor counts each of these calls as one PACE.
   status_is alpha '-invalid- 1 * alpha'
   dex-lock list web | grep -q '^web  *held  *1 '
   on alpha dex-release web

@@ -194,6 +194,7 @@ END
   write_script mv <<<'exit 1'
   run -74 get
   run -74 client release-lock x
+  [[ $output == *"may still be held"* ]]
   rm bin/mv
   client release-lock x
   is_free
@@ -204,6 +205,24 @@ END
   state=$(echo "$CLIENT"/saved-state/*/*/lock.x)
   mkdir "$state=1.$$" "$state=1"
   get
+}
+
+@test "a dead master on the user's own ControlPath costs a holder only one attempt" {
+  write_script openssh <<END
+[ "\$1" != -V ] || exec echo OpenSSH_9.2
+case "\$*" in *'-S none'*) ;; *) [ ! -e "$PLACE/dead" ] || { echo >>"$PLACE/dead" && exit 255; } ;; esac
+exec "$BATS_TEST_DIRNAME/direct-gateway" "\$@"
+END
+  CLIENT_ENV+=(DEXLOCK_SSH=openssh)
+  echo s1 >"$CLIENT/conf/gateways"
+  echo '-o ControlPath=~/.ssh/socket' >"$CLIENT/conf/sshopt"
+  get
+  touch dead
+  token=$(get)
+  [ "$(get)" -eq "$token" ]
+  client release-lock x
+  client init-lock y
+  [ "$(wc -l <dead)" -eq 1 ]
 }
 
 @test "DEXLOCK_SSH may have arguments" {
