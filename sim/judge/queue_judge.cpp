@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/record/job_client.hpp"
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
@@ -84,8 +85,9 @@ void QueueJudge::on_chosen(const Record& value, Nanoseconds now) {
           std::ranges::none_of(ghosts_[holder.client], [&](const auto& ghost) {
             return view <= ghost.second.until && !senior(waiter.ticket, ghost.second.ticket);
           });
-      if (rules_.asked && !had_it && !waiter.gone && client != holder.client && complete &&
-          before && waiter.complete < view) {
+      const bool is_done = without_done_jobs({waiter.ticket}, value.done).empty();
+      if (rules_.asked && !had_it && !waiter.gone && !is_done && client != holder.client &&
+          complete && before && waiter.complete < view) {
         findings_.add(now, "queue",
                       holder.client.text + " was granted token " +
                           std::to_string(holder.token.value) + " before " + client.text +
