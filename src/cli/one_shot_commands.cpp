@@ -1,6 +1,7 @@
 #include "cli/one_shot_commands.hpp"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdlib>
 #include <vector>
 
@@ -137,6 +138,11 @@ int get_lock_command(std::span<const std::string> words) {
 )");
   Arguments arguments;
   if (const auto status = read_lock_arguments(app, Takes::step, words, arguments)) {
+    // The arguments could not be read, so any of them may be the lock's name.
+    if (*status != 0 && std::getenv("DEXLOCK_OWNER") == nullptr) {
+      register_refused_owner(OneShotOptions().name);
+      std::ranges::for_each(words, register_refused_owner);
+    }
     return *status;
   }
   Remarks remarks;

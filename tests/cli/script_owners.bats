@@ -159,6 +159,21 @@ END
   everywhere callers_hold
 }
 
+refused_arguments() {
+  script outer <<'END'
+token=$(get --print-token) || exit 11
+for wrong in soon --unknown; do
+  "$SH" -c 'get-lock "$L" "$0" && touch twice; release-lock "$L"' "$wrong"
+  [ "$(get --print-token)" = "$token" ] || exit 12
+done
+END
+  run -0 ./outer
+}
+
+@test "a shell whose get-lock was refused does not release the hold of its caller" {
+  everywhere refused_arguments bash ksh93
+}
+
 recipe_of_make() {
   printf 'SHELL = %s\nall:\n\t@get-lock $$L 600 0 60 && touch held; release-lock $$L\n' "$SH" >Makefile
   frees_the_lock make

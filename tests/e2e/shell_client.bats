@@ -174,15 +174,6 @@ has_ended() {
   DEXLOCK_SERVERS=other run -78 client release-lock x
 }
 
-@test "a shell whose get-lock was refused does not release the hold of its caller" {
-  write_script outer <<'END'
-get-lock x 600 0 60 && bash -c 'get-lock x 1.5h && touch twice; release-lock x'
-exit $?
-END
-  env "${CLIENT_ENV[@]}" DEXLOCK_OWNER= PATH="$SHELL_CLIENT:$PATH" outer
-  is_taken
-}
-
 @test "a host without random numbers lets the gateway draw the ID" {
   write_script od <<<'exit 1'
   write_script hexdump <<<'exit 1'

@@ -1,9 +1,10 @@
-// A get_lock() whose caller may be interrupted, and would then never learn of a new grant.
+// What the get-lock command needs if its call is interrupted or never made.
 //
 // Threads: any; the call blocks.
 #pragma once
 
 #include <functional>
+#include <string>
 
 #include "dexlock/one_shot.hpp"
 
@@ -18,5 +19,9 @@ struct Interruption {
 // Releases a new grant if the interruption has happened by the end of the call.
 [[nodiscard]] Result<GetOutcome> get_lock_unless(const Interruption& interruption,
                                                  const OneShotOptions& options, Remarks& remarks);
+
+// Records the calling program as an owner of the lock `name`, although get-lock has refused its
+// arguments. A release-lock in that program's process would otherwise act for the program's caller.
+void register_refused_owner(const std::string& name);
 
 }  // namespace dexlock

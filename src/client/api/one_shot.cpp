@@ -1,6 +1,8 @@
 // The calls that act for an owner: get-lock, release-lock, init-lock and handover.
 #include "dexlock/one_shot.hpp"
 
+#include <filesystem>
+#include <system_error>
 #include <utility>
 
 #include "base/try.hpp"
@@ -14,6 +16,7 @@
 #include "client/ops/owner_operations.hpp"
 #include "dexlock/inspection.hpp"
 #include "os/platform/clock.hpp"
+#include "os/platform/machine.hpp"
 #include "protocol/lease/belief.hpp"
 #include "protocol/record/key_file_name.hpp"
 #include "protocol/record/lock_name.hpp"
@@ -45,6 +48,25 @@ Result<OwnerCall> prepare_owner_call(const OneShotOptions& options,
 CallEngine engine_for(const OwnerCall& call, const std::optional<KeeperUse>& keeper,
                       Remarks& remarks) {
   return {call.context, call.lock.name, {.keeper = keeper, .remarks = &remarks}};
+}
+
+// This creates no state directory, because a usage error must leave a new host as it is.
+bool has_owners_here(const std::string& name) {
+  const LocalPlaces places = standard_local_places();
+  const auto exists = [](const std::optional<std::filesystem::path>& path) {
+    std::error_code ignored;
+    return path && std::filesystem::exists(*path, ignored);
+  };
+  const std::string fallback = "dex-lock-" + std::to_string(places.uid);
+  const bool has_state =
+      places.explicit_dir ? exists(places.explicit_dir)
+                          : exists(places.usual_dir) || exists(places.temporary_root / fallback) ||
+                                (places.memory_root && exists(*places.memory_root / fallback));
+  if (!has_state || !LockName::parse(name)) {
+    return false;
+  }
+  const auto paths = local_paths_in(places);
+  return paths && exists(paths->state_dir / "owners" / key_file_name(name));
 }
 
 // The work under a hold that was lost may still be stopping, unless the owner has queued since.
@@ -96,6 +118,19 @@ Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneSh
         "this job uses");
   }
   return outcome;
+}
+
+void register_refused_owner(const std::string& name) {
+  if (!has_owners_here(name)) {
+    return;
+  }
+  constexpr std::size_t kClientIdBytes = 12;
+  OneShotOptions options;
+  options.name = name;
+  const auto call = prepare_owner_call(options, {});
+  if (call && !call->lock.state.is_known()) {
+    static_cast<void>(call->lock.state.save({.client = ClientId{random_hex(kClientIdBytes)}}));
+  }
 }
 
 Result<void> release_lock(const OneShotOptions& options, Remarks& remarks) {
