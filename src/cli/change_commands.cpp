@@ -16,6 +16,7 @@
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
 #include "client/api/admin_support.hpp"
+#include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/maintenance.hpp"
@@ -245,7 +246,7 @@ int unfreeze(const std::string& name, bool by_force, const char* not_done, const
 // Returns the lock if no server has it frozen, as happens with a mistyped name. All servers must
 // answer, because an unreachable one may hold what an unconfirmed `freeze` has left.
 std::optional<LockStatus> lock_if_open_everywhere(const std::string& name) {
-  const auto inspector = Inspector::open({.majority_is_enough = true});
+  const auto inspector = open_patient_inspector({.majority_is_enough = true});
   const auto seen = inspector ? (*inspector)->lock(name) : std::unexpected(inspector.error());
   const auto is_open = [](const LockOnServer& one) { return one.lock && one.lock->closed.empty(); };
   return seen && std::ranges::all_of(seen->on_server, is_open) ? std::optional(seen->lock)

@@ -193,14 +193,9 @@ std::string ClusterWatch::look() {
   // The time is read first, so a look that began after a grant never uses an older configuration.
   const auto begun = boot_time();
   follow_configuration();
-  // A longer patience would also be spent on a dead server, so it is only for slow ones.
-  const milliseconds patience = std::max(kPatience, report_timeout_ - kReportTimeout);
-  if (std::exchange(patience_, patience) != patience) {
-    inspector_.reset();
-  }
   if (inspector_ == nullptr) {
     has_configuration_changed_ = watch_configuration();
-    auto opened = Inspector::open({.patience = patience, .live = true});
+    auto opened = open_patient_inspector({.patience = kPatience, .live = true});
     if (!opened) {
       return opened.error().text;
     }

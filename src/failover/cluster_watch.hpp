@@ -81,7 +81,6 @@ class ClusterWatch {
   // Only of the thread:
   std::optional<Client> client_;  // Its connections measure the delay of the servers.
   std::chrono::milliseconds report_timeout_{};
-  std::chrono::milliseconds patience_{};
   std::unique_ptr<Inspector> inspector_;
   std::unique_ptr<LockNews> news_;
   std::unique_ptr<Lease> lease_;

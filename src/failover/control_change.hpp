@@ -1,9 +1,9 @@
-// Changes what operators want of a package, for all hosts.
+// Changes the values that operators store for a package, for all hosts. The time limits are derived
+// from the delay of the lock servers.
 //
-// Threads: any; blocks until it is done or the limit has passed.
+// Threads: any. The calls block.
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <string>
 
@@ -12,10 +12,12 @@
 
 namespace dexlock {
 
-// Under a lock of its own: of two changes at once none is lost. What was stored. Errors: those of
-// Lease::acquire() and Lease::set_value().
+// Returns what was stored. The change is made under a lock, so no concurrent change is lost.
+// Errors: those of Lease::acquire() and Lease::set_value().
 [[nodiscard]] Result<ControlRecord> change_control(
-    const std::string& package, std::chrono::milliseconds limit,
-    const std::function<void(ControlRecord&)>& change);
+    const std::string& package, const std::function<void(ControlRecord&)>& change);
+
+// Removes the value of the lock `name`. Fails with held_by_other if the lock has a live holder.
+[[nodiscard]] Result<void> clear_stored_value(const std::string& name);
 
 }  // namespace dexlock

@@ -40,7 +40,7 @@ class LineSocket::Impl final : public SocketStream::User {
         shown_(std::move(shown)),
         tls_(std::move(tls)),
         handlers_(std::make_shared<Handlers>(std::move(handlers))),
-        connector_(io),
+        connector_(io, handlers_->on_stalled),
         handshake_limit_(io) {}
 
   void connect(const SocketAddress& address) {

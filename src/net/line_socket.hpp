@@ -51,6 +51,7 @@ class LineSocket {
     std::function<void(const std::optional<Error>&)> on_end;
     // A client's TLS handshake has taken kFirstBytesLimit. The connection stays open.
     std::function<void()> on_slow_handshake = {};
+    std::function<void()> on_stalled = {};  // See TcpConnector.
   };
 
   // `tls` where the address says so.

@@ -28,8 +28,9 @@ constexpr std::size_t kWireChunk = std::size_t{16} << 10U;
 // Kept alive by its pending operations.
 class WireConnection : public std::enable_shared_from_this<WireConnection> {
  public:
-  WireConnection(asio::io_context& loop, PluginWire::Handlers handlers)
-      : handlers_(std::move(handlers)), connector_(loop), socket_(loop) {}
+  WireConnection(asio::io_context& loop, PluginWire::Handlers handlers,
+                 std::function<void()> on_stalled)
+      : handlers_(std::move(handlers)), connector_(loop, std::move(on_stalled)), socket_(loop) {}
 
   void connect(const std::string& host, const std::string& port) {
     connector_.connect(host, static_cast<asio::ip::port_type>(std::stoul(port)),
@@ -160,11 +161,12 @@ class DescriptorWatch final : public PluginWatch {
 
 class AsioPluginLoop final : public PluginLoop {
  public:
-  explicit AsioPluginLoop(asio::io_context& loop) : loop_(loop) {}
+  explicit AsioPluginLoop(asio::io_context& loop, std::function<void()> on_stalled = {})
+      : loop_(loop), on_stalled_(std::move(on_stalled)) {}
 
   std::unique_ptr<PluginWire> connect(const std::string& host, const std::string& port,
                                       PluginWire::Handlers handlers) override {
-    auto connection = std::make_shared<WireConnection>(loop_, std::move(handlers));
+    auto connection = std::make_shared<WireConnection>(loop_, std::move(handlers), on_stalled_);
     connection->connect(host, port);
     return std::make_unique<Wire>(std::move(connection));
   }
@@ -203,13 +205,15 @@ class AsioPluginLoop final : public PluginLoop {
 
  private:
   asio::io_context& loop_;
+  std::function<void()> on_stalled_;
   std::optional<SideThread> thread_;
 };
 
 }  // namespace
 
-std::shared_ptr<PluginLoop> make_plugin_loop(asio::io_context& loop) {
-  return std::make_shared<AsioPluginLoop>(loop);
+std::shared_ptr<PluginLoop> make_plugin_loop(asio::io_context& loop,
+                                             std::function<void()> on_stalled) {
+  return std::make_shared<AsioPluginLoop>(loop, std::move(on_stalled));
 }
 
 void with_plugin_loop(

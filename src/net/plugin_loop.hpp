@@ -71,8 +71,9 @@ class PluginLoop {
   virtual void in_background(std::function<std::function<void()>()> task) = 0;
 };
 
-// `loop` must outlive the result.
-[[nodiscard]] std::shared_ptr<PluginLoop> make_plugin_loop(boost::asio::io_context& loop);
+// `loop` must outlive the result. TcpConnector explains `on_stalled`.
+[[nodiscard]] std::shared_ptr<PluginLoop> make_plugin_loop(boost::asio::io_context& loop,
+                                                           std::function<void()> on_stalled = {});
 
 // Gives `task` a loop on the calling thread. Each call of `step` waits for one handler and runs it.
 void with_plugin_loop(

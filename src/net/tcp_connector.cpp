@@ -23,6 +23,7 @@ using boost::system::error_code;
 using TcpAddresses = std::vector<TcpConnector::Address>;
 
 constexpr std::chrono::milliseconds kNextAddressDelay{250};
+constexpr std::chrono::seconds kStalledAddressDelay{1};
 constexpr std::size_t kUnansweredAddressesMax = 256;
 
 class UnansweredAddresses {
@@ -38,6 +39,10 @@ class UnansweredAddresses {
   void remove(const TcpConnector::Address& address) {
     const MutexLock lock(mutex_);
     oldest_first_.remove(address);
+  }
+  bool contains(const TcpConnector::Address& address) {
+    const MutexLock lock(mutex_);
+    return std::ranges::find(oldest_first_, address) != oldest_first_.end();
   }
   void move_to_end(TcpAddresses& addresses) {
     const MutexLock lock(mutex_);
@@ -68,7 +73,9 @@ std::unexpected<Error> cannot_resolve(const std::string& why) {
   return fail(Errc::io, "cannot resolve the host name: " + why);
 }
 
-Result<TcpAddresses> resolve_blocking(const std::string& host, std::uint16_t port) {
+}  // namespace
+
+Result<TcpAddresses> resolve_host(const std::string& host, std::uint16_t port) {
   asio::io_context unused(1);
   error_code error;
   TcpAddresses addresses;
@@ -81,8 +88,6 @@ Result<TcpAddresses> resolve_blocking(const std::string& host, std::uint16_t por
   }
   return addresses;
 }
-
-}  // namespace
 
 // A race is kept alive by its pending operations.
 class TcpConnector::Race : public std::enable_shared_from_this<Race> {
@@ -102,7 +107,7 @@ class TcpConnector::Race : public std::enable_shared_from_this<Race> {
     timer_.expires_at(asio::steady_timer::time_point::max());
     timer_.async_wait([self = shared_from_this()](const error_code&) {});
     resolver_->put([race = weak_from_this(), host, port] {
-      return [race, found = resolve_blocking(host, port)] {
+      return [race, found = resolve_host(host, port)] {
         if (const auto self = race.lock(); self && self->handler_) {
           self->start(found);
         }
@@ -121,6 +126,12 @@ class TcpConnector::Race : public std::enable_shared_from_this<Race> {
     alternate_families(addresses_);
     of_this_process<UnansweredAddresses>().move_to_end(addresses_);
     try_next();
+  }
+
+  [[nodiscard]] bool has_untried_address() const {
+    return std::ranges::any_of(addresses_, [](const Address& address) {
+      return !of_this_process<UnansweredAddresses>().contains(address);
+    });
   }
 
   Handler stop() {
@@ -189,11 +200,24 @@ std::shared_ptr<TcpConnector::Race> TcpConnector::make_race(Handler handler) {
         if (socket) {
           error_code ignored;
           unanswered_ = socket->remote_endpoint(ignored);
+          watch_for_stall();
         }
         handler(std::move(socket));
       });
   race_ = race;
   return race;
+}
+
+void TcpConnector::watch_for_stall() {
+  if (const auto race = race_.lock(); !on_stalled_ || !race || !race->has_untried_address()) {
+    return;
+  }
+  stall_ = std::make_shared<asio::steady_timer>(loop_, kStalledAddressDelay);
+  stall_->async_wait([this, alive = std::weak_ptr(stall_)](const error_code& cancelled) {
+    if (!cancelled && !alive.expired()) {
+      on_stalled_();
+    }
+  });
 }
 
 void TcpConnector::connect(const std::string& host, std::uint16_t port, Handler handler) {
@@ -213,10 +237,12 @@ void TcpConnector::note_answer() {
   if (unanswered_) {
     of_this_process<UnansweredAddresses>().remove(*unanswered_);
     unanswered_.reset();
+    stall_.reset();
   }
 }
 
 void TcpConnector::cancel() {
+  stall_.reset();
   if (const auto race = race_.lock()) {
     race->stop();
   }

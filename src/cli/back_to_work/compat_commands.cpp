@@ -13,6 +13,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/interruptible_get_lock.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/one_shot.hpp"
@@ -24,7 +25,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// A call lasts no longer than a pace, or than logging in to a server may take.
+// On fast servers, a call lasts no longer than a pace, or than logging in to a server may take.
 constexpr milliseconds kShortestPatience{3'000};
 // Stand-bys that come at the same moment are told apart within this.
 constexpr milliseconds kLongestDraw{1'000};
@@ -133,7 +134,7 @@ int init(Call& call) {
 
 int lock(Call& call) {
   const bool may_have_held = may_hold(call.options);
-  const auto outcome = get_lock(call.options, call.remarks);
+  const auto outcome = get_lock_patiently(call.options, call.remarks);
   if (call.verbose) {
     std::ranges::for_each(call.remarks.notes, complain);
   }

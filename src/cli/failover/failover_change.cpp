@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "cli/failover/failover_text.hpp"
-#include "dexlock/lease.hpp"
+#include "client/api/server_condition.hpp"
 #include "failover/control_change.hpp"
 #include "failover/package_places.hpp"
 #include "failover/rules/is_host.hpp"
@@ -20,7 +20,6 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::chrono::milliseconds kControlLimit{10'000};
 // A supervisor gives a sign of life each second.
 constexpr std::chrono::milliseconds kConfirmLimit{2'000};
 constexpr std::chrono::milliseconds kConfirmPause{100};
@@ -38,7 +37,7 @@ void poke(const std::string& package) {
 
 Result<void> change(const std::string& package,
                     const std::function<void(ControlRecord&)>& changes) {
-  const auto changed = change_control(package, kControlLimit, changes);
+  const auto changed = change_control(package, changes);
   if (!changed) {
     return std::unexpected(changed.error());
   }
@@ -100,17 +99,6 @@ bool would_stay(const PackageView& view, const std::string& to) {
          });
 }
 
-// What is stored with a lock that nobody holds. The lease of a dead holder is waited for.
-Result<void> forget_text(const std::string& lock) {
-  auto lease = Lease::acquire({.name = lock, .command = "failover forget", .wait = kControlLimit});
-  if (!lease) {
-    return std::unexpected(lease.error());
-  }
-  auto stored = (*lease)->set_value("", kControlLimit);
-  static_cast<void>((*lease)->release(kControlLimit));
-  return stored;
-}
-
 bool all_confirmed(const PackageViews& views) {
   return std::ranges::all_of(views, [](const auto& view) {
     return std::ranges::all_of(view.second.hosts,
@@ -121,7 +109,7 @@ bool all_confirmed(const PackageViews& views) {
 }  // namespace
 
 Result<PackageViews> look_at_packages(const std::string& package) {
-  const auto inspector = Inspector::open({.patience = kControlLimit, .majority_is_enough = true});
+  const auto inspector = open_patient_inspector({.majority_is_enough = true});
   if (!inspector) {
     return std::unexpected(inspector.error());
   }
@@ -134,7 +122,7 @@ Result<PackageViews> look_at_packages(const std::string& package) {
 }
 
 Result<PackagesSight> watch_packages(const std::string& package) {
-  const auto inspector = Inspector::open({.patience = kControlLimit, .majority_is_enough = true});
+  const auto inspector = open_patient_inspector({.majority_is_enough = true});
   if (!inspector) {
     return std::unexpected(inspector.error());
   }
@@ -245,7 +233,7 @@ Result<void> forget_package(const std::string& package) {
     if (host.confirmed || host.guarded) {
       continue;
     }
-    const auto done = forget_text(report_of(package, host.name));
+    const auto done = clear_stored_value(report_of(package, host.name));
     if (!done && done.error().code != Errc::held_by_other) {
       return done;
     }
@@ -256,7 +244,7 @@ Result<void> forget_package(const std::string& package) {
   // "Stopped" holds until somebody says "start", also for hosts that are switched off now.
   const bool is_stopped = !view.control.run || view.control.maintenance;
   if (forgotten == view.hosts.size() && !is_stopped) {
-    return forget_text(control_of(package));
+    return clear_stored_value(control_of(package));
   }
   return forgotten > 0
              ? Result<void>()

@@ -57,11 +57,16 @@ struct FailoverOptions {
   std::string to;
   std::string wait = "60";
   milliseconds wait_limit{};
+  bool wait_grows = true;  // The user has not chosen the limit.
   bool json = false;
   std::string own_path;  // of this program
 };
 
 constexpr std::chrono::seconds kSupervisorPatience{3};  // one may just have been started
+// On slow servers, the supervisors need about this many times as long for a change as one reading
+// of the package takes.
+constexpr int kLooksPerChange = 8;
+constexpr std::chrono::seconds kSlowLook{2};
 constexpr int kNotDone = static_cast<int>(ExitStatus::not_held);
 
 // --- looking
@@ -71,18 +76,24 @@ int wait_until(const FailoverOptions& options, const std::string& what,
                const std::function<bool(const PackageView&)>& is_done) {
   const auto began = std::chrono::steady_clock::now();
   bool told = false;
+  std::chrono::nanoseconds limit = options.wait_limit;
   while (true) {
+    const auto asked = std::chrono::steady_clock::now();
     const auto view = look_at_package(options.names.front());
+    if (const auto took = std::chrono::steady_clock::now() - asked;
+        view && options.wait_grows && took >= kSlowLook) {
+      limit = std::max(limit, options.wait_limit + kLooksPerChange * took);
+    }
     if (view && is_done(*view)) {
       return static_cast<int>(ExitStatus::ok);
     }
     const auto waited = std::chrono::steady_clock::now() - began;
-    if (view && waited >= kSupervisorPatience && waited < options.wait_limit &&
+    if (view && waited >= kSupervisorPatience && waited < limit &&
         std::ranges::none_of(view->hosts, &HostView::alive) && !std::exchange(told, true)) {
       complain("waiting for a supervisor; to start one, run: dex-lock failover run " +
                options.names.front());
     }
-    if (waited >= options.wait_limit) {
+    if (waited >= limit) {
       complain(fmt::format("{} {} yet: {}", options.names.front(), what,
                            view ? hosts_text(*view) : view.error().text));
       return kNotDone;
@@ -430,7 +441,9 @@ examples:
                  "move: the target host (case-insensitive; the domain is optional)")
       ->type_name("HOST");
   app.add_option("--wait", options.wait,
-                 "start, stop, move: how long to wait for the result (default: 60 s)")
+                 "start, stop, move: how long to wait for the result (default: 60 s, or longer on "
+                 "slow lock servers)")
+      ->each([&options](const std::string&) { options.wait_grows = false; })
       ->type_name("DURATION");
   app.add_flag("--json", options.json, "status: print JSON");
   if (const auto status = parse_words(app, words)) {

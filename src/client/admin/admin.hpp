@@ -63,11 +63,9 @@ void migrate_locks(Runtime& runtime, const ClientContext& source, const ClientCo
 [[nodiscard]] Result<void> give_up_migration(Runtime& runtime, const ClientContext& source);
 
 // The result keeps `resources` alive, which may own the runtime and the pool.
-[[nodiscard]] std::unique_ptr<JobInspector> make_inspector(Runtime& runtime,
-                                                           const ClientContext& context,
-                                                           const InspectorOptions& options,
-                                                           ConnectionPool* pool = nullptr,
-                                                           std::shared_ptr<void> resources = {});
+[[nodiscard]] std::unique_ptr<JobInspector> make_inspector(
+    Runtime& runtime, const ClientContext& context, const InspectorOptions& options,
+    ConnectionPool* pool = nullptr, std::shared_ptr<void> resources = {}, bool limits_grow = false);
 
 // Runs the checks of `dex-lock doctor` that concern the servers.
 void examine_servers(Runtime& runtime, const Config& config,

@@ -28,7 +28,9 @@ class BlockingQueries : public ServerQueries {
                        .link_state = memory ? memory->link_state() : StatePath(),
                        .pool = pool},
                       limits),
-        memory_(std::move(memory)) {}
+        memory_(std::move(memory)) {
+    repeat_reads();
+  }
 
   // A server that this call does not wait for may still connect during a later wait.
   void connect() {

@@ -14,6 +14,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/disk_room.hpp"
 #include "client/admin/external_store.hpp"
+#include "client/admin/first_use_check.hpp"
 #include "client/admin/host_examination.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/server_sights.hpp"
@@ -42,6 +43,11 @@ class ServersExamination {
     WriteProbe write_probe;
     ServerChecks checks = check_servers(queries_, write_probe);
     sight_ = std::move(checks.status);
+    if (sight_.group.empty() && sight_.has_majority()) {
+      for (const auto& [server, problem] : check_first_use(queries_)) {
+        sight_.servers[server].trouble = checks.reports[server].problem = problem;
+      }
+    }
     if (capabilities(0).times_its_calls && sight_.reachable() > 0 && queries_.timeout_cause(0)) {
       queries_.connect();  // The store's own checks may explain why the write has hung.
     }
@@ -370,8 +376,9 @@ class ServersExamination {
 void examine_servers(Runtime& runtime, const Config& config,
                      const std::optional<HostMemory>& memory, const ExamineOptions& options,
                      const TellDiagnosis& tell) {
-  BlockingQueries queries(runtime, config, memory,
-                          {.answer = options.patience, .connect = 2 * options.patience});
+  BlockingQueries queries(
+      runtime, config, memory,
+      {.answer = options.patience, .connect = 2 * options.patience, .is_strict = true});
   ServersExamination(options, queries, tell).run();
 }
 

@@ -14,7 +14,7 @@ std::unique_ptr<ExternalAdmin> ExternalStore::admin() {
 // Silence is counted in samples, so a long pause of this process counts as only one of them.
 void ExternalStore::wait(const std::function<bool()>& is_done) {
   constexpr int kSamples = 8;
-  const auto limit = queries_.limits().answer;
+  const auto limit = queries_.reply_limit(0, queries_.limits().answer);
   const auto gap = std::max(limit / kSamples, std::chrono::milliseconds(1));
   const auto& server = queries_.server(0);
   std::uint64_t progress = server.link->progress();

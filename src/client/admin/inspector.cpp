@@ -32,7 +32,7 @@ constexpr std::chrono::minutes kSilenceMargin{5};
 class ClusterInspector final : public JobInspector {
  public:
   ClusterInspector(Runtime& runtime, const ClientContext& context, const InspectorOptions& options,
-                   ConnectionPool* pool, std::shared_ptr<void> resources)
+                   ConnectionPool* pool, std::shared_ptr<void> resources, bool limits_grow)
       : resources_(std::move(resources)),
         memory_(context.memory),
         live_(options.live),
@@ -42,7 +42,9 @@ class ClusterInspector final : public JobInspector {
             {.answer = options.patience,
              .connect = options.live ? kMoment : options.patience + kMoment,
              .login = options.live ? kLogin : options.patience,
-             .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt},
+             .grace = options.majority_is_enough ? std::optional(kStragglerGrace) : std::nullopt,
+             .is_strict = !limits_grow,
+             .is_live = options.live},
             pool) {}
 
   ServersStatus servers() override {
@@ -312,8 +314,9 @@ std::string ServersStatus::verdict() const {
 
 std::unique_ptr<JobInspector> make_inspector(Runtime& runtime, const ClientContext& context,
                                              const InspectorOptions& options, ConnectionPool* pool,
-                                             std::shared_ptr<void> resources) {
-  return std::make_unique<ClusterInspector>(runtime, context, options, pool, std::move(resources));
+                                             std::shared_ptr<void> resources, bool limits_grow) {
+  return std::make_unique<ClusterInspector>(runtime, context, options, pool, std::move(resources),
+                                            limits_grow);
 }
 
 }  // namespace dexlock

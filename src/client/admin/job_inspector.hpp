@@ -14,9 +14,10 @@ namespace dexlock {
 
 class JobInspector : public Inspector {
  public:
-  // This works like Inspector::open().
+  // This works like Inspector::open(). With `limits_grow`, the patience applies to fast servers.
   [[nodiscard]] static Result<std::unique_ptr<JobInspector>> open(
-      const InspectorOptions& options, const std::optional<KeeperUse>& keeper = std::nullopt);
+      const InspectorOptions& options, const std::optional<KeeperUse>& keeper = std::nullopt,
+      bool limits_grow = false);
 
   // Returns the facts from the latest reading of each lock. locks() drops all earlier readings.
   [[nodiscard]] virtual const JobFactsByLock& job_facts() const = 0;

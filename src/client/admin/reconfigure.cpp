@@ -638,7 +638,7 @@ class MemberChange final : public Reconfiguration {
       }
     }
     target_.settle();
-    const auto end = runtime_.steady_now() + kCreationLimit;
+    const auto end = runtime_.steady_now() + target_.handshake_limit(kCreationLimit);
     for (std::size_t server = 0; server < target_.size() && trouble.empty(); ++server) {
       const auto has_store = [&] { return !identity(server).incarnation.empty(); };
       target_.run_until(

@@ -157,7 +157,8 @@ Result<std::unique_ptr<Inspector>> Inspector::open(const InspectorOptions& optio
 }
 
 Result<std::unique_ptr<JobInspector>> JobInspector::open(const InspectorOptions& options,
-                                                         const std::optional<KeeperUse>& keeper) {
+                                                         const std::optional<KeeperUse>& keeper,
+                                                         bool limits_grow) {
   TRY_ASSIGN(const auto context, ClientContext::load());
   struct Resources {
     std::optional<KeeperPool> pool;
@@ -165,7 +166,7 @@ Result<std::unique_ptr<JobInspector>> JobInspector::open(const InspectorOptions&
   };
   const auto own = std::make_shared<Resources>();
   KeeperPool* pool = keeper ? &own->pool.emplace(*keeper, context.paths.state_dir) : nullptr;
-  return make_inspector(own->runtime, context, options, pool, own);
+  return make_inspector(own->runtime, context, options, pool, own, limits_grow);
 }
 
 void examine(const ExamineOptions& options, const std::function<void(const Diagnosis&)>& tell) {

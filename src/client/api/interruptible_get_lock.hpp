@@ -1,4 +1,4 @@
-// What the get-lock command needs if its call is interrupted or never made.
+// What the commands need beyond get_lock(), such as for a call that is interrupted or never made.
 //
 // Threads: any; the call blocks.
 #pragma once
@@ -19,6 +19,10 @@ struct Interruption {
 // Releases a new grant if the interruption has happened by the end of the call.
 [[nodiscard]] Result<GetOutcome> get_lock_unless(const Interruption& interruption,
                                                  const OneShotOptions& options, Remarks& remarks);
+
+// Works like get_lock(), but `options.patience` grows while the servers are slow.
+[[nodiscard]] Result<GetOutcome> get_lock_patiently(const OneShotOptions& options,
+                                                    Remarks& remarks);
 
 // Records the calling program as an owner of the lock `name`, although get-lock has refused its
 // arguments. A release-lock in that program's process would otherwise act for the program's caller.

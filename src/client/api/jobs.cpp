@@ -66,7 +66,7 @@ std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& sha
   start_detached<Record>(
       shared,
       [name, limit](Engine& engine, Completion<Record> done) {
-        return start_read(engine, name, limit, std::move(done));
+        return start_patient_read(engine, name, limit, std::move(done));
       },
       [promised](Result<Record> result) { promised->set_value(std::move(result)); });
   while (record.wait_for(kStallLimit) != std::future_status::ready) {
@@ -91,7 +91,7 @@ Result<Record> read_record(const std::string& name, milliseconds limit) {
           engine.cluster().servers().assume_delay(std::min(limit, kSlowestRead) /
                                                   ReplyDelay::kTolerance);
         }
-        return start_read(engine, name, limit, std::move(done));
+        return start_patient_read(engine, name, limit, std::move(done));
       });
 }
 

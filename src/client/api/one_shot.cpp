@@ -75,19 +75,8 @@ bool may_have_work(const OwnerState& state) {
   return saved.token.value != 0 || (saved.record && saved.maybe_listed && !saved.place);
 }
 
-}  // namespace
-
-Result<std::vector<std::string>> check_configuration() {
-  TRY_ASSIGN(auto context, ClientContext::load());
-  return std::move(context.config.warnings);
-}
-
-Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
-  return get_lock_unless({}, options, remarks);
-}
-
-Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneShotOptions& options,
-                                   Remarks& remarks) {
+Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotOptions& options,
+                                Remarks& remarks, bool patience_grows) {
   TRY_ASSIGN(auto call, prepare_owner_call(options, get_lock_limit(options)));
   const bool is_watched = interruption.start_watching && !may_have_work(call.lock.state);
   if (is_watched) {
@@ -95,7 +84,7 @@ Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneSh
   }
   CallEngine own = engine_for(call, options.keeper, remarks);
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
-    return start_get_lock(engine, call.lock, options, remarks, std::move(done));
+    return start_get_lock(engine, call.lock, options, remarks, std::move(done), patience_grows);
   });
   if (is_watched && outcome && outcome->held && interruption.has_happened()) {
     TRY(own.run<void>([&](Engine& engine, auto done) {
@@ -118,6 +107,26 @@ Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneSh
         "this job uses");
   }
   return outcome;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> check_configuration() {
+  TRY_ASSIGN(auto context, ClientContext::load());
+  return std::move(context.config.warnings);
+}
+
+Result<GetOutcome> get_lock(const OneShotOptions& options, Remarks& remarks) {
+  return get_lock_unless({}, options, remarks);
+}
+
+Result<GetOutcome> get_lock_unless(const Interruption& interruption, const OneShotOptions& options,
+                                   Remarks& remarks) {
+  return run_get_lock(interruption, options, remarks, false);
+}
+
+Result<GetOutcome> get_lock_patiently(const OneShotOptions& options, Remarks& remarks) {
+  return run_get_lock({}, options, remarks, true);
 }
 
 void register_refused_owner(const std::string& name) {

@@ -117,9 +117,11 @@ KeyOnLock survey_key_on(const std::string& name, const std::string& key) {
   }
   std::vector<State> states;
   SystemRuntime runtime;
-  BlockingQueries queries(
-      runtime, context->present_config(), context->memory,
-      {.answer = kKeySurveyBriefLimit, .connect = kKeySurveyBriefLimit, .grace = kKeySurveyGrace});
+  BlockingQueries queries(runtime, context->present_config(), context->memory,
+                          {.answer = kKeySurveyBriefLimit,
+                           .connect = kKeySurveyBriefLimit,
+                           .grace = kKeySurveyGrace,
+                           .is_strict = true});
   queries.connect();
   for (const std::size_t server : queries.voters()) {
     queries.read(server, name, [&states](const Reply& reply) {

@@ -2,12 +2,32 @@
 
 #include <algorithm>
 
+#include "base/try.hpp"
+#include "client/admin/job_inspector.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/unfinished_engines.hpp"
 #include "client/ops/async_lease.hpp"
+#include "client/ops/operation_deadline.hpp"
+#include "client/ops/read_record.hpp"
 #include "client/ops/time_limit.hpp"
 
 namespace dexlock {
+namespace {
+
+// Returns `usual` if this process has no connections, or its event loop is stalled.
+std::chrono::milliseconds derive_from_servers(
+    std::chrono::milliseconds usual,
+    std::chrono::milliseconds (*derive)(const Cluster&, std::chrono::milliseconds)) {
+  constexpr std::chrono::milliseconds kLoopLimit{250};
+  const auto context = ClientContext::load();
+  const auto shared = context ? SharedEngine::of(*context, false) : nullptr;
+  if (shared && shared->responds_within(kLoopLimit)) {
+    shared->call([&] { usual = derive(shared->engine().cluster(), usual); });
+  }
+  return usual;
+}
+
+}  // namespace
 
 std::string renewal_problems(const Lease& lease) {
   const auto* ours = library_lease(&lease);
@@ -20,18 +40,29 @@ std::string loss_summary(const Lease& lease) {
 }
 
 std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual) {
-  constexpr std::chrono::milliseconds kLoopLimit{250};
-  const auto context = ClientContext::load();
-  const auto shared = context ? SharedEngine::of(*context, false) : nullptr;
-  Nanoseconds delay{};
-  if (shared && shared->responds_within(kLoopLimit)) {
-    shared->call([&] {
-      const Cluster& cluster = shared->engine().cluster();
-      delay = cluster.load().may_still_answer() ? cluster.load().reply_delay() : Nanoseconds();
-    });
-  }
-  return std::max(usual,
-                  std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
+  return derive_from_servers(usual, [](const Cluster& cluster, std::chrono::milliseconds least) {
+    const Nanoseconds delay =
+        cluster.load().may_still_answer() ? cluster.load().reply_delay() : Nanoseconds();
+    return std::max(least,
+                    std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
+  });
+}
+
+std::chrono::milliseconds timeout_for_servers(std::chrono::milliseconds usual) {
+  return derive_from_servers(usual, brief_lease_for);
+}
+
+Result<void> measure_servers(const std::string& name) {
+  constexpr TimeLimit kLimit = TimeLimit::at_least(std::chrono::seconds(10));
+  TRY_ASSIGN(const auto context, ClientContext::load());
+  TRY(SharedEngine::of(context)->run<Record>([&](Engine& engine, auto done) {
+    return start_patient_read(engine, name, kLimit, std::move(done));
+  }));
+  return {};
+}
+
+Result<std::unique_ptr<Inspector>> open_patient_inspector(const InspectorOptions& options) {
+  return JobInspector::open(options, std::nullopt, true);
 }
 
 std::function<bool()> watch_configuration() {

@@ -5,8 +5,10 @@
 
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <string>
 
+#include "dexlock/inspection.hpp"
 #include "dexlock/lease.hpp"
 
 namespace dexlock {
@@ -18,6 +20,15 @@ namespace dexlock {
 
 // Returns `usual`, or more if the open connections of this process have been too slow for that.
 [[nodiscard]] std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual);
+
+// Returns the timeout for a brief lease that the user does not choose. It grows in the same way.
+[[nodiscard]] std::chrono::milliseconds timeout_for_servers(std::chrono::milliseconds usual);
+// Reads the lock `name`, so that those two functions know the servers' delay. It waits for slow
+// servers, and is only useful while a Client keeps the connections open.
+[[nodiscard]] Result<void> measure_servers(const std::string& name);
+// Works like Inspector::open() for a command without --patience. The limits grow on slow servers.
+[[nodiscard]] Result<std::unique_ptr<Inspector>> open_patient_inspector(
+    const InspectorOptions& options);
 
 // Returns a function that reports whether another valid configuration has replaced the current one.
 [[nodiscard]] std::function<bool()> watch_configuration();

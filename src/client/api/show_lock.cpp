@@ -108,16 +108,11 @@ std::string own_text(const OwnHoldStatus& own) {
   return own.unconfirmed ? "not held (a release is not confirmed yet)\n" : "not held\n";
 }
 
-}  // namespace
-
-Result<std::string> show_lock(const OneShotOptions& options) {
-  return show_lock(options, {.majority_is_enough = true});
-}
-
-Result<std::string> show_lock(const OneShotOptions& options, const InspectorOptions& inspecting) {
+Result<std::string> describe_lock(const OneShotOptions& options, const InspectorOptions& inspecting,
+                                  bool limits_grow) {
   TRY(LockName::parse(options.name));
   const auto own = own_hold(options.name, options.owner);
-  TRY_ASSIGN(const auto inspector, JobInspector::open(inspecting, options.keeper));
+  TRY_ASSIGN(const auto inspector, JobInspector::open(inspecting, options.keeper, limits_grow));
   TRY_ASSIGN(const auto seen, inspector->lock(options.name));
   const ServersStatus& servers = seen.servers;
   if (!servers.usable) {
@@ -147,6 +142,16 @@ Result<std::string> show_lock(const OneShotOptions& options, const InspectorOpti
     text += "  note: " + one_line(problem) + '\n';
   }
   return text;
+}
+
+}  // namespace
+
+Result<std::string> show_lock(const OneShotOptions& options) {
+  return describe_lock(options, {.majority_is_enough = true}, true);
+}
+
+Result<std::string> show_lock(const OneShotOptions& options, const InspectorOptions& inspecting) {
+  return describe_lock(options, inspecting, false);
 }
 
 Result<std::string> lock_scope() {

@@ -3,6 +3,7 @@
 // Threads: plain values.
 #pragma once
 
+#include <algorithm>
 #include <any>
 #include <chrono>
 #include <cstdint>
@@ -26,6 +27,7 @@ struct ConnectionSettings {
   // All limits are set as if replies and handshakes were known to take at least this long.
   std::chrono::milliseconds assumed_delay{};
   std::chrono::nanoseconds longest_lease{};  // No reply is of use for longer than this.
+  SteadyTime needed_by{};                    // See GroupDiscovery::hurry().
   std::any shared_by_links = {};
 };
 
@@ -38,6 +40,7 @@ struct ConnectionState {
   bool is_from_pool = false;             // Its handshake may then be an old one.
   std::optional<LinkGreeting> greeting;  // This is the latest one, even after a disconnect.
   std::optional<Error> down;
+  bool has_timed_out = false;  // The server is down only because it was too slow to respond.
   std::uint64_t disconnects = 0;
   SteadyTime opened{};
   std::optional<std::chrono::nanoseconds> greeted_after;
@@ -47,7 +50,25 @@ struct ConnectionState {
 };
 
 inline constexpr std::chrono::milliseconds kGreetingLimit{15000};  // This applies to a fast server.
+// A command without a deadline of its own waits this long for servers that may only be slow.
+inline constexpr std::chrono::milliseconds kSlowLoginLimit{30000};
 // A server that is down is tried at least this often.
 inline constexpr std::chrono::milliseconds kLongestRetry{15000};
+
+// Returns how long to wait before the next try, if a server is needed within `left`. Whenever the
+// server returns, it is then tried while half of the time still remains.
+[[nodiscard]] constexpr SteadyTime::duration hurried_pause(SteadyTime::duration left) {
+  return std::max<SteadyTime::duration>(left / 2, std::chrono::milliseconds(100));
+}
+
+// An error that arrives this quickly, compared with the server's usual delay, is not a timeout. It
+// may have hit only one request, so one immediate repetition is worthwhile.
+[[nodiscard]] constexpr bool is_quick_error(SteadyTime::duration took, SteadyTime::duration usual) {
+  return took < std::max<SteadyTime::duration>(std::chrono::seconds(2), 3 * usual);
+}
+[[nodiscard]] inline bool may_be_transient(const Fault* fault) {
+  return fault != nullptr &&
+         (fault->kind == FaultKind::unreachable || fault->kind == FaultKind::busy);
+}
 
 }  // namespace dexlock

@@ -43,15 +43,7 @@ void GroupDiscovery::make_servers() {
         .on_silent = [this, index](Error why) { on_silence(index, std::move(why)); },
         .on_link_closed = [this, index](auto id) { servers_[index].requests.on_link_closed(id); },
         .may_bring_back = [this] { return !servers_.is_moving(); }};
-    // The end of a connection from the pool says nothing about the server: its epoch may be over.
-    handlers.on_down = [this, index](Error why) {
-      if (servers_[index].state.is_from_pool && servers_[index].state.connected) {
-        servers_[index].requests.hold_back_sent(why.text);
-        repeat_handshake(index);
-      } else {
-        on_down(index, std::move(why));
-      }
-    };
+    handlers.on_down = [this, index](Error why) { on_link_failed(index, std::move(why)); };
     handlers.on_disconnect = [this, index] {
       servers_[index].is_announced = false;
       servers_[index].group_steps = 0;
@@ -77,6 +69,31 @@ void GroupDiscovery::reconnect_now() {
     }
   }
   schedule_timer();
+}
+
+// The timer does the work, because many holders may call this at the same time, from any handler.
+void GroupDiscovery::hurry(SteadyTime deadline) {
+  const SteadyTime now = servers_.runtime().steady_now();
+  SteadyTime& needed_by = servers_.settings_.needed_by;
+  needed_by = needed_by > now ? std::min(needed_by, deadline) : deadline;
+  is_hurry_due_ = true;
+  wake_by(now);
+}
+
+void GroupDiscovery::hurry_servers() {
+  const auto left = servers_.settings_.needed_by - servers_.runtime().steady_now();
+  for (std::size_t index = 0; index < servers_.size() && left.count() > 0; ++index) {
+    GroupServer& server = servers_[index];
+    server.connection.hurry();
+    const Capabilities& kind = server.connection.capabilities();
+    if (server.state.connected && !kind.is_local &&
+        server.requests.is_unresponsive_for(hurried_pause(left))) {
+      const std::string cause =
+          kind.times_its_calls ? server.state.link->instead_of_greeting() : "";
+      on_silence(index, {Errc::no_quorum, server.state.shown + ": not responding" +
+                                              (cause.empty() ? "; reconnecting" : cause)});
+    }
+  }
 }
 
 ReachedGroup GroupDiscovery::reached() const {
@@ -149,7 +166,28 @@ void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting
   }
 }
 
-void GroupDiscovery::on_down(std::size_t index, Error why) {
+bool GroupDiscovery::is_needed(std::size_t index) const {
+  std::size_t others = 0;
+  for (std::size_t other = 0; other < servers_.size(); ++other) {
+    others += other != index && takes_requests(other) ? 1U : 0U;
+  }
+  return others < majority(servers_.size());
+}
+
+// The end of a connection from the pool says nothing about the server, because its epoch may be
+// over. A single reset says little more, and would end every operation that tries only once.
+void GroupDiscovery::on_link_failed(std::size_t index, Error why) {
+  GroupServer& server = servers_[index];
+  if (server.state.connected && (server.state.is_from_pool ||
+                                 (is_needed(index) && server.connection.take_second_chance(why)))) {
+    server.requests.hold_back_sent(why.text);
+    repeat_handshake(index);
+  } else {
+    on_down(index, std::move(why));
+  }
+}
+
+void GroupDiscovery::on_down(std::size_t index, Error why, bool has_timed_out) {
   GroupServer& server = servers_[index];
   const bool was_connected = server.state.connected;
   server.connection.disconnect();
@@ -161,16 +199,15 @@ void GroupDiscovery::on_down(std::size_t index, Error why) {
   }
   servers_.assembly_.on_down(index, why.text);
   server.connection.note_failure(std::move(why));
+  if (has_timed_out) {
+    server.connection.note_timeout();
+  }
   if (was_connected && !servers_.has_majority()) {
     reconnect_now();  // A server that failed earlier may be back.
   }
   follow_group();
   // Requests wait for a better address only if they could not succeed without this server.
-  std::size_t usable = 0;
-  for (std::size_t other = 0; other < servers_.size(); ++other) {
-    usable += takes_requests(other) ? 1U : 0U;
-  }
-  if (may_get_new_address(index) && usable < majority(servers_.size())) {
+  if (may_get_new_address(index) && is_needed(index)) {
     server.requests.hold_back_sent(server.state.down->text);
   } else {
     server.requests.fail_all(server.state.down->text);
@@ -186,7 +223,7 @@ void GroupDiscovery::on_silence(std::size_t index, Error why) {
   if (!server.replacement) {
     server.connection.set_aside(takes_requests(index), [&] { server.requests.stop_watches(); });
   }
-  on_down(index, std::move(why));
+  on_down(index, std::move(why), true);
   if (was_connected || servers_.capabilities(index).times_its_calls) {
     reconnect_now();  // The wait has served as the backoff.
   }
@@ -265,7 +302,7 @@ void GroupDiscovery::take_steps(std::vector<GroupStep> steps) {
 void GroupDiscovery::on_step_done(const GroupStep& step, const Result<Group>& stored) {
   --servers_[step.server].group_steps;
   if (!stored) {
-    on_down(step.server, stored.error());
+    on_link_failed(step.server, stored.error());
   } else if (step.kind == GroupStep::Kind::propose && stored->epoch > Epoch{1}) {
     repeat_handshake(step.server);  // The group has formed and changed since the handshake.
   } else if (step.kind == GroupStep::Kind::propose) {
@@ -490,6 +527,9 @@ void GroupDiscovery::on_timer() {
   const SteadyTime now = servers_.runtime().steady_now();
   if (completion_.due() <= now) {
     complete_change();
+  }
+  if (std::exchange(is_hurry_due_, false)) {
+    hurry_servers();
   }
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     const ConnectionState& state = servers_[index].state;

@@ -44,6 +44,10 @@ class GroupDiscovery final : private QueueOwner {
   void open();
   // Skips the backoff of unreachable servers, but connects to each at most once a second.
   void reconnect_now();
+  // A caller needs a majority by `deadline`. Until then, no pause between two attempts and no wait
+  // for a silent server takes more than half of the remaining time. The caller repeats this call
+  // after hurried_pause(), for as long as it is in need.
+  void hurry(SteadyTime deadline);
   void cancel_probes() { search_.stop(); }
   [[nodiscard]] Subscribers<GroupFollower>& followers() { return followers_; }
 
@@ -71,7 +75,10 @@ class GroupDiscovery final : private QueueOwner {
 
   void make_servers();
   void on_greeting(std::size_t index, const LinkGreeting& greeting);
-  void on_down(std::size_t index, Error why);
+  void on_link_failed(std::size_t index, Error why);
+  void on_down(std::size_t index, Error why, bool has_timed_out = false);
+  [[nodiscard]] bool is_needed(std::size_t index) const;
+  void hurry_servers();
   void repeat_handshake(std::size_t index, std::chrono::milliseconds pause = {});
   void take_steps(std::vector<GroupStep> steps);
   void on_step_done(const GroupStep& step, const Result<Group>& stored);
@@ -96,6 +103,7 @@ class GroupDiscovery final : private QueueOwner {
   Subscribers<GroupFollower> followers_;
   Epoch announced_epoch_{0};  // This is 0 until a group is known.
   bool is_address_checked_ = false;
+  bool is_hurry_due_ = false;
   bool has_formed_ = false;
   bool has_moved_ = false;
   bool has_reported_ready_ = false;

@@ -39,7 +39,12 @@ struct LinkGreeting {
 };
 
 // Tests whether the store can be written. etcd only reports its alarms, and otherwise refuses.
-struct TryCommit {};
+struct TryCommit {
+  // If this is set, an SSH server without a store creates one in a temporary directory with this
+  // name. The directory stays until the next test, so that servers which share it find each other.
+  // The name has only letters and digits.
+  std::string rehearsal = {};
+};
 // Each link visits this variant with one overload for each question, and names the questions that
 // it refuses with OneOf. A new question therefore fails to compile until every link handles it.
 using Question = std::variant<Ping, ListKeys, ListHolds, AskFacts, AskQuiet, TryCommit,
@@ -74,6 +79,11 @@ class Link {
     std::shared_ptr<ReplyDelay> call_delay = std::make_shared<ReplyDelay>();
     // A link whose transport needs a fixed limit asks how late a reply can still be of use.
     std::function<std::chrono::nanoseconds()> longest_wait = {};
+    // The server has accepted a connection but sends nothing, and it has another address. A new
+    // link would try that address first.
+    std::function<void()> on_stalled = {};
+    // A link that pauses between logins asks whether a later login would come too late.
+    std::function<bool()> is_last_chance = {};
   };
   using ReplyHandler = std::function<void(Reply&&)>;
   using AnswerHandler = std::function<void(const Answer&)>;

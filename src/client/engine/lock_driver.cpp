@@ -212,6 +212,11 @@ bool LockDriver::awaits_witness(const Record& record) const {
   return remembered_ && !awaited.empty() && std::ranges::any_of(record.holders, is_dead);
 }
 
+bool LockDriver::has_had_access() const {
+  return asker_->access != Requester::Access::denied &&
+         std::ranges::any_of(session_.states(), [](const auto& one) { return one.has_value(); });
+}
+
 SeenLock LockDriver::seen() const {
   SeenLock seen{.group = cluster_.group()->id,
                 .round = session_.round_seen(),

@@ -70,6 +70,8 @@ class LockDriver final : private GroupFollower {
 
   [[nodiscard]] const Session& session() const { return session_; }
   [[nodiscard]] SeenLock seen() const;
+  // Returns true if a server has answered, and none has denied the first write.
+  [[nodiscard]] bool has_had_access() const;
 
  private:
   friend class JointRenewal;

@@ -29,6 +29,9 @@ struct Requester {
   // The queues keep these two, to decide whether a change is needed to keep a lease.
   mutable bool renewal_refused = false;
   mutable std::uint64_t latest_post = 0;
+  // The queues also note whether the first write of this requester was permitted.
+  enum class Access : std::uint8_t { unknown, may_write, denied };
+  mutable Access access = Access::unknown;
 };
 
 // These are the heartbeats of many locks, as one request. `on_noted` learns which of them a server
@@ -53,6 +56,7 @@ struct PendingRequest {
   std::shared_ptr<const Requester> requester;
   AttemptId attempt = 0;
   bool reads = false;
+  bool writes = false;  // Every kind of server needs the permission to write for this request.
   std::size_t kind = std::variant_npos;    // This is the index of its type in Request.
   std::unique_ptr<Request> request;        // This is a copy, if it cannot be sent immediately.
   std::shared_ptr<const ManyBeats> beats;  // This takes the place of a request.

@@ -1,5 +1,6 @@
 #include "client/engine/quorum_status.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "protocol/record/quorum.hpp"
@@ -49,21 +50,43 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
   return found;
 }
 
-}  // namespace
+enum class Timeouts { count, ignore };
 
-bool is_quorum_hopeless(const Cluster& cluster, const std::string& name, SteadyTime since) {
+bool has_too_many_down(const Cluster& cluster, const std::string& name, SteadyTime since,
+                       Timeouts timeouts) {
   if (cluster.discovery().may_learn_of_members()) {
     return false;
   }
   std::size_t down = 0;
   for (std::size_t server = 0; server < cluster.size(); ++server) {
     const auto view = cluster.view(server, name);
-    down += view.down && view.failed_at >= since ? 1U : 0U;
+    const ConnectionState& state = cluster.servers()[server].state;
+    const bool is_ignored = timeouts == Timeouts::ignore && state.down && state.has_timed_out;
+    down += view.down && view.failed_at >= since && !is_ignored ? 1U : 0U;
   }
   // Forming a group takes all servers.
   return cluster.size() - down < majority(cluster.size()) ||
          cluster.discovery().has_lost_majority() ||
          (!cluster.group() && cluster.discovery().settled() && down > 0);
+}
+
+}  // namespace
+
+bool is_quorum_hopeless(const Cluster& cluster, const std::string& name, SteadyTime since) {
+  return has_too_many_down(cluster, name, since, Timeouts::count);
+}
+
+bool is_quorum_refused(const Cluster& cluster, const std::string& name, SteadyTime since) {
+  return has_too_many_down(cluster, name, since, Timeouts::ignore);
+}
+
+bool had_transient_error(const Cluster& cluster, const std::string& name,
+                         SteadyTime::duration took) {
+  const auto has_error = [&name](const GroupServer& server) {
+    return !server.state.down && may_be_transient(server.requests.fault_of(name));
+  };
+  return is_quick_error(took, cluster.load().reply_delay()) &&
+         std::ranges::any_of(cluster.servers(), has_error) && !is_quorum_hopeless(cluster, name);
 }
 
 bool may_only_be_slow(const Cluster& cluster, const std::string& name) {

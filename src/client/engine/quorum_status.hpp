@@ -18,6 +18,14 @@ namespace dexlock {
 [[nodiscard]] bool is_quorum_hopeless(const Cluster& cluster, const std::string& name,
                                       SteadyTime since = {});
 
+// Works like is_quorum_hopeless(), but a server that has merely timed out does not count as down.
+[[nodiscard]] bool is_quorum_refused(const Cluster& cluster, const std::string& name,
+                                     SteadyTime since);
+
+// Returns true if an attempt that took `took` may have failed because of a single transient error.
+[[nodiscard]] bool had_transient_error(const Cluster& cluster, const std::string& name,
+                                       SteadyTime::duration took);
+
 // Returns true if a majority may still answer, and has not reported an error for this lock.
 [[nodiscard]] bool may_only_be_slow(const Cluster& cluster, const std::string& name);
 

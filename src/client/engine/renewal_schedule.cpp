@@ -140,6 +140,13 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
     entries_.insert(entry);
   }
 
+  void renew_early(Nanoseconds pause) {
+    early_ = std::min(early_, began_ + pause);
+    if (next_ == entries_.end() && early_ < timer_.expiry()) {
+      timer_.set(early_);
+    }
+  }
+
   // May be the end of this.
   void remove(Entry& entry) {
     const auto at = entries_.iterator_to(entry);
@@ -162,15 +169,18 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
 
   void on_timer() {
     const auto present = schedule_.runtime_.steady_now();
-    if (next_ == entries_.end() && due_ <= present) {
-      const Nanoseconds period = key_.first;
-      due_ += ((present - due_) / period + 1) * period;
+    if (next_ == entries_.end() && std::min(due_, early_) <= present) {
+      if (const Nanoseconds period = key_.first; due_ <= present) {
+        due_ += ((present - due_) / period + 1) * period;
+      }
+      early_ = Clock::time_point::max();
+      began_ = present;
       next_ = entries_.begin();
       burst();
     } else if (next_ != entries_.end() && may_go_on()) {
       burst();
     }
-    timer_.set(next_ == entries_.end() ? std::max(due_, present)
+    timer_.set(next_ == entries_.end() ? std::max(std::min(due_, early_), present)
                                        : schedule_.runtime_.steady_now() + kBetweenBursts);
   }
 
@@ -204,12 +214,20 @@ class RenewalSchedule::Cohort : public std::enable_shared_from_this<Cohort> {
   Entries entries_;
   Entries::iterator next_ = entries_.end();  // of this period
   Clock::time_point due_;                    // the next period
-  std::uint64_t asked_ = 0;                  // with the latest burst
+  Clock::time_point began_;                  // The latest renewal began at this time.
+  Clock::time_point early_ = Clock::time_point::max();
+  std::uint64_t asked_ = 0;  // with the latest burst
 };
 
 void RenewalSchedule::Entry::leave() {
   if (cohort_ != nullptr) {
     std::exchange(cohort_, nullptr)->remove(*this);
+  }
+}
+
+void RenewalSchedule::Entry::renew_early(Nanoseconds pause) {
+  if (cohort_ != nullptr) {
+    cohort_->renew_early(pause);
   }
 }
 

@@ -30,6 +30,8 @@ class RenewalSchedule {
     Entry& operator=(const Entry&) = delete;
     ~Entry() { leave(); }
     void leave();
+    // Adds one renewal of the whole cohort, no sooner than `pause` after its previous one.
+    void renew_early(Nanoseconds pause);
 
    private:
     friend class Cohort;

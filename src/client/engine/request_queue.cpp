@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kManyBeatsCost = 16;
 // A connection is replaced when this many requests in a row have timed out.
 constexpr std::uint32_t kSilentMax = 2;
+// However short of time a holder is, a briefer silence is an ordinary delay.
+constexpr std::chrono::milliseconds kShortestSilence{500};
 constexpr std::size_t kLateRepliesMax = 32768;
 constexpr std::size_t kFaultsMax = 1024;
 
@@ -20,6 +22,18 @@ constexpr std::size_t kFaultsMax = 1024;
 bool may_still_be_full(const Fault& known, const Answer& answer) {
   return known.kind == FaultKind::full && answer.verdict != Verdict::accepted &&
          (answer.verdict == Verdict::promise || record_of(answer.state).is_free());
+}
+
+void note_access(const PendingRequest& pending, const Reply& reply) {
+  using Access = Requester::Access;
+  Access& access = pending.requester->access;
+  const auto* fault = std::get_if<Fault>(&reply);
+  if (fault == nullptr && pending.writes) {
+    access = Access::may_write;
+  } else if (fault != nullptr && fault->kind == FaultKind::denied && !pending.reads &&
+             access == Access::unknown) {
+    access = Access::denied;
+  }
 }
 
 }  // namespace
@@ -68,6 +82,8 @@ void RequestQueue::request(std::shared_ptr<const Requester> requester, const Sen
   enqueue({.requester = std::move(requester),
            .attempt = send.attempt,
            .reads = std::holds_alternative<Read>(send.request),
+           .writes = std::holds_alternative<Post>(send.request) ||
+                     std::holds_alternative<Accept>(send.request),
            .kind = send.request.index(),
            .traffic = traffic},
           &send.request);
@@ -288,6 +304,7 @@ void RequestQueue::on_reply(std::uint64_t id, const Reply& reply) {
 
 void RequestQueue::note_fault(const PendingRequest& pending, const Reply& reply, bool only_read) {
   const std::string& name = pending.requester->name;
+  note_access(pending, reply);
   if (const auto* fault = std::get_if<Fault>(&reply)) {
     if (faults_.size() >= kFaultsMax && !faults_.contains(name)) {
       faults_.erase(faults_.begin());
@@ -344,7 +361,8 @@ std::optional<PendingRequest> RequestQueue::take_answered(std::uint64_t id, cons
     timeouts_in_a_row_ = 0;
   }
   if (taken && is_from_server) {
-    limits_.measure(*taken, context_.runtime.steady_now());
+    replied_at_ = context_.runtime.steady_now();
+    limits_.measure(*taken, replied_at_);
   }
   if (!taken || (!late && !taken->held_back)) {
     return taken;
@@ -392,6 +410,20 @@ void RequestQueue::expire() {
                       Error{Errc::no_quorum, state_.shown + ": not responding; reconnecting"});
   }
   fill_windows();
+}
+
+bool RequestQueue::is_unresponsive_for(SteadyTime::duration length) {
+  const SteadyTime now = context_.runtime.steady_now();
+  if (const std::uint64_t progress = state_.link->progress();
+      std::exchange(progress_, progress) != progress &&
+      connection_.capabilities().times_its_calls) {
+    replied_at_ = now;
+  }
+  const auto oldest = std::ranges::find_if(windows_.in_flight(), &PendingRequest::sent);
+  return oldest != windows_.in_flight().end() &&
+         now - std::max(oldest->sent_at, replied_at_) >=
+             std::max<SteadyTime::duration>(
+                 {length, kShortestSilence, ReplyDelay::kTolerance * limits_.reply_delay()});
 }
 
 void RequestQueue::fail_requests(SteadyTime due_by, const std::string& why) {

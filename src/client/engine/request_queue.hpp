@@ -57,6 +57,9 @@ class RequestQueue {
   void fail_all(const std::string& why) { fail_requests(SteadyTime::max(), why); }
   void drop_all();  // The requests get no reply. Changes of watches are kept.
   void expire();
+  // Returns true if a request is open, and nothing has arrived for `length`. A server that is known
+  // to be slow gets longer.
+  [[nodiscard]] bool is_unresponsive_for(SteadyTime::duration length);
 
   [[nodiscard]] const RequestWindows& windows() const { return windows_; }
   [[nodiscard]] const ReplyLimits& limits() const { return limits_; }
@@ -91,6 +94,8 @@ class RequestQueue {
   std::map<std::uint64_t, PendingRequest> late_;  // These were sent and have timed out.
   std::map<std::string, Fault> faults_;
   SteadyTime denied_at_{};
+  SteadyTime replied_at_{};
+  std::uint64_t progress_ = 0;        // This is the link's progress at the previous check.
   std::size_t watch_changes_ = 0;     // These were sent after the latest ordinary request.
   std::uint64_t newest_renewed_ = 0;  // This is the highest ID of an answered renewal.
   std::uint32_t timeouts_in_a_row_ = 0;

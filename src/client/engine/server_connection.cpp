@@ -13,6 +13,12 @@ constexpr std::chrono::milliseconds kLongestSocketRetry{1000};
 // An overdue link gets at least this long. The time doubles whenever it was not enough.
 constexpr std::chrono::seconds kOverdueWait{60};
 constexpr std::uint32_t kOverdueDoublings = 6;
+constexpr std::chrono::seconds kSecondChancePeriod{10};
+// ssh gives up on a silent server after 10 s, and reports that like any other failure.
+constexpr std::chrono::seconds kFailureByTimeout{9};
+// Even in a hurry, a handshake gets this long.
+constexpr std::chrono::seconds kShortestHandshakeLimit{1};
+constexpr std::chrono::seconds kLastChance{2};
 
 }  // namespace
 
@@ -32,13 +38,15 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
   handlers.on_greeting = [this, id](const LinkGreeting& greeting) {
     state_.link_id == id ? handlers_.on_greeting(greeting) : bring_back(id, greeting);
   };
-  handlers.on_down = [this, id](Error why) {
-    // A slow server also refuses slowly, so only the overdue attempt ever learns the reason.
-    const bool counts = state_.link_id == id || (!state_.connected && must_correct(why.code));
-    close_overdue(id);
-    if (counts) {
-      handlers_.on_down(std::move(why));
+  handlers.on_down = [this, id](Error why) { on_link_down(id, std::move(why)); };
+  handlers.on_stalled = [this, id] {
+    if (state_.link_id == id && state_.opening && !state_.connected) {
+      is_stalled_ = true;
+      reopen_.set_after({});
     }
+  };
+  handlers.is_last_chance = [this] {
+    return time_left() <= std::max<SteadyTime::duration>(kLastChance, 4 * usual_handshake_);
   };
   handlers.longest_wait = [this] { return settings_.longest_lease / 4; };
   if (handlers_.on_silent) {
@@ -55,12 +63,80 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
                                       .shared = &settings_.shared_by_links});
 }
 
+void ServerConnection::on_link_down(std::uint64_t link_id, Error why) {
+  const bool is_current = state_.link_id == link_id;
+  if (is_current && !state_.connected &&
+      is_quick_error(settings_.runtime.steady_now() - state_.opened, {}) &&
+      take_second_chance(why)) {
+    state_.link->close();
+    is_stalled_ = false;
+    reopen_.set_after({});
+    return;
+  }
+  // A slow server also refuses slowly, so only the overdue attempt ever learns the reason.
+  const bool counts = is_current || (!state_.connected && must_correct(why.code));
+  close_overdue(link_id);
+  if (counts) {
+    handlers_.on_down(std::move(why));
+  }
+}
+
+bool ServerConnection::take_second_chance(const Error& why) {
+  const SteadyTime now = settings_.runtime.steady_now();
+  const bool may_pass =
+      why.code == Errc::no_quorum || why.code == Errc::io || why.code == Errc::store_busy;
+  if (!may_pass || capabilities().is_local || state_.down || now < next_second_chance_) {
+    return false;
+  }
+  next_second_chance_ = now + kSecondChancePeriod;
+  return true;
+}
+
+void ServerConnection::reconnect() {
+  disconnect();
+  state_.opening = true;
+  state_.opened = settings_.runtime.steady_now();
+  state_.greeting_due = state_.opened + kGreetingLimit;
+  reopen_.set_after({});
+}
+
+// The attempt keeps its start and its deadline.
+void ServerConnection::reopen() {
+  if (std::exchange(is_stalled_, false)) {
+    set_aside(false, [] {});
+  }
+  state_.link->close();
+  state_.link->open();
+  state_.is_from_pool = state_.link->is_from_pool();
+}
+
+SteadyTime::duration ServerConnection::time_left() const {
+  const auto left = settings_.needed_by - settings_.runtime.steady_now();
+  return left.count() > 0 ? left : SteadyTime::duration::max();
+}
+
+void ServerConnection::hurry() {
+  if (time_left() == SteadyTime::duration::max() || state_.connected || capabilities().is_local) {
+    return;
+  }
+  const auto pause = hurried_pause(time_left());
+  if (state_.opening) {
+    const auto limit = std::max<SteadyTime::duration>(
+        {pause, kShortestHandshakeLimit, ReplyDelay::kTolerance * usual_handshake_});
+    state_.greeting_due = std::min(state_.greeting_due, state_.opened + limit);
+  } else {
+    state_.next_attempt = std::min(state_.next_attempt, state_.opened + pause);
+  }
+}
+
 void ServerConnection::open() {
+  reopen_.cancel();
   state_.greeted_after.reset();
   state_.opening = true;
   state_.opened = settings_.runtime.steady_now();
   // An overdue attempt stays open, so an earlier delay need not postpone the next attempt.
   state_.greeting_due = state_.opened + ReplyDelay(settings_.assumed_delay).limit(kGreetingLimit);
+  hurry();
   state_.link->open();
   state_.is_from_pool = state_.link->is_from_pool();
 }
@@ -72,6 +148,8 @@ void ServerConnection::open_again_for(SteadyTime::duration limit) {
 }
 
 void ServerConnection::disconnect() {
+  reopen_.cancel();
+  is_stalled_ = false;
   state_.connected = false;
   state_.opening = false;
   ++state_.disconnects;
@@ -88,12 +166,15 @@ void ServerConnection::note_greeting(const LinkGreeting& greeting) {
                           state_.greeting->identity.incarnation != greeting.identity.incarnation)) {
     close_overdue();
   }
+  reopen_.cancel();
+  is_stalled_ = false;
   state_.connected = true;
   state_.opening = false;
   failures_in_a_row_ = 0;
   state_.greeting = greeting;
   state_.down.reset();
   state_.greeted_after = settings_.runtime.steady_now() - state_.opened;
+  usual_handshake_ = *state_.greeted_after;
 }
 
 void ServerConnection::note_failure(Error why) {
@@ -103,7 +184,10 @@ void ServerConnection::note_failure(Error why) {
   ++failures_in_a_row_;
   state_.failed_at = settings_.runtime.steady_now();
   state_.next_attempt = state_.failed_at + pause;
+  state_.has_timed_out = !state_.greeted_after && !must_correct(why.code) &&
+                         state_.failed_at - state_.opened >= kFailureByTimeout;
   state_.down = std::move(why);
+  hurry();
 }
 
 void ServerConnection::use_new_address() {

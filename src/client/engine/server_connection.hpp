@@ -3,6 +3,7 @@
 //
 // A link that is too slow is set aside as overdue, and a new one takes its place. The overdue link
 // stays open. If it answers before its replacement, it becomes the current link again.
+// A handshake that fails quickly is repeated once before the owner learns of the failure.
 //
 // Threads: the event loop's.
 #pragma once
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "client/engine/connection_state.hpp"
+#include "client/engine/timer.hpp"
 
 namespace dexlock {
 
@@ -36,10 +38,17 @@ class ServerConnection {
   // Replaces the current attempt with one that has only `limit` for its handshake.
   void open_again_for(SteadyTime::duration limit);
   void disconnect();
+  void reconnect();  // A handler of the current link may call this.
+  // Returns true if `why` may be a single reset, so that an immediate reconnection should hide it.
+  // That is allowed only once in a while.
+  [[nodiscard]] bool take_second_chance(const Error& why);
+  // Brings the next attempt, or the end of the current one, forward for `settings.needed_by`.
+  void hurry();
   void await_second_greeting() { state_.opening = true; }  // The server is rereading its group.
   void note_greeting(const LinkGreeting& greeting);
   // Records why the server is down, and schedules the next attempt with a growing pause.
   void note_failure(Error why);
+  void note_timeout() { state_.has_timed_out = true; }
   void reconnect_at(SteadyTime time) { state_.next_attempt = time; }
   // Call this after the server's entry in the configuration has changed. It does not connect.
   void use_new_address();
@@ -75,6 +84,9 @@ class ServerConnection {
   };
 
   [[nodiscard]] std::unique_ptr<Link> make_current_link();
+  void on_link_down(std::uint64_t link_id, Error why);
+  void reopen();
+  [[nodiscard]] SteadyTime::duration time_left() const;
 
   ConnectionSettings& settings_;
   std::size_t index_;
@@ -82,6 +94,10 @@ class ServerConnection {
   std::shared_ptr<ReplyDelay> call_delay_;
   std::uint64_t links_made_ = 0;
   std::uint32_t failures_in_a_row_ = 0;
+  SteadyTime next_second_chance_{};
+  SteadyTime::duration usual_handshake_{};
+  bool is_stalled_ = false;  // The link that `reopen_` replaces may still answer.
+  Timer reopen_{settings_.runtime, [this] { reopen(); }};
   ConnectionState state_;
   OverdueLink overdue_connection_;
   OverdueLink overdue_attempt_;

@@ -113,8 +113,13 @@ class GatewayOperation final : public LockOperation {
           drive({.client = saved->client}, {.lease = call_.timeout}, call_.step, call_.who, state);
       started.resume(*saved);
       started.renew();
+      hurry_within(time_left());
     };
-    const auto ended = await(begin, [](const Event& event) {
+    // After a reset or on a silent connection, a second heartbeat spares the client a transfer.
+    const auto ended = await(begin, [this, has_repeated = false](const Event& event) mutable {
+      if (std::holds_alternative<NoQuorum>(event) && !std::exchange(has_repeated, true)) {
+        driver()->renew();
+      }
       return std::holds_alternative<Renewed>(event) || std::holds_alternative<Lost>(event);
     });
     const Saved renewed = ended ? driver()->session().saved() : Saved{};
@@ -212,7 +217,8 @@ class GatewayOperation final : public LockOperation {
     return outcome;
   }
 
-  // Runs one step, until `ends` returns true for an event.
+  // Runs one step, until `ends` returns true for an event. If the servers time out, the step ends
+  // late enough for the client to extend its limit, but early enough to report the cause.
   Result<void> await(std::function<void()> begin, const std::function<bool(const Event&)>& ends) {
     const auto on_event = [&](const Event& event) {
       if (std::holds_alternative<AlarmRaised>(event)) {
@@ -225,7 +231,8 @@ class GatewayOperation final : public LockOperation {
       run_step({.limit = time_left(),
                 .begin = std::move(begin),
                 .on_event = on_event,
-                .ends_if_hopeless = true},
+                .ends_if_hopeless = true,
+                .awaits_slow_servers = time_left() - call_.limit / 8},
                [this, done](bool ended) {
                  done(ended && !error() ? Result<void>() : std::unexpected(failure()));
                });

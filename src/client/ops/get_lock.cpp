@@ -59,12 +59,13 @@ std::string busy_text(const Busy& busy, const Sharing& asked) {
 class GetLock final : public LockOperation {
  public:
   GetLock(Engine& engine, OwnedLock& lock, const OneShotOptions& options, Remarks& remarks,
-          Completion<GetOutcome> done)
+          Completion<GetOutcome> done, bool patience_grows)
       : LockOperation(engine, lock.name),
         lock_(lock),
         options_(options),
         remarks_(remarks),
-        done_(std::move(done)) {}
+        done_(std::move(done)),
+        is_strict_(options.patience && !patience_grows) {}
 
   void start() {
     lock_.load(runtime());
@@ -76,7 +77,7 @@ class GetLock final : public LockOperation {
     renews_ = lock_.is_held_at(began);
     limit_ = limit(began);
     cluster().servers().expect_lease(options_.timeout);
-    if (!options_.patience) {
+    if (!is_strict_) {
       delay_.emplace(cluster(), lock_);
     }
     run_step({.limit = limit_,
@@ -85,6 +86,9 @@ class GetLock final : public LockOperation {
               .on_change = [this] { check_witnesses(); },
               .ends_if_hopeless = true},
              [this](bool) { yielding_ ? acquire_after_delay() : release_if_lost(); });
+    if (renews_) {
+      hurry_within(time_to_renew(began));
+    }
   }
 
  private:
@@ -208,19 +212,20 @@ class GetLock final : public LockOperation {
 
   // No limit grows if the caller has chosen the length of the call.
   [[nodiscard]] TimeLimit own_limit(milliseconds usual) const {
-    return options_.patience ? TimeLimit(usual) : TimeLimit::at_least(usual);
+    return is_strict_ ? TimeLimit(usual) : TimeLimit::at_least(usual);
   }
 
   // A renewal ends while the caller can still rely on what is left. If it cannot any more, it ends
   // a STEP before the lease does, or half way: a caller that loses the lock needs time to stop.
-  [[nodiscard]] TimeLimit limit(Instant at) const {
-    const TimeLimit longest = own_limit(get_lock_limit(options_));
-    if (!renews_) {
-      return longest;
-    }
+  [[nodiscard]] milliseconds time_to_renew(Instant at) const {
     const milliseconds left = in_ms(Belief(lock_.saved.start, lock_.saved.lease).remaining(at));
     const milliseconds spare = left - 2 * options_.step - kAnswerTime;
-    const milliseconds end = spare.count() > 0 ? spare : left - std::min(options_.step, left / 2);
+    return spare.count() > 0 ? spare : left - std::min(options_.step, left / 2);
+  }
+
+  [[nodiscard]] TimeLimit limit(Instant at) const {
+    const TimeLimit longest = own_limit(get_lock_limit(options_));
+    const milliseconds end = renews_ ? time_to_renew(at) : milliseconds::max();
     return {std::min(longest.least, end), std::min(longest.most, end)};
   }
 
@@ -240,6 +245,7 @@ class GetLock final : public LockOperation {
     LockDriver& started =
         drive(claim, terms, options_.step, lock_.who, lock_.state, options_.reservation_key);
     started.resume(lock_.saved);
+    asked_at_ = runtime().steady_now();
     if (renews_ && started.session().holds(now())) {
       started.renew();
     } else if (options_.delay.count() > 0) {
@@ -320,12 +326,17 @@ class GetLock final : public LockOperation {
     driver()->renew();
   }
 
-  // A late reply to a renewal still counts, so only an attempt to acquire has to be repeated.
+  // A late reply to a renewal still counts, so a renewal is only repeated after an error.
   void on_no_quorum() {
-    if (!deserves_another_attempt(cluster(), name(), started_at())) {
+    const bool repeats =
+        had_transient_error(cluster(), name(), runtime().steady_now() - asked_at_) &&
+        !std::exchange(has_repeated_, true);
+    if (!repeats && !deserves_another_attempt(cluster(), name(), started_at())) {
       end_step();
     } else if (is_trying_ && !fresh_) {
       try_to_acquire();
+    } else if (repeats && driver()->session().holds(now())) {
+      driver()->renew();
     }
   }
 
@@ -416,7 +427,10 @@ class GetLock final : public LockOperation {
   const OneShotOptions& options_;
   Remarks& remarks_;
   Completion<GetOutcome> done_;
+  const bool is_strict_;
   TimeLimit limit_;
+  SteadyTime asked_at_;
+  bool has_repeated_ = false;
   std::optional<AssumedDelay> delay_;
   bool is_trying_ = false;    // The call has tried to acquire the lock, and has not only read it.
   bool renews_ = false;       // the caller holds the lock when the call begins
@@ -444,8 +458,8 @@ milliseconds get_lock_limit(const OneShotOptions& options) {
 }
 
 OperationHandle start_get_lock(Engine& engine, OwnedLock& lock, const OneShotOptions& options,
-                               Remarks& remarks, Completion<GetOutcome> done) {
-  return start_operation<GetLock>(engine, lock, options, remarks, std::move(done));
+                               Remarks& remarks, Completion<GetOutcome> done, bool patience_grows) {
+  return start_operation<GetLock>(engine, lock, options, remarks, std::move(done), patience_grows);
 }
 
 }  // namespace dexlock

@@ -126,6 +126,7 @@ void LeaseKeeper::ask() {
   if (request_.given_up) {
     return;
   }
+  asked_at_ = request_.runtime.steady_now();
   if (replace_.is_due()) {
     replace_.send();
   } else {
@@ -158,6 +159,7 @@ void LeaseKeeper::on_change(std::size_t server) {
   }
   if (request_.driver) {
     request_.driver->recall(server);
+    renewal_.on_servers_changed();
   }
   if (cluster.discovery().has_lost_majority()) {
     wait_.on_outage(cluster.servers().assembly().lost_majority());
@@ -283,13 +285,20 @@ void LeaseKeeper::on_closed(const Closed& closed) {
   wait_.on_closed(closed);
 }
 
-// A single try is repeated if it has failed only because the servers are slow.
+// A single try is repeated if it has failed only because the servers are slow, or of one error.
 void LeaseKeeper::on_no_quorum() {
+  if (request_.granted) {
+    renewal_.on_failed();
+  }
   if (wait_.refuses_servers() || !request_.is_waiting()) {
     return;
   }
-  if (takeover_.waits_for_holder() ||
-      !deserves_another_attempt(request_.cluster, request_.name(), wait_.started_at())) {
+  const auto deserves_another = [this, &cluster = request_.cluster, &name = request_.name()] {
+    return deserves_another_attempt(cluster, name, wait_.started_at()) ||
+           (had_transient_error(cluster, name, request_.runtime.steady_now() - asked_at_) &&
+            !std::exchange(has_repeated_try_, true));
+  };
+  if (takeover_.waits_for_holder() || !deserves_another()) {
     wait_.on_outage(explain_no_quorum(request_.cluster, request_.name()).text);
   } else if (!request_.session().belief()) {  // Otherwise, it is waiting for its first renewal.
     request_.later([this] {

@@ -60,6 +60,8 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   std::shared_ptr<const LeaseContext> context_;
   std::string seen_file_;  // This host saves what it has seen of the lock under this name.
   std::string saved_;      // This describes what was saved last.
+  SteadyTime asked_at_;
+  bool has_repeated_try_ = false;
   LockRequest request_;
   LocalQueues::Entry local_place_;
   Admission::Entry admission_;

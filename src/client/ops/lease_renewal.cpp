@@ -30,6 +30,7 @@ void LeaseRenewal::publish_deadline() {
   const auto& belief = request_.session().belief();
   INVARIANT(belief);
   request_.facts->note_belief(*belief);
+  is_overdue_ = has_failed_ = false;
   overdue_.set(request_.runtime.steady_now() + belief->remaining(request_.runtime.now()) -
                belief->lease() / 2);
 }
@@ -63,6 +64,7 @@ std::string LeaseRenewal::on_lost(const Lost& lost) {
 void LeaseRenewal::close() {
   place_.leave();
   overdue_.cancel();
+  is_overdue_ = false;
 }
 
 void LeaseRenewal::on_wanted(Wanted wanted) {
@@ -79,6 +81,40 @@ void LeaseRenewal::report_wanted() {
   }
 }
 
+// A guarded command is stopped before its lease ends, but a program may use the whole lease.
+Nanoseconds LeaseRenewal::time_to_stop() const {
+  const auto& belief = request_.session().belief();
+  const StopLadder ladder = stop_ladder({.lease = request_.options.timeout});
+  const Nanoseconds left = belief ? belief->remaining(request_.runtime.now()) : Nanoseconds();
+  const Nanoseconds margin = ladder.gone_by - ladder.signal_at;
+  return left > margin ? left - margin : left;
+}
+
+void LeaseRenewal::on_overdue() {
+  publish_problems();
+  is_overdue_ = request_.session().belief().has_value();
+  if (is_overdue_) {
+    const Nanoseconds left = time_to_stop();
+    const SteadyTime now = request_.runtime.steady_now();
+    request_.cluster.discovery().hurry(now + left);
+    repeat_failed(hurried_pause(left));
+    overdue_.set(now + std::min<Nanoseconds>(request_.options.timeout / 12, hurried_pause(left)));
+  }
+}
+
+void LeaseRenewal::on_failed() {
+  has_failed_ = true;
+  repeat_failed(hurried_pause(time_to_stop()));
+}
+
+// A renewal that is still open is not repeated, because that would add to an overload.
+void LeaseRenewal::repeat_failed(Nanoseconds pause) {
+  if (is_overdue_ && has_failed_ && request_.cluster.servers().has_majority()) {
+    has_failed_ = false;
+    place_.renew_early(pause);
+  }
+}
+
 // A holder stops its work before the lease ends, so it needs the causes before then. A server that
 // has just reconnected has nothing to report yet, and the earlier causes then stay.
 void LeaseRenewal::publish_problems() {
@@ -86,9 +122,6 @@ void LeaseRenewal::publish_problems() {
   std::string lines = server_problem_lines(request_.cluster, request_.name(), period);
   if (!lines.empty()) {
     request_.facts->note_problems(std::move(lines));
-  }
-  if (request_.session().belief()) {
-    overdue_.set_after(period);
   }
 }
 

@@ -26,7 +26,8 @@ void LockEditor::view(Completion<std::vector<LockHolder>> done) {
   run_step({.limit = kViewLimit,
             .begin = [this] { drive_as_bystander().view(); },
             .on_event = on_event,
-            .ends_if_hopeless = true},
+            .ends_if_hopeless = true,
+            .awaits_slow_servers = kSlowLoginLimit},
            [this, done = std::move(done)](bool) {
              if (error() || !has_viewed_) {
                done(std::unexpected(give_up(failure())));

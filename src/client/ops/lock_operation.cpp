@@ -19,6 +19,9 @@ void LockOperation::run_step(Step step, Then then) {
   step_ = std::move(step);
   then_ = std::move(then);
   set_step_limit(step_.limit);
+  slow_servers_.set(step_.awaits_slow_servers.count() > 0
+                        ? runtime().steady_now() + step_.awaits_slow_servers
+                        : SteadyTime::max());
   if (!std::exchange(is_entering_, true)) {
     enter_engine();
   } else if (error_ && engine_.has_failed()) {
@@ -69,8 +72,25 @@ void LockOperation::check_servers() {
   if (then_ && step_.on_change) {
     step_.on_change();
   }
-  if (then_ && step_.ends_if_hopeless && is_hopeless()) {
+  if (then_ && step_.ends_if_hopeless && is_hopeless() && !may_be_slow()) {
     finish_step(false);
+  }
+}
+
+bool LockOperation::may_be_slow() const {
+  return slow_servers_.expiry() != SteadyTime::max() &&
+         !is_quorum_refused(cluster(), name_, started_);
+}
+
+void LockOperation::hurry_within(Nanoseconds limit) {
+  needed_by_ = runtime().steady_now() + limit;
+  hurry();
+}
+
+void LockOperation::hurry() {
+  if (const SteadyTime now = runtime().steady_now(); now < needed_by_) {
+    cluster().discovery().hurry(needed_by_);
+    hurry_.set(now + hurried_pause(needed_by_ - now));
   }
 }
 
@@ -79,6 +99,7 @@ void LockOperation::check_servers() {
 void LockOperation::finish_step(bool ended) {
   if (then_) {
     timer_.cancel();
+    slow_servers_.cancel();
     later([this, ended, then = std::exchange(then_, nullptr)] {
       step_ = {};
       then(ended);
@@ -101,7 +122,11 @@ void LockOperation::set_step_limit(TimeLimit limit) {
 }
 
 void LockOperation::check_deadline() {
-  const auto left = deadline_ ? deadline_->next_check() : std::chrono::milliseconds(0);
+  auto left = deadline_ ? deadline_->next_check() : std::chrono::milliseconds(0);
+  if (left.count() == 0 && step_.limit.may_grow() && !cluster().group() &&
+      !cluster().servers().is_local() && may_be_slow()) {
+    left = std::chrono::seconds(1);
+  }
   left.count() > 0 ? timer_.set_after(left) : finish_step(false);
 }
 

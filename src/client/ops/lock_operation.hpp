@@ -30,6 +30,9 @@ class LockOperation : public AsyncOperation, private Engine::User {
     std::function<void()> on_change = {};             // The state of a server has changed.
     bool ends_if_hopeless = false;
     Nanoseconds silence{};  // See OperationDeadline.
+    // For this long, servers that time out do not make the step hopeless. A limit that may grow
+    // also lasts this long if the first handshakes are still awaited.
+    Nanoseconds awaits_slow_servers{};
   };
   // `ended` is true if end_step() was called before the deadline.
   using Then = std::function<void(bool ended)>;
@@ -45,6 +48,8 @@ class LockOperation : public AsyncOperation, private Engine::User {
   // Ends the step, and records the error if it is the first.
   void fail_step(Error error);
   void set_step_limit(TimeLimit limit);
+  // Replaces silent connections in time for a reply within `limit`. See GroupDiscovery::hurry().
+  void hurry_within(Nanoseconds limit);
   // Calls `task` from the event loop, unless this operation is destroyed first.
   void later(Runtime::Task task);
 
@@ -81,6 +86,8 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void enter_engine();
   void check_deadline();
   void check_servers();
+  void hurry();
+  [[nodiscard]] bool may_be_slow() const;
   void finish_step(bool ended);
   LockDriver& drive(const LockDriverOptions& options, std::function<bool(const Saved&)> save);
 
@@ -94,6 +101,9 @@ class LockOperation : public AsyncOperation, private Engine::User {
   Then then_;  // It is set while a step is running.
   std::optional<OperationDeadline> deadline_;
   Timer timer_;
+  Timer slow_servers_{runtime(), [this] { check_servers(); }};
+  SteadyTime needed_by_{};
+  Timer hurry_{runtime(), [this] { hurry(); }};
   std::optional<Error> error_;
   bool is_entering_ = false;
   bool is_ready_ = false;

@@ -19,6 +19,8 @@ namespace {
 // membership change. Copying very many locks can take minutes.
 constexpr std::chrono::seconds kTryGroupLimit{16};
 constexpr TimeLimit kRefusalCheckLimit = TimeLimit::at_least(std::chrono::seconds(5));
+// A server and a client's files do not get their new credentials at the same moment.
+constexpr std::chrono::seconds kRotationTolerated{30};
 
 bool is_held_without_heartbeat(const std::optional<State>& state) {
   return state && !record_of(*state).is_free() &&
@@ -73,11 +75,29 @@ bool LockWait::refuses_servers() {
       why = Error{view.down->code, (why ? why->text + " | " : "") + view.down->text};
     }
   }
-  if (!why || cluster_.size() - refused >= majority(cluster_.size())) {
+  if (!why || cluster_.size() - refused >= majority(cluster_.size()) || awaits_new_credentials()) {
     return false;
   }
   refuse(*why);
   return true;
+}
+
+bool LockWait::awaits_new_credentials() {
+  // Without a driver, the request is queued behind others of this process.
+  const bool have_worked =
+      request_.driver ? request_.driver->has_had_access() : cluster_.group() && !reason_.empty();
+  if (options_.try_once || !have_worked || !is_pending()) {
+    return false;
+  }
+  const SteadyTime now = request_.runtime.steady_now();
+  if (std::exchange(last_refusal_, now) < now - kRotationTolerated) {
+    first_refusal_ = now;
+  }
+  const SteadyTime end = first_refusal_ + kRotationTolerated;
+  if (now < end) {
+    cluster_.discovery().hurry(end);
+  }
+  return now < end;
 }
 
 // An external store can show a grant that it has never confirmed, as PostgreSQL does while its
@@ -139,6 +159,7 @@ void LockWait::set_reason(Waiting waiting) {
 
 std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
   reason_is_outage_ = false;
+  last_refusal_ = SteadyTime::min();
   std::string why = held_text(busy.record, options_.sharing);
   if (busy.takeover && is_held_by_stand_in(busy.record)) {
     // The time is rounded, because callers print the reason whenever it changes.

@@ -22,7 +22,8 @@ class LockWait {
   // Returns false if the wait has already ended.
   [[nodiscard]] bool grant() { return outcome_->settle({}); }
   // These end the wait and return true if the servers can never grant the request: they keep no
-  // queue although it needs one, or too many have errors that an administrator must correct.
+  // queue although it needs one, or too many have errors that an administrator must correct. A
+  // waiter whose credentials have worked tolerates those errors for a while.
   [[nodiscard]] bool refuses_fifo();
   [[nodiscard]] bool refuses_servers();
   // Passes `refusal` to `done`. With `strict_busy`, a failed test write may make it an outage.
@@ -50,6 +51,7 @@ class LockWait {
   [[nodiscard]] std::chrono::milliseconds time_left() const;
 
  private:
+  [[nodiscard]] bool awaits_new_credentials();
   void report(Waiting waiting) const;
   [[nodiscard]] Error timeout_error() const;
 
@@ -60,6 +62,8 @@ class LockWait {
   std::optional<PendingOutcome> outcome_;
   std::shared_ptr<PendingOutcome> verified_refusal_;
   SteadyTime started_at_;
+  SteadyTime first_refusal_{};  // These two describe the latest series of refusals.
+  SteadyTime last_refusal_ = SteadyTime::min();
   std::string reason_;
   bool reason_is_outage_ = false;
   bool is_stopped_ = false;

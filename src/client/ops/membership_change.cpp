@@ -64,7 +64,8 @@ class ChangeAttempt {
       find_participants();
       return has_majorities() && !(options_.decided_here && awaits_new_member());
     };
-    wait_for(all_connected, enough, kConnectLimit, [this] { on_connected(); });
+    wait_for(all_connected, enough, queries_.handshake_limit(kConnectLimit),
+             [this] { on_connected(); });
   }
 
   // Returns true if so many old members are sealed that locks are unavailable.
@@ -220,6 +221,9 @@ class ChangeAttempt {
   void wait_for(ServerQueries::Condition all, ServerQueries::Condition enough, milliseconds limit,
                 Runtime::Task then) {
     const SteadyTime started = now();
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      limit = queries_.reply_limit(server, limit);
+    }
     auto is_over = [this, all = std::move(all), enough = std::move(enough), started,
                     end = started + limit, had_enough = false]() mutable {
       if (!had_enough && enough()) {

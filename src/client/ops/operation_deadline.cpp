@@ -86,6 +86,19 @@ nanoseconds tolerated_silence(nanoseconds timeout) {
   return std::min<nanoseconds>(timeout / 5, kToleratedSilenceMax);
 }
 
+// A PostgreSQL database refuses leases that exceed its max_timeout.
+milliseconds brief_lease_for(const Cluster& cluster, milliseconds usual) {
+  constexpr milliseconds kLongestLease = std::chrono::minutes(10);
+  milliseconds lease = std::clamp(std::chrono::ceil<milliseconds>(8 * cluster.load().reply_delay()),
+                                  usual, kLongestLease);
+  for (const ServerEntry& entry : cluster.config().servers) {
+    if (entry.max_timeout.count() > 0) {
+      lease = std::min<milliseconds>(lease, entry.max_timeout);
+    }
+  }
+  return lease;
+}
+
 bool deserves_another_attempt(const Cluster& cluster, const std::string& name, SteadyTime began) {
   // An attempt that has failed within a second has not timed out.
   const auto waited = cluster.runtime().steady_now() - began;

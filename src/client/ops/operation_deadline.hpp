@@ -37,6 +37,10 @@ class OperationDeadline {
 // Returns how long a holder with this timeout waits for the first reply of a slow server.
 [[nodiscard]] std::chrono::nanoseconds tolerated_silence(std::chrono::nanoseconds timeout);
 
+// Returns the timeout for a lease that the user does not choose. It is `usual` on fast servers.
+[[nodiscard]] std::chrono::milliseconds brief_lease_for(const Cluster& cluster,
+                                                        std::chrono::milliseconds usual);
+
 // Returns true if a single try that started at `began` has failed only because the servers are
 // slow, and has time for another attempt.
 [[nodiscard]] bool deserves_another_attempt(const Cluster& cluster, const std::string& name,

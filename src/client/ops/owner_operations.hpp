@@ -51,9 +51,11 @@ struct OwnedLock {
 // Returns how long a get-lock call may take.
 [[nodiscard]] std::chrono::milliseconds get_lock_limit(const OneShotOptions& options);
 
+// With `patience_grows`, even a patience that the caller has chosen grows on slow servers.
 [[nodiscard]] OperationHandle start_get_lock(Engine& engine, OwnedLock& lock,
                                              const OneShotOptions& options, Remarks& remarks,
-                                             Completion<GetOutcome> done);
+                                             Completion<GetOutcome> done,
+                                             bool patience_grows = false);
 [[nodiscard]] OperationHandle start_release_lock(Engine& engine, OwnedLock& lock, Remarks& remarks,
                                                  Completion<void> done);
 // `to` names a waiter. Without it, the lock goes to the next one.

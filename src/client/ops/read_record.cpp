@@ -12,13 +12,16 @@ namespace dexlock {
 namespace {
 
 constexpr std::chrono::milliseconds kPollInterval{250};
+// A caller's limit can be too long to add to a point in time.
+constexpr std::chrono::milliseconds kLongestPatientRead = std::chrono::hours(1);
 
 class RecordRead final : public LockOperation {
  public:
-  RecordRead(Engine& engine, std::string name, TimeLimit limit,
+  RecordRead(Engine& engine, std::string name, TimeLimit limit, Nanoseconds awaits_slow_servers,
              std::function<bool(const Record&)> is_final, Completion<Record> done)
       : LockOperation(engine, std::move(name), Memory::ignore),
         limit_(limit),
+        awaits_slow_servers_(awaits_slow_servers),
         done_(std::move(done)),
         is_final_(std::move(is_final)),
         read_again_(engine.runtime(), [this] { reader_->read(); }) {}
@@ -33,11 +36,14 @@ class RecordRead final : public LockOperation {
         on_record(Record{});
       }
     };
-    run_step(
-        {.limit = limit_, .begin = begin, .on_change = on_change, .ends_if_hopeless = !is_final_},
-        [this](bool) {
-          complete(done_, record_ ? Result<Record>(*record_) : std::unexpected(failure()));
-        });
+    run_step({.limit = limit_,
+              .begin = begin,
+              .on_change = on_change,
+              .ends_if_hopeless = !is_final_,
+              .awaits_slow_servers = awaits_slow_servers_},
+             [this](bool) {
+               complete(done_, record_ ? Result<Record>(*record_) : std::unexpected(failure()));
+             });
   }
 
  private:
@@ -56,6 +62,7 @@ class RecordRead final : public LockOperation {
   }
 
   TimeLimit limit_;
+  Nanoseconds awaits_slow_servers_;
   Completion<Record> done_;
   std::function<bool(const Record&)> is_final_;
   std::optional<Record> record_;
@@ -67,7 +74,14 @@ class RecordRead final : public LockOperation {
 
 OperationHandle start_read(Engine& engine, std::string name, TimeLimit limit,
                            Completion<Record> done, std::function<bool(const Record&)> is_final) {
-  return start_operation<RecordRead>(engine, std::move(name), limit, std::move(is_final),
+  return start_operation<RecordRead>(engine, std::move(name), limit, Nanoseconds(),
+                                     std::move(is_final), std::move(done));
+}
+
+OperationHandle start_patient_read(Engine& engine, std::string name, TimeLimit limit,
+                                   Completion<Record> done) {
+  const auto wait = limit.may_grow() ? kSlowLoginLimit : std::min(limit.least, kLongestPatientRead);
+  return start_operation<RecordRead>(engine, std::move(name), limit, wait, nullptr,
                                      std::move(done));
 }
 

@@ -19,4 +19,9 @@ namespace dexlock {
                                          Completion<Record> done,
                                          std::function<bool(const Record&)> is_final = {});
 
+// Works like start_read() for a caller that has nothing else to try, so that servers which time out
+// do not end it early.
+[[nodiscard]] OperationHandle start_patient_read(Engine& engine, std::string name, TimeLimit limit,
+                                                 Completion<Record> done);
+
 }  // namespace dexlock

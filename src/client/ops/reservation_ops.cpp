@@ -39,18 +39,8 @@ std::string reserve_suffix_for(const std::string& key, bool is_pool) {
   return is_pool ? mark + hash : hash + mark;
 }
 
-// The user chooses no timeout, so the lease grows with the delay of the servers. A PostgreSQL
-// database refuses leases that exceed its max_timeout.
 milliseconds reserve_lease(const Cluster& cluster) {
-  constexpr milliseconds kLongestLease = std::chrono::minutes(10);
-  milliseconds lease = std::clamp(std::chrono::ceil<milliseconds>(8 * cluster.load().reply_delay()),
-                                  kReserveLease, kLongestLease);
-  for (const ServerEntry& entry : cluster.config().servers) {
-    if (entry.max_timeout.count() > 0) {
-      lease = std::min<milliseconds>(lease, entry.max_timeout);
-    }
-  }
-  return lease;
+  return brief_lease_for(cluster, kReserveLease);
 }
 
 Error reservation_refusal(const std::string& name, const NotAmended& declined) {

@@ -28,6 +28,23 @@ constexpr milliseconds kLongestSampleGap{1'000};
 // A handshake of several calls may take this many times the limit, as long as it makes progress.
 constexpr int kHandshakeCallsMax = 8;
 
+// A test write leaves nothing behind, so it is as safe to repeat as a read.
+bool is_repeatable(const Question& question) {
+  return std::visit(
+      []<class Asked>(const Asked& asked) {
+        if constexpr (std::same_as<Asked, TryCommit>) {
+          return asked.rehearsal.empty();
+        } else {
+          return OneOf<Asked, Ping, ListKeys, ListHolds, AskFacts, AskQuiet>;
+        }
+      },
+      question);
+}
+
+bool is_same_member(const ServerIdentity& a, const ServerIdentity& b) {
+  return a.incarnation == b.incarnation && a.proposed == b.proposed && a.active == b.active;
+}
+
 }  // namespace
 
 ServerQueries::ServerQueries(Runtime& runtime, const ClusterOptions& options,
@@ -41,7 +58,10 @@ ServerQueries::ServerQueries(Runtime& runtime, const ClusterOptions& options,
   // ssh must not give up before the limit. An external store keeps its short estimate, so that it
   // can pass over a dead endpoint within the limit.
   if (!any_server(config(), &Capabilities::times_its_calls)) {
-    settings_.assumed_delay = std::max(limits.answer, limits.login) / ReplyDelay::kTolerance;
+    const bool awaits_login = !limits.is_strict || limits.is_live;
+    settings_.assumed_delay =
+        std::max({limits.answer, limits.login, awaits_login ? kSlowLoginLimit : milliseconds()}) /
+        ReplyDelay::kTolerance;
   }
   make_connections();
 }
@@ -56,13 +76,22 @@ void ServerQueries::make_connections() {
         settings_, index,
         ServerConnection::Handlers{
             .on_greeting = [this, index](const LinkGreeting& said) { on_greeting(index, said); },
-            .on_down = [this, index](Error why) { on_down(index, std::move(why)); }});
+            .on_down = [this, index](Error why) { on_link_down(index, std::move(why)); },
+            .may_bring_back = [this, index] { return limits_.is_live || server(index).opening; }});
   }
 }
 
 // The only step that changes nothing asks a server to read its group again and report it.
 void ServerQueries::on_greeting(std::size_t index, const LinkGreeting& greeting) {
+  Queue& queue = queues_[index];
+  if (const auto resumed = std::exchange(queue.resumption, std::nullopt);
+      resumed && !is_same_member(resumed->identity, greeting.identity)) {
+    on_down(index, resumed->why);
+    return;
+  }
   connections_[index].note_greeting(greeting);
+  queue.timeout_cause.reset();
+  queue.delay.replace(*server(index).greeted_after, steady_now());
   for (const GroupStep& step : assembly_.on_identity(index, greeting.identity)) {
     if (step.kind != GroupStep::Kind::look) {
       continue;
@@ -77,6 +106,23 @@ void ServerQueries::on_greeting(std::size_t index, const LinkGreeting& greeting)
     on_change(step.server);
   }
   on_change(index);
+  send_waiting(index);
+}
+
+void ServerQueries::on_link_down(std::size_t index, Error why) {
+  Queue& queue = queues_[index];
+  const ConnectionState& one = server(index);
+  if (!repeats_reads_ || !one.connected || one.opening || !queue.has_only_read ||
+      !connections_[index].take_second_chance(why)) {
+    on_down(index, std::move(why));
+    return;
+  }
+  for (auto& [id, query] : std::exchange(queue.sent, {})) {
+    queue.waiting.push_back(std::move(query));
+  }
+  queue.resumption = {one.greeting->identity, std::move(why)};
+  queue.heard = steady_now();
+  connections_[index].reconnect();
 }
 
 void ServerQueries::on_down(std::size_t index, Error why) {
@@ -88,7 +134,7 @@ void ServerQueries::on_down(std::size_t index, Error why) {
 
 ServerQueries::~ServerQueries() {
   for (std::size_t index = 0; index < size(); ++index) {
-    if (server(index).connected && queues_[index].asked == 0) {
+    if (server(index).connected && !awaits_answer(index)) {
       server(index).link->keep();
     }
   }
@@ -100,6 +146,7 @@ void ServerQueries::start_connecting(bool follows_group) {
       follows_group || (assembly_.group() && assembly_.group()->epoch.value > 1);
   for (std::size_t index = 0; index < size(); ++index) {
     const ConnectionState& one = server(index);
+    connections_[index].destroy_closed_links();
     const bool is_due = steady_now() - one.opened >= kReconnectPause;
     if (queues_[index].outdated ||
         (one.connected ? may_have_joined && !assembly().votes(index) && is_due
@@ -130,9 +177,10 @@ void ServerQueries::on_change(std::size_t index) {
   Queue& queue = queues_[index];
   queue.heard = steady_now();
   if (!server(index).connected) {
-    queue.asked = 0;
+    queue.sent.clear();
     queue.waiting.clear();
-  } else if (server(index).opening && queue.asked > 0) {
+    queue.resumption.reset();
+  } else if (server(index).opening && !queue.sent.empty()) {
     drop(index, "reconnecting");  // The new connection would lose the answers.
   }
   check_soon();
@@ -143,8 +191,8 @@ void ServerQueries::drop(std::size_t index, const std::string& why) {
 }
 
 template <class Handler>
-auto ServerQueries::on_answer(std::size_t index, Handler handler) {
-  return [this, index, handler = std::move(handler)](const auto& answer) {
+auto ServerQueries::on_answer(std::size_t index, std::uint64_t id, Handler handler) {
+  return [this, index, id, handler = std::move(handler)](const auto& answer) {
     if (canceled_) {
       return;
     }
@@ -152,59 +200,105 @@ auto ServerQueries::on_answer(std::size_t index, Handler handler) {
     if constexpr (requires { std::get_if<Fault>(&answer); }) {
       fault = std::get_if<Fault>(&answer);
     }
-    Queue& queue = queues_[index];
-    --queue.asked;
-    queue.heard = steady_now();
-    queue.answered = true;
-    queue.faulted = queue.faulted || fault != nullptr;
-    queue.outdated = queue.outdated || (fault != nullptr && fault->kind == FaultKind::not_member);
-    handler(answer);
+    if (take_answered(index, id, fault)) {
+      handler(answer);
+    }
     send_waiting(index);
     check_soon();
   };
 }
 
+// Returns false if the query is sent again.
+bool ServerQueries::take_answered(std::size_t index, std::uint64_t id, const Fault* fault) {
+  Queue& queue = queues_[index];
+  auto entry = queue.sent.extract(id);
+  if (!entry) {
+    return false;
+  }
+  Query& query = entry.mapped();
+  const SteadyTime now = steady_now();
+  const SteadyTime::duration silence = now - std::exchange(queue.heard, now);
+  if (repeats_reads_ && query.is_read && may_be_transient(fault) &&
+      is_quick_error(now - query.sent_at, queue.delay.value()) &&
+      !std::exchange(query.was_repeated, true)) {
+    queue.waiting.push_back(std::move(query));
+    return false;
+  }
+  queue.delay.observe(silence, now);
+  queue.answered = true;
+  queue.faulted = queue.faulted || fault != nullptr;
+  queue.outdated = queue.outdated || (fault != nullptr && fault->kind == FaultKind::not_member);
+  return true;
+}
+
 void ServerQueries::ask(std::size_t index, Question question,
                         std::function<void(const Told&)> handler) {
-  enqueue(index, [this, index, question = std::move(question), handler = std::move(handler)] {
-    server(index).link->ask(question, on_answer(index, handler));
-  });
+  const bool is_read = is_repeatable(question);
+  auto send = [this, index, question = std::move(question), handler = std::move(handler)](auto id) {
+    server(index).link->ask(question, on_answer(index, id, handler));
+  };
+  enqueue(index, {std::move(send), is_read});
 }
 
 void ServerQueries::change_group(std::size_t index, GroupStep step,
                                  std::function<void(const Result<Group>&)> handler) {
-  enqueue(index, [this, index, step = std::move(step), handler = std::move(handler)] {
-    server(index).link->change_group(step, on_answer(index, handler));
-  });
+  enqueue(index, {[this, index, step = std::move(step), handler = std::move(handler)](auto id) {
+            server(index).link->change_group(step, on_answer(index, id, handler));
+          }});
 }
 
 void ServerQueries::request(std::size_t index, const std::string& name, Request request,
                             std::function<void(const Reply&)> handler) {
-  enqueue(index, [this, index, name, request = std::move(request), handler = std::move(handler)] {
-    server(index).link->request(place(index), name, request, on_answer(index, handler));
-  });
+  const bool is_read = std::holds_alternative<Read>(request);
+  auto send = [this, index, name, request = std::move(request),
+               handler = std::move(handler)](auto id) {
+    server(index).link->request(place(index), name, request, on_answer(index, id, handler));
+  };
+  enqueue(index, {std::move(send), is_read});
 }
 
-void ServerQueries::enqueue(std::size_t index, Runtime::Task send) {
-  if (!server(index).connected || canceled_) {
+void ServerQueries::enqueue(std::size_t index, Query query) {
+  Queue& queue = queues_[index];
+  if (!(server(index).connected || (queue.resumption && query.is_read)) || canceled_) {
     return;
   }
-  Queue& queue = queues_[index];
-  if (queue.asked == 0) {
+  if (!queue.is_busy()) {
     queue.heard = steady_now();
   }
-  queue.waiting.push_back(std::move(send));
+  queue.has_only_read = queue.has_only_read && query.is_read;
+  queue.waiting.push_back(std::move(query));
   send_waiting(index);
 }
 
 void ServerQueries::send_waiting(std::size_t index) {
   Queue& queue = queues_[index];
-  while (!queue.waiting.empty() && queue.asked < kAskedAtOnce) {
-    const Runtime::Task send = std::move(queue.waiting.front());
+  while (server(index).connected && !queue.waiting.empty() && queue.sent.size() < kAskedAtOnce) {
+    Query& query = queue.sent[++last_query_] = std::move(queue.waiting.front());
     queue.waiting.pop_front();
-    ++queue.asked;
-    send();
+    query.sent_at = steady_now();
+    query.send(last_query_);
   }
+}
+
+milliseconds ServerQueries::reply_limit(std::size_t index, milliseconds usual) const {
+  return limits_.is_strict ? usual
+                           : std::chrono::floor<milliseconds>(queues_[index].delay.limit(usual));
+}
+
+milliseconds ServerQueries::handshake_limit(milliseconds usual) const {
+  if (limits_.is_strict || limits_.is_live || all_servers(config(), &Capabilities::is_local)) {
+    return usual;
+  }
+  std::size_t connected = 0;
+  milliseconds limit = std::max(usual, kGreetingLimit);
+  for (std::size_t index = 0; index < size(); ++index) {
+    if (const ConnectionState& one = server(index); one.connected && one.greeted_after) {
+      ++connected;
+      limit = std::max(
+          limit, std::chrono::floor<milliseconds>(ReplyDelay::kTolerance * *one.greeted_after));
+    }
+  }
+  return connected < majority(size()) ? std::max(limit, kSlowLoginLimit) : limit;
 }
 
 void ServerQueries::wait(Condition condition, Runtime::Task then) {
@@ -245,10 +339,11 @@ ServerQueries::Condition ServerQueries::all_connected(bool follows_group) {
         (voters().size() >= majority(size()) || (follows_group && assembly().moved_to()))) {
       grace = grace_since(start);
     }
+    const milliseconds limit = handshake_limit(limits_.connect);
     for (std::size_t index = 0; index < size(); ++index) {
       if (server(index).opening && (!grace || !is_unresponsive_for(index, *grace)) &&
-          !has_reached(std::max(start, queues_[index].heard) + limits_.connect)) {
-        return has_reached(start + kHandshakeCallsMax * limits_.connect);
+          !has_reached(std::max(start, queues_[index].heard) + limit)) {
+        return has_reached(start + kHandshakeCallsMax * limit);
       }
     }
     return true;
@@ -265,7 +360,7 @@ ServerQueries::Condition ServerQueries::all_answered() {
         }
       }
     }
-    if (std::ranges::any_of(queues_, [](const Queue& queue) { return queue.asked > 0; })) {
+    if (std::ranges::any_of(queues_, &Queue::is_busy)) {
       return false;
     }
     for (Queue& queue : queues_) {
@@ -280,7 +375,7 @@ bool ServerQueries::majority_has_answered() const {
   std::size_t answered = 0;
   for (std::size_t index = 0; index < size(); ++index) {
     const Queue& queue = queues_[index];
-    answered += voter(index) && queue.answered && !queue.faulted && queue.asked == 0 ? 1U : 0U;
+    answered += voter(index) && queue.answered && !queue.faulted && !queue.is_busy() ? 1U : 0U;
   }
   return answered >= majority(size());
 }
@@ -338,12 +433,16 @@ void ServerQueries::enforce_limit(std::size_t index) {
   if (!one.opening && !awaits_answer(index)) {
     return;
   }
-  const milliseconds limit = one.opening ? std::max(limits_.answer, limits_.login) : limits_.answer;
+  const milliseconds limit = one.opening ? handshake_limit(std::max(limits_.answer, limits_.login))
+                                         : reply_limit(index, limits_.answer);
   if (is_unresponsive_for(index, limit) && has_reached(wait_started_ + kCatchUpTime)) {
     // The link to an external store can also explain an open call.
     const std::string cause =
         one.opening || capabilities(index).times_its_calls ? one.link->instead_of_greeting() : "";
     queues_[index].timeout_cause = cause;
+    if (limits_.is_live && !one.connected) {
+      connections_[index].set_aside(false, [] {});
+    }
     drop(index, fmt::format("{} within {:g} s{}",
                             one.opening ? "no handshake from a lock server" : "no answer",
                             std::chrono::duration<double>(limit).count(), cause));

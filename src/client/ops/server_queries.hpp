@@ -2,6 +2,8 @@
 // when it has been unresponsive for too long, rather than when one request is late. The questions
 // have connections of their own, so they never delay a heartbeat, and they never form a group.
 //
+// The limits are those for fast servers. Unless they are strict, they grow with the measured delay.
+//
 // Invariants:  at most kAskedAtOnce questions are in flight to one server;
 //              time in which this process was paused does not count against a server;
 //              no handler is called after its server was given up, or after the destructor.
@@ -13,6 +15,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -35,6 +38,10 @@ struct QueryLimits {
   // for a server that has been unresponsive for this long, or for twice as long as the majority
   // took.
   std::optional<std::chrono::milliseconds> grace{};
+  bool is_strict = false;  // The user has chosen the limits, or the answer is only a hint.
+  // The caller queries repeatedly and does not wait for handshakes. A handshake that exceeds its
+  // limit continues in the background.
+  bool is_live = false;
 };
 
 class ServerQueries {
@@ -78,6 +85,11 @@ class ServerQueries {
 
   void set_limits(const QueryLimits& limits) { limits_ = limits; }
   [[nodiscard]] const QueryLimits& limits() const { return limits_; }
+  // These return `usual`, or more if the servers are slow. Handshakes get longer still while a
+  // majority is missing, because nothing has been measured then, and giving up gains nothing.
+  [[nodiscard]] std::chrono::milliseconds reply_limit(std::size_t index,
+                                                      std::chrono::milliseconds usual) const;
+  [[nodiscard]] std::chrono::milliseconds handshake_limit(std::chrono::milliseconds usual) const;
   [[nodiscard]] Runtime& runtime() const { return settings_.runtime; }
   [[nodiscard]] SteadyTime steady_now() const { return runtime().steady_now(); }
   [[nodiscard]] const Config& config() const { return settings_.config; }
@@ -90,7 +102,7 @@ class ServerQueries {
   [[nodiscard]] const Capabilities& capabilities(std::size_t index) const {
     return connections_.at(index).capabilities();
   }
-  [[nodiscard]] bool awaits_answer(std::size_t index) const { return queues_.at(index).asked > 0; }
+  [[nodiscard]] bool awaits_answer(std::size_t index) const { return queues_.at(index).is_busy(); }
   // Returns a value if the latest connection was given up because it exceeded its limit. The value
   // is the link's explanation, which continues a sentence or is empty.
   [[nodiscard]] const std::optional<std::string>& timeout_cause(std::size_t index) const {
@@ -102,10 +114,29 @@ class ServerQueries {
   // Returns the group and epoch in which the server votes. Requires that it does.
   [[nodiscard]] Where place(std::size_t index) const;
 
+ protected:
+  // From now on, a read is repeated once after a transient error or a broken connection.
+  void repeat_reads() { repeats_reads_ = true; }
+
  private:
+  struct Query {
+    std::function<void(std::uint64_t id)> send;
+    bool is_read = false;
+    bool was_repeated = false;
+    SteadyTime sent_at = {};
+  };
+  struct Resumption {
+    ServerIdentity identity;  // The new connection must lead to the same store in the same epoch.
+    Error why;
+  };
   struct Queue {
-    std::deque<Runtime::Task> waiting = {};  // Each sends one question.
-    std::size_t asked = 0;                   // These questions are in flight.
+    [[nodiscard]] bool is_busy() const { return !sent.empty() || resumption; }
+
+    std::deque<Query> waiting = {};
+    std::map<std::uint64_t, Query> sent = {};
+    std::optional<Resumption> resumption = {};  // A broken connection is being replaced.
+    bool has_only_read = true;
+    ReplyDelay delay = ReplyDelay();
     SteadyTime heard = {};  // This is the latest sign of life, or the start of the wait for one.
     std::uint64_t progress = 0;  // This is the link's progress at the previous check.
     bool outdated = false;       // The server has refused the epoch that its handshake named.
@@ -116,13 +147,15 @@ class ServerQueries {
 
   void make_connections();
   void on_greeting(std::size_t index, const LinkGreeting& greeting);
+  void on_link_down(std::size_t index, Error why);
   void on_down(std::size_t index, Error why);
   void on_change(std::size_t index);
   void drop(std::size_t index, const std::string& why);
-  void enqueue(std::size_t index, Runtime::Task send);
+  void enqueue(std::size_t index, Query query);
+  [[nodiscard]] bool take_answered(std::size_t index, std::uint64_t id, const Fault* fault);
   void send_waiting(std::size_t index);
   template <class Handler>
-  [[nodiscard]] auto on_answer(std::size_t index, Handler handler);
+  [[nodiscard]] auto on_answer(std::size_t index, std::uint64_t id, Handler handler);
   [[nodiscard]] SteadyTime::duration grace_since(SteadyTime start) const;
   [[nodiscard]] bool majority_has_answered() const;
   void check_soon();
@@ -141,6 +174,8 @@ class ServerQueries {
   SteadyTime wait_started_;
   SteadyTime next_check_ = SteadyTime::max();
   Timer timer_;
+  std::uint64_t last_query_ = 0;
+  bool repeats_reads_ = false;
   bool check_posted_ = false;
   bool canceled_ = false;
   Alive alive_;

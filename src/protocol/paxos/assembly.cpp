@@ -138,8 +138,10 @@ void Assembly::check_same_store(std::size_t index) {
   for (std::size_t other = 0; other < servers_.size(); ++other) {
     if (other != index && servers_[other].identity &&
         servers_[other].identity->incarnation == servers_[index].identity->incarnation) {
-      report(true, names_[std::min(other, index)] + " and " + names_[std::max(other, index)] +
-                       " are the same store; list each server once in lock_servers");
+      report(true,
+             names_[std::min(other, index)] + " and " + names_[std::max(other, index)] +
+                 " are the same store; list each server once in lock_servers, and if hosts share "
+                 "a home directory, set remote_path to a directory on their local disks");
     }
   }
 }

@@ -31,7 +31,7 @@ bool sees(ClusterWatch& watch, const std::function<bool(PackageViews&)>& as_it_s
 }
 
 bool want(const std::string& package, const std::function<void(ControlRecord&)>& change) {
-  const auto changed = change_control(package, kPatience, change);
+  const auto changed = change_control(package, change);
   EXPECT_TRUE(changed) << changed.error().text;
   return changed.has_value();
 }

@@ -19,11 +19,11 @@ std::unique_ptr<Link> make_adapter_link(LinkSetup setup, std::string format,
                                 .digest = [](std::string_view text) { return sha256_hex(text); },
                                 .run_program = program_output,
                                 .with_loop = with_plugin_loop};
-  auto make_store = [&loop = setup.loop, options,
+  auto make_store = [&loop = setup.loop, options, on_stalled = setup.handlers.on_stalled,
                      find = std::move(find_adapter)]() -> Result<std::unique_ptr<CasStore>> {
     TRY_ASSIGN(const auto make, find());
     std::unique_ptr<CasStore> store;
-    make(options, make_plugin_loop(loop), store);
+    make(options, make_plugin_loop(loop, on_stalled), store);
     return store;
   };
   return make_cas_link(setup.runtime,

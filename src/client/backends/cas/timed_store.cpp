@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "client/engine/connection_state.hpp"
 #include "client/engine/runtime.hpp"
 
 namespace dexlock {
@@ -51,8 +52,23 @@ void TimedCasStore::recall_write_delay() {
   }
 }
 
+template <class T>
+void TimedCasStore::read_with_retry(void (CasStore::*call)(const std::string&, Handler<T>),
+                                    const std::string& argument, Handler<T> handler) {
+  auto on_result = [this, call, argument, began = runtime_.steady_now(),
+                    handler = std::move(handler)](Result<T> result) mutable {
+    if (!result && result.error().code == Errc::no_quorum &&
+        is_quick_error(runtime_.steady_now() - began, handlers_.call_delay->fastest())) {
+      (*adapter_.*call)(argument, timed(std::move(handler)));
+    } else {
+      handler(std::move(result));
+    }
+  };
+  (*adapter_.*call)(argument, timed<T>(std::move(on_result)));
+}
+
 void TimedCasStore::read(const std::string& key, Handler<CasRead> handler) {
-  adapter_->read(key, timed(std::move(handler)));
+  read_with_retry(&CasStore::read, key, std::move(handler));
 }
 
 void TimedCasStore::write(CasWrite change, Handler<CasWritten> handler) {
@@ -60,7 +76,7 @@ void TimedCasStore::write(CasWrite change, Handler<CasWritten> handler) {
 }
 
 void TimedCasStore::list(const std::string& cursor, Handler<Page> handler) {
-  adapter_->list(cursor, timed(std::move(handler)));
+  read_with_retry(&CasStore::list, cursor, std::move(handler));
 }
 
 void TimedCasStore::listen(const std::string& mailbox, Listener listener) {

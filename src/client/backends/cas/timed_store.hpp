@@ -1,4 +1,5 @@
-// Times every call of an adapter, and reports the delay and any silence to the link's owner.
+// Times every call of an adapter, and reports the delay and any silence to the link's owner. A read
+// that fails quickly is repeated once.
 //
 // Threads: as CasStore.
 #pragma once
@@ -41,6 +42,9 @@ class TimedCasStore final : public CasStore {
  private:
   template <class T>
   Handler<T> timed(Handler<T> handler);
+  template <class T>
+  void read_with_retry(void (CasStore::*call)(const std::string&, Handler<T>),
+                       const std::string& argument, Handler<T> handler);
   void recall_write_delay();
 
   Runtime& runtime_;

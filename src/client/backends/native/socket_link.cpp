@@ -60,7 +60,8 @@ class SocketLink final : public ConversationLink {
                    address_.shown + ": closed the connection" +
                        (may_need_tls ? "; if the server uses TLS, change tcp:// to tls://" : "")}));
              },
-         .on_slow_handshake = [this] { on_slow_handshake(); }});
+         .on_slow_handshake = [this] { on_slow_handshake(); },
+         .on_stalled = handlers_.on_stalled});
   }
 
   void on_slow_handshake() {

@@ -18,6 +18,7 @@
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "client/backends/ssh/sealed_files_reader.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
+#include "net/printable_line.hpp"
 #include "protocol/record/lock_name.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/wire/durable_text.hpp"
@@ -38,6 +39,19 @@ constexpr std::size_t kLocksCachedMax = 4096;
 
 std::string shell_failure_text(std::string_view result) {
   return std::string(result == "! write " ? "disk full, or no permission?" : result.substr(0, 100));
+}
+
+std::optional<std::string> rehearsal_problem(std::string_view result) {
+  constexpr std::string_view kRefused = "! refused ";
+  constexpr std::size_t kTextMax = 400;
+  if (result == "! shared") {
+    return "it would share its store with another lock server; list each server once in "
+           "lock_servers, and if hosts share a home directory, set remote_path to a directory on "
+           "their local disks";
+  }
+  return result.starts_with(kRefused)
+             ? std::optional(printable_line(result.substr(kRefused.size()), kTextMax))
+             : std::nullopt;
 }
 
 class FilesSession final : public Conversation {
@@ -252,8 +266,11 @@ class FilesSession final : public Conversation {
   }
 
   // The time includes one round trip.
-  void answer(const TryCommit& /*asked*/, Link::ToldHandler handler) {
+  void answer(const TryCommit& asked, Link::ToldHandler handler) {
     teach(inspect_lesson);
+    if (!asked.rehearsal.empty()) {
+      send("P rehearsal=" + asked.rehearsal, {});
+    }
     send("W", [this, begun = std::chrono::steady_clock::now(),
                handler = std::move(handler)](std::string_view result) {
       if (result == "ok") {
@@ -261,6 +278,8 @@ class FilesSession final : public Conversation {
       } else if (const auto refusal = refusal_in_reply(result)) {
         // This kind of fault keeps reconfigure from making the server a member.
         handler(Fault{FaultKind::full, options_.server + ": " + *refusal});
+      } else if (const auto problem = rehearsal_problem(result)) {
+        handler(Fault{FaultKind::full, options_.server + ": " + *problem});
       } else if (result.starts_with("! write")) {
         handler(Fault{FaultKind::full, options_.server +
                                            ": cannot write its store, so this user cannot take "

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
+#include <span>
 #include <utility>
 
 #include "base/quoted_text.hpp"
@@ -212,8 +213,47 @@ std::string last_words(std::string_view printed, std::string_view error_text) {
   return printable_ssh_text(printed) + (printed.empty() || error.empty() ? "" : "; ") + error;
 }
 
+// A jump host has an ssh of its own, whose errors come before the report of a closed connection.
+// That report has no address, because the outer ssh has only a pipe.
+std::optional<Error> explain_jump_failure(const SshTarget& target, std::string_view server,
+                                          std::string_view text) {
+  if (!text.contains("Connection closed by UNKNOWN port 65535")) {
+    return std::nullopt;
+  }
+  if (const std::string line = last_line(text, "open failed: "); !line.empty()) {
+    const std::string_view remedy =
+        line.contains("prohibited")
+            ? "allow TCP forwarding on the jump host (AllowTcpForwarding, PermitOpen)"
+            : "check that the jump host can resolve {host} and reach its port {port}";
+    return Error{Errc::no_quorum, fmt::format("{}: the jump host cannot connect to it ({}); {}",
+                                              server, line, fill_in(remedy, target))};
+  }
+  // The last row would match the outer ssh's own report.
+  for (const Row& row : std::span(kRows).first(std::size(kRows) - 1)) {
+    for (const std::string_view needle : row.texts) {
+      if (!needle.empty() && text.contains(needle)) {
+        const bool is_refusal = login_refusal(text) == LoginRefusal::credentials;
+        return Error{
+            row.code,
+            fmt::format(
+                "{}: {} ({}); check that ssh logs in to the jump host without a prompt, and "
+                "put its user, port and key into ~/.ssh/config, because sshopt does not "
+                "apply to it",
+                server,
+                is_refusal ? "its jump host refused the login"
+                           : "the connection to its jump host failed",
+                last_line(text, needle))};
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 std::optional<Error> explain_own_failure(const SshTarget& target, std::string_view server,
                                          std::string_view text) {
+  if (auto jump = explain_jump_failure(target, server, text)) {
+    return jump;
+  }
   constexpr std::string_view kNoKey = "Identity file ";
   if (text.contains("Permission denied (") && text.contains(kNoKey)) {
     return Error{Errc::bad_config,

@@ -14,6 +14,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -29,6 +30,7 @@
 #include "client/backends/ssh/greeting.hpp"
 #include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "client/backends/ssh/login_backoff.hpp"
+#include "client/backends/ssh/login_race.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "client/backends/ssh/ssh_handshake.hpp"
 #include "client/host/local_paths.hpp"
@@ -56,9 +58,6 @@ constexpr std::size_t kWriterBytes = 6;
 constexpr std::size_t kExpectedMax = 16;
 constexpr std::uint64_t kGreetSeconds = 15;
 constexpr std::uint64_t kOldestSeconds = 3600;
-// A login through the user's master connection needs no handshake. After this it is asked whether
-// there is one, and then another way is tried as well.
-constexpr std::chrono::seconds kMasterPatience{3};
 // The wait for the outcome of another process's login is limited, because it may be stopped.
 constexpr std::chrono::milliseconds kOtherLoginPoll{20};
 constexpr int kOtherLoginPollsMax = 100;
@@ -150,19 +149,15 @@ std::optional<Unfinished> parse_unfinished(std::string_view text) {
   return unfinished;
 }
 
-// The options behind all others: of `-S` the last one counts.
-std::vector<std::string> with_options(std::vector<std::string> argv,
-                                      std::initializer_list<std::string> options) {
-  argv.insert(argv.end() - 3, options);  // -- USER_HOST REMOTE_COMMAND
-  return argv;
-}
-
 class SshLink final : public ConversationLink {
  public:
   SshLink(boost::asio::io_context& loop, SshLinkOptions options, Handlers handlers)
       : ConversationLink(loop, std::move(handlers)),
         options_(std::move(options)),
-        master_patience_(loop),
+        race_(loop, process_,
+              {.log_in = std::bind_front(&SshLink::connect, this),
+               .let_finish = std::bind_front(&SshLink::let_login_finish, this),
+               .winner = process_handlers()}),
         other_login_(loop) {}
 
   ~SshLink() override { close(); }
@@ -201,14 +196,15 @@ class SshLink final : public ConversationLink {
     awaits_turn_.forget();
     other_login_.cancel();
     if (logging_in_) {
-      let_login_finish(rival_ ? rival_ : process_);
+      race_.avoid_master();
+      let_login_finish(process_);
     }
+    race_.stop();
     logging_in_ = false;
     if (backoff_) {
       backoff_->end_turn();
     }
     process_.reset();
-    trust_master();
   }
 
   [[nodiscard]] std::string instead_of_greeting() const override {
@@ -218,9 +214,7 @@ class SshLink final : public ConversationLink {
   }
 
   void keep() override {
-    if (rival_) {
-      process_ = std::move(rival_);
-    }
+    race_.avoid_master();
     if (auto connection = fit_for_others()) {
       options_.pool->keep(key_, std::move(*connection));
     }
@@ -236,7 +230,7 @@ class SshLink final : public ConversationLink {
 
   void log_in_when_allowed(std::vector<std::string> argv, int polls_left) {
     using Kind = LoginBackoff::Decision::Kind;
-    const auto decision = backoff_->decide();
+    const auto decision = backoff_->decide(handlers_.is_last_chance && handlers_.is_last_chance());
     if (decision.kind == Kind::paused) {
       report_down(explain_login_pause(options_.target, decision.error_text, decision.pause));
     } else if (decision.kind == Kind::proceed || polls_left == 0) {
@@ -260,7 +254,7 @@ class SshLink final : public ConversationLink {
     process_ = std::move(*process);
     logging_in_ = true;
     since_ = seconds_of_boot();
-    doubt_master(std::move(argv));
+    race_.start(std::move(argv));
   }
 
   void let_login_finish(const std::unique_ptr<LineProcess>& process) {
@@ -279,52 +273,6 @@ class SshLink final : public ConversationLink {
       (*process)->write(payload(options_, random_hex(kUniqueBytes), options_.looks));
     }
     return process;
-  }
-
-  // The master of the user's other sessions may have lost its server without knowing: whatever goes
-  // through it waits until TCP gives up. So if there is one, a connection without it joins the
-  // race. The first one stays in it: only the master may be able to log in without a question.
-  void doubt_master(std::vector<std::string> argv) {
-    master_patience_.expires_after(kMasterPatience);
-    master_patience_.async_wait(
-        doubts_.only([this, argv = std::move(argv)](auto /*error*/) { ask_for_master(argv); }));
-  }
-
-  void trust_master() {
-    doubts_.forget();
-    master_patience_.cancel();
-    master_check_.reset();
-    rival_.reset();
-  }
-
-  void ask_for_master(const std::vector<std::string>& argv) {
-    auto asked = LineProcess::start(loop_, with_options(argv, {"-O", "check"}),
-                                    {.on_line = {}, .on_end = [this, argv](const ProcessEnd& end) {
-                                       if (end.exit_status == 0) {
-                                         race_master(argv);
-                                       }
-                                     }});
-    master_check_ = asked ? std::move(*asked) : nullptr;
-  }
-
-  void race_master(const std::vector<std::string>& argv) {
-    auto rival = connect(
-        with_options(argv, {"-S", "none"}),
-        {.on_line = [this](std::string_view line) { rival_ ? on_rival(line) : on_line(line); },
-         .on_end = [this](const ProcessEnd& end) { rival_ ? rival_.reset() : on_end(end); }});
-    rival_ = rival ? std::move(*rival) : nullptr;
-  }
-
-  void on_rival(std::string_view line) {
-    if (line == kLocateRequest) {
-      rival_->write(locate_reply());
-      return;
-    }
-    const auto decision = GreetingFinder(options_.target.shown).feed(line);
-    if (decision && *decision) {
-      process_ = std::move(rival_);
-      on_line(line);
-    }
   }
 
   [[nodiscard]] LineProcess::Handlers process_handlers() {
@@ -425,7 +373,7 @@ class SshLink final : public ConversationLink {
   }
 
   void greet(std::string line, bool kept = false) {
-    trust_master();
+    race_.stop();
     const auto parsed = parse_greeting_line(line);
     if (!parsed) {
       handlers_.on_down(trouble(parsed.error()));
@@ -507,8 +455,10 @@ class SshLink final : public ConversationLink {
     Error why = explain_ssh_end(options_.target, end,
                                 conversation_ ? "" : std::string_view(finder_->last_noise()));
     // The remote command prints an empty line, and then exits silently if it cannot run dd.
-    if (!conversation_ && has_output && end.exit_status == 1) {
-      why.text += ", and make sure that the program dd is installed there";
+    if (!conversation_ && end.exit_status == 1) {
+      why.text += has_output && finder_->last_noise().empty()
+                      ? ", and make sure that the program dd is installed there"
+                      : ", and make sure that the account has a real shell, not nologin or false";
     }
     handlers_.on_down(std::move(why));
   }
@@ -522,10 +472,7 @@ class SshLink final : public ConversationLink {
   Unfinished before_;
   std::optional<GreetingFinder> finder_;
   std::unique_ptr<LineProcess> process_;
-  boost::asio::steady_timer master_patience_;
-  Alive doubts_;
-  std::unique_ptr<LineProcess> master_check_;
-  std::unique_ptr<LineProcess> rival_;  // of process_, until one of them has greeted
+  LoginRace race_;
   std::optional<LoginBackoff> backoff_;
   bool logging_in_ = false;  // ssh is running, and no line has come from the server yet.
   bool login_timed_out_ = false;

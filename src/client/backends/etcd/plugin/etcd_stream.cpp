@@ -2,6 +2,7 @@
 
 #include <etcd.pb.h>
 
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -10,7 +11,16 @@ namespace {
 
 namespace pb = etcdserverpb;
 
+// etcd's grpc-proxy ignores the ID in a request, and numbers the watches of a stream from 0. The
+// same numbers are therefore requested, and translated to the caller's IDs.
 struct Core {
+  struct Watch {
+    std::int64_t id = 0;
+    std::string key;
+  };
+  std::map<std::int64_t, Watch> watches;  // The key is the number on the stream.
+  std::map<std::int64_t, std::int64_t> numbers;
+  std::int64_t next_number = 0;
   std::function<void(EtcdNews)> handler;  // none: nobody listens any more
   GrpcChannel::Started started;
 
@@ -30,20 +40,43 @@ struct Core {
     if (!response.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
       return;
     }
-    if (response.canceled() && response.compact_revision() > 0) {
-      tell({EtcdNews::Kind::missed, response.watch_id()});
-    } else if (response.canceled() && !response.cancel_reason().empty()) {
-      GrpcChannel::cancel(started);  // not permitted, or the user has been signed out
-      over();
+    const bool is_compacted = response.canceled() && response.compact_revision() > 0;
+    if (!is_compacted && response.canceled() && !response.cancel_reason().empty()) {
+      abandon();  // not permitted, or the user has been signed out
+      return;
+    }
+    const auto watch = watches.find(response.watch_id());
+    if (watch == watches.end()) {
+      return;
+    }
+    const std::int64_t id = watch->second.id;
+    if (is_compacted) {
+      forget(id);
+      tell({EtcdNews::Kind::missed, id});
     } else if (response.created()) {
       tell({.kind = EtcdNews::Kind::watching,
-            .watch = response.watch_id(),
+            .watch = id,
             .revision = response.header().revision()});
     } else if (response.events_size() > 0) {
-      const pb::Event& last = response.events(response.events_size() - 1);
-      tell({EtcdNews::Kind::changed, response.watch_id(), last.kv().value(),
-            last.kv().mod_revision(), response.header().cluster_id()});
+      const pb::KeyValue& last = response.events(response.events_size() - 1).kv();
+      last.key() != watch->second.key ? abandon()
+                                      : tell({EtcdNews::Kind::changed, id, last.value(),
+                                              last.mod_revision(), response.header().cluster_id()});
     }
+  }
+
+  void abandon() {
+    GrpcChannel::cancel(started);
+    over();
+  }
+
+  std::optional<std::int64_t> forget(std::int64_t id) {
+    const auto entry = numbers.extract(id);
+    if (!entry) {
+      return std::nullopt;
+    }
+    watches.erase(entry.mapped());
+    return entry.mapped();
   }
 };
 
@@ -56,17 +89,21 @@ class GrpcStream final : public EtcdStream {
   }
 
   void watch(std::int64_t id, const std::string& key, std::int64_t from) override {
+    const std::int64_t number = core_->numbers[id] = core_->next_number++;
+    core_->watches[number] = {id, key};
     pb::WatchRequest request;
     request.mutable_create_request()->set_start_revision(from);
     request.mutable_create_request()->set_key(key);
-    request.mutable_create_request()->set_watch_id(id);
+    request.mutable_create_request()->set_watch_id(number);
     send(request);
   }
 
   void unwatch(std::int64_t id) override {
-    pb::WatchRequest request;
-    request.mutable_cancel_request()->set_watch_id(id);
-    send(request);
+    if (const auto number = core_->forget(id)) {
+      pb::WatchRequest request;
+      request.mutable_cancel_request()->set_watch_id(*number);
+      send(request);
+    }
   }
 
  private:

@@ -31,6 +31,25 @@ bool must_sign_in_again(const std::string& text) {
          says(text, "user name is empty");
 }
 
+// etcd's grpc-proxy forwards the text of an error, but replaces its code with "unknown".
+GrpcCode original_code(const GrpcStatus& status) {
+  constexpr std::pair<std::string_view, GrpcCode> kCodes[] = {
+      {"etcdserver: permission denied", GrpcCode::permission_denied},
+      {"etcdserver: invalid auth token", GrpcCode::unauthenticated},
+      {"etcdserver: authentication failed", GrpcCode::invalid_argument},
+      {"etcdserver: mvcc: database space exceeded", GrpcCode::resource_exhausted},
+      {"etcdserver: requested lease not found", GrpcCode::not_found},
+      {"etcdserver: too many operations in txn request", GrpcCode::invalid_argument},
+      {"etcdserver: request is too large", GrpcCode::invalid_argument},
+      {"etcdserver: too large lease TTL", GrpcCode::out_of_range}};
+  for (const auto& [text, code] : kCodes) {
+    if (status.code == GrpcCode::unknown && says(status.text, text)) {
+      return code;
+    }
+  }
+  return status.code;
+}
+
 Kind kind_of(const GrpcStatus& status) {
   if (status.is_certificate_error) {
     return Kind::untrusted;
@@ -38,7 +57,7 @@ Kind kind_of(const GrpcStatus& status) {
   if (must_sign_in_again(status.text)) {
     return Kind::signed_out;
   }
-  switch (status.code) {
+  switch (original_code(status)) {
     case GrpcCode::permission_denied:
       return Kind::denied;
     case GrpcCode::unauthenticated:

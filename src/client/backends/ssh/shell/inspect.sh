@@ -15,10 +15,28 @@ tell_facts() {
   if test -n "${incarnation-}" && closed; then is_word "$line" || line=elsewhere; facts="$facts $line"; fi;
   answer=$facts; };
 
+# Creates the kind of store that the first lock would, in a temporary directory with the name $1.  That directory stays until
+# the next test, so another server that shares $dir finds it.  Only a native store is hindered by a hidden file in $root.
+rehearse() {
+  is_native=; test "$native" != 1 || ! has dex-lock || is_native=1; one=$dir/.dex-lock-test.$1;
+  if test -n "$is_native" && test "$place" = "$root"; then one=$dir.test.$1;
+    test "$(stat -c %d "$dir")" = "$(stat -c %d "$dir/..")" ||
+      { answer="! refused $dir is a mount point; set remote_path to a directory inside it"; return; }; fi;
+  mkdir "$one" || { answer='! write'; test ! -d "$one" || answer='! shared'; return; };
+  stage=$one; trap 'rm -rf "$stage"' 0; trap 'exit 1' 1 13 15;
+  if test -n "$is_native"; then one=$(dex-lock acceptor --stdio "$stage/s" < /dev/null 2>&1); one=${one%%"$newline"*};
+    case $one in 'dex-lock 1 lmdb '*) ;;
+    *"$stage/s"*) answer="! refused $root${one#*"$stage/s"}";;
+    *) answer="! refused its dex-lock cannot create a store: ${one#dex-lock 1 error }";; esac;
+  else case $(mkdir "$stage/a" && cd "$stage" && try_renames) in ok) ;; mv) answer='! unsafe mv';; ln) answer='! unsafe ln';;
+    *) answer="! refused cannot create files and hard links in $dir; set remote_path to a local disk with free space";; esac; fi; };
+
 # Takes the steps of a new lock in a temporary directory.  Where there is no store, it only checks the permission to create
-# one, because another client would refuse a directory that has a stray file.
+# one, unless the client has set $rehearsal.
 try_write() {
-  if test -z "${incarnation-}"; then answer=ok; test -w "$dir" || answer='! write'; return; fi;
+  if test -z "${incarnation-}"; then answer=ok; test -z "${stage-}" || rm -rf "$stage";
+    if test ! -w "$dir"; then answer='! write'; elif test -n "${rehearsal-}"; then rehearse "$rehearsal"; fi;
+    rehearsal=; return; fi;
   find_floor || return; new_scratch; answer='! write';
   for file in "$dir/$active" "$staging"; do test ! -d "$file" || test -w "$file" || return; done;
   mkdir "$temp" && echo test > "$temp/c" && true > "$temp/p" && { test "$sync_by" = all || flush "$temp/c"; } &&
