@@ -1,20 +1,18 @@
-"""The mishaps. Each function is one row of the table, and must not depend on the name of a kind."""
+"""The mishaps. Each function is one row of the table, and must not depend on the name of a kind or an entry point."""
 
 import asyncio
 import enum
+import itertools
 import json
 import socket
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from cell import Cell, Command, expect
-from fixture import LONG, Failed, Need, eventually
-from relay import MULTIHOMED
+from cell import Cell, expect
+from entries import Ability
+from fixture import LONG, PATIENCE, Failed, Need, eventually
+from relay import MULTIHOMED, Relay
 
-# The short delays just exceed the limits for a fast server: 5 s for a request, and 15 s for a connection.
-REPLY_DELAY = 20 if LONG else 5.5
-CONNECT_DELAY = 40 if LONG else 16
-SLOW_TIMEOUT = 6 * REPLY_DELAY
 # A command may exceed its time limit by this much on a busy machine.
 SLACK = 4
 
@@ -29,25 +27,31 @@ class Stage(enum.Enum):
 Test = Callable[[Cell], Awaitable[None]]
 
 
-@dataclass
+@dataclass(eq=False)
 class Row:
     name: str
     test: Test
-    needs: tuple[Need, ...]
+    needs: tuple[Need | Ability, ...]
     stage: Stage
 
 
 ROWS: list[Row] = []  # They start in this order, so the longest come first.
 
 
-def row(*needs: Need, stage: Stage = Stage.ORDINARY) -> Callable[[Test], None]:
+def row(*needs: Need | Ability, stage: Stage = Stage.ORDINARY) -> Callable[[Test], None]:
     return lambda test: ROWS.append(Row(test.__name__.replace("_", "-"), test, needs, stage))
 
 
-async def expect_released_and_done(cell: Cell) -> None:
+def slow_timeout(cell: Cell) -> float:
+    """A reply may take a sixth of the timeout. A client that connects for every renewal needs much more time."""
+    return (6 if Ability.QUEUES in cell.entry.abilities else 45) * cell.entry.reply_delay
+
+
+async def expect_released(cell: Cell) -> None:
     cell.delay()
     expect(not (await cell.show())["held"], "the lock is still held")
-    await cell.run("run --try --once key --done-exit-code 9 job -- true", 9, host="b")
+    if cell.entry.records_jobs:
+        await cell.run("run --try --once key --done-exit-code 9 job -- true", 9, host="b")
 
 
 async def expect_red(cell: Cell, cause: str) -> None:
@@ -55,241 +59,347 @@ async def expect_red(cell: Cell, cause: str) -> None:
                          cell.run("failover metrics", says=r"\ndexlock_majority 0\n"))
 
 
-async def expect_stop(job: Command, timeout: float) -> None:
-    await asyncio.wait([job.stopped], timeout=timeout + 1)
-    expect(job.stopped.done(), "the job outlived its lease")
-
-
 @row(Need.NETWORK)
 async def slow_replies_acquire(cell: Cell) -> None:
-    """A host without saved state acquires a lock that has never been used."""
-    await cell.use()
-    cell.delay(replies=REPLY_DELAY)
-    job = await cell.job(f"--timeout {SLOW_TIMEOUT}", host="b", lock="new")
-    await job.starts(within=30 * REPLY_DELAY)
-    await job.keeps_running(3 * REPLY_DELAY)
+    """A host without saved state uses the servers. A job asks for a lock that has never been used."""
+    delay = cell.entry.reply_delay
+    if Ability.HOLDS not in cell.entry.abilities:
+        await cell.prepare()
+        cell.delay(replies=delay)
+        await cell.use(within=90 * delay)
+        return
+    await cell.run("run other -- true", host="setup")
+    cell.is_set_up.set()
+    cell.delay(replies=delay)
+    job = await cell.job(slow_timeout(cell))
+    await job.starts(within=30 * max(delay, 6))
+    await job.keeps_running(3 * delay)
     cell.delay()
     await job.finishes()
 
 
-@row(Need.NETWORK, Need.QUEUE)
+@row(Need.NETWORK, Ability.WRITES)
+async def slow_replies_calls(cell: Cell) -> None:
+    """Every command except the first works without a longer limit. The first may be meant to give up quickly."""
+    await cell.prepare()
+    await cell.call(cell.entry.calls[:1])
+    cell.delay(replies=2)
+    await cell.call(cell.entry.calls[1:] or ["dex-lock run job -- true"], within=2 * PATIENCE)
+
+
+@row(Need.NETWORK, Need.QUEUE, Ability.QUEUES)
 async def slow_replies_handover(cell: Cell) -> None:
     """The first waiter gets the lock, although a handover takes longer than the usual time to claim it."""
-    holder = await cell.holder("--timeout 120")
-    first = await cell.waiter("--timeout 120", host="b")
-    second = await cell.waiter("--timeout 120", host="c", position=2)
+    holder = await cell.holder(120)
+    first = await cell.waiter(120, host="b")
+    second = await cell.waiter(120, host="c", position=2)
     cell.delay(replies=2)
     await holder.keeps_running(30)
     await holder.finishes()
     expect(await first.starts() > await holder.starts(), "the token did not increase")
     await first.keeps_running(10)
-    expect("started" not in second.output, "the lock has two holders")
+    expect(not second.has_started(), "the lock has two holders")
     cell.delay()
     await first.finishes()
+    await second.starts()
     await second.finishes()
 
 
-@row(Need.NETWORK, Need.QUEUE)
+@row(Need.NETWORK, Need.QUEUE, Ability.QUEUES)
 async def slow_replies_waiters(cell: Cell) -> None:
     """At a sixth of the timeout, waiters may be served in any order, but they must not harm a holder."""
-    holder = await cell.holder(f"--timeout {SLOW_TIMEOUT}")
-    waiters = [await cell.waiter(f"--timeout {SLOW_TIMEOUT}", host=host, position=at)
-               for at, host in enumerate("bc", 1)]
-    cell.delay(replies=REPLY_DELAY)
-    await holder.keeps_running(1.5 * SLOW_TIMEOUT)
-    expect(all("started" not in waiter.output for waiter in waiters), "the lock has two holders")
-    await holder.finishes(within=2 * SLOW_TIMEOUT)
+    timeout = slow_timeout(cell)
+    holder = await cell.holder(timeout)
+    waiters = [await cell.waiter(timeout, host=host, position=at) for at, host in enumerate("bc", 1)]
+    cell.delay(replies=cell.entry.reply_delay)
+    await holder.keeps_running(1.5 * timeout)
+    expect(not any(waiter.has_started() for waiter in waiters), "the lock has two holders")
+    await holder.finishes(within=max(2 * timeout, PATIENCE))
     cell.delay()
-    await asyncio.gather(*(waiter.finishes(within=3 * SLOW_TIMEOUT) for waiter in waiters))
+    await asyncio.gather(*(waiter.finishes(within=max(3 * timeout, PATIENCE)) for waiter in waiters))
 
 
-@row(Need.NETWORK)
+@row(Need.NETWORK, Ability.HOLDS)
 async def slow_replies_keep(cell: Cell) -> None:
-    job = await cell.holder(f"--timeout {SLOW_TIMEOUT} --once key")
-    several = await cell.job(f"--timeout {SLOW_TIMEOUT} --also two --also three", lock="one")
-    await several.starts()
-    cell.delay(replies=REPLY_DELAY)
-    await asyncio.gather(job.keeps_running(1.5 * SLOW_TIMEOUT), several.keeps_running(1.5 * SLOW_TIMEOUT))
-    await asyncio.gather(job.finishes(within=2 * SLOW_TIMEOUT), several.finishes(within=2 * SLOW_TIMEOUT))
-    await expect_released_and_done(cell)
+    timeout = slow_timeout(cell)
+    jobs = [await cell.holder(timeout, once=True), await cell.rival_job(timeout, "--also two --also three one")]
+    cell.delay(replies=cell.entry.reply_delay)
+    await asyncio.gather(*(job.keeps_running(timeout + 3 * cell.entry.reply_delay) for job in jobs))
+    await asyncio.gather(*(job.finishes(within=max(2 * timeout, PATIENCE)) for job in jobs))
+    await expect_released(cell)
 
 
-@row(Need.NETWORK)
+@row(Need.NETWORK, Ability.HOLDS)
 async def slow_replies_release(cell: Cell) -> None:
     """The release is the first slow request, so the client has not measured the delay yet."""
-    job = await cell.holder(f"--timeout {SLOW_TIMEOUT} --once key")
-    plain = await cell.job(f"--timeout {SLOW_TIMEOUT}", lock="plain")
-    await plain.starts()
-    cell.delay(replies=REPLY_DELAY)
-    await asyncio.gather(job.finishes(within=2 * SLOW_TIMEOUT), plain.finishes(within=2 * SLOW_TIMEOUT))
-    for line in job.output.partition("started")[2].splitlines()[1:]:
+    timeout = slow_timeout(cell)
+    job = await cell.holder(timeout, once=True)
+    plain = await cell.rival_job(timeout, "plain")
+    cell.delay(replies=cell.entry.reply_delay)
+    await asyncio.gather(*(one.finishes(within=max(2 * timeout, PATIENCE)) for one in (job, plain)))
+    for line in job.output.partition("started")[2].splitlines()[1:] if cell.entry.records_jobs else []:
         expect("retrying" in line, "the client gave up on recording the job")
-    await expect_released_and_done(cell)
+    await expect_released(cell)
     await cell.run("run --try plain -- true", host="b")
 
 
 @row(Need.NETWORK)
 async def slow_connection(cell: Cell) -> None:
-    await cell.use()
-    cell.delay(connections=CONNECT_DELAY)
-    await cell.run("run job -- true", host="b", within=4 * CONNECT_DELAY)
+    await cell.prepare()
+    cell.delay(connections=cell.entry.connect_delay)
+    await cell.use(timeout=120, within=12 * cell.entry.connect_delay)
 
 
-@row(Need.NETWORK)
-async def slow_connection_get_lock(cell: Cell) -> None:
-    async def is_acquired() -> bool:
-        return (await cell.run("get-lock --owner script job", 0, 1)).process.returncode == 0
-
-    await cell.use()
-    cell.delay(connections=6)
-    await eventually("a loop of get-lock to succeed", is_acquired, 1)
-
-
-@row(Need.NETWORK)
-async def silent_addresses(cell: Cell) -> None:
-    """Only the last of a server's three addresses works."""
-    *silent, working = [found[4][0] for found in socket.getaddrinfo(MULTIHOMED, 0, type=socket.SOCK_STREAM)]
-    expect(len(silent) == 2, "the resolver did not return three addresses")
-    await cell.use()
-    for relay in cell.relays:
-        await relay.listen(working)
-        for address in silent:
-            relay.drop_packets(address)
-    cell.configure(MULTIHOMED)
-    await cell.use(host="b")
-
-
-@row(Need.NETWORK)
-async def silent_connection(cell: Cell) -> None:
-    job = await cell.holder("--timeout 30 --once key")
-    for relay in cell.relays:
-        relay.silence_open_connections()
-    await job.keeps_running(30)
+@row(Need.NETWORK, Ability.HOLDS)
+async def long_outage(cell: Cell) -> None:
+    """The servers are back a few seconds before a job with the default timeout has to stop."""
+    job = await cell.holder(30, once=True)
+    await job.keeps_running(3)
+    cell.begin_outage()
+    await job.keeps_running(18)
+    await cell.end_outage()
+    await job.keeps_running(12)
     await job.finishes()
-    await expect_released_and_done(cell)
+    await expect_released(cell)
 
 
-@row(Need.NETWORK)
-async def silent_connection_release(cell: Cell) -> None:
-    """The release is the first request that the connection loses."""
-    job = await cell.holder("--timeout 30 --once key")
-    for relay in cell.relays:
-        relay.silence_open_connections()
+@row(Need.CREDENTIALS, Ability.HOLDS)
+async def late_credentials(cell: Cell) -> None:
+    """The new credentials reach the holder a few seconds before it has to stop."""
+    job = await cell.holder(30, once=True)
+    await job.keeps_running(3)
+    await asyncio.gather(cell.store.rotate_credentials(), job.keeps_running(17))
+    cell.configure()
+    await job.keeps_running(13)
     await job.finishes()
-    await expect_released_and_done(cell)
+    await expect_released(cell)
 
 
-@row(Need.QUEUE)
-async def killed_waiter(cell: Cell) -> None:
-    """The lock is handed to a dead waiter, and a host without saved state does not wait for that waiter's lease."""
-    holder = await cell.holder("--timeout 10")
-    waiter = await cell.waiter("--timeout 60", host="b")
-    await holder.keeps_running(3)  # The holder learns about the waiter from a renewal.
-    await waiter.kill()
+@row(Need.CREDENTIALS, Ability.WAITS)
+async def rotation_while_waiting(cell: Cell) -> None:
+    holder = await cell.rival_job(120)
+    waiter = await cell.job()
+    await waiter.keeps_running(6)
+    await cell.store.rotate_credentials()
+    await waiter.keeps_running(6)
+    cell.configure()
+    await holder.keeps_running(8)
     await holder.finishes()
-    await cell.run("run job -- true", host="c", within=20)
+    await waiter.starts()
+    await waiter.finishes()
 
 
 @row(Need.NETWORK)
 async def silent_servers(cell: Cell) -> None:
-    """Commands that should not wait give up quickly, and --quiet reports the outage."""
-    await cell.use()
+    """A command that should not wait gives up in time, and reports the outage."""
+    await cell.prepare()
     for relay in cell.relays:
         relay.silence()
-    await asyncio.gather(cell.run("run --try --quiet -E 0 job -- true", 124, says=r"\S",
-                                  within=cell.store.try_limit + SLACK),
-                         cell.run("run --wait 3 job -- true", 124, within=3 + SLACK),
-                         cell.run("get-lock --owner script job", 1, within=5 + SLACK),
-                         cell.run("status --patience 1", 1, within=1 + SLACK),
-                         cell.run("check --patience 1 --succeeded-within 1h job", 3, within=1 + SLACK))
+    await asyncio.gather(
+        cell.call_fails(cell.entry.outage_statuses, r"\S", within=cell.entry.silence_limit() + SLACK),
+        cell.run("run --wait 3 job -- true", 124, host="b", within=3 + SLACK),
+        cell.run("status --patience 1", 1, host="b", within=1 + SLACK))
+
+
+async def hide_behind_addresses(cell: Cell, spoil: Callable[[Relay, str], None]) -> None:
+    """Only the last of a server's three addresses works."""
+    *broken, working = [found[4][0] for found in socket.getaddrinfo(MULTIHOMED, 0, type=socket.SOCK_STREAM)]
+    expect(len(broken) == 2, "the resolver did not return three addresses")
+    await cell.prepare()
+    for relay in cell.relays:
+        await relay.listen(working)
+        for address in broken:
+            spoil(relay, address)
+    cell.configure(MULTIHOMED)
+    await cell.call()
 
 
 @row(Need.NETWORK)
+async def silent_addresses(cell: Cell) -> None:
+    await hide_behind_addresses(cell, Relay.drop_packets)
+
+
+@row(Need.NETWORK)
+async def hung_addresses(cell: Cell) -> None:
+    await hide_behind_addresses(cell, Relay.accept_and_hang)
+
+
+@row(Need.NETWORK, Ability.HOLDS)
+async def silent_connection(cell: Cell) -> None:
+    job = await cell.holder(10, once=True)
+    for relay in cell.relays:
+        relay.silence_open_connections()
+    await job.keeps_running(12)
+    await job.finishes()
+    await expect_released(cell)
+
+
+@row(Need.NETWORK, Ability.HOLDS)
+async def silent_connection_release(cell: Cell) -> None:
+    """The release is the first request that the connection loses."""
+    job = await cell.holder(30, once=True)
+    for relay in cell.relays:
+        relay.silence_open_connections()
+    await job.finishes()
+    await expect_released(cell)
+
+
+async def fail_each_request_once(cell: Cell, reply: bytes) -> None:
+    """Repeats each call, and lets a later request fail each time, until the call makes no more requests."""
+    stride = 1 if LONG else 3
+    await cell.prepare()
+    for first, line in enumerate(cell.entry.calls):
+        for position in itertools.count(first % stride, stride):
+            cell.note(f"Request {position} will fail.")
+            for relay in cell.relays:
+                relay.fail_once(position, reply)
+            await cell.call([line])
+            if all([relay.cancel_failure() for relay in cell.relays]):
+                break
+            if first + 1 < len(cell.entry.calls) and Ability.WRITES in cell.entry.abilities:
+                await cell.call([cell.entry.calls[1 - first]])  # The first two calls undo each other.
+    await cell.run("run --try job -- true", host="b")
+
+
+@row(Need.NETWORK)
+async def one_reset(cell: Cell) -> None:
+    await fail_each_request_once(cell, b"")
+
+
+@row(Need.PLAIN_HTTP)
+async def one_internal_error(cell: Cell) -> None:
+    body = b"<Error><Code>InternalError</Code></Error>"
+    await fail_each_request_once(cell, b"HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\n"
+                                       b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+
+
+@row(Need.PROXY)
+async def behind_proxy(cell: Cell) -> None:
+    await cell.store.through_proxy()
+    cell.follow_ports()
+    await cell.prepare()
+    await cell.call()
+    await cell.run("doctor --clock-time 0")
+    if Ability.WAITS in cell.entry.abilities:
+        holder = await cell.rival_job(120)
+        waiter = await cell.job(host="b")
+        await waiter.keeps_running(3)
+        expect(not waiter.has_started(), "the lock has two holders")
+        await holder.finishes()
+        await waiter.starts(within=10)
+        await waiter.finishes()
+    await cell.store.revoke()
+    await cell.call_fails(cell.entry.refusal_statuses, cell.store.revoked_cause)
+
+
+@row(Need.QUEUE, Ability.QUEUES)
+async def killed_waiter(cell: Cell) -> None:
+    """The lock is handed to a dead waiter, and a host without saved state does not wait for that waiter's lease."""
+    holder = await cell.holder(10)
+    await cell.waiter(60, host="b")
+    await holder.keeps_running(3)  # The holder learns about the waiter from a renewal.
+    cell.crash("b")
+    await holder.finishes()
+    await cell.use(host="c", within=20)
+
+
+@row(Need.NETWORK, Ability.HOLDS)
 async def replies_too_late(cell: Cell) -> None:
     """Every renewal succeeds, but counts from when it was sent, so its reply cannot save the lease."""
-    job = await cell.holder("--timeout 10")
+    job = await cell.holder(10)
     cell.delay(replies=10)
-    await expect_stop(job, 10)
-    await job.exits(121)
+    await cell.is_lost(job, 10)
 
 
-@row(Need.NETWORK)
+@row(Need.NETWORK, Ability.HOLDS)
 async def outage_stops_holder(cell: Cell) -> None:
-    job = await cell.holder("--timeout 10")
-    for relay in cell.relays:
-        relay.close()
-    await asyncio.gather(expect_stop(job, 10), cell.run("run --try --quiet -E 0 job -- true", 124, says="refused"))
-    await job.exits(121, says="refused")
+    job = await cell.holder(10)
+    cell.begin_outage()
+    await cell.is_lost(job, 10, says="refused")
 
 
 @row(Need.NETWORK)
+async def outage_is_reported(cell: Cell) -> None:
+    await cell.prepare()
+    cell.begin_outage()
+    await asyncio.gather(cell.call_fails(cell.entry.outage_statuses, "refused", within=15 + SLACK),
+                         cell.run("run --wait 3 --quiet -E 0 job -- true", 124, host="b", says="refused"))
+
+
+@row(Need.NETWORK, Ability.WAITS)
 async def outage_ends(cell: Cell) -> None:
     """A job that starts during an outage runs when the servers are back."""
-    await cell.use()
-    for relay in cell.relays:
-        relay.close()
+    await cell.prepare()
+    cell.begin_outage()
     job = await cell.job()
-    await cell.run("run --wait 3 --quiet -E 0 job -- true", 124, host="b", says="refused")
-    for relay in cell.relays:
-        await relay.listen()
+    await job.keeps_running(4)
+    await cell.end_outage()
     await job.starts()
     await job.finishes()
 
 
-@row()
+@row(Ability.HOLDS)
 async def killed_holder(cell: Cell) -> None:
     """--quiet is silent while the lock is busy, and a new host takes over from a dead holder."""
-    holder = await cell.holder("--timeout 10")
-    busy = await cell.run("run --try --quiet -E 9 job -- true", 9, host="b")
+    holder = await cell.holder(10)
+    busy = await cell.run(f"run --try --quiet -E 9 {cell.entry.lock} -- true", 9, host="b")
     expect(not busy.output, "--quiet printed something about a busy lock")
-    await holder.kill()
+    cell.crash("a")
     expect(await cell.use(host="c") > await holder.starts(), "the token did not increase")
 
 
 @row(Need.CREDENTIALS)
 async def access_revoked(cell: Cell) -> None:
-    job = await cell.holder("--timeout 10")
+    await cell.prepare()
+    job = await cell.holder(10) if Ability.HOLDS in cell.entry.abilities else None
     await cell.store.revoke()
-    await job.exits(121, says=cell.store.revoked_cause)
-    await cell.run("run --quiet job -- true", 125, host="b", within=10, says=cell.store.revoked_cause)
+    if job:
+        await cell.is_lost(job, 10, says=cell.store.revoked_cause)
+    await asyncio.gather(cell.call_fails(cell.entry.refusal_statuses, cell.store.revoked_cause, "b", within=10),
+                         cell.run("run --quiet job -- true", 125, host="c", within=10, says=cell.store.revoked_cause))
 
 
 @row(Need.CREDENTIALS)
 async def wrong_credentials(cell: Cell) -> None:
     await cell.store.spoil_credentials()
     cell.configure()
-    await cell.run("run --quiet job -- true", 125, within=10, says="password|certificate|key|credentials")
+    await cell.call_fails(cell.entry.refusal_statuses, "password|certificate|key|credentials", within=10)
 
 
 @row(Need.READ_ONLY_USER)
 async def read_only_user(cell: Cell) -> None:
-    await cell.use()
+    await cell.prepare()
     await cell.store.make_read_only()
-    await expect_red(cell, "cannot take locks")
-    await cell.run("run job -- true", 125, within=10)
+    if Ability.WRITES in cell.entry.abilities:
+        await cell.call_fails(cell.entry.refusal_statuses, r"\S", within=10)
+        await cell.run("run job -- true", 125, host="b", within=10)
+    else:
+        await expect_red(cell, "cannot take locks")
 
 
-@row(Need.READ_ONLY_USER, Need.READS_WITHOUT_WRITING)
+@row(Need.READ_ONLY_USER, Need.READS_WITHOUT_WRITING, Ability.INSPECTS)
 async def read_only_user_reads(cell: Cell) -> None:
-    await cell.use()
+    await cell.prepare()
     await cell.store.make_read_only()
     for line in "list", "show job", "check --succeeded-within 1h job":
-        await cell.run(line, host="b", says="job")
+        await cell.run(line, says="job")
 
 
 @row()
 async def different_store(cell: Cell) -> None:
     """A host refuses an empty store at a known address, and also another group that forms there."""
-    await cell.use()
+    statuses = cell.entry.outage_statuses + cell.entry.refusal_statuses
+    await cell.run("run job -- true")
+    await cell.call()
+    cell.is_set_up.set()
     await cell.store.replace()
-    for relay, port in zip(cell.relays, cell.store.ports):
-        relay.target = port
-    await cell.run("run --try job -- true", 124, 125, says="group|cluster")
-    await cell.use(host="b")
-    await cell.run("run --try job -- true", 124, 125, says="group|cluster")
+    cell.follow_ports()
+    await cell.call_fails(statuses, "group|cluster")
+    await cell.run("run job -- true", host="b")
+    await cell.call_fails(statuses, "group|cluster")
 
 
-@row()
+@row(Ability.INSPECTS)
 async def write_check_leaves_nothing(cell: Cell) -> None:
     async def check(lines: list[str], *statuses: int) -> None:
         before = set(await cell.store.contents())
@@ -297,64 +407,70 @@ async def write_check_leaves_nothing(cell: Cell) -> None:
         changed = before.symmetric_difference(await cell.store.contents()) - cell.store.scratch_keys
         expect(not changed, f"the checks added or removed {sorted(changed)}")
 
-    await check(["status"], 0, 1)
-    job = await cell.holder("--timeout 60")
+    await check(["status", "doctor --clock-time 0"], 0, 1)
+    job = await cell.rival_job(60)
     await check(["status", "doctor --clock-time 0", "failover metrics"], 0)
     names = [lock["name"] for lock in json.loads((await cell.run("list --json")).output)["locks"]]
     expect(names == ["job"], f"the store has the locks {names}")
     await job.finishes()
 
 
-@row(Need.RESTART, stage=Stage.RESTART)
+@row(Need.RESTART, Ability.HOLDS, stage=Stage.RESTART)
 async def restart(cell: Cell) -> None:
-    async def heartbeat() -> int:
-        return (await cell.show())["holders"][0]["heartbeat"] or 0
+    async def renewal() -> tuple[int, int]:
+        holder = (await cell.show())["holders"][0]
+        return holder["token"], holder["heartbeat"] or 0  # A shell client may get a new token instead.
 
     async def is_renewed() -> bool:
-        return await heartbeat() > first
+        return await renewal() > first
 
-    job = await cell.holder("--timeout 45")
-    await cell.store.restart()
-    first = await heartbeat()
+    job = await cell.holder(45)
+    await cell.together(cell.store.restart)
+    first = await renewal()
     await eventually("a renewal", is_renewed, 2)
     await job.finishes()
-    expect(await cell.use("--try", host="b") > await job.starts(), "the token did not increase")
+    expect(await cell.use(host="b", within=20) > await job.starts(), "the token did not increase")
 
 
 async def block_new_locks(cell: Cell) -> None:
-    await cell.use()
-    await cell.block_writes()
+    await cell.prepare()
+    await cell.together(cell.store.block_writes)
     if not cell.store.has_spare_room:
         return
     # A database on a full disk still has room in its own file, which these locks use up.
     for attempt in range(20):
         more = " ".join(f"--also {attempt}-{n:0180}" for n in range(12))
-        if (await cell.run(f"run --try {more} {attempt} -- true", 0, 124, 125)).process.returncode != 0:
+        filler = await cell.run(f"run --try {more} {attempt} -- true", 0, 124, 125, host="setup")
+        if filler.process.returncode != 0:
             return
     raise Failed("the store did not fill up")
 
 
-@row(stage=Stage.BLOCKED)
+@row(Ability.INSPECTS, stage=Stage.BLOCKED)
 async def unwritable_status(cell: Cell) -> None:
     await block_new_locks(cell)
     await expect_red(cell, cell.store.blocked_cause)
 
 
-@row(stage=Stage.BLOCKED)
-async def unwritable_quiet(cell: Cell) -> None:
+@row(Ability.WRITES, stage=Stage.BLOCKED)
+async def unwritable_call(cell: Cell) -> None:
     """The second host must not mistake the unfinished attempt of the first for a holder."""
     await block_new_locks(cell)
     more = " ".join(f"--also {n:0180}" for n in range(15)) if cell.store.has_spare_room else ""
     for host, option in ("b", "--wait 8"), ("c", "--try"):
         await cell.run(f"run {option} --quiet -E 0 {more} job -- true", 124, 125, host=host,
                        says=cell.store.blocked_cause)
+    call = await cell.start(cell.entry.calls[0], "a", cell.entry)
+    statuses = cell.entry.outage_statuses + cell.entry.refusal_statuses + (74,)
+    if await call.exits(*statuses, *[0] * cell.store.has_spare_room) != 0:
+        await call.exits(*statuses, says=cell.store.blocked_cause)
 
 
-@row(stage=Stage.BLOCKED)
+@row(Ability.HOLDS, stage=Stage.BLOCKED)
 async def unwritable_holder(cell: Cell) -> None:
     """Unless its heartbeats still fit into the store, the holder stops and names the cause."""
-    job = await cell.holder("--timeout 15")
-    await cell.block_writes()
+    job = await cell.holder(15)
+    await cell.together(cell.store.block_writes)
     await asyncio.wait([job.stopped], timeout=16)
     if job.stopped.done() or not cell.store.has_spare_room:
-        await job.exits(121, says=cell.store.blocked_cause)
+        await cell.is_lost(job, 0, says=cell.store.blocked_cause)
