@@ -1,7 +1,9 @@
 // Thousands of leases in one process, renewed together, beside as many renewals that come one by
 // one; on three `dex-lock serve`.
 //
-//   many_leases_bench DEX-LOCK DIRECTORY [LEASES]     DIRECTORY: new; default 5000
+//   many_leases_bench FIXTURE DIRECTORY [LEASES]     DIRECTORY: new; default 5000
+//
+// FIXTURE is tests/servers/native, which runs the dex-lock on PATH.
 //
 // Threads: one, and the library's.
 #include <signal.h>
@@ -41,14 +43,13 @@ constexpr std::chrono::seconds kLimit{30};
 // Three servers that end with this object.
 class Servers {
  public:
-  Servers(const std::string& dex_lock, const std::filesystem::path& directory) {
+  Servers(const std::string& fixture, const std::filesystem::path& directory) {
     std::filesystem::create_directories(directory / "conf");
     std::ofstream list(directory / "conf" / "lock_servers");
     for (const char* name : {"a", "b", "c"}) {
       const std::string address = "unix:" + (directory / name).native() + ".sock";
       list << address << '\n';
-      pids_.push_back(
-          start({dex_lock, "serve", "-q", "--listen", address, "--store", directory / name}));
+      pids_.push_back(start({fixture, "run", directory / name, "-q", "--listen", address}));
     }
     ::setenv("DEXLOCK_CONF", (directory / "conf").c_str(), 1);
     ::setenv("DEXLOCK_STATE", (directory / "state").c_str(), 1);
@@ -154,8 +155,8 @@ void print(const std::string& what, const Renewing& cost) {
              cost.per_second, cost.client, cost.servers);
 }
 
-void measure(const std::string& dex_lock, const std::filesystem::path& directory, int count) {
-  const Servers servers(dex_lock, directory);
+void measure(const std::string& fixture, const std::filesystem::path& directory, int count) {
+  const Servers servers(fixture, directory);
   const auto client = Client::connect();
   if (!client) {
     throw std::runtime_error(client.error().text);
@@ -197,7 +198,7 @@ int main(int argc, char** argv) {
   try {
     const int leases = argc > 3 ? std::atoi(argv[3]) : 5000;
     if (argc < 3 || leases < 1) {
-      std::fprintf(stderr, "usage: many_leases_bench DEX-LOCK DIRECTORY [LEASES]\n");
+      std::fprintf(stderr, "usage: many_leases_bench FIXTURE DIRECTORY [LEASES]\n");
       return 64;
     }
     dexlock::bench::measure(argv[1], argv[2], leases);

@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 
+FIXTURES = pathlib.Path(__file__).resolve().parents[1] / "tests/servers"
 SERVERS = 3
 START_LIMIT = 60
 SPARE_SECONDS = 60  # what a figure may take besides its own seconds
@@ -207,9 +208,9 @@ class DexLock(Service):
 
     def start_server(self, number: int, port: int) -> None:
         home = self.directory / str(number)
-        self.spawn(number, [os.path.join(os.path.dirname(self.bench), "dex-lock"), "serve", "-q",
-                            "--store", str(home / "store"),
-                            "--listen", "tcp://127.0.0.1:%d" % port])
+        path = os.path.dirname(os.path.abspath(self.bench)) + os.pathsep + os.environ["PATH"]
+        self.spawn(number, [FIXTURES / "native", "run", home / "store", "-q", "--listen", "tcp://127.0.0.1:%d" % port],
+                   env=dict(os.environ, PATH=path))
 
     def environment(self):
         return with_servers(self.directory, " ".join("tcp://127.0.0.1:%d" % port for port in self.ports))
@@ -252,15 +253,11 @@ class Etcd(Service):
         peers = ["http://127.0.0.1:%d" % port for port in free_ports(SERVERS)]
         cluster = ",".join("m%d=%s" % one for one in enumerate(peers))
         for number, port in enumerate(self.ports):
-            self.start_member(number, port, peers[number], cluster, "new")
+            self.start_member(number, port, cluster, "new")
 
-    def start_member(self, number: int, port: int, peer: str, cluster: str, state: str) -> None:
-        url = "http://127.0.0.1:%d" % port
-        self.spawn(number, ["etcd", "--name", "m%d" % number, "--data-dir", "data",
-                            "--listen-client-urls", url, "--advertise-client-urls", url,
-                            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                            "--initial-cluster", cluster, "--initial-cluster-state", state,
-                            "--quota-backend-bytes", str(8 << 30), "--log-level", "error"])
+    def start_member(self, number: int, port: int, cluster: str, state: str) -> None:
+        self.spawn(number, [FIXTURES / "etcd", "member", ".", "http://127.0.0.1:%d" % port, "m%d" % number, cluster,
+                            "--initial-cluster-state", state, "--quota-backend-bytes", str(8 << 30)])
 
     def control_environment(self) -> dict[str, str]:
         return dict(os.environ, ETCDCTL_API="3", ETCDCTL_ENDPOINTS=self.endpoints())

@@ -72,6 +72,7 @@ if(DEXLOCK_UNIT_TESTS)
   unit_tests_of(store store)
   unit_tests_of(server server)
   unit_tests_of(client client server test_aws)
+  target_sources(client_tests PRIVATE unit/server_fixture.cpp)
   unit_tests_of(failover failover server)
   unit_tests_of(cli cli)
 
@@ -95,7 +96,7 @@ if(NOT DEXLOCK_SANITIZE)
 endif()
 gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)
-target_sources(conformance_tests PRIVATE conformance/cas_ports.cpp)
+target_sources(conformance_tests PRIVATE conformance/cas_ports.cpp unit/server_fixture.cpp)
 target_compile_definitions(conformance_tests PRIVATE DEXLOCK_VERSION="${PROJECT_VERSION}")
 # These servers are slow to start, so the tests of each share one process.
 add_test(NAME conformance.kubernetes COMMAND conformance_tests --gtest_filter=*/kubernetes)
@@ -106,7 +107,8 @@ set_tests_properties(conformance.kubernetes conformance.s3 PROPERTIES
 
 # Only these files get the path, so that ccache can reuse all others in another checkout.
 set_source_files_properties(unit/protocol/timing_test.cpp unit/failover/released_test.cpp
-  unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp conformance/cas_ports.cpp PROPERTIES
+  unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp conformance/cas_ports.cpp
+  unit/server_fixture.cpp PROPERTIES
   COMPILE_DEFINITIONS DEXLOCK_SOURCES="${PROJECT_SOURCE_DIR}")
 
 # bats_tests(KIND SECONDS): one ctest test for each tests/KIND/*.bats.
@@ -186,6 +188,10 @@ add_test(NAME chaos.soak
          COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" \"$1\"" ${chaos}/soak ${PROJECT_BINARY_DIR}/bin)
 set_tests_properties(chaos.soak_small chaos.soak PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
 set_tests_properties(chaos.soak PROPERTIES TIMEOUT 3600 RUN_SERIAL ON)
+add_test(NAME chaos.etcd
+         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" --bin \"$1\" --kind etcd --seed 1 --seconds 60"
+                 ${chaos}/chaos ${PROJECT_BINARY_DIR}/bin)
+set_tests_properties(chaos.etcd PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
 
 # Every mishap on every kind of server. It needs root, and takes much longer with DEXLOCK_LONG.
 add_test(NAME mishaps.table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)

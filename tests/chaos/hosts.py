@@ -10,7 +10,7 @@ import time
 import network
 import processes
 
-SSHD = shutil.which("sshd", path=os.environ.get("PATH", "") + ":/usr/sbin:/usr/local/sbin")
+FIXTURES = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "servers")
 FAKETIME = ["/usr/lib/%s/faketime/libfaketime.so.1" % triplet
             for triplet in ("x86_64-linux-gnu", "aarch64-linux-gnu")]
 SMALL_DISK = (2 << 20, 4096)  # bytes and inodes
@@ -19,27 +19,6 @@ PORT = 7411
 
 ENDED = "ended with status"
 SUPERVISOR = "while :; do \"$@\"; echo \"%s $?\" >&2; sleep 0.2; done" % ENDED
-
-LOGIN = """cd "$HOME" || exit 1
-exec /bin/sh -c "${SSH_ORIGINAL_COMMAND:-exec /bin/sh}"
-"""
-
-SSHD_CONFIG = """ListenAddress %(address)s
-HostKey %(folder)s/host_key
-PidFile none
-AuthorizedKeysFile %(top)s/authorized_keys
-AuthenticationMethods publickey
-PermitRootLogin yes
-StrictModes no
-UsePAM %(pam)s
-UseDNS no
-KexAlgorithms curve25519-sha256
-PermitUserRC no
-PrintMotd no
-MaxStartups 200
-SetEnv HOME=%(folder)s/home
-ForceCommand exec /bin/sh %(folder)s/login
-"""
 
 SSH_CONFIG = """Host %(name)s
   HostName %(address)s
@@ -58,6 +37,10 @@ SSH_CONFIG = """Host %(name)s
 def make_key(path, comment):
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", path],
                    check=True)
+    return public_key(path)
+
+
+def public_key(path):
     with open(path + ".pub", encoding="ascii") as file:
         return " ".join(file.read().split()[:2])
 
@@ -72,17 +55,20 @@ def disk_for(names):
     return (64 << 20) + names * (64 << 10), 8192 + names * 64
 
 
-def root_needs_pam():
-    """Only PAM lets a key open an account whose password is locked."""
-    with open("/etc/shadow", encoding="utf-8") as file:
-        return any(line.startswith("root:!") for line in file)
+def missing(kind: str) -> str:
+    """Returns the reason why this kind of server cannot run here, or an empty text."""
+    done = subprocess.run([os.path.join(FIXTURES, kind), "available"], capture_output=True, text=True, check=False)
+    return (done.stdout + done.stderr).strip() if done.returncode != 0 else ""
 
 
 class Server:
     """What a client needs to know of one is `entry`; `small` is the size of a disk that can be filled, or None."""
 
+    KIND: str  # This is its program in tests/servers.
+
     def __init__(self, host, top, small):
         self.host = host
+        self.address = network.address(host.number)
         self.name = host.name
         self.folder = os.path.join(top, host.name)
         self.log = os.path.join(self.folder, "log")
@@ -96,19 +82,29 @@ class Server:
                            check=True)
         self.listener = None
 
+    def fixture(self, *words: str) -> list[str]:
+        """Returns the command that runs a verb of the server's program."""
+        return ["env", "TEST_SERVER_ADDRESS=" + self.address, os.path.join(FIXTURES, self.KIND), *words]
+
+    def control(self, *words: str) -> str:
+        try:
+            return self.host.run(self.fixture(*words), "").strip()
+        except subprocess.CalledProcessError as error:
+            raise OSError("%s failed: %s" % (" ".join(words), error.output)) from error
+
     def resize_disk(self, size):
         """Returns False if more than that is in use."""
         return subprocess.run(["mount", "-o", "remount,size=%d,nr_inodes=%d" % size, self.home], check=False,
                               stderr=subprocess.DEVNULL).returncode == 0
 
     def launch(self, command, *up):
-        """Until its log has one of the words `up`; what it said before stays there."""
+        """Starts `command`. If `up` has any texts, this waits until the command logs one of them."""
         with open(self.log, "ab") as log:
             before = log.tell()
             self.listener = subprocess.Popen(self.host.inside(command), stdin=subprocess.DEVNULL,
                                              stdout=subprocess.DEVNULL, stderr=log)
         deadline = time.monotonic() + START_PATIENCE
-        while not any(word in self.said(before) for word in up):
+        while up and not any(word in self.said(before) for word in up):
             if self.listener.poll() is not None or time.monotonic() > deadline:
                 raise OSError("%s does not start: %s" % (self.name, self.said(before)))
             time.sleep(0.02)
@@ -139,20 +135,18 @@ class Server:
 class SshServer(Server):
     """A real sshd; its store is HOME/locks."""
 
+    KIND = "ssh"
     native = False
 
     def __init__(self, host, top, small):
         super().__init__(host, top, small)
         self.entry = self.name
-        self.public = make_key(os.path.join(self.folder, "host_key"), host.name)
-        write(os.path.join(self.folder, "login"), LOGIN)
-        write(os.path.join(self.folder, "sshd_config"), SSHD_CONFIG % {
-            "address": network.address(host.number), "folder": self.folder, "top": top,
-            "pam": "yes" if root_needs_pam() else "no"})
+        self.control("create", self.folder, "22", "AuthorizedKeysFile %s/authorized_keys" % top, "LogLevel INFO")
+        self.public = public_key(os.path.join(self.folder, "host_key"))
+        write(os.path.join(self.folder, "profile"), "SHELL=/bin/sh\n")
 
     def start(self):
-        self.launch([SSHD, "-D", "-e", "-f", os.path.join(self.folder, "sshd_config")],
-                    "Server listening")
+        self.launch(self.fixture("run", self.folder), "Server listening")
 
     def shells(self):
         """What serves the clients: everything on the host that is no sshd."""
@@ -165,13 +159,15 @@ class SshServer(Server):
 class NativeServer(Server):
     """`dex-lock serve` under a supervisor, which starts it again when it ends by itself."""
 
+    KIND = "native"
     native = True
 
     def __init__(self, host, top, small, program):
         super().__init__(host, top, small)
-        self.entry = "tcp://%s:%d" % (network.address(host.number), PORT)
-        self.command = ["sh", "-c", SUPERVISOR, "supervisor", program, "serve", "--store", self.store,
-                        "--listen", self.entry, "--allow-plain-tcp"]
+        self.entry = "tcp://%s:%d" % (self.address, PORT)
+        self.command = ["env", "PATH=%s:%s" % (os.path.dirname(program), os.environ["PATH"]),
+                        "sh", "-c", SUPERVISOR, "supervisor",
+                        *self.fixture("run", self.store, "--listen", self.entry, "--allow-plain-tcp")]
 
     def start(self):
         """On a full disk it ends, and is tried again until there is room."""
@@ -217,7 +213,7 @@ class Client:
     def use(self, servers):
         """These are its lock servers from now on."""
         path = os.path.join(self.folder, "conf", "lock_servers")
-        write(path + ".new", " ".join(s.entry for s in servers) + "\n")
+        write(path + ".new", " ".join(dict.fromkeys(s.entry for s in servers)) + "\n")
         os.replace(path + ".new", path)
 
     def know(self, servers):

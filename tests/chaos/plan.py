@@ -33,7 +33,10 @@ KINDS = {
 # A store is the only server, so each of its faults stops all clients. These faults are therefore rarer.
 _ANY_STORE = {"cut-server": 2, "cut-client": 3, "slow": 3, "lossy": 2, "kill-guardian": 5, "stop-guardian": 6,
               "stop-tree": 4, "suspend-client": 3, "jump-clock": 2, "stop-server": 1.5}
-STORE_KINDS = {"postgresql": {**_ANY_STORE, "kill-server": 1.5, "promote-standby": 1.5},
+# An etcd cluster survives the loss of one member, so its faults are as frequent as those of other groups.
+STORE_KINDS = {"etcd": {**_ANY_STORE, "cut-server": 4, "cut-majority": 2, "kill-server": 5, "stop-server": 4,
+                        "isolate-member": 5},
+               "postgresql": {**_ANY_STORE, "kill-server": 1.5, "promote-standby": 1.5},
                "kubernetes": {**_ANY_STORE, "kill-server": 1, "delete-lease": 3},
                "s3": {**_ANY_STORE, "kill-server": 2, "lose-replies": 4}}
 GATEWAY_KINDS = {"gateway-kill": 3, "gateway-pause": 3, "gateway-cut": 1,
@@ -84,6 +87,8 @@ def _details(draw, kind, servers, clients, small):
     if kind in ("kill-guardian", "stop-guardian", "stop-tree"):
         return [], client, {"guardian_first": draw.random() < 0.5,
                             "holder": kind == "stop-guardian" or draw.random() < HOLDER_SHARE}
+    if kind == "isolate-member":
+        return one, [], {"direction": direction}
     if kind == "suspend-client":
         return [], client, {}
     if kind == "jump-clock":

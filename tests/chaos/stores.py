@@ -1,9 +1,8 @@
-"""PostgreSQL, Kubernetes or S3 as the only lock server, and the faults that only these stores have."""
+"""etcd, PostgreSQL, Kubernetes or S3 as the only store, and the faults that only these stores have."""
 
 import json
 import os
 import random
-import subprocess
 import sys
 import time
 from dataclasses import replace
@@ -15,53 +14,66 @@ import network
 import plan
 from workload import now
 
-E2E = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e")
-sys.path.append(E2E)
+sys.path.append(hosts.FIXTURES)
 import s3_admin  # noqa: E402
 
 MAX_TIMEOUT = 10  # Seconds. This is above the timeout plus the stop timeout of every worker.
 LOSING_SHARE = 0.7  # This share of the promotions loses writes.
 S3_CLOCK_JUMP = 600  # Seconds. S3 refuses a signature whose time is off by 15 minutes.
+S3_PROXY = os.path.join(hosts.FIXTURES, "../e2e/s3-proxy")
 
 Heal = Optional[Callable[[], None]]
 
 
 class Store(hosts.Server):
-    """A store that is controlled by a program of tests/e2e, which reads its address from the variable `ADDRESS`."""
+    """A server of a store that is not dex-lock's own. All servers of a store have the same `entry`."""
 
     native = True  # It has no shells.
-    PROGRAM: str
-    ADDRESS: str
-    PROBE: str
+    HOSTS = 1
 
     def __init__(self, host: network.Host, top: str) -> None:
         super().__init__(host, top, None)
-        self.address = network.address(host.number)
         self.environment: dict[str, str] = {}  # The clients need these variables.
         self.exists = False
 
-    @classmethod
-    def missing(cls) -> str:
-        """Returns the reason why this store cannot run here, or an empty text."""
-        done = subprocess.run([cls.PROGRAM, cls.PROBE], capture_output=True, text=True, check=False)
-        return (done.stdout + done.stderr).strip() if done.returncode != 0 else ""
-
-    def control(self, *words: str) -> str:
-        try:
-            return self.host.run(["env", "%s=%s" % (self.ADDRESS, self.address), self.PROGRAM, *words], "").strip()
-        except subprocess.CalledProcessError as error:
-            raise OSError("%s failed: %s" % (" ".join(words), error.output)) from error
+    def wait_until_ready(self) -> None:
+        """This is called once, after all servers have been started."""
 
     def crashes(self) -> list[str]:
         return []
 
 
+class Etcd(Store):
+    """A member of a cluster of three, which runs on the first three hosts."""
+
+    KIND = "etcd"
+    HOSTS = 3
+
+    def __init__(self, host: network.Host, top: str) -> None:
+        super().__init__(host, top)
+        addresses = [network.address(number) for number in range(1, self.HOSTS + 1)]
+        self.entry = "etcd://" + ",".join("%s:%d" % (address, hosts.PORT) for address in addresses)
+        self.cluster = ",".join("%s=http://%s:%d" % (address, address, hosts.PORT + 1) for address in addresses)
+        self.url = "http://%s:%d" % (self.address, hosts.PORT)
+
+    def start(self) -> None:
+        """This does not wait, because a member serves clients only when it has found a majority."""
+        self.launch(self.fixture("member", self.home, self.url, self.address, self.cluster))
+
+    def wait_until_ready(self) -> None:
+        self.control("wait", self.url)
+
+    def crashes(self) -> list[str]:
+        """All faults have ended by now, so every member must be running."""
+        if self.listener.poll() is None:
+            return []
+        return ["%s: etcd exited with status %d: %s" % (self.name, self.listener.returncode, self.said()[-300:])]
+
+
 class Postgresql(Store):
     """A primary and an asynchronous standby. The URL lists both, so clients follow a promotion."""
 
-    PROGRAM = os.path.join(E2E, "postgresql.bash")
-    ADDRESS = "POSTGRESQL_ADDRESS"
-    PROBE = "available"
+    KIND = "postgresql"
 
     def __init__(self, host: network.Host, top: str) -> None:
         super().__init__(host, top)
@@ -72,8 +84,8 @@ class Postgresql(Store):
 
     def start(self) -> None:
         if self.exists:
-            self.control("resume", self.primary)
-            self.control("resume", self.standby)
+            self.control("restart", self.primary)
+            self.control("restart", self.standby)
         else:
             self.control("start", self.primary, self.ports[self.primary])
             self.create_standby()
@@ -94,7 +106,7 @@ class Postgresql(Store):
     def fail_over(self, standby_is_halted: bool) -> None:
         self.control("stop", self.primary)
         if standby_is_halted:
-            self.control("resume", self.standby)
+            self.control("restart", self.standby)
         self.control("promote", self.standby)
         self.primary, self.standby = self.standby, self.primary
         self.create_standby()
@@ -103,9 +115,7 @@ class Postgresql(Store):
 class Kubernetes(Store):
     """An API server with its own etcd. The clients have the rights of the shipped Role."""
 
-    PROGRAM = os.path.join(E2E, "kubernetes-server")
-    ADDRESS = "KUBERNETES_TEST_ADDRESS"
-    PROBE = "find"
+    KIND = "kubernetes"
 
     def __init__(self, host: network.Host, top: str) -> None:
         super().__init__(host, top)
@@ -114,11 +124,14 @@ class Kubernetes(Store):
                             "DEXLOCK_SERVICE_ACCOUNT_DIR": os.path.join(self.home, "no-service-account")}
 
     def start(self) -> None:
-        self.control("restart" if self.exists else "start", self.home)
+        if self.exists:
+            self.control("restart", self.home)
+        else:
+            self.control("start", self.home, str(hosts.PORT))
         self.exists = True
 
     def kill(self) -> None:
-        self.control("crash", self.home)
+        self.control("halt", self.home)
 
     def delete_lease(self, lock: str) -> bool:
         """Returns False if the lock has no Lease."""
@@ -132,9 +145,7 @@ class Kubernetes(Store):
 class S3(Store):
     """MinIO behind a proxy that can lose replies. The two are killed together."""
 
-    PROGRAM = os.path.join(E2E, "s3-server")
-    ADDRESS = "S3_TEST_ADDRESS"
-    PROBE = "find"
+    KIND = "s3"
 
     def __init__(self, host: network.Host, top: str) -> None:
         super().__init__(host, top)
@@ -146,23 +157,33 @@ class S3(Store):
         if self.exists:
             self.control("restart", self.home)
         else:
-            self.control("start", self.home, "minio", str(hosts.PORT + 1))
+            self.control("start", self.home, str(hosts.PORT + 1), "minio")
         self.exists = True
-        self.launch([os.path.join(E2E, "s3-proxy"), self.home, self.proxy, str(hosts.PORT)], "is listening")
+        self.launch([S3_PROXY, self.home, self.proxy, str(hosts.PORT)], "is listening")
 
     def kill(self) -> None:
-        self.control("stop", self.home)
+        self.control("halt", self.home)
         super().kill()
 
     def lose_replies(self, share: float) -> None:
         hosts.write(os.path.join(self.proxy, "lossy"), str(share))
 
 
-STORES = {"postgresql": Postgresql, "kubernetes": Kubernetes, "s3": S3}
+STORES = {"etcd": Etcd, "postgresql": Postgresql, "kubernetes": Kubernetes, "s3": S3}
 
 
 class StoreFaults(faults.Faults):
     """A fault that loses data records the time of the oldest write that may be lost as `loses_since`."""
+
+    def _isolate(self, fault: plan.Fault, record: dict[str, Any]) -> Heal:
+        """Separates a member from the other members. The clients can still reach it."""
+        member = fault.servers[0].host.number
+        others = [server.host.number for server in self.servers if server.host.number != member]
+        links = [(other, member) for other in others if fault.how["direction"] != "out"]
+        links += [(member, other) for other in others if fault.how["direction"] != "in"]
+        record["takes"] = True
+        self.network.apply(id(fault), links, {"cut": True})
+        return lambda: self.network.heal(id(fault))
 
     def _promote(self, fault: plan.Fault, record: dict[str, Any]) -> Heal:
         server = fault.servers[0]

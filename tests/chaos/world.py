@@ -29,8 +29,8 @@ def check_machine():
     for tool in TOOLS:
         if shutil.which(tool) is None:
             skip("no %s: packaging/install-packages test" % tool)
-    if hosts.SSHD is None:
-        skip("no sshd: packaging/install-packages test")
+    if why := hosts.missing("ssh"):
+        skip(why + ": packaging/install-packages test")
     if not os.path.exists("/dev/net/tun"):
         skip("no /dev/net/tun on this kernel")
     if subprocess.run(["unshare", "--pid", "--net", "--mount", "--uts", "--fork", "--mount-proc",

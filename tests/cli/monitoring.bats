@@ -185,7 +185,7 @@ fill() {
 @test "a full disk is noticed on an idle server, and in a local store" {
   mkdir small
   mount -t tmpfs -o size=8m,mode=700 tmpfs small || skip "no tmpfs can be mounted here"
-  beside a dex-lock serve --store "$PLACE/small/store" --listen "unix:$PLACE/a.sock" --metrics "unix:$PLACE/a.http"
+  beside a "$FIXTURES/native" run "$PLACE/small/store" --listen "unix:$PLACE/a.sock" --metrics "unix:$PLACE/a.http"
   eventually listens_or_ended a
   configured "unix:$PLACE/a.sock"
   get-lock --owner me job 600

@@ -36,6 +36,7 @@ source "${BASH_SOURCE[0]%/*}/../wait.bash"
 source "${BASH_SOURCE[0]%/*}/../platform.bash"
 
 PATIENCE=${PATIENCE:-180} # seconds; what takes milliseconds has failed by then on any machine
+FIXTURES=${BASH_SOURCE[0]%/*}/../servers
 declare -gA PID=()
 
 place_setup() {
@@ -75,7 +76,7 @@ one_store() {
 serve() {
   local name=$1
   shift
-  beside "$name" dex-lock serve --store "$PLACE/store-$name" ${SERVE_IO:+--io "$SERVE_IO"} "$@"
+  beside "$name" "$FIXTURES/native" run "$PLACE/store-$name" ${SERVE_IO:+--io "$SERVE_IO"} "$@"
   eventually listens_or_ended "$name"
   runs "$name"
 }

@@ -43,7 +43,7 @@ boot_id() {
 }
 
 start_server() {
-  beside a "${INSIDE[@]}" dex-lock serve --store "$PLACE/$1" --listen "unix:$PLACE/a.sock"
+  beside a "${INSIDE[@]}" "$FIXTURES/native" run "$PLACE/$1" --listen "unix:$PLACE/a.sock"
   eventually listens_or_ended a
   configured "unix:$PLACE/a.sock"
 }

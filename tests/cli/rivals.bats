@@ -65,16 +65,11 @@ start() {
 
 # A server of its own on a port that is free.
 etcd_here() {
-  local tries=5
-  command -v etcd >/dev/null || skip "etcd is not installed"
-  command -v etcdctl >/dev/null || skip "etcdctl is not installed"
+  local why tries=5
+  why=$("$FIXTURES/etcd" available) || skip "$why"
   while ((tries-- > 0)); do
     PORT=$((20000 + RANDOM % 20000))
-    beside etcd etcd --data-dir "$PLACE/etcd" --log-level error \
-      --listen-client-urls "http://127.0.0.1:$PORT" --advertise-client-urls "http://127.0.0.1:$PORT" \
-      --listen-peer-urls "http://127.0.0.1:$((PORT + 1))" \
-      --initial-advertise-peer-urls "http://127.0.0.1:$((PORT + 1))" \
-      --initial-cluster "default=http://127.0.0.1:$((PORT + 1))"
+    beside etcd "$FIXTURES/etcd" run "$PLACE/etcd" "$PORT"
     eventually answers_or_ended
     ! runs etcd || break
   done

@@ -8,7 +8,7 @@ setup() {
   place_setup
   local port
   port=$(free_port)
-  beside server dex-lock serve --store "$PLACE/served" --listen "tcp://127.0.0.1:$port"
+  beside server "$FIXTURES/native" run "$PLACE/served" --listen "tcp://127.0.0.1:$port"
   export DEXLOCK_SERVERS=tcp://127.0.0.1:$port
   eventually dex-lock run job -- true
 }

@@ -28,6 +28,7 @@
 #include "store/embedded_acceptor.hpp"
 #include "store/embedded_store.hpp"
 #include "unit/scratch_directory.hpp"
+#include "unit/server_fixture.hpp"
 
 namespace dexlock::testing {
 
@@ -173,11 +174,12 @@ class ServedPort final : public AcceptorPort {
  private:
   void start() {
     const std::string socket = (scratch_.path() / "socket").string();
-    const std::string program = std::string(::getenv("DEXLOCK_BIN")) + "/dex-lock";
+    const std::string path = "PATH=" + std::string(::getenv("DEXLOCK_BIN")) + ":/usr/bin:/bin";
+    const std::string fixture = server_fixture("native");
     const std::string store = (scratch_.path() / "store").string();
     const std::string listen = "unix:" + socket;
-    const std::array<const char*, 7> argv{program.c_str(), "serve",    "--quiet",     "--store",
-                                          store.c_str(),   "--listen", listen.c_str()};
+    const std::array argv{"env",         path.c_str(), fixture.c_str(), "run",
+                          store.c_str(), "--quiet",    "--listen",      listen.c_str()};
     server_ = ::fork();
     ASSERT_GE(server_, 0);
     if (server_ == 0) {
@@ -186,7 +188,7 @@ class ServedPort final : public AcceptorPort {
         words.push_back(const_cast<char*>(word));
       }
       words.push_back(nullptr);
-      ::execv(program.c_str(), words.data());
+      ::execvp(words[0], words.data());
       ::_exit(127);
     }
     connect(socket);

@@ -14,9 +14,9 @@
 namespace dexlock::testing {
 namespace {
 
-constexpr const char* kPostgresqlScript = DEXLOCK_SOURCES "/tests/e2e/postgresql.bash";
-constexpr const char* kKubernetesScript = DEXLOCK_SOURCES "/tests/e2e/kubernetes-server";
-constexpr const char* kS3Script = DEXLOCK_SOURCES "/tests/e2e/s3-server";
+constexpr const char* kPostgresqlScript = DEXLOCK_SOURCES "/tests/servers/postgresql";
+constexpr const char* kKubernetesScript = DEXLOCK_SOURCES "/tests/servers/kubernetes";
+constexpr const char* kS3Script = DEXLOCK_SOURCES "/tests/servers/s3";
 
 // Runs the script that controls a server, and returns the first line of its output.
 std::string control(const std::vector<std::string>& words) {
@@ -27,9 +27,7 @@ std::string control(const std::vector<std::string>& words) {
 
 class CasServer {
  public:
-  CasServer(const char* script, const std::vector<std::string>& arguments) : script_(script) {
-    url_ = run("start", arguments);
-  }
+  explicit CasServer(const char* script) : script_(script) { url_ = run("start", {"0"}); }
   CasServer(const CasServer&) = delete;
   CasServer& operator=(const CasServer&) = delete;
   ~CasServer() { run("stop"); }
@@ -89,21 +87,21 @@ std::string why_no_postgresql() {
 }
 
 std::string why_no_kubernetes() {
-  return program_output({kKubernetesScript, "find"}, {}) ? "" : "kube-apiserver is not installed";
+  return program_output({kKubernetesScript, "available"}, {}) ? ""
+                                                              : "kube-apiserver is not installed";
 }
 
 std::string why_no_s3() {
-  return program_output({kS3Script, "find"}, {}) ? "" : "the S3 server is not installed";
+  return program_output({kS3Script, "available"}, {}) ? "" : "the S3 server is not installed";
 }
 
 std::unique_ptr<AcceptorPort> make_postgresql_port() {
-  const auto server = std::make_shared<CasServer>(kPostgresqlScript, std::vector<std::string>{"0"});
+  const auto server = std::make_shared<CasServer>(kPostgresqlScript);
   return std::make_unique<CasPort>(server, server->url() + "?max_timeout=2147483647ms");
 }
 
 std::unique_ptr<AcceptorPort> make_kubernetes_port() {
-  static const auto server =
-      std::make_shared<CasServer>(kKubernetesScript, std::vector<std::string>());
+  static const auto server = std::make_shared<CasServer>(kKubernetesScript);
   static int namespaces = 0;
   const std::string name = "conformance-" + std::to_string(++namespaces);
   server->run("namespace", {name});
@@ -112,7 +110,7 @@ std::unique_ptr<AcceptorPort> make_kubernetes_port() {
 }
 
 std::unique_ptr<AcceptorPort> make_s3_port() {
-  static const auto server = std::make_shared<CasServer>(kS3Script, std::vector<std::string>());
+  static const auto server = std::make_shared<CasServer>(kS3Script);
   static int prefixes = 0;
   ::unsetenv("AWS_SESSION_TOKEN");
   ::unsetenv("AWS_PROFILE");

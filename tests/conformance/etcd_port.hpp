@@ -27,6 +27,7 @@
 #include "client/backends/etcd/etcd_link.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "conformance/link_client.hpp"
+#include "unit/server_fixture.hpp"
 
 namespace dexlock::testing {
 
@@ -35,13 +36,12 @@ inline std::string etcd_plugin() { return plugin_path("etcd"); }
 class EtcdMember {
  public:
   // The only one of its cluster.
-  explicit EtcdMember(std::string program) : EtcdMember(std::move(program), "m") {
+  EtcdMember() : EtcdMember("m") {
     cluster_ = in_cluster();
     start();
   }
   // Of several: starts when it is told who they are.
-  EtcdMember(std::string program, std::string name)
-      : program_(std::move(program)), name_(std::move(name)) {}
+  explicit EtcdMember(std::string name) : name_(std::move(name)) {}
   EtcdMember(const EtcdMember&) = delete;
   EtcdMember& operator=(const EtcdMember&) = delete;
   ~EtcdMember() { kill(); }
@@ -52,21 +52,10 @@ class EtcdMember {
   }
 
   void start() {
-    const std::string client = "http://" + endpoint();
-    const std::string peer = "http://127.0.0.1:" + std::to_string(peer_port_);
-    const std::string data = (scratch_.path() / "data").string();
     const std::string log = (scratch_.path() / "log").string();
-    std::vector<std::string> words{program_,
-                                   "--name=" + name_,
-                                   "--data-dir=" + data,
-                                   "--listen-client-urls=" + client,
-                                   "--advertise-client-urls=" + client,
-                                   "--listen-peer-urls=" + peer,
-                                   "--initial-advertise-peer-urls=" + peer,
-                                   "--initial-cluster=" + cluster_,
-                                   "--log-level=error",
-                                   "--logger=zap",
-                                   "--log-outputs=" + log};
+    std::vector<std::string> words{server_fixture("etcd"), "member", scratch_.path().string(),
+                                   "http://" + endpoint(), name_,    cluster_};
+    words.insert(words.end(), {"--logger=zap", "--log-outputs=" + log});
     std::vector<char*> argv;
     for (std::string& word : words) {
       argv.push_back(word.data());
@@ -76,7 +65,7 @@ class EtcdMember {
     ASSERT_GE(pid_, 0);
     if (pid_ == 0) {
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-      ::execv(program_.c_str(), argv.data());
+      ::execv(argv[0], argv.data());
       ::_exit(127);
     }
   }
@@ -107,7 +96,6 @@ class EtcdMember {
     return ntohs(at.sin_port);
   }
 
-  std::string program_;
   std::string name_;
   std::string cluster_;
   ScratchDirectory scratch_;
@@ -154,8 +142,6 @@ class EtcdClient : public LinkClient {
 
 class EtcdPort final : public AcceptorPort {
  public:
-  explicit EtcdPort(const std::string& program) : member_(program) {}
-
   Reply ask(const std::string& name, const Request& request) override {
     auto& client = clients_[client_];
     if (!client) {

@@ -23,7 +23,7 @@ class EtcdRaces : public ::testing::Test {
     if (const std::string why = why_skipped(*home); !why.empty()) {
       GTEST_SKIP() << why;
     }
-    member_.emplace(path_of("etcd"));
+    member_.emplace();
   }
 
   static Ballot above(const State& state, std::uint32_t proposer) {

@@ -21,7 +21,7 @@ class EtcdWatches : public ::testing::Test {
     }
     std::string cluster;
     for (const char* name : {"a", "b", "c"}) {
-      members_.push_back(std::make_unique<EtcdMember>(path_of("etcd"), name));
+      members_.push_back(std::make_unique<EtcdMember>(name));
       cluster += (cluster.empty() ? "" : ",") + members_.back()->in_cluster();
     }
     for (const auto& member : members_) {

@@ -33,7 +33,7 @@ begin_migration() {
 small_server() {
   mkdir disk
   mount -t tmpfs -o size=32m tmpfs disk || skip "only root can mount a small disk"
-  beside a dex-lock serve --store "$PLACE/disk/store" --listen "$(address a)"
+  beside a "$FIXTURES/native" run "$PLACE/disk/store" --listen "$(address a)"
   listed conf a
   eventually init-lock
 }

@@ -30,7 +30,7 @@ END
 
 teardown() {
   sshd_teardown
-  postgresql_stop "$BATS_TEST_TMPDIR/database"
+  postgresql stop "$BATS_TEST_TMPDIR/database"
 }
 
 # host NAME COMMAND...
@@ -89,6 +89,6 @@ follow_recipe() { # SERVERS
 @test "the nightly job and its alert work under cron on PostgreSQL" {
   local url
   postgresql_require
-  url=$(postgresql_start "$BATS_TEST_TMPDIR/database" 0)
+  url=$(postgresql start "$BATS_TEST_TMPDIR/database" 0)
   follow_recipe "$url"
 }

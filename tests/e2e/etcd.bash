@@ -19,10 +19,8 @@ eventually() {
 
 etcd_start() {
   local n=$1
-  env -u ETCDCTL_API ETCD_UNSUPPORTED_ARCH=arm64 etcd --name "m$n" --data-dir "$BATS_TEST_TMPDIR/m$n" \
-    --listen-client-urls "$scheme://127.0.0.1:${ports[n - 1]}" --advertise-client-urls "$scheme://127.0.0.1:${ports[n - 1]}" \
-    --listen-peer-urls "http://127.0.0.1:${ports[n + 2]}" --initial-advertise-peer-urls "http://127.0.0.1:${ports[n + 2]}" \
-    --initial-cluster "$members" --initial-cluster-token "t${ports[0]}" --log-level error "${etcd_options[@]}" \
+  "$BATS_TEST_DIRNAME/../servers/etcd" member "$BATS_TEST_TMPDIR/m$n" "$scheme://127.0.0.1:${ports[n - 1]}" "m$n" "$members" \
+    --initial-cluster-token "t${ports[0]}" "${etcd_options[@]}" \
     >>"$BATS_TEST_TMPDIR/m$n.log" 2>&1 3>&- &
   pids[n]=$!
 }
@@ -42,8 +40,8 @@ etcd_start_all_anew() {
 }
 
 etcd_setup() {
-  command -v etcd >/dev/null || skip "etcd is not installed"
-  command -v etcdctl >/dev/null || skip "etcdctl is not installed"
+  local why
+  why=$("$BATS_TEST_DIRNAME/../servers/etcd" available) || skip "$why"
   compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
   etcd_options=("$@")
   scheme=http

@@ -126,7 +126,7 @@ restore_snapshot() {
     kill -KILL "${pids[n]}"
     wait "${pids[n]}" || true
     rm -r "$BATS_TEST_TMPDIR/m$n"
-    ETCDCTL_API=3 etcdctl snapshot restore "$BATS_TEST_TMPDIR/snapshot" --name "m$n" --data-dir "$BATS_TEST_TMPDIR/m$n" \
+    ETCDCTL_API=3 etcdctl snapshot restore "$BATS_TEST_TMPDIR/snapshot" --name "m$n" --data-dir "$BATS_TEST_TMPDIR/m$n/data" \
       --initial-cluster "$members" --initial-cluster-token "t${ports[0]}" \
       --initial-advertise-peer-urls "http://127.0.0.1:${ports[n + 2]}" >/dev/null 2>&1 3>&-
   done

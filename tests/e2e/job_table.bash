@@ -11,7 +11,7 @@
 #
 # Load this file after ../cli/place.bash and sshd.bash, and after postgresql.bash, kubernetes.bash or s3.bash for those
 # kinds. Kubernetes also needs kubernetes_setup_file, and S3 needs s3_setup_file.
-# shellcheck shell=bash disable=SC2154  # PLACE, PID and PATIENCE come from place.bash.
+# shellcheck shell=bash disable=SC2154  # FIXTURES, PLACE, PID and PATIENCE come from place.bash.
 
 # LOCK stands for the lock of the row. The time of --wait is shorter than the timeout of a dead holder.
 declare -gA OPTION=(
@@ -25,6 +25,7 @@ DEAD_TIMEOUT=3
 BATCH=6
 
 table_setup() {
+  local why url
   KIND=$1
   place_setup
   export DEXLOCK_KEEPER_IDLE=0
@@ -33,13 +34,10 @@ table_setup() {
     native) three_sockets ;;
     ssh) sshd_setup 3 && write_conf "$PLACE/conf" s1 s2 s3 && export DEXLOCK_CONF=$PLACE/conf ;;
     etcd)
-      command -v etcd >/dev/null || skip "etcd is not installed"
+      why=$("$FIXTURES/etcd" available) || skip "$why"
       compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
-      read -r ETCD_PORT ETCD_PEER < <(python3 -c 'import socket
-both = [socket.create_server(("127.0.0.1", 0)) for _ in range(2)]
-print(*(one.getsockname()[1] for one in both))')
-      start_servers
-      configured "etcd://127.0.0.1:$ETCD_PORT"
+      url=$("$FIXTURES/etcd" start "$PLACE/etcd" 0)
+      configured "etcd://${url#http://}"
       ;;
     postgresql)
       postgresql_require
@@ -54,6 +52,7 @@ print(*(one.getsockname()[1] for one in both))')
 table_teardown() {
   sshd_teardown
   place_teardown
+  [ "$KIND" != etcd ] || "$FIXTURES/etcd" stop "$PLACE/etcd"
   [ "$KIND" != postgresql ] || postgresql stop "$PLACE/server"
 }
 
@@ -62,10 +61,10 @@ stop_servers() {
     local) freeze_store "$PLACE/store" ;;
     native) kill -KILL "${PID[a]}" "${PID[b]}" && status_of a && status_of b ;;
     ssh) sshd_stop 1 && sshd_stop 2 ;;
-    etcd) kill -KILL "${PID[etcd]}" && status_of etcd ;;
+    etcd) "$FIXTURES/etcd" halt "$PLACE/etcd" ;;
     postgresql) postgresql halt "$PLACE/server" ;;
-    kubernetes) kubernetes crash ;;
-    s3) s3 stop ;;
+    kubernetes) kubernetes halt ;;
+    s3) s3 halt ;;
   esac
 }
 
@@ -74,13 +73,8 @@ start_servers() {
     local) thaw_store ;;
     native) serve a --listen "unix:$PLACE/a.sock" && serve b --listen "unix:$PLACE/b.sock" ;;
     ssh) sshd_start 1 && sshd_start 2 ;;
-    etcd)
-      beside etcd env ETCD_UNSUPPORTED_ARCH=arm64 etcd --name one --data-dir "$PLACE/etcd" --log-level error \
-        --listen-client-urls "http://127.0.0.1:$ETCD_PORT" --advertise-client-urls "http://127.0.0.1:$ETCD_PORT" \
-        --listen-peer-urls "http://127.0.0.1:$ETCD_PEER" --initial-advertise-peer-urls "http://127.0.0.1:$ETCD_PEER" \
-        --initial-cluster "one=http://127.0.0.1:$ETCD_PEER"
-      ;;
-    postgresql) postgresql resume "$PLACE/server" ;;
+    etcd) "$FIXTURES/etcd" restart "$PLACE/etcd" ;;
+    postgresql) postgresql restart "$PLACE/server" ;;
     kubernetes) kubernetes restart ;;
     s3) s3 restart ;;
   esac

@@ -3,12 +3,12 @@
 #
 #   kubernetes_setup_file, kubernetes_teardown_file
 #   kubernetes_setup             creates $namespace, and points dex-lock at it with the rights of the shipped Role
-#   kubernetes ACTION ARG...     runs an action of kubernetes-server, such as restart
+#   kubernetes VERB ARG...       runs a verb of ../servers/kubernetes, such as restart
 #   kube ARG...                  runs kubectl in $namespace as the administrator
 
 # The server must not inherit PLACE, because cluster_teardown kills the processes that have it.
 kubernetes() {
-  env -u PLACE "$BATS_TEST_DIRNAME/../e2e/kubernetes-server" "$1" "$BATS_FILE_TMPDIR/kubernetes" "${@:2}" 3>&-
+  env -u PLACE "$BATS_TEST_DIRNAME/../servers/kubernetes" "$1" "$BATS_FILE_TMPDIR/kubernetes" "${@:2}" 3>&-
 }
 
 kube() {
@@ -17,12 +17,12 @@ kube() {
 
 kubernetes_setup_file() {
   local why
-  if ! why=$(kubernetes find 2>&1); then
+  if ! why=$(kubernetes available 2>&1); then
     export KUBERNETES_MISSING=$why
   elif ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_kubernetes*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
     export KUBERNETES_MISSING="built without Kubernetes"
   else
-    kubernetes start
+    kubernetes start 0 >/dev/null
   fi
 }
 

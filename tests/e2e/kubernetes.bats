@@ -17,7 +17,7 @@ setup() {
 teardown() {
   [ -n "${PLACE-}" ] || return 0
   cluster_teardown
-  [ -e "$cluster/apiserver.pid" ] || kubernetes restart
+  [ -e "$cluster/pid" ] || kubernetes restart
 }
 
 lease_of() { # LOCK
@@ -135,7 +135,7 @@ is_forbidden() { # VERB
   start_holder holder --timeout 120 job
   on_host waiter beside waiter dex-lock run --timeout 120 job -- printenv DEXLOCK_TOKEN
   eventually has_waiters job 1
-  kubernetes crash
+  kubernetes halt
   run -124 next_token --try other
   [[ $output == *"cannot be reached: Connection refused; check the network"* ]]
   # This client makes requests while the server starts and has not loaded the roles yet.

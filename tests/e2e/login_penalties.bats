@@ -4,7 +4,7 @@ bats_require_minimum_version 1.5.0
 
 setup() {
   load locks.bash
-  SSHD_PROGRAM=${DEXLOCK_SSHD:-$SSHD_PROGRAM}
+  export TEST_SSHD=${DEXLOCK_SSHD-}
   locks_setup
   init-lock x
   LOG=$SSHD_DIR/3/log
@@ -125,7 +125,7 @@ slow_call_reports_pause() {
 }
 
 needs_penalties() {
-  "$SSHD_PROGRAM" -T -f "$SSHD_DIR/3/sshd_config" | grep -qi '^persourcepenalties.*noauth' ||
+  "$SSHD_FIXTURE" settings "$SSHD_DIR/3" | grep -qi '^persourcepenalties.*noauth' ||
     skip "needs OpenSSH 9.8 or later: set DEXLOCK_SSHD"
 }
 

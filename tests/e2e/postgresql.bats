@@ -90,7 +90,7 @@ waits_for_table() { # CLIENTS
 @test "clients that create the table concurrently share one group" {
   local name
   # An open transaction holds up every CREATE TABLE, and all of them race when it is rolled back.
-  beside blocker "$BATS_TEST_DIRNAME/postgresql.bash" sql "$SERVER" -c BEGIN -c 'CREATE TABLE dex_lock ()' \
+  beside blocker "$BATS_TEST_DIRNAME/../servers/postgresql" sql "$SERVER" -c BEGIN -c 'CREATE TABLE dex_lock ()' \
     -c "\\! touch $PLACE/blocking; until [ -e $PLACE/go ]; do /bin/sleep 0.05; done" -c ROLLBACK
   eventually test -e blocking
   for name in a b c d e f; do
@@ -157,7 +157,7 @@ waits_for_table() { # CLIENTS
   configured "$URL"
   postgresql halt "$SERVER"
   run next_token --try job
-  postgresql resume "$SERVER"
+  postgresql restart "$SERVER"
   [ "$status" -eq 124 ]
   [[ $output == *"127.0.0.1:$PORT"*"Connection refused"*"check that the URL leads to the running primary"* ]]
 }
@@ -257,7 +257,7 @@ assert_password_is_hidden() {
     -c 'ALTER ROLE app SET synchronous_commit = off'
   check_tokens
   dex-lock run job -- dex-lock value job --set kept
-  postgresql restart "$SERVER" immediate
+  postgresql restart "$SERVER"
   [ "$(dex-lock history --json job | json 'd["holds"][0]["how"]')" = released ]
   [ "$(dex-lock value job)" = kept ]
 }

@@ -84,7 +84,7 @@ check_many_locks() {
 
 @test "a row that another transaction keeps locked does not stop the renewal of the other locks" {
   start_many
-  beside blocker "$BATS_TEST_DIRNAME/postgresql.bash" sql "$SERVER" -c BEGIN \
+  beside blocker "$BATS_TEST_DIRNAME/../servers/postgresql" sql "$SERVER" -c BEGIN \
     -c "SELECT FROM dex_lock WHERE key = 'lock/job100' FOR UPDATE" \
     -c "\\! touch $PLACE/blocking; until [ -e $PLACE/go ]; do /bin/sleep 0.05; done"
   eventually test -e blocking

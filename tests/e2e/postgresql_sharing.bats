@@ -52,7 +52,7 @@ has_sessions() { # COUNT CONDITION
 
 # Runs a statement, and rolls it back when the file go exists.
 block_with() {
-  beside blocker "$BATS_TEST_DIRNAME/postgresql.bash" sql "$SERVER" -c BEGIN -c "$1" \
+  beside blocker "$BATS_TEST_DIRNAME/../servers/postgresql" sql "$SERVER" -c BEGIN -c "$1" \
     -c "\\! touch $PLACE/blocking; until [ -e $PLACE/go ]; do /bin/sleep 0.05; done" -c ROLLBACK
   eventually test -e blocking
 }
@@ -173,7 +173,7 @@ block_with() {
   sql -o /dev/null -c 'ALTER SYSTEM SET synchronous_standby_names = missing'
   postgresql restart "$SERVER" fast
   eventually pooled_sql -c SELECT
-  beside application "$BATS_TEST_DIRNAME/postgresql.bash" sql "$SERVER" -U app -c 'CREATE TABLE orders ()'
+  beside application "$BATS_TEST_DIRNAME/../servers/postgresql" sql "$SERVER" -U app -c 'CREATE TABLE orders ()'
   DEXLOCK_SERVERS=$POOLED beside waiter dex-lock run job -- touch ran
   eventually has_sessions 2 "wait_event = 'SyncRep'"
   pid=$(sql -c "SELECT coalesce(min(pid), 0) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query ~ 'dex_lock'")
@@ -220,10 +220,10 @@ doctor_says() { # PATTERN
   postgresql standby "$PLACE/standby" 0 "$SERVER"
   eventually doctor_says '^(fail|FAIL).*standbys are asynchronous'
   sql -c 'GRANT pg_read_all_stats TO anon'
-  postgresql signal "$PLACE/standby" STOP
+  postgresql hang "$PLACE/standby"
   run ! dex-lock database --lossless-failover no --yes
   [[ $output == *standby* ]]
-  postgresql signal "$PLACE/standby" CONT
+  postgresql resume "$PLACE/standby"
   eventually dex-lock database --lossless-failover yes --yes
   sql -o /dev/null -c "ALTER SYSTEM SET synchronous_standby_names = '*'" -c 'SELECT pg_reload_conf()'
   eventually doctor_says '^ok.*every connected standby is synchronous'

@@ -88,11 +88,11 @@ is_renewed_since() {
 # bats test_tags=long
 @test "a holder stops in time when the server hangs" {
   start_worker 4
-  postgresql signal "$PRIMARY" STOP
+  postgresql hang "$PRIMARY"
   ends_with 121 worker
   run -124 next_token --try job
   [[ $output == *"127.0.0.1"*"check"* ]]
-  postgresql signal "$PRIMARY" CONT
+  postgresql resume "$PRIMARY"
   takes_over_after 0 0
 }
 
@@ -116,7 +116,7 @@ lose_grant_in_failover() {
   postgresql halt "$STANDBY" fast
   start_worker 6
   postgresql halt "$PRIMARY"
-  postgresql resume "$STANDBY"
+  postgresql restart "$STANDBY"
   [ "$(postgresql sql "$STANDBY" -c "SELECT count(*) FROM dex_lock WHERE value LIKE '%pid%${PID[worker]}%'")" -eq 0 ]
   since=$(now_ms)
   postgresql promote "$STANDBY"
@@ -173,7 +173,7 @@ try_long_lease() {
   eventually has_no_standby
   run ! try_long_lease
   [[ $output == *"a standby is disconnected"* ]]
-  postgresql resume "$STANDBY"
+  postgresql restart "$STANDBY"
   eventually is_caught_up
   eventually next_token --try --timeout 100 job
 }
@@ -187,7 +187,7 @@ try_long_lease() {
   dex-lock freeze job
   on_host waiter beside waiter dex-lock run --timeout 6 job -- true
   eventually has_waiters job 1
-  postgresql signal "$PRIMARY" STOP
+  postgresql hang "$PRIMARY"
   postgresql promote "$STANDBY"
   configured "$STANDBY_URL?max_timeout=${MAX_TIMEOUT}s"
   in_new_pod dex-lock unfreeze job
@@ -238,7 +238,7 @@ has_blocked_sessions() { # COUNT
 @test "writes behind a commit that waits for the standby do not use up the server's connections" {
   next_token job
   set_setting synchronous_standby_names missing
-  beside first "$BATS_TEST_DIRNAME/postgresql.bash" sql "$PRIMARY" -c "UPDATE dex_lock SET value = value"
+  beside first "$BATS_TEST_DIRNAME/../servers/postgresql" sql "$PRIMARY" -c "UPDATE dex_lock SET value = value"
   eventually waits_for_standby
   beside second dex-lock run job -- true
   eventually has_blocked_sessions 1
@@ -341,7 +341,8 @@ has_standby() {
   # Only the name of the locale selects the language.
   cp -r /usr/lib/locale/C.utf8 "$PRIMARY/files/de_DE.UTF-8"
   chmod -R a+rX "$PRIMARY/files/de_DE.UTF-8"
-  postgresql run "$PRIMARY" env LOCPATH=FILES pg_ctl -D FILES/data -t 180 -l FILES/log -o --lc_messages=de_DE.UTF-8 restart
+  postgresql configure "$PRIMARY" "lc_messages='de_DE.UTF-8'"
+  postgresql restart "$PRIMARY" fast
   DEXLOCK_SERVERS=${URL/app@/guarded:wrong@} run -125 next_token job
   [[ $output == *fehlgeschlagen*"password authentication failed"*.pgpass* ]]
   DEXLOCK_SERVERS=${URL/app@/guarded:right@} run -125 next_token job

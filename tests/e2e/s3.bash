@@ -1,28 +1,28 @@
 # A real S3 server for bats files. The tests of a file share it, and each test gets a bucket of its own.
 #
-#   s3_setup_file [KIND], s3_teardown_file   s3-server lists the kinds
+#   s3_setup_file [KIND], s3_teardown_file   ../servers/s3 lists the kinds
 #   s3_setup                                 creates $bucket, and points dex-lock at $s3_entry, which is on $s3_endpoint
-#   s3 ACTION ARG...                         runs an action of s3-server, such as restart
+#   s3 VERB ARG...                           runs a verb of ../servers/s3, such as restart
 #
 # To run a file on SeaweedFS instead of MinIO, set S3_TEST_SERVER=seaweedfs.
 # shellcheck shell=bash disable=SC2034,SC2120  # The tests use the variables, and most take the default kind.
 
 # The server must not inherit PLACE, because cluster_teardown kills the processes that have it.
 s3() {
-  env -u PLACE "$BATS_TEST_DIRNAME/../e2e/s3-server" "$1" "$S3_DIR" "${@:2}" 3>&-
+  env -u PLACE "$BATS_TEST_DIRNAME/../servers/s3" "$1" "$S3_DIR" "${@:2}" 3>&-
 }
 
 s3_setup_file() {
   local why
   S3_DIR=$(mktemp -d "$BATS_FILE_TMPDIR/s3.XXXXXX")
   export S3_DIR S3_MISSING=
-  if ! why=$("$BATS_TEST_DIRNAME/../e2e/s3-server" find "$@" 2>&1); then
+  if ! why=$("$BATS_TEST_DIRNAME/../servers/s3" available "$@" 2>&1); then
     S3_MISSING=$why
     [[ $why == *"is not installed" ]]
   elif ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_s3*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
     S3_MISSING="built without S3"
   else
-    s3 start "$@" >/dev/null
+    s3 start 0 "$@" >/dev/null
   fi
 }
 

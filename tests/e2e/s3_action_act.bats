@@ -11,7 +11,7 @@ setup() {
   PATH=$PATH:${DEXLOCK_TOOLS:-$TOP/build/tools}/actions/bin
   hash act node ip 2>/dev/null || skip "the tools are not installed: packaging/conda-tools actions actionlint act"
   unshare --net --pid --fork true 2>/dev/null || skip "namespaces need root"
-  "$BATS_TEST_DIRNAME/s3-server" find >/dev/null || skip "MinIO is not installed"
+  "$BATS_TEST_DIRNAME/../servers/s3" available >/dev/null || skip "MinIO is not installed"
   place_setup
   unset "${!GITHUB_@}" "${!INPUT_@}" "${!STATE_@}" "${!AWS_@}" "${!DEX_LOCK_ACTION_@}"
   S3_DIR=$PLACE/s3
@@ -19,8 +19,8 @@ setup() {
   beside network unshare --net sh -c 'ip link set lo up && touch isolated && exec sleep 1d'
   eventually test -e isolated
   inside=(nsenter --net --target "${PID[network]}")
-  "${inside[@]}" "$BATS_TEST_DIRNAME/s3-server" start "$S3_DIR" 3>&-
-  DEXLOCK_SERVERS=$("${inside[@]}" "$BATS_TEST_DIRNAME/s3-server" bucket "$S3_DIR" shop)
+  "${inside[@]}" "$BATS_TEST_DIRNAME/../servers/s3" start "$S3_DIR" 0 3>&-
+  DEXLOCK_SERVERS=$("${inside[@]}" "$BATS_TEST_DIRNAME/../servers/s3" bucket "$S3_DIR" shop)
   # shellcheck source=/dev/null
   source "$S3_DIR/env"
   export DEXLOCK_SERVERS ACT_DISABLE_VERSION_CHECK=1

@@ -19,7 +19,7 @@ token() { dex-lock run --wait 30 job -- printenv DEXLOCK_TOKEN; }
 }
 
 @test "doctor races writers and reports versioning" {
-  PYTHONPATH=$BATS_TEST_DIRNAME python3 -B - "$S3_DIR" "$bucket" <<'END'
+  PYTHONPATH=$BATS_TEST_DIRNAME/../servers python3 -B - "$S3_DIR" "$bucket" <<'END'
 import pathlib, sys, s3_admin
 body = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 s3_admin.Admin(pathlib.Path(sys.argv[1])).request("PUT", sys.argv[2], body, {"versioning": ""})
@@ -53,7 +53,7 @@ END
 }
 
 @test "a bucket with a default retention keeps locks" {
-  PYTHONPATH=$BATS_TEST_DIRNAME python3 -B - "$S3_DIR" <<'END'
+  PYTHONPATH=$BATS_TEST_DIRNAME/../servers python3 -B - "$S3_DIR" <<'END'
 import pathlib, sys, s3_admin
 admin = s3_admin.Admin(pathlib.Path(sys.argv[1]))
 admin.request("PUT", "retained", headers={"x-amz-bucket-object-lock-enabled": "true"})

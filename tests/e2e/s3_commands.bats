@@ -23,7 +23,7 @@ teardown() {
 }
 
 change_objects() { # METHOD PREFIX [BODY]
-  PYTHONPATH=$BATS_TEST_DIRNAME python3 -B - "$S3_DIR" "$bucket" "$1" "locks/$2" "${3-}" <<'END'
+  PYTHONPATH=$BATS_TEST_DIRNAME/../servers python3 -B - "$S3_DIR" "$bucket" "$1" "locks/$2" "${3-}" <<'END'
 import pathlib, sys, s3_admin
 directory, bucket, method, prefix, body = sys.argv[1:]
 admin = s3_admin.Admin(pathlib.Path(directory))

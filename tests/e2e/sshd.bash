@@ -24,9 +24,9 @@
 # Should the test be killed before its teardown, a watchdog ends the servers in its place.
 # Must be sourced by a bats file (bash); one fixture per test.  Never sleeps for a guessed time.
 
-SSHD_PROGRAM=$(PATH=$PATH:/usr/sbin:/usr/local/sbin command -v sshd) || SSHD_PROGRAM=
 SSHD_PATIENCE=180 # seconds; what takes milliseconds has failed by then on any machine
 SSHD_LIBRARY=${BASH_SOURCE[0]}
+SSHD_FIXTURE=${BASH_SOURCE[0]%/*}/../servers/ssh
 SSHD_USER=$(id -un)
 
 # shellcheck source=../wait.bash
@@ -36,22 +36,16 @@ source "${BASH_SOURCE[0]%/*}/../platform.bash"
 
 sshd_setup() {
   local i count=$1
-  if [ -z "$SSHD_PROGRAM" ]; then
-    echo "sshd_setup: no sshd: packaging/install-packages test" >&2
-    return 1
-  fi
+  "$SSHD_FIXTURE" available >&2 || return
   SSHD_DIR=${BATS_TEST_TMPDIR:?}/sshd
   mkdir -m 700 "$SSHD_DIR"
-  # sshd insists on this one if it is root.
-  [ "$EUID" -ne 0 ] || mkdir -p /run/sshd
   ssh-keygen -q -t ecdsa -N '' -C fixture -f "$SSHD_DIR/client_key"
   : >"$SSHD_DIR/known_hosts"
   : >"$SSHD_DIR/ssh_config"
   _sshd_watch $$ "$count"
   for ((i = 1; i <= count; i++)); do
-    _sshd_create "$i"
-    _sshd_start_somewhere "$i"
-    _sshd_tell_client "$i"
+    _sshd start "$i" 0 "AuthorizedKeysFile $SSHD_DIR/client_key.pub" >/dev/null
+    _sshd_tell_client "$i" 127.0.0.1
   done
 }
 
@@ -71,38 +65,28 @@ sshd_start() {
     echo "sshd_start: s$1 is running" >&2
     return 1
   fi
-  _sshd_try_port "$1" "$(<"$folder/port")" || {
-    cat "$folder/log" >&2
-    return 1
-  }
+  _sshd listen "$1"
 }
 
 sshd_stop() {
-  wait_for "$SSHD_PATIENCE" _sshd_stop_round "$1"
-  rm -f "$SSHD_DIR/$1/listener" "$SSHD_DIR/$1/orphans"
+  _sshd shutdown "$1"
 }
 
 sshd_kill9() {
-  # A stopped process starts no other while the list is made.
-  _sshd_signal STOP "$@"
-  wait_for "$SSHD_PATIENCE" _sshd_kill_round "$@"
-  local i
-  for i in "$@"; do
-    rm -f "$SSHD_DIR/$i/listener" "$SSHD_DIR/$i/orphans"
-  done
+  "$SSHD_FIXTURE" halt "${@/#/"$SSHD_DIR"/}"
 }
 
 sshd_pause() {
-  _sshd_signal STOP "$1"
+  _sshd hang "$1"
 }
 
 sshd_resume() {
-  _sshd_signal CONT "$1"
+  _sshd resume "$1"
 }
 
 sshd_dark() {
   local folder=$SSHD_DIR/$1
-  _sshd_signal STOP "$1"
+  _sshd hang "$1"
   local listener
   listener=$(<"$folder/listener")
   # Without the listener a session that has not logged in yet could no longer be found.
@@ -144,146 +128,28 @@ write_conf() {
   echo "${SSHD_REMOTE_PATH:-locks}" >"$folder/remote_path"
 }
 
-# Found by what cannot be lost: the listener's own command line, the mark that each session has in
-# its environment (so a process that outlived its session is found as well), and from there what
-# descends, and the sshd above.  Zombies are dead.
 sshd_pids() {
-  local i roots files=() marks=() listeners=()
-  for i in "$@"; do
-    files+=("$SSHD_DIR/$i/listener" "$SSHD_DIR/$i/orphans")
-    marks+=(-e "DEXLOCK_E2E_SERVER=$SSHD_DIR/$i")
-    listeners+=(-e "-f $SSHD_DIR/$i/sshd_config ")
-  done
-  roots=$({
-    cat "${files[@]}"
-    grep -slzFx "${marks[@]}" /proc/[0-9]*/environ | cut -d/ -f3
-    grep -slzF "${listeners[@]}" /proc/[0-9]*/cmdline | cut -d/ -f3
-  } 2>/dev/null) || true
-  ps -eo pid=,ppid=,stat=,comm= | awk -v roots="$roots" '
-    BEGIN { split(roots, list); for (i in list) ours[list[i]] = 1 }
-    $3 !~ /^Z/ { parent[$1] = $2; name[$1] = $4 }
-    END {
-      do {
-        grown = 0
-        for (p in parent) {
-          if (!(p in ours) && (parent[p] in ours)) { ours[p] = 1; grown = 1 }
-          if ((p in ours) && name[parent[p]] == "sshd" && !(parent[p] in ours)) {
-            ours[parent[p]] = 1
-            grown = 1
-          }
-        }
-      } while (grown)
-      for (p in ours) if (p in parent) print p
-    }'
+  "$SSHD_FIXTURE" pids "${@/#/"$SSHD_DIR"/}"
 }
 
-_sshd_signal() {
-  local signal=$1 pid
-  shift
-  for pid in $(sshd_pids "$@"); do
-    kill -s "$signal" "$pid" 2>/dev/null || true # it may have ended by itself
-  done
+_sshd() { # VERB I ARGUMENT...
+  "$SSHD_FIXTURE" "$1" "$SSHD_DIR/$2" "${@:3}"
 }
 
 _sshd_is_gone() {
   [ -z "$(sshd_pids "$@")" ]
 }
 
-# A session that starts while the processes are being listed gets its signal in the next round.
-_sshd_stop_round() {
-  _sshd_signal TERM "$1"
-  _sshd_signal CONT "$1"
-  _sshd_is_gone "$1"
-}
-
-_sshd_kill_round() {
-  _sshd_signal KILL "$@"
-  _sshd_is_gone "$@"
-}
-
 _sshd_is_dead() {
   [[ $(ps -o stat= -p "$1") != [!Z]* ]]
 }
 
-_sshd_address() {
-  echo 127.0.0.1
-}
-
-_sshd_create() {
-  local folder=$SSHD_DIR/$1 pam=no
-  mkdir -p "$folder/home"
-  ssh-keygen -q -t ecdsa -N '' -C "s$1" -f "$folder/host_key"
-  # Only PAM lets a key open an account whose password is locked, and only root's sshd can see that.
-  if [ "$EUID" -eq 0 ] && grep -q "^$SSHD_USER:!" /etc/shadow; then
-    pam=yes
-  fi
-  cat >"$folder/login" <<'END'
-# What runs in place of each command: a home of its own for each server of this one account.
-cd "$HOME" || exit 1
-[ ! -s "$DEXLOCK_E2E_SERVER/profile" ] || . "$DEXLOCK_E2E_SERVER/profile"
-exec "$SHELL" -c "${SSH_ORIGINAL_COMMAND:-exec /bin/sh}"
-END
-  cat >"$folder/sshd_config" <<END
-ListenAddress $(_sshd_address "$1")
-HostKey $folder/host_key
-PidFile none
-AuthorizedKeysFile $SSHD_DIR/client_key.pub
-AuthenticationMethods publickey
-PermitRootLogin yes
-StrictModes no
-UsePAM $pam
-UseDNS no
-# This key exchange and ECDSA keys take the least processor time.
-KexAlgorithms ecdh-sha2-nistp256
-PermitUserRC no
-PrintMotd no
-MaxStartups 200
-LogLevel VERBOSE
-SetEnv HOME=$folder/home DEXLOCK_E2E_SERVER=$folder
-ForceCommand exec /bin/sh $folder/login
-END
-}
-
-# Below the ports that the system gives out by itself; a port in use is refused by bind, so tests
-# that run at the same time cannot meet.
-_sshd_start_somewhere() {
-  local attempt port
-  for ((attempt = 0; attempt < 50; attempt++)); do
-    port=$((20000 + RANDOM % 12000))
-    if _sshd_try_port "$1" "$port"; then
-      echo "$port" >"$SSHD_DIR/$1/port"
-      return 0
-    fi
-  done
-  cat "$SSHD_DIR/$1/log" >&2
-  return 1
-}
-
-_sshd_try_port() {
-  local folder=$SSHD_DIR/$1 pid
-  : >"$folder/log"
-  "$SSHD_PROGRAM" -D -f "$folder/sshd_config" -E "$folder/log" -p "$2" \
-    </dev/null >/dev/null 2>&1 3>&- 4>&- &
-  pid=$!
-  disown # or bash would report its end among the output of the test
-  echo "$pid" >"$folder/listener"
-  wait_for "$SSHD_PATIENCE" _sshd_ready_or_dead "$folder" "$pid" || return 1
-  if ! grep -q '^Server listening on' "$folder/log"; then
-    rm "$folder/listener"
-    return 1
-  fi
-}
-
-_sshd_ready_or_dead() {
-  grep -q '^Server listening on' "$1/log" || _sshd_is_dead "$2"
-}
-
-_sshd_tell_client() {
+_sshd_tell_client() { # I ADDRESS
   local folder=$SSHD_DIR/$1
   echo "s$1 $(cut -d' ' -f1,2 "$folder/host_key.pub")" >>"$SSHD_DIR/known_hosts"
   cat >>"$SSHD_DIR/ssh_config" <<END
 Host s$1
-  HostName $(_sshd_address "$1")
+  HostName $2
   Port $(<"$folder/port")
   HostKeyAlias s$1
   User $SSHD_USER

@@ -48,7 +48,7 @@ hosts_setup() {
 lock_servers() {
   local host
   for host in a b c; do
-    beside "server-$host" _in_words "$host" dex-lock serve --store "$PLACE/store-$host" \
+    beside "server-$host" _in_words "$host" "$FIXTURES/native" run "$PLACE/store-$host" \
       --listen "tcp://$NETWORK.$(_number "$host"):7411" --allow-plain-tcp
   done
   for host in a b c; do eventually listens_or_ended "server-$host"; done

@@ -3,29 +3,25 @@
 
 load ../e2e/sshd.bash
 
-# On the host itself, and on the port that ssh takes by itself.
-_sshd_address() {
-  echo "$NETWORK.$1"
-}
-
 lock_servers() {
-  local i host
-  [ -n "$SSHD_PROGRAM" ] || skip "no sshd: packaging/install-packages test"
+  local i host why
+  why=$("$SSHD_FIXTURE" available) || skip "$why"
   SSHD_DIR=$PLACE/sshd
   mkdir -m 700 "$SSHD_DIR"
   ssh-keygen -q -t ecdsa -N '' -C fixture -f "$SSHD_DIR/client_key"
   for i in 1 2 3; do
-    _sshd_create "$i"
-    echo 22 >"$SSHD_DIR/$i/port"
-    _sshd_tell_client "$i"
-    host=$(_host "$i")
-    _in "$host" mkdir -p /run/sshd
-    beside "sshd-$host" _in_words "$host" "$SSHD_PROGRAM" -D -e -f "$SSHD_DIR/$i/sshd_config"
+    TEST_SERVER_ADDRESS=$NETWORK.$i _sshd create "$i" 22 "AuthorizedKeysFile $SSHD_DIR/client_key.pub"
+    _sshd_tell_client "$i" "$NETWORK.$i"
+    sshd_starts "$(_host "$i")"
   done
   for host in a b c; do eventually grep -q '^Server listening on' "$PLACE/sshd-$host.err"; done
   export DEXLOCK_CONF=$PLACE/conf
   write_conf "$DEXLOCK_CONF" s1 s2 s3
   dex-lock init-lock
+}
+
+sshd_starts() { # HOST
+  beside "sshd-$1" _in_words "$1" "$SSHD_FIXTURE" run "$SSHD_DIR/$(_number "$1")"
 }
 
 _host() {

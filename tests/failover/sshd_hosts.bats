@@ -126,7 +126,6 @@ answered() {
   eventually answers b
   sshd_kills a
   eventually not has_address b
-  sshd_starts() { beside "sshd-$1" _in_words "$1" "$SSHD_PROGRAM" -D -e -f "$SSHD_DIR/$(_number "$1")/sshd_config"; }
   sshd_starts a
   sshd_starts c
   back() { answers a || { answers b && has_address b; }; }

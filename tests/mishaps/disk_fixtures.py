@@ -1,12 +1,11 @@
 """Fixtures for the kinds that keep their locks in a directory. Each cell has its own servers and file system."""
 
 import contextlib
-import os
 import shutil
 import signal
 from pathlib import Path
 
-from fixture import LONG, PROGRAMS, Daemon, Fixture, Need, call, eventually, missing_plugin
+from fixture import LONG, PROGRAMS, SERVERS, Daemon, Fixture, Need, call, eventually, kill_descendants, missing_plugin
 from relay import MULTIHOMED, PORTS
 
 # With this prefix, file permissions also apply to root.
@@ -25,7 +24,7 @@ class OnDisk(Fixture):
         self.homes = [self.disk / str(n) for n in range(self.members)]
         self.daemons: list[Daemon] = []
 
-    def servers(self) -> list[Daemon]:
+    async def servers(self) -> list[Daemon]:
         return []
 
     async def create(self) -> None:
@@ -40,7 +39,7 @@ class OnDisk(Fixture):
         await self.close()
         for home in self.homes:
             home.mkdir()
-        self.daemons = [await server.start() for server in self.servers()]
+        self.daemons = [await server.start() for server in await self.servers()]
         self.ports = [daemon.port for daemon in self.daemons]
 
     async def block_writes(self) -> None:
@@ -86,7 +85,7 @@ class Native(OnDisk):
     members = 3
     lacks = {Need.READ_ONLY_USER: "A native server allows a client either everything or nothing on a lock."}
     revoked_cause = "access|permission|denied"
-    identity = "client"
+    user = "client"  # The servers allow the certificate with this name.
     keys: Path
 
     @classmethod
@@ -96,25 +95,35 @@ class Native(OnDisk):
     @classmethod
     async def prepare(cls, directory: Path) -> None:
         cls.keys = directory
-        signed = ["-CA", directory / "ca.pem", "-CAkey", directory / "ca.key", "-addext", "basicConstraints=CA:FALSE",
-                  "-addext", f"subjectAltName=IP:127.0.0.1,DNS:{MULTIHOMED}"]
-        for name, options in {"ca": [], "stranger": [], "server": signed, "client": signed}.items():
-            await call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                       "-days", 365, "-subj", f"/CN={name}", "-keyout", directory / f"{name}.key",
-                       "-out", directory / f"{name}.pem", *options)
+        for name in "ca", "stranger", "server", "client":
+            await cls._make_certificate(directory / name, is_signed=name in ("server", "client"))
 
-    def servers(self) -> list[Daemon]:
-        (self.directory / "permissions").write_text("client *\n")
-        return [Daemon(self.directory, port, PROGRAMS / "dex-lock", "serve", "--store", home / "store",
+    @classmethod
+    async def _make_certificate(cls, path: Path, is_signed: bool) -> None:
+        signed = ["-CA", cls.keys / "ca.pem", "-CAkey", cls.keys / "ca.key", "-addext", "basicConstraints=CA:FALSE",
+                  "-addext", f"subjectAltName=IP:127.0.0.1,DNS:{MULTIHOMED}"]
+        await call("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                   "-days", 365, "-subj", f"/CN={path.name}", "-keyout", f"{path}.key", "-out", f"{path}.pem",
+                   *(signed if is_signed else []))
+
+    async def create(self) -> None:
+        self.identity = self.keys / self.user
+        await super().create()
+
+    async def servers(self) -> list[Daemon]:
+        (self.directory / "permissions").write_text(f"{self.user} *\n")
+        return [Daemon(self.directory, port, SERVERS / "native", "run", home / "store",
                        "--listen", f"tls://127.0.0.1:{port}", "--permissions", self.directory / "permissions",
                        "--tls-certificate", self.keys / "server.pem", "--tls-key", self.keys / "server.key",
                        "--tls-authority", self.keys / "ca.pem")
                 for home, port in zip(self.homes, PORTS)]
 
     def configuration(self, addresses: list[str]) -> dict[str, str]:
-        own = self.keys / self.identity
         return {"lock_servers": " ".join(f"tls://{address}" for address in addresses),
-                "options": f"tls_certificate {own}.pem\ntls_key {own}.key\ntls_authority {self.keys}/ca.pem"}
+                "client.pem": self.identity.with_suffix(".pem").read_text(),
+                "client.key": self.identity.with_suffix(".key").read_text(),
+                "options": f"tls_certificate {self.conf}/client.pem\ntls_key {self.conf}/client.key\n"
+                           f"tls_authority {self.keys}/ca.pem"}
 
     def _signal(self, number: int) -> None:
         for daemon in self.daemons:
@@ -142,7 +151,21 @@ class Native(OnDisk):
         self._signal(signal.SIGHUP)
 
     async def spoil_credentials(self) -> None:
-        self.identity = "stranger"
+        self.identity = self.keys / "stranger"
+
+    async def rotate_credentials(self) -> None:
+        """The servers have no revocation list, so the new certificate has another name."""
+        self.user += "-new"
+        self.identity = self.directory / self.user
+        await self._make_certificate(self.identity, is_signed=True)
+        (self.directory / "permissions").write_text(f"{self.user} *\n")
+        logs = {daemon.log: daemon.log.stat().st_size for daemon in self.daemons}
+        self._signal(signal.SIGHUP)
+
+        async def have_reloaded() -> bool:
+            return all(b"reloaded" in log.read_bytes()[size:] for log, size in logs.items())
+
+        await eventually("the servers to reload", have_reloaded)
 
 
 class SshDatabase(OnDisk):
@@ -150,13 +173,11 @@ class SshDatabase(OnDisk):
     backend = "ssh"
     members = 3 if LONG else 1  # Logins take much of the test's processor time.
     revoked_cause = "denied"
-    identity = "client"
     shared: Path
 
     @classmethod
     async def prepare(cls, directory: Path) -> None:
         cls.shared = directory
-        os.makedirs("/run/sshd", exist_ok=True)
         for name in "host", "client", "stranger":
             await call("ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", directory / name)
         (directory / "known_hosts").write_text("locks " + (directory / "host.pub").read_text())
@@ -165,26 +186,25 @@ class SshDatabase(OnDisk):
                               "dex-lock": PROGRAMS / "dex-lock"}.items():
             (directory / "bin" / name).symlink_to(program)
 
-    def servers(self) -> list[Daemon]:
-        shutil.copy(self.shared / "client.pub", self.directory / "authorized_keys")
-        # Only PAM lets a key open an account whose password is locked.
-        pam = "yes" if "\nroot:!" in "\n" + Path("/etc/shadow").read_text() else "no"
+    async def create(self) -> None:
+        self._authorize(self.shared / "client")
+        await super().create()
+
+    def _authorize(self, identity: Path) -> None:
+        self.identity = identity
+        shutil.copy(f"{identity}.pub", self.directory / "authorized_keys")
+
+    async def servers(self) -> list[Daemon]:
         self._write_login([])
-        (self.directory / "sshd_config").write_text(f"""
-            HostKey {self.shared}/host
-            AuthorizedKeysFile {self.directory}/authorized_keys
-            AuthenticationMethods publickey
-            KexAlgorithms ecdh-sha2-nistp256
-            PidFile none
-            StrictModes no
-            PermitUserRC no
-            LoginGraceTime 600
-            UsePAM {pam}
-            ForceCommand . {self.directory}/login
-            """)
-        return [Daemon(self.directory, port, "/usr/sbin/sshd", "-De", "-f", self.directory / "sshd_config",
-                       "-o", f"ListenAddress 127.0.0.1:{port}", "-o", f"SetEnv HOME={home}")
-                for home, port in zip(self.homes, PORTS)]
+        daemons = []
+        for home, port in zip(self.homes, PORTS):
+            server = self.directory / f"sshd{port}"
+            server.mkdir()
+            shutil.copy(self.shared / "host", server / "host_key")
+            await call(SERVERS / "ssh", "create", server, port, f"AuthorizedKeysFile {self.directory}/authorized_keys",
+                       "LoginGraceTime 600", f"SetEnv HOME={home}", f"ForceCommand . {self.directory}/login")
+            daemons.append(Daemon(self.directory, port, SERVERS / "ssh", "run", server))
+        return daemons
 
     def _write_login(self, prefix: list[str]) -> None:
         (self.directory / "login").write_text(
@@ -192,7 +212,8 @@ class SshDatabase(OnDisk):
 
     def configuration(self, addresses: list[str]) -> dict[str, str]:
         return {"lock_servers": " ".join(f"root@{address}" for address in addresses),
-                "sshopt": f"-F /dev/null -i {self.shared / self.identity} -o IdentitiesOnly=yes -o HostKeyAlias=locks "
+                "key": self.identity.read_text().strip(),
+                "sshopt": f"-F /dev/null -i {self.conf}/key -o IdentitiesOnly=yes -o HostKeyAlias=locks "
                           f"-o UserKnownHostsFile={self.shared}/known_hosts -o UpdateHostKeys=no"}
 
     async def revoke(self) -> None:
@@ -200,7 +221,15 @@ class SshDatabase(OnDisk):
         await self.restart()  # Open sessions would keep their access.
 
     async def spoil_credentials(self) -> None:
-        self.identity = "stranger"
+        self.identity = self.shared / "stranger"
+
+    async def rotate_credentials(self) -> None:
+        identity = self.directory / f"{self.identity.name}-new"
+        await call("ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", identity)
+        self._authorize(identity)
+        for daemon in self.daemons:
+            with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+                kill_descendants(daemon.process.pid)  # Open sessions would keep their access.
 
     async def make_read_only(self) -> None:
         await super().make_read_only()

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 SOURCES = Path(__file__).resolve().parents[2]
+SERVERS = SOURCES / "tests/servers"
 PROGRAMS = Path(os.environ.get("DEXLOCK_BIN", SOURCES / "build/dev/bin")).resolve()
 LONG = bool(os.environ.get("DEXLOCK_LONG"))
 # This many seconds are allowed for a step that normally takes a moment.
@@ -30,6 +31,7 @@ class Need(enum.Enum):
     READ_ONLY_USER = enum.auto()
     READS_WITHOUT_WRITING = enum.auto()
     QUEUE = enum.auto()
+    PROXY = enum.auto()
 
 
 class Fixture(ABC):
@@ -46,8 +48,13 @@ class Fixture(ABC):
     revoked_cause: str
     blocked_cause: str
 
+    def __init_subclass__(cls) -> None:
+        if cls.through_proxy is Fixture.through_proxy:
+            cls.lacks = cls.lacks | {Need.PROXY: "This kind of server does not come with a proxy."}
+
     def __init__(self, directory: Path) -> None:
         self.directory = directory
+        self.conf = directory / "conf"  # The files of configuration() are written here.
         self.id = directory.name
         self.ports: list[int] = []
         self.environment: dict[str, str] = {}
@@ -94,6 +101,17 @@ class Fixture(ABC):
         """Makes the next configuration() contain credentials that the server does not know."""
         raise NotImplementedError
 
+    async def rotate_credentials(self) -> None:
+        """Makes the server reject the current credentials, even for requests on connections that are already open.
+
+        The next configuration() contains valid new credentials in the same files.
+        """
+        raise NotImplementedError
+
+    async def through_proxy(self) -> None:
+        """Starts the server's own proxy in front of the server, and changes `ports` to the proxy's ports."""
+        raise NotImplementedError
+
     async def make_read_only(self) -> None:
         """Leaves the user only the permission to read."""
         raise NotImplementedError
@@ -105,6 +123,11 @@ class Fixture(ABC):
 def missing_plugin(name: str) -> str | None:
     is_built = any((PROGRAMS / "../lib/dex-lock").glob(f"libdexlock_{name}-*.so"))
     return None if is_built else f"The {name} plugin is not built."
+
+
+def missing_programs(kind: str, *arguments: str) -> str | None:
+    result = subprocess.run([SERVERS / kind, "available", *arguments], stdout=subprocess.PIPE, text=True)
+    return result.stdout.strip() + "." if result.returncode == 77 else None
 
 
 async def call(*command: object) -> str:
@@ -123,17 +146,23 @@ async def eventually(what: str, condition: Callable[[], Awaitable[object]], inte
         await asyncio.sleep(interval)
 
 
+def kill_descendants(pid: int) -> None:
+    for children in Path(f"/proc/{pid}/task").glob("*/children"):
+        for child in children.read_text().split():
+            kill_tree(int(child))
+
+
 def kill_tree(pid: int) -> None:
     with contextlib.suppress(ProcessLookupError, FileNotFoundError):
         os.kill(pid, signal.SIGSTOP)
-        for children in Path(f"/proc/{pid}/task").glob("*/children"):
-            for child in children.read_text().split():
-                kill_tree(int(child))
+        kill_descendants(pid)
     with contextlib.suppress(ProcessLookupError):
         os.kill(pid, signal.SIGKILL)
 
 
 class Daemon:
+    """A server that a program of tests/servers runs in the foreground."""
+
     def __init__(self, directory: Path, port: int, *command: object) -> None:
         self.log = directory / f"{port}.log"
         self.port = port
@@ -141,7 +170,8 @@ class Daemon:
 
     async def start(self) -> "Daemon":
         with self.log.open("a") as log:
-            self.process = await asyncio.create_subprocess_exec(*self.command, stdout=log, stderr=log)
+            self.process = await asyncio.create_subprocess_exec(
+                *self.command, stdout=log, stderr=log, env={**os.environ, "PATH": f"{PROGRAMS}:{os.environ['PATH']}"})
 
         async def is_ready() -> bool:
             if self.process.returncode is not None:

@@ -1,12 +1,14 @@
 """The fixture for S3. The cells share one MinIO, on which each has its own bucket and its own user."""
 
 import asyncio
+import sys
 from pathlib import Path
 
-from fixture import SOURCES, Fixture, call, missing_plugin
+from fixture import SERVERS, Fixture, call, missing_plugin, missing_programs
 from relay import PORTS
-from s3_admin import ENVIRONMENT, READ, READ_AND_WRITE, Admin
-from service_fixtures import missing_programs
+
+sys.path.append(str(SERVERS))
+from s3_admin import ENVIRONMENT, READ, READ_AND_WRITE, SECRET_KEY, Admin  # noqa: E402
 
 
 class S3(Fixture):
@@ -16,32 +18,36 @@ class S3(Fixture):
     scratch_keys = {"locks/check", "locks/probe", "locks/race"}
     revoked_cause = "denied|permission"
     blocked_cause = "quota"
-    script = SOURCES / "tests/e2e/s3-server"
+    script = SERVERS / "s3"
     port = next(PORTS)
+    secret = SECRET_KEY
     server: Path
     admin: Admin
 
     @classmethod
     def missing(cls) -> str | None:
-        return missing_programs(cls.script, "find", "minio") or missing_plugin("s3")
+        return missing_programs("s3", "minio") or missing_plugin("s3")
 
     @classmethod
     async def prepare(cls, directory: Path) -> None:
         cls.server = directory
-        await call(cls.script, "start", directory, "minio", cls.port)
+        await call(cls.script, "start", directory, cls.port, "minio")
         cls.admin = Admin(directory)
 
     async def _allow(self, actions: list[str]) -> None:
-        await asyncio.to_thread(self.admin.allow, self.id, self.id, actions)
+        self.actions = actions
+        await asyncio.to_thread(self.admin.allow, self.id, self.id, actions, self.secret)
 
     async def create(self) -> None:
         self.ports = [self.port]
-        self.environment = {**ENVIRONMENT, "AWS_ACCESS_KEY_ID": self.id}
+        self.environment = {**ENVIRONMENT, "AWS_SHARED_CREDENTIALS_FILE": str(self.conf / "credentials")}
+        del self.environment["AWS_ACCESS_KEY_ID"], self.environment["AWS_SECRET_ACCESS_KEY"]
         await asyncio.to_thread(self.admin.request, "PUT", self.id)
         await self._allow(READ_AND_WRITE)
 
     def configuration(self, addresses: list[str]) -> dict[str, str]:
-        return {"lock_servers": f"s3://{self.id}/locks?endpoint=http://{addresses[0]}"}
+        return {"lock_servers": f"s3://{self.id}/locks?endpoint=http://{addresses[0]}",
+                "credentials": f"[default]\naws_access_key_id = {self.id}\naws_secret_access_key = {self.secret}"}
 
     async def contents(self) -> list[str]:
         return await asyncio.to_thread(self.admin.keys, self.id)
@@ -60,7 +66,11 @@ class S3(Fixture):
         await self._allow([])
 
     async def spoil_credentials(self) -> None:
-        self.environment["AWS_SECRET_ACCESS_KEY"] = "wrong"
+        self.secret = "wrong"
+
+    async def rotate_credentials(self) -> None:
+        self.secret += "-new"
+        await self._allow(self.actions)
 
     async def make_read_only(self) -> None:
         await self._allow(READ)

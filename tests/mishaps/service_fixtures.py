@@ -5,13 +5,11 @@ import base64
 import contextlib
 import http.client
 import json
-import shutil
 import ssl
-import subprocess
 from pathlib import Path
 from typing import Any
 
-from fixture import PATIENCE, SOURCES, Daemon, Failed, Fixture, call, eventually, missing_plugin
+from fixture import PATIENCE, SERVERS, Daemon, Failed, Fixture, call, eventually, missing_plugin, missing_programs
 from relay import PORTS
 
 
@@ -39,11 +37,6 @@ async def raise_space_alarm(port: int, token: str = "") -> None:
     await request(port, "POST", "/v3/maintenance/alarm", alarm, token)
 
 
-def missing_programs(*check: str | Path) -> str | None:
-    result = subprocess.run(check, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    return result.stdout.strip() + "." if result.returncode == 77 else None
-
-
 class Etcd(Fixture):
     name = backend = "etcd"
     try_limit = 5
@@ -52,12 +45,13 @@ class Etcd(Fixture):
     blocked_cause = "space|quota|full"
     password = "secret"
     server: Daemon
+    proxy: Daemon | None = None
     # etcd refuses a request during which a user or a role has changed.
     administration = asyncio.Lock()
 
     @classmethod
     def missing(cls) -> str | None:
-        return missing_plugin("etcd") if shutil.which("etcd") else "etcd is not installed."
+        return missing_programs("etcd") or missing_plugin("etcd")
 
     @classmethod
     async def prepare(cls, directory: Path) -> None:
@@ -66,11 +60,8 @@ class Etcd(Fixture):
     @staticmethod
     async def _start(directory: Path) -> Daemon:
         port = next(PORTS)
-        client, peer = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{next(PORTS)}"
-        server = await Daemon(directory, port, "env", "ETCD_UNSUPPORTED_ARCH=arm64", "etcd", "--bcrypt-cost", 4,
-                              "--data-dir", directory / "etcd", "--listen-client-urls", client,
-                              "--advertise-client-urls", client, "--listen-peer-urls", peer,
-                              "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}").start()
+        server = await Daemon(directory, port, SERVERS / "etcd", "run", directory / f"etcd{port}", port,
+                              "--bcrypt-cost", 4).start()
         await request(port, "POST", "/v3/auth/user/add", {"name": "root", "password": "root"})
         await request(port, "POST", "/v3/auth/user/grant", {"user": "root", "role": "root"})
         await request(port, "POST", "/v3/auth/enable", {})
@@ -121,10 +112,23 @@ class Etcd(Fixture):
     async def spoil_credentials(self) -> None:
         self.password = "wrong"
 
+    async def rotate_credentials(self) -> None:
+        """etcd also invalidates the user's tokens. A watch that is already open keeps receiving events."""
+        self.password += "-new"
+        await self._admin("auth/user/changepw", name=self.id, password=self.password)
+
+    async def through_proxy(self) -> None:
+        port = next(PORTS)
+        self.proxy = await Daemon(self.directory, port, SERVERS / "etcd", "proxy", self.directory, port,
+                                  f"127.0.0.1:{self.server.port}").start()
+        self.ports = [port]
+
     async def make_read_only(self) -> None:
         await self._admin("auth/role/grant", name=self.id, perm={"permType": "READ", **self._keys()})
 
     async def close(self) -> None:
+        if self.proxy:
+            await self.proxy.kill()
         if self.server is not Etcd.server:
             await self.server.kill()
 
@@ -135,32 +139,35 @@ class Postgresql(Fixture):
     shares_server = True
     revoked_cause = "permission"
     blocked_cause = "standby"
-    script = SOURCES / "tests/e2e/postgresql.bash"
+    script = SERVERS / "postgresql"
     port = next(PORTS)
-    login = ""
+    password = "secret"  # The server asks for it only after spoil_credentials() or rotate_credentials().
     server: Path
 
     @classmethod
     def missing(cls) -> str | None:
-        return missing_programs(cls.script, "available") or missing_plugin("postgresql")
+        return missing_programs("postgresql") or missing_plugin("postgresql")
 
     @classmethod
     async def prepare(cls, directory: Path) -> None:
         cls.server = directory
         await call(cls.script, "start", directory, cls.port, "autovacuum=off")
+        await call(cls.script, "sql", directory, "-c", "CREATE ROLE guarded")
 
     async def _sql(self, database: str, *statements: str) -> str:
         return await call(self.script, "sql", self.server, "-d", database, *(f"-c{one}" for one in statements))
 
     async def create(self) -> None:
         self.ports = [self.port]
+        self.environment = {"PGPASSFILE": str(self.conf / "passfile")}
         await self._sql("app", f'CREATE ROLE "{self.id}" LOGIN', self._create_database())
 
     def _create_database(self) -> str:
         return f'CREATE DATABASE "{self.id}" OWNER "{self.id}" STRATEGY file_copy'
 
     def configuration(self, addresses: list[str]) -> dict[str, str]:
-        return {"lock_servers": f"postgresql://{self.login or self.id}@{addresses[0]}/{self.id}"}
+        return {"lock_servers": f"postgresql://{self.id}@{addresses[0]}/{self.id}",
+                "passfile": f"*:*:*:{self.id}:{self.password}"}
 
     async def contents(self) -> list[str]:
         tables = (await self._sql(self.id, "SELECT relname FROM pg_stat_user_tables")).split()
@@ -178,9 +185,19 @@ class Postgresql(Fixture):
     async def revoke(self) -> None:
         await self._sql(self.id, "ALTER TABLE dex_lock OWNER TO postgres")
 
+    async def _require_password(self) -> None:
+        await self._sql("app", f"""ALTER ROLE "{self.id}" PASSWORD '{self.password}'""",
+                        f'GRANT guarded TO "{self.id}"')
+
     async def spoil_credentials(self) -> None:
-        await self._sql("app", "CREATE ROLE guarded LOGIN PASSWORD 'secret'")
-        self.login = "guarded:wrong"
+        await self._require_password()
+        self.password = "wrong"
+
+    async def rotate_credentials(self) -> None:
+        self.password += "-new"
+        await self._require_password()
+        await self._sql("app", f"SELECT pg_terminate_backend(pid, {PATIENCE * 1000}) FROM pg_stat_activity "
+                               f"WHERE usename = '{self.id}'")
 
     async def make_read_only(self) -> None:
         await self.revoke()
@@ -193,20 +210,21 @@ class Kubernetes(Fixture):
     shares_server = True
     revoked_cause = "forbidden|Role|permission"
     blocked_cause = "space|quota|full"
-    script = SOURCES / "tests/e2e/kubernetes-server"
-    port, etcd_port, peer_port = next(PORTS), next(PORTS), next(PORTS)
+    script = SERVERS / "kubernetes"
+    port = next(PORTS)
+    accounts = "/api/v1/namespaces/locks"
     rbac = "/apis/rbac.authorization.k8s.io/v1/namespaces"
     server: Path
     tls: ssl.SSLContext
 
     @classmethod
     def missing(cls) -> str | None:
-        return missing_programs(cls.script, "find") or missing_plugin("kubernetes")
+        return missing_programs("kubernetes") or missing_plugin("kubernetes")
 
     @classmethod
     async def prepare(cls, directory: Path) -> None:
         cls.server = directory
-        await call(cls.script, "start", directory, cls.port, cls.etcd_port, cls.peer_port)
+        await call(cls.script, "start", directory, cls.port)
         cls.tls = ssl.create_default_context(cafile=directory / "ca.crt")
 
     async def _admin(self, method: str, path: str, body: object = None) -> Any:
@@ -225,11 +243,18 @@ class Kubernetes(Fixture):
 
         await eventually("the Role to take effect", has_effect)
 
+    async def _issue_token(self) -> None:
+        """The token is bound to a Secret, and is valid only while that Secret exists."""
+        await self._admin("POST", f"{self.accounts}/secrets", {"metadata": {"name": self.id}})
+        issued = await self._admin("POST", f"{self.accounts}/serviceaccounts/dex-lock/token", {"spec": {
+            "expirationSeconds": 86400, "boundObjectRef": {"apiVersion": "v1", "kind": "Secret", "name": self.id}}})
+        self.token = issued["status"]["token"]
+
     async def create(self) -> None:
         self.ports = [self.port]
         self.leases = f"/apis/coordination.k8s.io/v1/namespaces/{self.id}/leases"
-        self.token = (self.server / "locks.token").read_text().strip()
-        self.environment = {"KUBECONFIG": str(self.directory / "conf/kubeconfig")}
+        await self._issue_token()
+        self.environment = {"KUBECONFIG": str(self.conf / "kubeconfig")}
         await self._admin("POST", "/api/v1/namespaces", {"metadata": {"name": self.id}})
         await self._admin("POST", f"{self.rbac}/{self.id}/rolebindings", {
             "metadata": {"name": "app"}, "roleRef": {"kind": "Role", "name": "app"},
@@ -252,7 +277,7 @@ class Kubernetes(Fixture):
         await self._admin("DELETE", self.leases)
 
     async def block_writes(self) -> None:
-        await raise_space_alarm(self.etcd_port)
+        await raise_space_alarm(int((self.server / "etcd-port").read_text()))
 
     async def restart(self) -> None:
         await call(self.script, "restart", self.server)
@@ -262,6 +287,17 @@ class Kubernetes(Fixture):
 
     async def spoil_credentials(self) -> None:
         self.token = "wrong"
+
+    async def rotate_credentials(self) -> None:
+        """This takes up to 10 seconds, because the server caches logins. An open watch keeps receiving events."""
+        async def is_rejected() -> bool:
+            review = await self._admin("POST", "/apis/authentication.k8s.io/v1/tokenreviews",
+                                       {"spec": {"token": self.token}})
+            return not review["status"].get("authenticated")
+
+        await self._admin("DELETE", f"{self.accounts}/secrets/{self.id}")
+        await eventually("the server to reject the token", is_rejected, 0.5)
+        await self._issue_token()
 
     async def make_read_only(self) -> None:
         await self._allow(["get", "list", "watch"])

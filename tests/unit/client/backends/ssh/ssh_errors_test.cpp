@@ -22,6 +22,7 @@
 #include "client/backends/ssh/greeting.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "net/line_process.hpp"
+#include "unit/server_fixture.hpp"
 
 namespace dexlock::ssh_errors_test {
 namespace {
@@ -145,9 +146,6 @@ class Sshd {
         (std::filesystem::temp_directory_path() / "dex-lock-sshd.XXXXXX").string();
     directory_ = ::mkdtemp(pattern.data());
     port_ = closed_port();
-    if (::geteuid() == 0) {
-      ::mkdir("/run/sshd", 0755);  // of sshd's unprivileged part; there once sshd was ever started
-    }
     for (const char* key : {"host_key", "other_host_key", "login_key", "wrong_key"}) {
       run({"ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path(key)});
     }
@@ -163,13 +161,10 @@ class Sshd {
               std::to_string(port_) + "\n  IdentityFile " + path("login_key") +
               "\n  UserKnownHostsFile " + path("known") +
               "\n  GlobalKnownHostsFile /dev/null\n  IdentitiesOnly yes\n  IdentityAgent none\n");
-    write("sshd_config", "ListenAddress 127.0.0.1\nPort " + std::to_string(port_) + "\nHostKey " +
-                             path("host_key") + "\nPidFile none\nAuthorizedKeysFile " +
-                             path("authorized_keys") +
-                             "\nStrictModes no\nUsePAM no\nPasswordAuthentication no\n"
-                             "KbdInteractiveAuthentication no\nPermitRootLogin yes\n");
-    auto started = LineProcess::start(
-        io_, {kSshd, "-D", "-f", path("sshd_config"), "-E", path("sshd.log")}, {});
+    const std::string fixture = ::dexlock::testing::server_fixture("ssh");
+    run({fixture, "create", directory_, std::to_string(port_), "ForceCommand none"});
+    auto started =
+        LineProcess::start(io_, {fixture, "run", directory_, "-E", path("sshd.log")}, {});
     EXPECT_TRUE(started.has_value());
     if (started) {
       process_ = std::move(*started);

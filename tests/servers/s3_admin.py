@@ -1,4 +1,4 @@
-"""Administers a server that s3-server has started. It shares no code with dex-lock, so it can check the product."""
+"""Administers a server that tests/servers/s3 has started. It shares no code with dex-lock, so it can check the product."""
 
 import contextlib
 import hashlib
@@ -70,12 +70,12 @@ class Admin:
                 return found
             query["continuation-token"] = token
 
-    def allow(self, user: str, bucket: str, actions: list[str]) -> None:
-        """Creates or changes a MinIO user with SECRET_KEY. Unlike the call that adds a user, an import is plain."""
+    def allow(self, user: str, bucket: str, actions: list[str], secret: str = SECRET_KEY) -> None:
+        """Creates or changes a MinIO user. Unlike the call that adds a user, an import is plain."""
         statement = {"Effect": "Allow" if actions else "Deny", "Action": actions or ["s3:*"],
                      "Resource": [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"]}
         files = {"policies": {"Version": "2012-10-17", "Statement": [statement]},
-                 "users": {"secretKey": SECRET_KEY, "status": "enabled"},
+                 "users": {"secretKey": secret, "status": "enabled"},
                  "user_mappings": {"version": 1, "policy": user}}
         packed = io.BytesIO()
         with zipfile.ZipFile(packed, "w") as archive:
