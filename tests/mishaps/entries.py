@@ -18,6 +18,7 @@ class Ability(enum.Enum):
     INSPECTS = "This mishap concerns only the commands that inspect the servers."
     WAITS = "This entry point does not wait for a lock or for the servers."
     HOLDS = "This entry point holds no lease between its calls."
+    FOLLOWS_UP = "This entry point has no second command that undoes its first."
     QUEUES = "This entry point does not keep a connection open while it waits for a lease."
 
 
@@ -68,7 +69,7 @@ class Entry:
 
 class Run(Entry):
     name = "run"
-    abilities = set(Ability) - {Ability.INSPECTS}
+    abilities = set(Ability) - {Ability.INSPECTS, Ability.FOLLOWS_UP}
     records_jobs = True
     # The short delays just exceed the limits for a fast server: 5 s for a request, and 15 s for a connection.
     reply_delay = 20 if LONG else 5.5
@@ -100,7 +101,7 @@ class Library(Run):
 
 class GetLock(Entry):
     name = "get-lock"
-    abilities = {Ability.WRITES, Ability.WAITS, Ability.HOLDS}
+    abilities = {Ability.WRITES, Ability.WAITS, Ability.HOLDS, Ability.FOLLOWS_UP}
     calls = ["get-lock job", "release-lock job"]
 
     def prepare(self, home: Path) -> dict[str, str]:
@@ -136,7 +137,7 @@ class ShellClient(GetLock):
 
 class Reserve(Entry):
     name = "reserve"
-    abilities = {Ability.WRITES, Ability.WAITS}
+    abilities = {Ability.WRITES, Ability.WAITS, Ability.FOLLOWS_UP}
     calls = ["dex-lock reserve --try --as key job", "dex-lock unreserve --as key job"]
     outage_statuses = (75,)
 
@@ -162,7 +163,7 @@ class Check(Entry):
 
 class Administration(Entry):
     name = "admin"
-    abilities = {Ability.WRITES}
+    abilities = {Ability.WRITES, Ability.FOLLOWS_UP}
     calls = ["dex-lock freeze job", "dex-lock unfreeze job", "dex-lock prune --dry-run"]
 
     def prepare(self, home: Path) -> dict[str, str]:

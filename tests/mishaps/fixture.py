@@ -32,6 +32,7 @@ class Need(enum.Enum):
     READS_WITHOUT_WRITING = enum.auto()
     QUEUE = enum.auto()
     PROXY = enum.auto()
+    PLAIN_HTTP = enum.auto()
 
 
 class Fixture(ABC):
@@ -41,6 +42,7 @@ class Fixture(ABC):
     backend: str  # This is its name in src/client/backends/registry.cpp.
     lacks: dict[Need, str] = {}  # A row with one of these needs is skipped for the given reason.
     shares_server = False  # If true, restart() and block_writes() affect all cells.
+    uses_plain_http = False
     has_spare_room = False  # If true, some writes still succeed after block_writes().
     scratch_keys: set[str] = set()  # A store that cannot delete safely keeps these, and all checks reuse them.
     try_limit = 10  # `run --try` gives up on a silent server after this many seconds.
@@ -51,6 +53,8 @@ class Fixture(ABC):
     def __init_subclass__(cls) -> None:
         if cls.through_proxy is Fixture.through_proxy:
             cls.lacks = cls.lacks | {Need.PROXY: "This kind of server does not come with a proxy."}
+        if not cls.uses_plain_http:
+            cls.lacks = cls.lacks | {Need.PLAIN_HTTP: "The relay can only forge a reply in unencrypted HTTP/1.1."}
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory

@@ -78,13 +78,13 @@ async def slow_replies_acquire(cell: Cell) -> None:
     await job.finishes()
 
 
-@row(Need.NETWORK, Ability.WRITES)
-async def slow_replies_calls(cell: Cell) -> None:
+@row(Need.NETWORK, Ability.FOLLOWS_UP)
+async def slow_replies_follow_up(cell: Cell) -> None:
     """Every command except the first works without a longer limit. The first may be meant to give up quickly."""
     await cell.prepare()
     await cell.call(cell.entry.calls[:1])
     cell.delay(replies=2)
-    await cell.call(cell.entry.calls[1:] or ["dex-lock run job -- true"], within=2 * PATIENCE)
+    await cell.call(cell.entry.calls[1:], within=2 * PATIENCE)
 
 
 @row(Need.NETWORK, Need.QUEUE, Ability.QUEUES)
@@ -256,8 +256,8 @@ async def fail_each_request_once(cell: Cell, reply: bytes) -> None:
             await cell.call([line])
             if all([relay.cancel_failure() for relay in cell.relays]):
                 break
-            if first + 1 < len(cell.entry.calls) and Ability.WRITES in cell.entry.abilities:
-                await cell.call([cell.entry.calls[1 - first]])  # The first two calls undo each other.
+            if first < 2 and Ability.FOLLOWS_UP in cell.entry.abilities:
+                await cell.call([cell.entry.calls[1 - first]])
     await cell.run("run --try job -- true", host="b")
 
 

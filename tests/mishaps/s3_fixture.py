@@ -14,7 +14,7 @@ from s3_admin import ENVIRONMENT, READ, READ_AND_WRITE, SECRET_KEY, Admin  # noq
 class S3(Fixture):
     name = backend = "s3"
     try_limit = 4
-    shares_server = True
+    shares_server = uses_plain_http = True
     scratch_keys = {"locks/check", "locks/probe", "locks/race"}
     revoked_cause = "denied|permission"
     blocked_cause = "quota"
