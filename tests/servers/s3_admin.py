@@ -1,4 +1,4 @@
-"""Administers a server that tests/servers/s3 has started. It shares no code with dex-lock, so it can check the product."""
+"""Administers a server that the program s3 has started. It shares no code with dex-lock, so it can check dex-lock."""
 
 import contextlib
 import hashlib
