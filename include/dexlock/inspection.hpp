@@ -73,6 +73,9 @@ struct DEXLOCK_API HolderStatus {
   std::optional<std::chrono::milliseconds> heartbeat_age;  // known of holders on this machine
   std::optional<std::chrono::milliseconds> unchanged;      // so long this host has seen no new one
   bool lapsed = false;  // its lease is over, by what is seen here: whoever asks may take it over
+  // No client has this lease. It blocks the lock until a lease that the store may have forgotten
+  // has ended, as after a database failover. `who` names the last known holder.
+  bool is_stand_in = false;
 
   // The same in words; empty: it has not lapsed.
   [[nodiscard]] std::string lapse() const;

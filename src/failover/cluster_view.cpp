@@ -1,7 +1,11 @@
 #include "failover/cluster_view.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string_view>
+
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -12,11 +16,23 @@ const HolderStatus* live_holder(const LockStatus& lock) {
   return found == lock.holders.end() ? nullptr : &*found;
 }
 
+// Returns how long a client has to wait for a stand-in, or nothing if the lock has none.
+std::optional<std::chrono::milliseconds> stand_in_wait(const LockStatus& lock) {
+  const HolderStatus* holder = live_holder(lock);
+  return holder != nullptr && holder->is_stand_in
+             ? std::optional(holder->timeout + holder->stop_timeout)
+             : std::nullopt;
+}
+
 // By this machine's own clock, which only its own heartbeats tell; for others see confirm().
 constexpr std::chrono::seconds kFresh{2};
 
 HostView host_view(const std::string& name, const LockStatus& sight, const HostReport& report) {
-  HostView host{.name = name, .alive = live_holder(sight) != nullptr, .report = report};
+  const bool is_blocked = stand_in_wait(sight).has_value();
+  HostView host{.name = name,
+                .alive = live_holder(sight) != nullptr && !is_blocked,
+                .report = report,
+                .is_blocked = is_blocked};
   for (const HolderStatus& holder : sight.holders) {
     const std::chrono::milliseconds none{};
     host.beat = holder.heartbeat;
@@ -55,7 +71,56 @@ std::string why_control_is_unknown(const std::vector<LockStatus>& locks,
   return {};
 }
 
-PackageViews package_views(const std::vector<LockStatus>& sights) {
+std::vector<LockObstacle> lock_obstacles(const LockStatus& lock,
+                                         const std::vector<std::string>& server_problems) {
+  std::vector<LockObstacle> obstacles;
+  const std::string start = "no host can start the package, because its lock ";
+  if (is_frozen(lock.closed)) {
+    obstacles.push_back(
+        {fmt::format("{}is frozen ({}); run dex-lock unfreeze {}", start, lock.closed, lock.name)});
+  } else if (migration_stage(lock.closed) == MigrationStage::moved) {
+    obstacles.push_back(
+        {fmt::format("{}has {}; switch the hosts to the new lock servers", start, lock.closed)});
+  } else if (!lock.closed.empty()) {
+    obstacles.push_back(
+        {start + "is being migrated; let dex-lock migrate finish, or run it again"});
+  }
+  for (const LockReservation& reservation : lock.reservations) {
+    obstacles.push_back({fmt::format("{}is {}; to end that, run dex-lock unreserve {} --force",
+                                     start, reservation_text(reservation), lock.name)});
+  }
+  if (const auto wait = stand_in_wait(lock)) {
+    std::string text = fmt::format(
+        "the package cannot run, because its lock was lost in a database failover, a restore or a "
+        "deletion; it can start again when a supervisor has waited {}",
+        duration_text(*wait));
+    for (const std::string& problem : server_problems) {
+      text += " | " + problem;
+    }
+    obstacles.push_back({.text = std::move(text), .is_temporary = true});
+  }
+  return obstacles;
+}
+
+std::string server_errors(const ServersStatus& servers,
+                          const std::vector<std::string>& read_errors) {
+  std::vector<std::string> errors;
+  for (const ServerStatus& server : servers.servers) {
+    errors.push_back(server.trouble);
+  }
+  errors.insert(errors.end(), read_errors.begin(), read_errors.end());
+  errors.insert(errors.end(), servers.problems.begin(), servers.problems.end());
+  std::string text;
+  for (const std::string& error : errors) {
+    if (!text.contains(error)) {
+      text += " | " + error;
+    }
+  }
+  return text;
+}
+
+PackageViews package_views(const std::vector<LockStatus>& sights,
+                           const std::vector<std::string>& server_problems) {
   PackageViews views;
   const std::string prefix = lock_of("");
   for (const LockStatus& sight : sights) {
@@ -82,6 +147,16 @@ PackageViews package_views(const std::vector<LockStatus>& sights) {
     view.name = name;
     for (HostView& host : view.hosts) {
       host.guarded = view.token != 0 && host.report.token == view.token;
+      if (host.is_blocked && !host.guarded && host.report.state != PackageState::standby) {
+        host.report.state = PackageState::unknown;
+      }
+    }
+    if (const auto lock = std::ranges::find(sights, lock_of(name), &LockStatus::name);
+        lock != sights.end()) {
+      view.wait = stand_in_wait(*lock);
+      for (LockObstacle& obstacle : lock_obstacles(*lock, server_problems)) {
+        view.obstacles.push_back(std::move(obstacle.text));
+      }
     }
   }
   return views;

@@ -16,8 +16,21 @@ namespace dexlock {
 void confirm(PackageViews& views, const PackageViews& earlier);
 
 // Of all packages that `sights` tells something about. Of one that was forgotten there are locks
-// without a word.
-[[nodiscard]] PackageViews package_views(const std::vector<LockStatus>& sights);
+// without a word. `server_problems` can say how much of the wait after a failover remains.
+[[nodiscard]] PackageViews package_views(const std::vector<LockStatus>& sights,
+                                         const std::vector<std::string>& server_problems = {});
+
+struct LockObstacle {
+  std::string text;           // This gives the cause and what to do.
+  bool is_temporary = false;  // It ends without an operator.
+};
+// Returns the reasons why no host can acquire a package's lock, apart from an ordinary holder.
+[[nodiscard]] std::vector<LockObstacle> lock_obstacles(
+    const LockStatus& lock, const std::vector<std::string>& server_problems = {});
+
+// Returns the errors of the servers and `read_errors`, with " | " before each.
+[[nodiscard]] std::string server_errors(const ServersStatus& servers,
+                                        const std::vector<std::string>& read_errors = {});
 
 // Explains why these locks do not show whether the package is stopped or in maintenance. Returns an
 // empty string if they do.

@@ -211,7 +211,7 @@ std::string ClusterWatch::look() {
     return sights.error().text;
   }
   if (!sights->servers.has_majority()) {
-    return sights->servers.verdict();
+    return sights->servers.verdict() + server_errors(sights->servers, sights->troubles);
   }
   if (sights->servers.group.empty()) {  // the first report forms it, and greetings are from before
     inspector_.reset();

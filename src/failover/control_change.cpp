@@ -7,9 +7,8 @@ namespace dexlock {
 
 Result<ControlRecord> change_control(const std::string& package, std::chrono::milliseconds limit,
                                      const std::function<void(ControlRecord&)>& change) {
-  constexpr std::chrono::milliseconds kTimeout{10'000};
   auto lease = Lease::acquire({.name = control_of(package),
-                               .timeout = kTimeout,
+                               .timeout = kControlTimeout,
                                .command = "failover " + package,
                                .wait = limit});
   if (!lease) {

@@ -12,6 +12,9 @@
 
 namespace dexlock {
 
+// This is the timeout of the lock that a command holds while it changes the record.
+inline constexpr std::chrono::milliseconds kControlTimeout{10'000};
+
 // Under a lock of its own: of two changes at once none is lost. What was stored. Errors: those of
 // Lease::acquire() and Lease::set_value().
 [[nodiscard]] Result<ControlRecord> change_control(

@@ -72,6 +72,68 @@ std::vector<std::string> circle_of(const PackageSettings& settings) {
   return follow(follow, settings);
 }
 
+// Returns the package and all packages that must run on its host, if they are configured here.
+std::vector<PackageSettings> colocated_with(const PackageSettings& settings) {
+  std::vector<PackageSettings> group{settings};
+  std::set<std::string> seen{settings.name};
+  for (std::size_t at = 0; at < group.size(); ++at) {
+    const std::vector<std::string> others = group[at].together;
+    for (const std::string& other : others) {
+      if (!seen.insert(other).second) {
+        continue;
+      }
+      group.push_back(read_package(other).value_or(PackageSettings{.name = other}));
+    }
+  }
+  return group;
+}
+
+std::string why_apart_conflicts(const PackageSettings& settings) {
+  const std::vector<PackageSettings> group = colocated_with(settings);
+  for (const PackageSettings& member : group) {
+    for (const std::string& other : member.apart) {
+      if (std::ranges::find(group, other, &PackageSettings::name) != group.end()) {
+        return fmt::format(
+            "the package can never run, because 'together' puts {0} and {1} on the same host, but "
+            "{0} has 'apart = {1}'; remove one of these settings",
+            member.name, other);
+      }
+    }
+  }
+  return {};
+}
+
+void add_missing_dependencies(const PackageSettings& settings, const PackageViews& views,
+                              std::vector<std::string>& problems) {
+  const auto hosts_of = [&](const std::string& package) {
+    const auto view = views.find(package);
+    return view == views.end() ? std::vector<HostView>() : view->second.hosts;
+  };
+  const std::vector<std::string> here = packages_here();
+  const auto is_here = [&](const std::string& package) {
+    return std::ranges::find(here, package) != here.end();
+  };
+  for (const std::string& other : settings.after) {
+    if (!is_here(other) && hosts_of(other).empty()) {
+      problems.push_back(fmt::format(
+          "the package cannot start, because it has 'after = {0}', but no host has reported a "
+          "package {0}; correct the name, or start a supervisor for {0}",
+          other));
+    }
+  }
+  const std::vector<HostView> own_hosts = hosts_of(settings.name);
+  for (const std::string& other : settings.together) {
+    const std::vector<HostView> hosts = hosts_of(other);
+    if (!is_here(other) && std::ranges::find_first_of(hosts, own_hosts, {}, &HostView::name,
+                                                      &HostView::name) == hosts.end()) {
+      problems.push_back(fmt::format(
+          "the package cannot start, because it has 'together = {0}', but none of its hosts has a "
+          "package {0}; correct the name, or install {0} on the same hosts",
+          other));
+    }
+  }
+}
+
 void check_others(const PackageSettings& settings, const PackageView& view, const std::string& host,
                   PackageFindings& findings) {
   for (const HostView& other : view.hosts) {
@@ -90,6 +152,24 @@ void check_others(const PackageSettings& settings, const PackageView& view, cons
 
 }  // namespace
 
+std::vector<std::string> unmet_dependencies(const PackageSettings& settings,
+                                            const PackageViews* views) {
+  std::vector<std::string> problems;
+  if (const auto circle = circle_of(settings); !circle.empty()) {
+    problems.push_back(fmt::format(
+        "the package can never start, because its 'together' and 'after' settings form a cycle: "
+        "{}; remove one of these settings",
+        fmt::join(circle, " needs ")));
+  }
+  if (std::string why = why_apart_conflicts(settings); !why.empty()) {
+    problems.push_back(std::move(why));
+  }
+  if (views != nullptr) {
+    add_missing_dependencies(settings, *views, problems);
+  }
+  return problems;
+}
+
 PackageFindings check_package(const PackageSettings& settings, const PackageViews* views,
                               const std::string& host) {
   PackageFindings findings{.problems = settings.units.hazards, .notes = settings.units.notes};
@@ -100,7 +180,8 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
     view = &views->at(settings.name);
   }
   const HostView* here = view == nullptr ? nullptr : view->host(host);
-  const bool may_run = views == nullptr || (here != nullptr && here->active());
+  const bool may_run =
+      views == nullptr || (here != nullptr && (here->active() || here->is_blocked));
   for (const Resource& resource : settings.resources) {
     switch (resource.kind) {
       case ResourceKind::agent:
@@ -115,10 +196,8 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
         break;  // The units were reviewed when the settings were loaded.
     }
   }
-  if (const auto circle = circle_of(settings); !circle.empty()) {
-    findings.problems.push_back(fmt::format(
-        "the package can never start, because its 'together' and 'after' settings form a cycle: {}",
-        fmt::join(circle, " needs ")));
+  for (std::string& problem : unmet_dependencies(settings, views)) {
+    findings.problems.push_back(std::move(problem));
   }
   if (view != nullptr) {
     check_others(settings, *view, host, findings);

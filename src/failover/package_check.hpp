@@ -17,6 +17,11 @@ struct PackageFindings {
   std::vector<std::string> notes;     // worth knowing
 };
 
+// Explains why the package's 'together', 'apart' and 'after' settings can never be met. `views` is
+// null if the other hosts are unknown.
+[[nodiscard]] std::vector<std::string> unmet_dependencies(const PackageSettings& settings,
+                                                          const PackageViews* views);
+
 // `views`: what is known of packages on all hosts; null: nothing, so it may run here.
 [[nodiscard]] PackageFindings check_package(const PackageSettings& settings,
                                             const PackageViews* views, const std::string& host);

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "failover/saying.hpp"
@@ -44,6 +45,14 @@ void PackageDriver::forget_what_was_up() {
 void PackageDriver::new_settings() {
   tell_settings();
   obey(machine_.settings(settings_.machine(), boot_time()));
+}
+
+void PackageDriver::request_lock_again() {
+  if (machine_.seeks()) {
+    is_replacing_request_ = true;
+    guard_.tell({"withdraw"});
+    seek_again_at_ = boot_time() + kRetry;
+  }
 }
 
 void PackageDriver::go_on() {
@@ -116,16 +125,17 @@ void PackageDriver::on_message(const Words& words) {
   const nanoseconds now = boot_time();
   if (what == "granted") {
     refusal_.clear();
+    lock_delay_ = {};
+    seek_again_at_.reset();
     if (machine_.state() == PackageState::standby) {
       // It is not looked at before it is known what operators want by now.
       static_cast<void>(machine_.wish({.maintenance = true}, now));
     }
     obey(machine_.granted(now));
   } else if (what == "refused" && machine_.seeks()) {
-    seek_again_at_ = now + kRetry;
-    if (std::exchange(refusal_, words.back()) != words.back()) {
-      say(settings_.name + ": cannot acquire the package's lock: " + refusal_);
-    }
+    on_refusal(words);
+  } else if (what == "waiting" && words.size() == 2) {
+    lock_delay_ = {.why = words[1]};
   } else if (what == "released") {
     obey(machine_.released(now));
   } else if (what == "lost" && words.size() == 2) {
@@ -137,6 +147,22 @@ void PackageDriver::on_message(const Words& words) {
     if (auto done = orders_.on_ran(words)) {
       on_done(*done);
     }
+  }
+}
+
+void PackageDriver::on_refusal(const Words& words) {
+  seek_again_at_ = boot_time() + kRetry;
+  if (std::exchange(is_replacing_request_, false)) {
+    return;
+  }
+  const auto has_code = [&](Errc code) {
+    return words.size() == 3 && words[1] == std::to_string(static_cast<int>(code));
+  };
+  constexpr std::array kTemporary{Errc::held_by_other, Errc::no_quorum, Errc::outcome_unknown,
+                                  Errc::store_busy, Errc::line_full};
+  lock_delay_ = {.why = words.back(), .is_refusal = std::ranges::none_of(kTemporary, has_code)};
+  if (std::exchange(refusal_, words.back()) != words.back()) {
+    say(settings_.name + ": cannot acquire the package's lock: " + refusal_);
   }
 }
 
@@ -187,6 +213,7 @@ void PackageDriver::obey(Act act) {
       break;
     case Act::withdraw:
       seek_again_at_.reset();
+      lock_delay_ = {};
       guard_.tell({"withdraw"});
       break;
     case Act::release:

@@ -21,6 +21,12 @@ namespace dexlock {
 
 class PackageDriver {
  public:
+  // This is the guard's latest reason for not having the lock.
+  struct LockDelay {
+    std::string why;
+    bool is_refusal = false;  // Waiting does not help.
+  };
+
   // `settings`: as they are by now, see new_settings(). `on_change`: the state is another one.
   PackageDriver(const PackageSettings& settings, GuardWatch guard,
                 std::function<void(PackageState from, PackageState to)> on_change);
@@ -31,6 +37,8 @@ class PackageDriver {
   [[nodiscard]] Result<void> begin();
   void wish(const Wish& wish);
   void new_settings();
+  // Replaces a pending request for the lock, which still has the previous timeouts.
+  void request_lock_again();
   // What time has brought.
   void go_on();
   void hear();
@@ -39,6 +47,7 @@ class PackageDriver {
 
   [[nodiscard]] const PackageMachine& machine() const { return machine_; }
   [[nodiscard]] std::uint64_t token() const { return guard_.lease().token; }
+  [[nodiscard]] const LockDelay& lock_delay() const { return lock_delay_; }
 
   // When to go_on(), at the latest; when to hear().
   [[nodiscard]] std::chrono::nanoseconds next_time() const;
@@ -54,6 +63,7 @@ class PackageDriver {
   }
   [[nodiscard]] bool is_late() const { return machine_.holds() && guard_.is_late(); }
   void on_message(const Words& words);
+  void on_refusal(const Words& words);
   void obey(const PackageMachine::Acts& acts);
   void obey(Act act);
   void on_stop(bool well, const std::string& why);
@@ -67,6 +77,8 @@ class PackageDriver {
   PackageState told_ = PackageState::standby;
   std::optional<std::chrono::nanoseconds> seek_again_at_;
   std::string refusal_;  // of the lock, the latest that was said
+  LockDelay lock_delay_;
+  bool is_replacing_request_ = false;
 };
 
 }  // namespace dexlock

@@ -410,6 +410,14 @@ std::string digest_of(const PackageSettings& settings) {
   return digest_of(all + settings.scripts);
 }
 
+bool has_same_resources(const PackageSettings& one, const PackageSettings& other) {
+  const auto without_times = [](Resource resource) {
+    resource.times = {};
+    return resource;
+  };
+  return std::ranges::equal(one.resources, other.resources, {}, without_times, without_times);
+}
+
 PackageStep step_of(const PackageSettings& settings, const Resource& resource, Verb verb) {
   const Nanoseconds limit = verb == Verb::start  ? resource.times.start
                             : verb == Verb::stop ? resource.times.stop

@@ -83,6 +83,9 @@ struct OwnTimes {
 [[nodiscard]] std::string digest_of(const PackageSettings& settings);
 [[nodiscard]] std::string digest_of(std::string_view text);
 
+// Returns true if both have the same scripts, agents and units, even if their times differ.
+[[nodiscard]] bool has_same_resources(const PackageSettings& one, const PackageSettings& other);
+
 // Returns the steps of a verb in order. A stop begins with the last resource, and also covers the
 // units that are attached to a resource.
 [[nodiscard]] std::vector<PackageStep> steps_of(const PackageSettings& settings, Verb verb);

@@ -130,17 +130,24 @@ class Supervisor {
   void report() {
     const PackageMachine& machine = package_.machine();
     const bool stands_by = machine.state() == PackageState::standby;
-    const auto report = outlook_.report(
-        options_.settings.name, {.state = machine.state(),
-                                 .since = state_since_,
-                                 .token = stands_by ? 0 : package_.token(),
-                                 .failures = machine.failures(),
-                                 .ready = machine.seeks(),
-                                 .stands_back = machine.stands_back_until(boot_time()).has_value(),
-                                 .waits = stands_by ? outlook_.waits() : "",
-                                 .digest = digest_of(options_.settings),
-                                 .error = machine.error()});
-    if (report) {
+    HostReport own{.state = machine.state(),
+                   .since = state_since_,
+                   .token = stands_by ? 0 : package_.token(),
+                   .failures = machine.failures(),
+                   .ready = machine.seeks(),
+                   .stands_back = machine.stands_back_until(boot_time()).has_value(),
+                   .waits = stands_by ? outlook_.waits() : "",
+                   .digest = digest_of(options_.settings),
+                   .error = machine.error()};
+    const PackageDriver::LockDelay& delay = package_.lock_delay();
+    if (machine.seeks() && !delay.why.empty() && (delay.is_refusal || outlook_.is_stalled())) {
+      own.error = "cannot acquire the package's lock: " + delay.why;
+      if (delay.is_refusal) {
+        own.ready = false;  // No other host should hand the package to this one.
+        own.waits = "the lock was refused";
+      }
+    }
+    if (const auto report = outlook_.report(options_.settings.name, std::move(own))) {
       watch_->report(*report);
     }
   }
@@ -208,26 +215,30 @@ class Supervisor {
       say("keeping the previous settings: " + settings.error().text);
       return;
     }
+    const bool keeps_resources = has_same_resources(*settings, options_.settings);
     // What is put in would be taken for a part that has died.
-    if (package_.machine().state() != PackageState::standby &&
-        settings->resources != options_.settings.resources) {
+    if (package_.machine().state() != PackageState::standby && !keeps_resources) {
       say("keeping the previous settings: the resources of " + settings->name +
           " cannot be changed while it is active on this host; stop it first");
       return;
     }
-    if (settings->resources != options_.settings.resources && !settings->units.hazards.empty()) {
+    if (!keeps_resources && !settings->units.hazards.empty()) {
       say("keeping the previous settings: " + settings->units.hazards.front());
       return;
     }
     survey_.reset();
-    const bool keeps_units =
-        !settings->units.complete && settings->resources == options_.settings.resources;
+    const bool keeps_units = !settings->units.complete && keeps_resources;
     const UnitReview units = keeps_units ? options_.settings.units : settings->units;
     warn_about_units(options_.settings.name, units, options_.settings.units);
+    const bool has_new_lease = settings->timeout != options_.settings.timeout ||
+                               settings->stop_timeout != options_.settings.stop_timeout;
     options_.settings = *settings;
     options_.settings.units = units;
     watch_->regard(others_in(options_.settings));
     package_.new_settings();
+    if (has_new_lease) {
+      package_.request_lock_again();
+    }
     say(options_.settings.name + ": reloaded the settings");
   }
 

@@ -231,6 +231,24 @@ two_hosts() {
   never_two web
 }
 
+@test "a reloaded stop_timeout does not extend the current lease, and applies to the next one" {
+  two_hosts
+  sed -i 's/^stop_timeout.*/stop_timeout = 300/' conf/failover/web.conf
+  on a dex-lock failover reload web
+  on b dex-lock failover reload web
+  eventually grep -q 'reloaded the settings' web-a.err
+  eventually grep -q 'reloaded the settings' web-b.err
+  # This stop would outlast the lease. The guard must kill the package by the old deadline.
+  echo '[ -e "$PLACE/hung" ] || { : >"$PLACE/hung"; sleep 200; }' >stop-of-web-on-a
+  freeze_store "$PLACE/store"
+  eventually not alive a web
+  kill "$(supervisor_of a web)"
+  thaw_store
+  eventually is_active b web
+  has_new_lease() { [[ $(dex-lock show failover/web) == *'timeout 4000 ms + 300000 ms'* ]]; }
+  eventually has_new_lease
+}
+
 @test "what an active package consists of does not change by a reload" {
   two_hosts
   cp conf/failover/web conf/failover/other

@@ -13,6 +13,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
+#include "client/api/server_condition.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/one_shot.hpp"
@@ -127,6 +128,10 @@ int init(Call& call) {
     return failed_by(warnings.error());
   }
   std::ranges::for_each(*warnings, complain);
+  if (const auto why = why_lease_is_too_long(call.options.timeout + call.options.stop_timeout);
+      !why.empty()) {
+    complain("warning: package " + call.options.name + " cannot start with this T and T2 | " + why);
+  }
   call.htsp.remove_leftovers();
   return ended(call.htsp.write({}));
 }

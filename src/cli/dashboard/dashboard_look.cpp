@@ -80,7 +80,7 @@ void DashboardWatch::look_once() {
   if (over_) {
     return;
   }
-  look->packages = package_views(look->locks.locks);
+  look->packages = package_views(look->locks.locks, look->locks.servers.problems);
   read_histories(*look);
   if (over_) {
     return;

@@ -5,6 +5,7 @@
 
 #include "cli/dashboard/dashboard_sections.hpp"
 #include "cli/dashboard/job_runs.hpp"
+#include "cli/failover/failover_text.hpp"
 #include "cli/inspect/schedule_check.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
@@ -41,10 +42,17 @@ void add_server_problems(PageTable& table, const DashboardLook& look) {
 
 void add_package_problems(PageTable& table, const PackageView& package,
                           const DashboardFilter& filter) {
-  if (package.control.run && !package.control.maintenance && package.active() == nullptr &&
-      filter.matches(package.name)) {
-    table.rows.push_back(
-        {{package.name}, {"not running", "bad"}, {"no host runs this package"}, {}});
+  if (filter.matches(package.name)) {
+    if (package.control.run && !package.control.maintenance && package.active() == nullptr) {
+      const std::string hosts = package.hosts.empty() ? "" : ": " + hosts_text(package);
+      table.rows.push_back({{package.name},
+                            {"not running", "bad"},
+                            message_cell("no host runs this package" + hosts),
+                            {}});
+    }
+    for (const std::string& obstacle : package.obstacles) {
+      table.rows.push_back({{package.name}, {"blocked", "bad"}, message_cell(obstacle), {}});
+    }
   }
   for (const HostView& host : package.hosts) {
     const std::string name = package.name + " on " + host.name;

@@ -52,8 +52,10 @@ Result<PackagesSight> look(Inspector& inspector, const std::string& package) {
   if (!sights) {
     return std::unexpected(sights.error());
   }
-  PackagesSight sight{.packages = package_views(sights->locks),
-                      .doubt = sights->servers.has_majority() ? "" : sights->servers.verdict()};
+  PackagesSight sight{.packages = package_views(sights->locks, sights->servers.problems)};
+  if (!sights->servers.has_majority()) {
+    sight.doubt = sights->servers.verdict() + server_errors(sights->servers, sights->troubles);
+  }
   if (sight.doubt.empty() && !package.empty()) {
     sight.doubt = why_control_is_unknown(sights->locks, package);
   }
@@ -166,6 +168,23 @@ Result<PackageView> look_at_package(const std::string& package) {
   return view;
 }
 
+Result<StoreSurvey> survey_store() {
+  const auto inspector =
+      JobInspector::open({.patience = kControlLimit, .majority_is_enough = true});
+  if (!inspector) {
+    return std::unexpected(inspector.error());
+  }
+  auto packages = (*inspector)->locks(lock_of("*"));
+  if (!packages) {
+    return std::unexpected(packages.error());
+  }
+  StoreSurvey survey{.packages = std::move(*packages), .facts = (*inspector)->store_facts()};
+  if (survey.packages.servers.has_majority()) {
+    survey.probe = (*inspector)->servers();
+  }
+  return survey;
+}
+
 Result<void> want_running(const std::string& package, Running running) {
   return change(package,
                 [running](ControlRecord& control) { control.run = running == Running::yes; });
@@ -186,6 +205,9 @@ Result<std::optional<Move>> want_moved(const std::string& package, const std::st
   }
   if (!view) {
     return std::unexpected(view.error());
+  }
+  if (view->wait) {
+    return fail(Errc::held_by_other, "not moved: " + view->obstacles.back());
   }
   const std::string to = host_called(*view, named);
   const HostView* active = view->active();

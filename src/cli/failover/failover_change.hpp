@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/failover/store_check.hpp"
 #include "dexlock/error.hpp"
 #include "failover/cluster_view.hpp"
 
@@ -30,6 +31,8 @@ struct PackagesSight {
 // a lock server is slow, only once.
 [[nodiscard]] Result<PackagesSight> watch_packages(const std::string& package);
 [[nodiscard]] Result<PackageView> look_at_package(const std::string& package);
+// Reads the locks of all packages, and makes the test write of `dex-lock status`.
+[[nodiscard]] Result<StoreSurvey> survey_store();
 
 // Stored for all hosts; what comes of it is seen by looking. Errors: those of change_control().
 [[nodiscard]] Result<void> want_running(const std::string& package, Running running);

@@ -51,6 +51,13 @@ std::string short_host_name() {
   return chosen != nullptr && *chosen != '\0' ? chosen : system_host_name();
 }
 
+// Returns an empty string if a supervisor can use this host's name.
+std::string why_host_name_is_unusable() {
+  const auto checked = check_package_name(short_host_name());
+  return checked ? std::string()
+                 : "cannot use this host's name: " + checked.error().text + "; set DEXLOCK_HOST";
+}
+
 struct FailoverOptions {
   std::string action;
   std::vector<std::string> names;
@@ -65,6 +72,12 @@ constexpr std::chrono::seconds kSupervisorPatience{3};  // one may just have bee
 constexpr int kNotDone = static_cast<int>(ExitStatus::not_held);
 
 // --- looking
+
+void report_obstacles(const PackageView& view) {
+  for (const std::string& obstacle : view.obstacles) {
+    complain("package " + view.name + ": " + obstacle);
+  }
+}
 
 // Looks until it is as it should be.
 int wait_until(const FailoverOptions& options, const std::string& what,
@@ -125,14 +138,12 @@ int run_package(const FailoverOptions& options) {
   if (!directory) {
     return failed_by(directory.error());
   }
-  const std::string host = short_host_name();
-  if (const auto checked = check_package_name(host); !checked) {
-    return usage_error("cannot use this host's name: " + checked.error().text +
-                       "; set DEXLOCK_HOST");
+  if (const std::string why = why_host_name_is_unusable(); !why.empty()) {
+    return usage_error(why);
   }
   const auto done = supervise({.settings = std::move(*settings),
                                .directory = *directory,
-                               .host = host,
+                               .host = short_host_name(),
                                .guard_program = {options.own_path, "failover", "guard", name},
                                .own_program = {options.own_path, "failover", "run", name}});
   if (!done) {
@@ -174,8 +185,19 @@ int start_package(const FailoverOptions& options) {
   if (const auto wanted = want_running(options.names.front(), Running::yes); !wanted) {
     return failed_by(wanted.error());
   }
-  return wait_until(options, "is not running",
-                    [](const PackageView& view) { return host_of(view) != nullptr; });
+  bool is_explained = false;
+  return wait_until(options, "is not running", [&](const PackageView& view) {
+    if (host_of(view) == nullptr && !std::exchange(is_explained, true)) {
+      report_obstacles(view);
+      if (view.control.maintenance) {
+        complain(fmt::format(
+            "package {0} is in maintenance, so no host starts it; to end that, run dex-lock "
+            "failover maintenance {0} off",
+            view.name));
+      }
+    }
+    return host_of(view) != nullptr;
+  });
 }
 
 int stop_package(const FailoverOptions& options) {
@@ -238,6 +260,47 @@ int forget(const FailoverOptions& options) {
 
 // --- what there is
 
+// Returns nothing without a majority, because the servers' replies may then be out of date.
+std::optional<PackageViews> surveyed_views(const Result<StoreSurvey>& survey) {
+  return survey && survey->probe ? std::optional(package_views(survey->packages.locks))
+                                 : std::nullopt;
+}
+
+// Returns the packages that are configured on this host and should be running, but are not.
+std::vector<std::string> idle_packages_here(const FailoverOptions& options,
+                                            const PackageViews& views) {
+  std::vector<std::string> names = packages_here();
+  std::erase_if(names, [&](const std::string& name) {
+    const auto view = views.find(name);
+    return (!options.names.empty() && name != options.names.front()) ||
+           (view != views.end() && (!view->second.control.run || view->second.active() != nullptr ||
+                                    !view->second.obstacles.empty()));
+  });
+  return names;
+}
+
+// A supervisor cannot report every cause, for example if it may not write to the lock servers.
+void explain_idle_packages(const std::vector<std::string>& names) {
+  if (names.empty()) {
+    return;
+  }
+  const auto survey = survey_store();
+  const auto views = surveyed_views(survey);
+  for (const std::string& name : names) {
+    const auto settings = read_package(name);
+    if (!settings) {
+      complain(settings.error().text);
+      continue;
+    }
+    for (const auto& problems : {check_store(*settings, survey ? &*survey : nullptr).problems,
+                                 unmet_dependencies(*settings, views ? &*views : nullptr)}) {
+      for (const std::string& problem : problems) {
+        complain("package " + name + ": " + problem);
+      }
+    }
+  }
+}
+
 // Without a majority people see what the other lock servers know; programs, which might take it for
 // the truth, do not.
 int show_status(const FailoverOptions& options) {
@@ -256,8 +319,15 @@ int show_status(const FailoverOptions& options) {
                          options.names.empty() ? "PACKAGE" : options.names.front()));
   }
   if (sight->doubt.empty()) {
-    return print(options.json ? failover_json(sight->packages) + '\n'
-                              : failover_table(sight->packages));
+    if (options.json) {
+      return print(failover_json(sight->packages) + '\n');
+    }
+    const int status = print(failover_table(sight->packages));
+    for (const auto& [name, view] : sight->packages) {
+      report_obstacles(view);
+    }
+    explain_idle_packages(idle_packages_here(options, sight->packages));
+    return status;
   }
   if (!options.json && !sight->packages.empty()) {
     static_cast<void>(print(failover_table(sight->packages)));
@@ -276,8 +346,20 @@ int list_packages() {
   return print(text);
 }
 
+PackageFindings all_findings(const PackageSettings& settings, const Result<StoreSurvey>& survey) {
+  const auto views = surveyed_views(survey);
+  PackageFindings all = check_package(settings, views ? &*views : nullptr, short_host_name());
+  const PackageFindings store = check_store(settings, survey ? &*survey : nullptr);
+  all.problems.insert(all.problems.end(), store.problems.begin(), store.problems.end());
+  all.notes.insert(all.notes.end(), store.notes.begin(), store.notes.end());
+  if (std::string why = why_host_name_is_unusable(); !why.empty()) {
+    all.problems.push_back(std::move(why));
+  }
+  return all;
+}
+
 int check_packages(const FailoverOptions& options) {
-  const auto views = look_at_packages();
+  const auto survey = survey_store();
   int status = 0;
   const auto names = options.names.empty() ? packages_here() : options.names;
   for (const std::string& name : names) {
@@ -286,8 +368,7 @@ int check_packages(const FailoverOptions& options) {
       status = failed_by(settings.error());
       continue;
     }
-    const PackageFindings findings =
-        check_package(*settings, views ? &*views : nullptr, short_host_name());
+    const PackageFindings findings = all_findings(*settings, survey);
     for (const std::string& problem : findings.problems) {
       complain("package " + name + ": " + problem);
       status = static_cast<int>(ExitStatus::configuration);
@@ -310,8 +391,15 @@ int check_packages(const FailoverOptions& options) {
       status = std::max(status, print(text));
     }
   }
-  if (!views) {
-    complain("cannot compare the settings with those of the other hosts: " + views.error().text);
+  if (!survey || !survey->probe) {
+    std::string why = survey ? survey->packages.servers.verdict() : survey.error().text;
+    if (survey && !survey->facts.rejects_client && !survey->facts.denies_listing) {
+      why += server_errors(survey->packages.servers, survey->packages.troubles);
+    }
+    complain(
+        "cannot compare the settings with those of the other hosts, or check the packages' locks "
+        "and the servers' permissions and delay: " +
+        why);
     status = status == 0 ? kNotDone : status;
   }
   return status;
@@ -348,8 +436,8 @@ constexpr std::array kActions{
     Action{"metrics", "", "same as dex-lock metrics", 0, 0,
            [](const FailoverOptions&) { return print_metrics(); }},
     Action{"check-conf", "[PACKAGE...]",
-           "check the settings and programs, and compare them with the other hosts", 0, 1000,
-           check_packages},
+           "check that the package can start, and compare its settings with the other hosts", 0,
+           1000, check_packages},
     Action{"reload", "PACKAGE", "make this host's supervisor reload its settings", 1, 1,
            [](const FailoverOptions& o) { return signal_supervisor(o, SIGUSR1); }},
     Action{"restart", "PACKAGE", "restart this host's supervisor; the package keeps running", 1, 1,

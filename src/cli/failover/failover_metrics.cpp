@@ -53,6 +53,10 @@ class FailoverMetrics {
                 [](const PackageView& view) { return view.control.run ? 1 : 0; });
     of_packages("failover_maintenance", "1 while the package is in maintenance mode.",
                 [](const PackageView& view) { return view.control.maintenance ? 1 : 0; });
+    of_packages("failover_blocked",
+                "1 while no host can acquire the package's lock, because it is frozen, reserved or "
+                "migrated, or because of the wait after a database failover.",
+                [](const PackageView& view) { return view.obstacles.empty() ? 0 : 1; });
     out_.begin("failover_state", MetricKind::gauge,
                "1 for the package's current state on the host. All states are 0 if the host has no "
                "supervisor.");

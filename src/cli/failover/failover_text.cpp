@@ -39,6 +39,9 @@ std::string doubt_text(const HostView& host) {
 
 // The last word of a dead supervisor says nothing about now, unless its guard goes on.
 std::string state_text(const HostView& host) {
+  if (host.is_blocked && !host.active()) {
+    return "blocked";
+  }
   if (!host.alive) {
     return (host.active() ? std::string(name_of(host.report.state)) + ", " : "") + "no supervisor";
   }
@@ -53,7 +56,7 @@ std::string state_text(const HostView& host) {
 std::string hosts_text(const PackageView& view) {
   std::string text;
   for (const HostView& host : view.hosts) {
-    if (host.alive || host.active()) {
+    if (host.alive || host.active() || host.is_blocked) {
       text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", host.name, state_text(host));
       text += host.report.error.empty() ? "" : " (" + host.report.error + ")";
     }
@@ -77,7 +80,7 @@ std::string failover_table(const PackageViews& views) {
       rows.push_back({shown_text(name), wanted_text(view.control), shown_text(host.name),
                       shown_text(state_text(host) + doubt_text(host)),
                       times.cell(std::chrono::seconds(host.report.since)),
-                      shown_text(host.report.error)});
+                      shown_message(host.report.error)});
     }
     if (view.hosts.empty()) {
       rows.push_back({shown_text(name), wanted_text(view.control), "-", "-", "-", ""});
@@ -117,13 +120,19 @@ std::string failover_json(const PackageViews& views) {
           .add_if("error", host.report.error);
       hosts.push_back(object.text());
     }
+    std::vector<std::string> problems;
+    for (const std::string& obstacle : view.obstacles) {
+      problems.push_back(json_string(obstacle));
+    }
     const HostView* active = view.active();
     JsonObject object;
     object.add("name", name)
         .add("run", view.control.run)
         .add("maintenance", view.control.maintenance)
         .add_if("active", active == nullptr ? "" : active->name)
-        .add_json("hosts", json_array(hosts));
+        .add_json("hosts", json_array(hosts))
+        .add_json("problems", json_array(problems))
+        .add("wait_ms", view.wait ? std::optional(view.wait->count()) : std::nullopt);
     packages.push_back(object.text());
   }
   JsonObject object = json_answer();

@@ -72,6 +72,10 @@ class ClusterInspector final : public JobInspector {
           note_job_facts(name, states);
         });
     find_silent_runs(sight.locks);
+    denied_listings_ =
+        static_cast<std::size_t>(std::ranges::count_if(scans, [](const ServerScan& scan) {
+          return !scan.listed && scan.failures > 0 && scan.only_denied;
+        }));
     sight.servers = servers_sight(queries_);
     for (std::size_t server = 0; server < queries_.size(); ++server) {
       const ServerScan& scan = scans[server];
@@ -126,6 +130,21 @@ class ClusterInspector final : public JobInspector {
   void stop() override { queries_.stop(); }
 
   [[nodiscard]] const JobFactsByLock& job_facts() const override { return facts_; }
+
+  [[nodiscard]] StoreFacts store_facts() const override {
+    std::size_t rejections = 0;
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const auto& down = queries_.server(server).down;
+      rejections += down && must_correct(down->code) ? 1U : 0U;
+    }
+    const std::size_t spare = queries_.size() - majority(queries_.size());
+    const ConnectionState& first = queries_.server(0);
+    const auto failover = first.connected ? first.link->failover_settings() : FailoverSettings{};
+    return {.rejects_client = rejections > spare,
+            .denies_listing = denied_listings_ > spare,
+            .failover_wait = failover.wait,
+            .is_failover_lossless = failover.lossless.value_or(false)};
+  }
 
  private:
   [[nodiscard]] Instant now() const { return queries_.runtime().now(); }
@@ -262,6 +281,7 @@ class ClusterInspector final : public JobInspector {
   std::size_t remembered_ = 0;            // files that were written
   std::map<std::string, SeenLock> seen_;  // by name, of locks that are held
   JobFactsByLock facts_;
+  std::size_t denied_listings_ = 0;
   WriteProbe write_probe_;
   BlockingQueries queries_;
 };

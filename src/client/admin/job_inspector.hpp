@@ -4,6 +4,7 @@
 // Threads: as Inspector.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <optional>
 
@@ -11,6 +12,15 @@
 #include "protocol/record/job_schedule.hpp"
 
 namespace dexlock {
+
+struct StoreFacts {
+  // So many servers reject this client's configuration or credentials that it has no majority.
+  bool rejects_client = false;
+  bool denies_listing = false;  // The same is true of its permission to list the locks.
+  // A failover of the database blocks all locks for this long, unless it is declared lossless.
+  std::optional<std::chrono::milliseconds> failover_wait = {};
+  bool is_failover_lossless = false;
+};
 
 class JobInspector : public Inspector {
  public:
@@ -20,6 +30,9 @@ class JobInspector : public Inspector {
 
   // Returns the facts from the latest reading of each lock. locks() drops all earlier readings.
   [[nodiscard]] virtual const JobFactsByLock& job_facts() const = 0;
+
+  // Returns what the connections and the latest call of locks() show about the servers.
+  [[nodiscard]] virtual StoreFacts store_facts() const = 0;
 
   [[nodiscard]] JobFacts facts_of(const std::string& name) const {
     const auto found = job_facts().find(name);

@@ -57,7 +57,8 @@ HolderStatus holder_sight(const Record& record, const Holder& holder,
                      .who = who_or_id(holder.who, holder.client),
                      .sharing = sharing_of(record, holder.token),
                      .timeout = holder.terms.lease,
-                     .stop_timeout = holder.terms.stop};
+                     .stop_timeout = holder.terms.stop,
+                     .is_stand_in = holder.client.text == kStandInClient};
   const auto who = parse_who(holder.who);
   bool here = who && who->host == of_this_process<ShortHostName>().text;
   for (const ShownState& one : shown) {

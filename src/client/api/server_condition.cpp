@@ -34,6 +34,12 @@ std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual) {
                   std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
 }
 
+std::string why_lease_is_too_long(std::chrono::milliseconds length) {
+  const auto context = ClientContext::load();
+  const auto allowed = context ? check_max_timeout(context->config, length) : Result<void>();
+  return allowed ? std::string() : allowed.error().text;
+}
+
 std::function<bool()> watch_configuration() {
   return [earlier = ClientContext::load()] {
     const auto current = ClientContext::load();

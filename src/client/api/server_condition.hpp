@@ -19,6 +19,10 @@ namespace dexlock {
 // Returns `usual`, or more if the open connections of this process have been too slow for that.
 [[nodiscard]] std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual);
 
+// Explains why the configured servers refuse a lease whose timeout plus stop timeout is `length`.
+// Returns an empty string if they allow it, or if the configuration is invalid. It never connects.
+[[nodiscard]] std::string why_lease_is_too_long(std::chrono::milliseconds length);
+
 // Returns a function that reports whether another valid configuration has replaced the current one.
 [[nodiscard]] std::function<bool()> watch_configuration();
 

@@ -95,6 +95,9 @@ class Link {
   [[nodiscard]] virtual std::string instead_of_greeting() const { return {}; }
   // Returns a line for the inspection commands if the server answers but is blocking all locks.
   [[nodiscard]] virtual std::string why_blocked() const { return {}; }
+  // Returns the settings that apply once this client has held a lock. They are empty unless a
+  // failover of the server blocks all locks.
+  [[nodiscard]] virtual FailoverSettings failover_settings() const { return {}; }
   virtual void request(const Where& where, const std::string& name, const Request& request,
                        ReplyHandler handler) = 0;
   // `look` and `create` are answered without a group; then the server greets again.

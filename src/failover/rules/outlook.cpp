@@ -6,6 +6,9 @@
 namespace dexlock {
 namespace {
 
+// A free lock is normally granted much sooner, even by slow servers.
+constexpr Nanoseconds kStallLimit = std::chrono::seconds(5);
+
 // A host's report is unavailable while it moves to other lock servers. The packages that depend on
 // this one would stop if they concluded that it no longer runs.
 void keep_active_host(PackageView& view, const PackageView& before) {
@@ -42,11 +45,18 @@ Wish Outlook::wish(const PlacementSettings& settings, const PackageMachine& mach
   }
   const auto found = views_.find(settings.name);
   const ControlRecord control = found == views_.end() ? ControlRecord{} : found->second.control;
+  const bool is_free = found == views_.end() || found->second.token == 0;
+  free_since_ =
+      is_free && machine.seeks() ? std::optional(free_since_.value_or(now)) : std::nullopt;
   waits_ = placement_.elsewhere(settings, views_, state, now);
   return {.run = control.run,
           .elsewhere = !waits_.empty(),
           .leave = leaves,
           .maintenance = control.maintenance};
+}
+
+bool Outlook::is_stalled() const {
+  return seen_ && free_since_ && *seen_ - *free_since_ >= kStallLimit;
 }
 
 std::optional<HostReport> Outlook::report(const std::string& package, HostReport report) const {

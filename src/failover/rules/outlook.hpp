@@ -28,6 +28,8 @@ class Outlook {
                           bool leaves, Nanoseconds now);
   // Why another host should have the package; empty: none.
   [[nodiscard]] const std::string& waits() const { return waits_; }
+  // Returns true if this host has been requesting the lock for a while, although it has no holder.
+  [[nodiscard]] bool is_stalled() const;
   // When to ask for the wish again, at the latest.
   [[nodiscard]] std::optional<Nanoseconds> next_time() const { return placement_.next_time(); }
 
@@ -42,6 +44,7 @@ class Outlook {
   PackageViews views_;
   std::optional<Nanoseconds> seen_;  // when the look was begun
   std::string waits_;
+  std::optional<Nanoseconds> free_since_;  // This host has been requesting a free lock since then.
 };
 
 }  // namespace dexlock

@@ -24,6 +24,8 @@ struct HostView {
   std::chrono::milliseconds silent{};  // at least so long none was seen
   std::optional<std::uint32_t> beat;   // the number of the latest one
   HostReport report;
+  // The supervisor has lost its lease, as after a database failover, and cannot report yet.
+  bool is_blocked = false;
 
   // It has the package, or may have it still.
   [[nodiscard]] bool active() const {
@@ -40,6 +42,10 @@ struct PackageView {
   std::vector<HostView> hosts;  // by name
   // The package's lock is still moving to these servers, so it may be held on the old ones.
   bool is_arriving = false;
+  // Each entry explains why no host can acquire the package's lock, and what to do about it.
+  std::vector<std::string> obstacles{};
+  // After a database failover, the lock is blocked until a supervisor has waited this long.
+  std::optional<std::chrono::milliseconds> wait{};
 
   // The one that has it, or null. Of two the one that had the lock later: the other has died, and
   // its word is not over yet.

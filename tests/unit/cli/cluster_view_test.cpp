@@ -102,5 +102,21 @@ TEST(ClusterViewTest, ShowsWhyAPackageWaits) {
   EXPECT_THAT(failover_json(views), HasSubstr(R"("waits":"after db, which does not run")"));
 }
 
+TEST(ClusterViewTest, AReportFromBeforeADatabaseFailoverDoesNotCount) {
+  const HolderStatus stand_in{.token = 900, .timeout = 5min, .is_stand_in = true};
+  LockStatus report = report_from("a", {.state = PackageState::running, .token = 7}, true);
+  report.holders = {stand_in};
+  const PackageViews views =
+      package_views({{.name = lock_of("web"), .holders = {stand_in}}, report}, {"db: 14 s left"});
+  const PackageView& view = views.at("web");
+  EXPECT_EQ(view.active(), nullptr);
+  EXPECT_FALSE(view.is_stopped());
+  EXPECT_EQ(state_text(view.hosts.front()), "blocked");
+  EXPECT_THAT(failover_json(views), HasSubstr(R"(5 min | db: 14 s left"],"wait_ms":300000)"));
+  EXPECT_THAT(failover_json(views), Not(HasSubstr(R"("running")")));
+  // The package still runs if only the lock of its report was lost.
+  EXPECT_NE(package_views({lock_under(7), report}).at("web").active(), nullptr);
+}
+
 }  // namespace
 }  // namespace dexlock::cluster_view_test

@@ -62,5 +62,16 @@ TEST(FailoverMetricsTest, KeepRecurringJobsAndOldReservationsAmongManyLocks) {
   }
 }
 
+TEST(FailoverMetricsTest, ShowAPackageAsBlockedAndInactiveAfterADatabaseFailover) {
+  const HolderStatus stand_in{.token = 900, .is_stand_in = true};
+  const std::string text = failover_metrics(
+      {}, {{.name = "failover/web", .holders = {stand_in}},
+           {.name = "failover/web/host/a", .holders = {stand_in}, .value = "host1 state=running"}});
+  for (const char* line : {R"(blocked{package="web"} 1)", R"(active{package="web",host="a"} 0)",
+                           R"(state{package="web",host="a",state="running"} 0)"}) {
+    EXPECT_TRUE(text.contains(std::string("\ndexlock_failover_") + line + '\n')) << line;
+  }
+}
+
 }  // namespace
 }  // namespace dexlock::failover_metrics_test

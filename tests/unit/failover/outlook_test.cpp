@@ -41,6 +41,20 @@ TEST(Outlook, WhatIsFoundIsLeftAloneUntilTheFirstLook) {
   EXPECT_EQ(host.follow(14s), Acts{Act::probe});
 }
 
+TEST(Outlook, ARequestIsStalledOnlyIfTheLockStaysFree) {
+  Host host;
+  const auto is_stalled_at = [&](Nanoseconds now, std::uint64_t token) {
+    host.outlook.saw({{"web", {.name = "web", .token = token}}}, now);
+    static_cast<void>(host.follow(now));
+    return host.outlook.is_stalled();
+  };
+  EXPECT_FALSE(is_stalled_at(1s, 7));
+  EXPECT_FALSE(is_stalled_at(60s, 7));
+  EXPECT_FALSE(is_stalled_at(61s, 0));
+  EXPECT_TRUE(is_stalled_at(70s, 0));
+  EXPECT_FALSE(is_stalled_at(71s, 8));
+}
+
 TEST(Outlook, ALockThatCameLaterThanTheLastLookStartsNothing) {
   Host host;
   host.outlook.saw(wanted({}), 1s);

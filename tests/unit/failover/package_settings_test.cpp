@@ -27,6 +27,14 @@ TEST(PackageSettings, AHashWithinAValueIsNoComment) {
   EXPECT_EQ(settings.on_event, "echo \"$1 #2\" # said to the shell");
 }
 
+TEST(PackageSettings, OtherTimesDoNotMakeOtherResources) {
+  const PackageSettings before = parsed("agent = ocf:x:y ip=1");
+  EXPECT_TRUE(
+      has_same_resources(before, parsed("agent = ocf:x:y ip=1\nstop_timeout = 9\npace = 1")));
+  EXPECT_FALSE(has_same_resources(before, parsed("agent = ocf:x:y ip=2")));
+  EXPECT_FALSE(has_same_resources(before, parsed("agent = ocf:x:y ip=1\nunit = a.service")));
+}
+
 TEST(IsHost, WithoutCaseAndWithOrWithoutTheDomain) {
   EXPECT_TRUE(is_host("HostB", "hostb"));
   EXPECT_TRUE(is_host("hosta.example.com", "HOSTA"));

@@ -112,6 +112,14 @@ class CasLink final : public Link {
     return why.empty() ? why : options_.shown + ": " + why;
   }
 
+  [[nodiscard]] FailoverSettings failover_settings() const override {
+    if (!catalog_ || options_.max_timeout.count() == 0) {
+      return {};
+    }
+    const CasRoot root = covering(catalog_->root().value_or(CasRoot{}), options_.max_timeout);
+    return {.lossless = root.lossless, .wait = root.longest};
+  }
+
   void ask(const Question& question, ToldHandler handler) override {
     if (store_) {
       const ToldHandler reply = posted<Told>(std::move(handler));
