@@ -12,8 +12,7 @@
 namespace dexlock {
 namespace {
 
-// On fast servers, this is both the timeout of the lease and the limit for each step.
-constexpr std::chrono::milliseconds kUsualChangeTime{10'000};
+constexpr std::chrono::milliseconds kUsualChangeTime{10'000};  // This applies to each step.
 
 // A quick failure of the measurement may be a brief outage, which the acquisition waits out.
 Result<std::unique_ptr<Lease>> lock_for_change(const std::string& name,
@@ -25,7 +24,7 @@ Result<std::unique_ptr<Lease>> lock_for_change(const std::string& name,
     return std::unexpected(measured.error());
   }
   return Lease::acquire({.name = name,
-                         .timeout = timeout_for_servers(kUsualChangeTime),
+                         .timeout = timeout_for_servers(kControlTimeout),
                          .command = command,
                          .wait = limit_for_servers(kUsualChangeTime)});
 }

@@ -4,6 +4,7 @@
 // Threads: any. The calls block.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <string>
 
@@ -11,6 +12,9 @@
 #include "failover/rules/package_records.hpp"
 
 namespace dexlock {
+
+// On fast servers, a change holds its lock with this timeout.
+inline constexpr std::chrono::milliseconds kControlTimeout{10'000};
 
 // Returns what was stored. The change is made under a lock, so no concurrent change is lost.
 // Errors: those of Lease::acquire() and Lease::set_value().

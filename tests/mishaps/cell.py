@@ -103,9 +103,11 @@ class SharedStep:
         if self._missing == 0:
             self._all_ready.set()
 
-    async def take(self, action: Callable[[], Awaitable[None]]) -> None:
+    async def arrive(self) -> None:
         self.leave()
         await self._all_ready.wait()
+
+    async def run_once(self, action: Callable[[], Awaitable[None]]) -> None:
         self._action = self._action or asyncio.ensure_future(action())
         await self._action
 
@@ -168,12 +170,20 @@ class Cell:
         for relay in self.relays:
             await relay.listen()
 
-    async def together(self, action: Callable[[], Awaitable[None]]) -> None:
-        """Runs an action that affects the whole server, once for all cells that use it."""
+    async def _wait_for_peers(self) -> SharedStep:
         step, self._step = self._step, None
         assert step
-        await step.take(action)
-        self.note(f"The server has completed {action.__name__}().")
+        await step.arrive()
+        return step
+
+    async def restart_servers(self) -> None:
+        await (await self._wait_for_peers()).run_once(self.store.restart)
+        self.note("The servers have restarted.")
+
+    async def block_writes(self) -> None:
+        await self._wait_for_peers()
+        await self.store.block_writes()
+        self.note("Writes are now blocked.")
 
     def crash(self, host: str) -> None:
         self.note(f"Host {host} crashes.")

@@ -425,7 +425,7 @@ async def restart(cell: Cell) -> None:
         return await renewal() > first
 
     job = await cell.holder(45)
-    await cell.together(cell.store.restart)
+    await cell.restart_servers()
     first = await renewal()
     await eventually("a renewal", is_renewed, 2)
     await job.finishes()
@@ -434,7 +434,7 @@ async def restart(cell: Cell) -> None:
 
 async def block_new_locks(cell: Cell) -> None:
     await cell.prepare()
-    await cell.together(cell.store.block_writes)
+    await cell.block_writes()
     if not cell.store.has_spare_room:
         return
     # A database on a full disk still has room in its own file, which these locks use up.
@@ -470,7 +470,7 @@ async def unwritable_call(cell: Cell) -> None:
 async def unwritable_holder(cell: Cell) -> None:
     """Unless its heartbeats still fit into the store, the holder stops and names the cause."""
     job = await cell.holder(15)
-    await cell.together(cell.store.block_writes)
+    await cell.block_writes()
     await asyncio.wait([job.stopped], timeout=16)
     if job.stopped.done() or not cell.store.has_spare_room:
         await cell.is_lost(job, 0, says=cell.store.blocked_cause)

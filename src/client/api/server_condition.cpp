@@ -65,6 +65,12 @@ Result<std::unique_ptr<Inspector>> open_patient_inspector(const InspectorOptions
   return JobInspector::open(options, std::nullopt, true);
 }
 
+std::string why_lease_is_too_long(std::chrono::milliseconds length) {
+  const auto context = ClientContext::load();
+  const auto allowed = context ? check_max_timeout(context->config, length) : Result<void>();
+  return allowed ? std::string() : allowed.error().text;
+}
+
 std::function<bool()> watch_configuration() {
   return [earlier = ClientContext::load()] {
     const auto current = ClientContext::load();

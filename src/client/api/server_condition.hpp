@@ -30,6 +30,10 @@ namespace dexlock {
 [[nodiscard]] Result<std::unique_ptr<Inspector>> open_patient_inspector(
     const InspectorOptions& options);
 
+// Explains why the configured servers refuse a lease whose timeout plus stop timeout is `length`.
+// Returns an empty string if they allow it, or if the configuration is invalid. It never connects.
+[[nodiscard]] std::string why_lease_is_too_long(std::chrono::milliseconds length);
+
 // Returns a function that reports whether another valid configuration has replaced the current one.
 [[nodiscard]] std::function<bool()> watch_configuration();
 

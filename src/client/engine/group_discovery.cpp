@@ -84,7 +84,7 @@ void GroupDiscovery::hurry_servers() {
   const auto left = servers_.settings_.needed_by - servers_.runtime().steady_now();
   for (std::size_t index = 0; index < servers_.size() && left.count() > 0; ++index) {
     GroupServer& server = servers_[index];
-    server.connection.hurry();
+    server.connection.hurry(server.requests.limits().reply_delay());
     const Capabilities& kind = server.connection.capabilities();
     if (server.state.connected && !kind.is_local &&
         server.requests.is_unresponsive_for(hurried_pause(left))) {

@@ -105,6 +105,9 @@ class Link {
   [[nodiscard]] virtual std::string instead_of_greeting() const { return {}; }
   // Returns a line for the inspection commands if the server answers but is blocking all locks.
   [[nodiscard]] virtual std::string why_blocked() const { return {}; }
+  // Returns the settings that apply once this client has held a lock. They are empty unless a
+  // failover of the server blocks all locks.
+  [[nodiscard]] virtual FailoverSettings failover_settings() const { return {}; }
   virtual void request(const Where& where, const std::string& name, const Request& request,
                        ReplyHandler handler) = 0;
   // `look` and `create` are answered without a group; then the server greets again.
@@ -114,6 +117,9 @@ class Link {
   [[nodiscard]] virtual std::unique_ptr<ExternalAdmin> admin(const AdminWait& /*wait*/) {
     return nullptr;
   }
+  // The server has denied a request. A link whose credentials belong to the connection goes down
+  // if their files have changed.
+  virtual void on_denied() {}
   // This number changes while a long answer, such as a list of names, is still arriving.
   [[nodiscard]] virtual std::uint64_t progress() const { return 0; }
 

@@ -310,7 +310,10 @@ void RequestQueue::note_fault(const PendingRequest& pending, const Reply& reply,
       faults_.erase(faults_.begin());
     }
     faults_[name] = *fault;
-    denied_at_ = fault->kind == FaultKind::denied ? context_.runtime.steady_now() : denied_at_;
+    if (fault->kind == FaultKind::denied) {
+      denied_at_ = context_.runtime.steady_now();
+      state_.link->on_denied();
+    }
   } else if (const Fault* known = fault_of(name);
              known != nullptr && !may_still_be_full(*known, std::get<Answer>(reply)) &&
              (!only_read || known->kind == FaultKind::denied)) {

@@ -18,6 +18,7 @@ constexpr std::chrono::seconds kSecondChancePeriod{10};
 constexpr std::chrono::seconds kFailureByTimeout{9};
 // Even in a hurry, a handshake gets this long.
 constexpr std::chrono::seconds kShortestHandshakeLimit{1};
+constexpr int kRepliesPerHandshakeMax = 12;
 constexpr std::chrono::seconds kLastChance{2};
 
 }  // namespace
@@ -115,14 +116,19 @@ SteadyTime::duration ServerConnection::time_left() const {
   return left.count() > 0 ? left : SteadyTime::duration::max();
 }
 
-void ServerConnection::hurry() {
+void ServerConnection::hurry(SteadyTime::duration delay) {
+  known_delay_ = delay;
+  meet_deadline();
+}
+
+void ServerConnection::meet_deadline() {
   if (time_left() == SteadyTime::duration::max() || state_.connected || capabilities().is_local) {
     return;
   }
   const auto pause = hurried_pause(time_left());
   if (state_.opening) {
     const auto limit = std::max<SteadyTime::duration>(
-        {pause, kShortestHandshakeLimit, ReplyDelay::kTolerance * usual_handshake_});
+        {pause, kShortestHandshakeLimit, ReplyDelay::kTolerance * usual_handshake_, kRepliesPerHandshakeMax * known_delay_});
     state_.greeting_due = std::min(state_.greeting_due, state_.opened + limit);
   } else {
     state_.next_attempt = std::min(state_.next_attempt, state_.opened + pause);
@@ -136,7 +142,7 @@ void ServerConnection::open() {
   state_.opened = settings_.runtime.steady_now();
   // An overdue attempt stays open, so an earlier delay need not postpone the next attempt.
   state_.greeting_due = state_.opened + ReplyDelay(settings_.assumed_delay).limit(kGreetingLimit);
-  hurry();
+  meet_deadline();
   state_.link->open();
   state_.is_from_pool = state_.link->is_from_pool();
 }
@@ -187,7 +193,7 @@ void ServerConnection::note_failure(Error why) {
   state_.has_timed_out = !state_.greeted_after && !must_correct(why.code) &&
                          state_.failed_at - state_.opened >= kFailureByTimeout;
   state_.down = std::move(why);
-  hurry();
+  meet_deadline();
 }
 
 void ServerConnection::use_new_address() {

@@ -43,7 +43,8 @@ class ServerConnection {
   // That is allowed only once in a while.
   [[nodiscard]] bool take_second_chance(const Error& why);
   // Brings the next attempt, or the end of the current one, forward for `settings.needed_by`.
-  void hurry();
+  // `delay` is how long the server has been taking to reply.
+  void hurry(SteadyTime::duration delay);
   void await_second_greeting() { state_.opening = true; }  // The server is rereading its group.
   void note_greeting(const LinkGreeting& greeting);
   // Records why the server is down, and schedules the next attempt with a growing pause.
@@ -86,6 +87,7 @@ class ServerConnection {
   [[nodiscard]] std::unique_ptr<Link> make_current_link();
   void on_link_down(std::uint64_t link_id, Error why);
   void reopen();
+  void meet_deadline();
   [[nodiscard]] SteadyTime::duration time_left() const;
 
   ConnectionSettings& settings_;
@@ -96,6 +98,7 @@ class ServerConnection {
   std::uint32_t failures_in_a_row_ = 0;
   SteadyTime next_second_chance_{};
   SteadyTime::duration usual_handshake_{};
+  SteadyTime::duration known_delay_{};
   bool is_stalled_ = false;  // The link that `reopen_` replaces may still answer.
   Timer reopen_{settings_.runtime, [this] { reopen(); }};
   ConnectionState state_;

@@ -84,7 +84,8 @@ class GetLock final : public LockOperation {
               .begin = [this] { on_group_known(); },
               .on_event = [this](const Event& event) { on_event(event); },
               .on_change = [this] { check_witnesses(); },
-              .ends_if_hopeless = true},
+              .ends_if_hopeless = true,
+              .awaits_slow_servers = is_renewal_urgent(began) ? limit_.most : milliseconds()},
              [this](bool) { yielding_ ? acquire_after_delay() : release_if_lost(); });
     if (renews_) {
       hurry_within(time_to_renew(began));
@@ -227,6 +228,13 @@ class GetLock final : public LockOperation {
     const TimeLimit longest = own_limit(get_lock_limit(options_));
     const milliseconds end = renews_ ? time_to_renew(at) : milliseconds::max();
     return {std::min(longest.least, end), std::min(longest.most, end)};
+  }
+
+  // If another failure would use up half of the lease, the call waits as long as it can for servers
+  // that may only be slow. Earlier calls give up, so that the caller's work continues.
+  [[nodiscard]] bool is_renewal_urgent(Instant at) const {
+    return renews_ && !is_strict_ &&
+           time_to_renew(at) + options_.step - limit_.least < lock_.saved.lease / 2;
   }
 
   void on_group_known() {

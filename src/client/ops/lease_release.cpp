@@ -12,6 +12,8 @@ namespace {
 // A process that exits waits this much longer for a withdrawal. Together with kTidyLimit, that is
 // as long as a command waits for a release.
 constexpr std::chrono::seconds kWithdrawalLimit{4};
+// With a shorter limit, a silent connection cannot be told from a brief delay.
+constexpr std::chrono::milliseconds kShortestHurriedRelease{5'000};
 
 // Only the holder adds keys, so the newest record it has seen shows what its release will drop.
 std::size_t keys_dropped_by(const Session& session, const std::string& key) {
@@ -31,6 +33,9 @@ bool LeaseRelease::add_caller(TimeLimit limit, Completion<void> done) {
   if (outcome_) {
     caller.settle(*outcome_);
     return false;
+  }
+  if (request_.granted && limit.least >= kShortestHurriedRelease) {
+    hurry_.start(std::min(limit.least, std::max(request_.options.timeout, kShortestHurriedRelease)));
   }
   caller.expire_at(request_.deadline_for(limit), [this] {
     return Error{Errc::no_quorum,
@@ -85,6 +90,7 @@ void LeaseRelease::on_released(const Released& released) {
 void LeaseRelease::settle(const Result<void>& outcome) {
   if (!outcome_) {
     outcome_ = outcome;
+    hurry_.cancel();
     for (PendingOutcome& caller : callers_) {
       caller.settle(outcome);
     }
@@ -107,6 +113,7 @@ void LeaseRelease::close(std::unique_ptr<LockDriver>& driver) {
     request_.engine.pending_releases().add(std::move(release));
   }
   admission_.leave();
+  hurry_.cancel();
 }
 
 }  // namespace dexlock

@@ -6,6 +6,7 @@
 
 #include <list>
 
+#include "client/ops/hurry_timer.hpp"
 #include "client/ops/lock_request.hpp"
 #include "client/ops/pending_outcome.hpp"
 
@@ -28,6 +29,7 @@ class LeaseRelease {
   void send(bool job_done);
 
   const LockRequest& request_;
+  HurryTimer hurry_{request_.cluster};
   Admission::Entry admission_;
   std::list<PendingOutcome> callers_;
   std::optional<Result<void>> outcome_;

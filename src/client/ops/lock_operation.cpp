@@ -1,5 +1,6 @@
 #include "client/ops/lock_operation.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/engine/lock_driver.hpp"
@@ -7,6 +8,11 @@
 #include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
+namespace {
+
+constexpr std::chrono::milliseconds kSlowServersRecheck{1'000};
+
+}  // namespace
 
 LockOperation::LockOperation(Engine& engine, std::string name, Memory memory)
     : engine_(engine),
@@ -82,24 +88,13 @@ bool LockOperation::may_be_slow() const {
          !is_quorum_refused(cluster(), name_, started_);
 }
 
-void LockOperation::hurry_within(Nanoseconds limit) {
-  needed_by_ = runtime().steady_now() + limit;
-  hurry();
-}
-
-void LockOperation::hurry() {
-  if (const SteadyTime now = runtime().steady_now(); now < needed_by_) {
-    cluster().discovery().hurry(needed_by_);
-    hurry_.set(now + hurried_pause(needed_by_ - now));
-  }
-}
-
 // The driver's events still reach the step until its continuation runs, so that the continuation
 // sees all the effects of one reply.
 void LockOperation::finish_step(bool ended) {
   if (then_) {
     timer_.cancel();
     slow_servers_.cancel();
+    hurry_.cancel();
     later([this, ended, then = std::exchange(then_, nullptr)] {
       step_ = {};
       then(ended);
@@ -125,7 +120,8 @@ void LockOperation::check_deadline() {
   auto left = deadline_ ? deadline_->next_check() : std::chrono::milliseconds(0);
   if (left.count() == 0 && step_.limit.may_grow() && !cluster().group() &&
       !cluster().servers().is_local() && may_be_slow()) {
-    left = std::chrono::seconds(1);
+    const auto rest = slow_servers_.expiry() - runtime().steady_now();
+    left = std::min(std::chrono::floor<std::chrono::milliseconds>(rest), kSlowServersRecheck);
   }
   left.count() > 0 ? timer_.set_after(left) : finish_step(false);
 }

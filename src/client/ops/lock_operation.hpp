@@ -14,6 +14,7 @@
 #include "client/engine/engine.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/owner_state.hpp"
+#include "client/ops/hurry_timer.hpp"
 #include "client/ops/operation_deadline.hpp"
 
 namespace dexlock {
@@ -49,7 +50,10 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void fail_step(Error error);
   void set_step_limit(TimeLimit limit);
   // Replaces silent connections in time for a reply within `limit`. See GroupDiscovery::hurry().
-  void hurry_within(Nanoseconds limit);
+  void hurry_within(Nanoseconds limit) {
+    hurry_.start(limit);
+    hurry_.hurry();
+  }
   // Calls `task` from the event loop, unless this operation is destroyed first.
   void later(Runtime::Task task);
 
@@ -86,7 +90,6 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void enter_engine();
   void check_deadline();
   void check_servers();
-  void hurry();
   [[nodiscard]] bool may_be_slow() const;
   void finish_step(bool ended);
   LockDriver& drive(const LockDriverOptions& options, std::function<bool(const Saved&)> save);
@@ -102,8 +105,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
   std::optional<OperationDeadline> deadline_;
   Timer timer_;
   Timer slow_servers_{runtime(), [this] { check_servers(); }};
-  SteadyTime needed_by_{};
-  Timer hurry_{runtime(), [this] { hurry(); }};
+  HurryTimer hurry_{cluster()};
   std::optional<Error> error_;
   bool is_entering_ = false;
   bool is_ready_ = false;

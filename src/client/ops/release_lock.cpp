@@ -56,6 +56,9 @@ class OwnerRelease : public LockOperation {
                  released({});
                }
              });
+    if (limit >= kShortestCall) {
+      hurry_within(limit);
+    }
   }
 
   OwnedLock& lock_;

@@ -73,7 +73,7 @@ class NativeBackend final : public Backend {
       tls = [files = setup.config.tls] { return make_tls(TlsSide::client, files); };
     }
     return make_socket_link(setup.loop, setup.entry.socket, std::move(tls),
-                            std::move(setup.handlers));
+                            std::move(setup.handlers), setup.config.tls.certificate);
   }
 };
 

@@ -9,17 +9,24 @@
 #include "client/backends/native/native_session.hpp"
 #include "client/backends/native/told_greeting.hpp"
 #include "net/line_socket.hpp"
+#include "os/small_file.hpp"
 
 namespace dexlock {
 namespace {
 
+std::string read_certificate(const std::filesystem::path& file) {
+  constexpr std::size_t kBytesMax = std::size_t{1} << 20U;
+  return read_small(file, kBytesMax).value_or("");
+}
+
 class SocketLink final : public ConversationLink {
  public:
   SocketLink(boost::asio::io_context& loop, SocketAddress address,
-             std::function<Result<TlsContext>()> tls, Handlers handlers)
+             std::function<Result<TlsContext>()> tls, Handlers handlers, std::filesystem::path certificate)
       : ConversationLink(loop, std::move(handlers)),
         address_(std::move(address)),
-        make_tls_(std::move(tls)) {}
+        make_tls_(std::move(tls)),
+        certificate_file_(std::move(certificate)) {}
 
   void open() override {
     close();
@@ -27,8 +34,10 @@ class SocketLink final : public ConversationLink {
       connect();
       return;
     }
-    beside([this, make_tls = make_tls_] {
-      return [this, tls = make_tls()] {
+    beside([this, make_tls = make_tls_, file = certificate_file_] {
+      const auto certificate = read_certificate(file);
+      return [this, certificate, tls = make_tls()] {
+        certificate_ = tls ? certificate : certificate_;
         // While certificates are being renewed the files may not fit each other: the last ones that
         // did do.
         tls_ = tls.value_or(tls_);
@@ -44,6 +53,22 @@ class SocketLink final : public ConversationLink {
   void close() override {
     forget();
     socket_.reset();
+    is_checking_certificate_ = false;
+  }
+
+  void on_denied() override {
+    if (!make_tls_ || !conversation_ || std::exchange(is_checking_certificate_, true)) {
+      return;
+    }
+    beside([this, file = certificate_file_] {
+      return [this, certificate = read_certificate(file)] {
+        is_checking_certificate_ = false;
+        if (!certificate.empty() && certificate != certificate_) {
+          handlers_.on_down(
+              {Errc::no_quorum, address_.shown + ": reconnecting with the updated certificate"});
+        }
+      };
+    });
   }
 
  private:
@@ -98,6 +123,9 @@ class SocketLink final : public ConversationLink {
 
   SocketAddress address_;
   std::function<Result<TlsContext>()> make_tls_;
+  std::filesystem::path certificate_file_;
+  std::string certificate_;  // `tls_` was made from this text.
+  bool is_checking_certificate_ = false;
   TlsContext tls_;
   std::unique_ptr<LineSocket> socket_;
 };
@@ -106,9 +134,9 @@ class SocketLink final : public ConversationLink {
 
 std::unique_ptr<Link> make_socket_link(boost::asio::io_context& loop, SocketAddress address,
                                        std::function<Result<TlsContext>()> tls,
-                                       Link::Handlers handlers) {
+                                       Link::Handlers handlers, std::filesystem::path certificate) {
   return std::make_unique<SocketLink>(loop, std::move(address), std::move(tls),
-                                      std::move(handlers));
+std::move(handlers), std::move(certificate));
 }
 
 }  // namespace dexlock

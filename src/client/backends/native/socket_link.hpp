@@ -3,6 +3,7 @@
 // Threads: as Link.
 #pragma once
 
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
@@ -22,6 +23,6 @@ namespace dexlock {
 [[nodiscard]] std::unique_ptr<Link> make_socket_link(boost::asio::io_context& loop,
                                                      SocketAddress address,
                                                      std::function<Result<TlsContext>()> tls,
-                                                     Link::Handlers handlers);
+                                                     Link::Handlers handlers, std::filesystem::path certificate = {});
 
 }  // namespace dexlock
