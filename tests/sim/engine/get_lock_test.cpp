@@ -68,6 +68,35 @@ class GetLockRules : public EngineTest {
   Remarks remarks;
 };
 
+TEST_F(GetLockRules, AHolderSurvivesLoginsThatSuddenlyTakeLongerThanACall) {
+  ASSERT_TRUE(holds(me, terms(60s)));
+  sim.network.time_to_connect = 12s;
+  for (const Nanoseconds began = sim.now(); sim.now() < began + 5min; advance(1s)) {
+    ASSERT_TRUE(holds(me, terms(60s)));
+  }
+}
+
+// The commands of back-to-work choose their patience, but let it grow.
+TEST_F(GetLockRules, AChosenPatienceGrowsOnSlowServersOnlyIfItMay) {
+  OneShotOptions options = terms(60s);
+  options.patience = 3s;
+  sim.network.time_to_connect = 12s;
+  const auto gets_lock = [&](bool may_grow) {
+    for (int call = 0; call < 5; ++call) {
+      OwnedLock lock = me.lock();
+      const auto outcome = command<GetOutcome>(me.host, [&](Engine& engine, auto done) {
+        return start_get_lock(engine, lock, options, remarks, std::move(done), may_grow);
+      });
+      if (outcome && outcome->held) {
+        return true;
+      }
+    }
+    return false;
+  };
+  EXPECT_FALSE(gets_lock(false));
+  EXPECT_TRUE(gets_lock(true));
+}
+
 class GetLockWithoutReplies : public GetLockRules {
  protected:
   // The replies stop when the servers grant the lock, and return after the call's limit.

@@ -86,6 +86,17 @@ TEST_F(TcpConnectorTest, AvoidsAnAddressThatAcceptedButNeverAnswered) {
   EXPECT_NE(reach(both), frozen);
 }
 
+TEST_F(TcpConnectorTest, ReportsAStallOnlyWhileAnotherAddressIsUntried) {
+  const std::vector both{listening(), listening()};
+  int stalls = 0;
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    TcpConnector connector(loop_, [&stalls] { ++stalls; });
+    connector.connect(both, handler());
+    finish();
+    EXPECT_EQ(stalls, 1);
+  }
+}
+
 TEST_F(TcpConnectorTest, ResolvesANameUnlessItIsDestroyedFirst) {
   const auto good = listening();
   TcpConnector(loop_).connect("localhost", good.port(), handler());

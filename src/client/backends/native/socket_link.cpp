@@ -9,7 +9,7 @@
 #include "client/backends/native/native_session.hpp"
 #include "client/backends/native/told_greeting.hpp"
 #include "net/line_socket.hpp"
-#include "os/small_file.hpp"
+#include "os/platform/files.hpp"
 
 namespace dexlock {
 namespace {
@@ -22,7 +22,8 @@ std::string read_certificate(const std::filesystem::path& file) {
 class SocketLink final : public ConversationLink {
  public:
   SocketLink(boost::asio::io_context& loop, SocketAddress address,
-             std::function<Result<TlsContext>()> tls, Handlers handlers, std::filesystem::path certificate)
+             std::function<Result<TlsContext>()> tls, Handlers handlers,
+             std::filesystem::path certificate)
       : ConversationLink(loop, std::move(handlers)),
         address_(std::move(address)),
         make_tls_(std::move(tls)),
@@ -135,8 +136,8 @@ class SocketLink final : public ConversationLink {
 std::unique_ptr<Link> make_socket_link(boost::asio::io_context& loop, SocketAddress address,
                                        std::function<Result<TlsContext>()> tls,
                                        Link::Handlers handlers, std::filesystem::path certificate) {
-  return std::make_unique<SocketLink>(loop, std::move(address), std::move(tls),
-std::move(handlers), std::move(certificate));
+  return std::make_unique<SocketLink>(loop, std::move(address), std::move(tls), std::move(handlers),
+                                      std::move(certificate));
 }
 
 }  // namespace dexlock
