@@ -7,25 +7,30 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "client/api/async_calls.hpp"
 #include "client/api/server_condition.hpp"
+#include "dexlock/lease.hpp"
 #include "failover/children.hpp"
-#include "failover/guard_message.hpp"
+#include "failover/command_runner.hpp"
 #include "failover/guard_trace.hpp"
-#include "failover/guarded_lease.hpp"
-#include "failover/guarded_run.hpp"
-#include "failover/last_will.hpp"
 #include "failover/package_tree.hpp"
+#include "failover/rules/guard_machine.hpp"
 #include "failover/saying.hpp"
 #include "failover/supervisor_line.hpp"
 #include "os/call_inbox.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/events.hpp"
 #include "os/platform/stop_support.hpp"
+#include "os/process/pause_meter.hpp"
+#include "os/process/watchdog.hpp"
 
 namespace dexlock {
 namespace {
@@ -33,8 +38,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
-constexpr milliseconds kLookAtLeast{1'000};
+constexpr milliseconds kReleaseLimit{5'000};
 
+// Drives a GuardMachine with the real clock, lease, watchdog, processes and socket.
 class Guard {
  public:
   explicit Guard(PackageGuardOptions options)
@@ -42,256 +48,179 @@ class Guard {
         tree_(PackageTree::make()),
         inbox_(std::make_shared<CallInbox>()),
         supervisor_(std::move(options.listener)),
-        lease_(inbox_, [this](const Words& words) { supervisor_.tell(words); }),
-        run_(
-            tree_, children_, [this](const Words& words) { supervisor_.tell(words); },
-            [this] { return start_until(); }) {
+        commands_(tree_, children_),
+        machine_({tree_.mark(), tree_.group_path(), std::to_string(::getpid())},
+                 {.timeout = LeaseOptions().timeout, .stop_timeout = LeaseOptions().stop_timeout},
+                 boot_time()) {
     sigset_t all;
     sigfillset(&all);
     ::pthread_sigmask(SIG_SETMASK, &all, nullptr);
     sigset_t child;
     sigemptyset(&child);
     sigaddset(&child, SIGCHLD);
-    ended_ = SignalReader(child);
+    child_signals_ = SignalReader(child);
   }
 
-  int go() {
-    while (!over_) {
-      watch_lease();
-      watch_supervisor();
-      if (!will_) {
-        run_.go_on();
+  void run() {
+    while (!machine_.may_exit()) {
+      if (const auto end = commands_.take_end()) {
+        machine_.on_command_ended(*end, boot_time());
       }
-      go_on_with_will();
-      if (!over_) {
+      machine_.advance(take_reading());
+      perform_actions();
+      if (!machine_.may_exit()) {
         wait();
       }
     }
-    lease_.drop();
-    if (!given_up_) {
-      forget_trace(directory_, tree_.mark());  // while nobody can start another guard
+    lease_.reset();
+    if (!machine_.has_stop_failed()) {
+      // The socket is still open, so no supervisor can have started another guard.
+      forget_trace(directory_, tree_.mark());
     }
-    return 0;
   }
 
  private:
-  // --- the supervisor
-
-  void obey(const Words& words) {
-    const std::string& what = words.front();
-    if (what == "hello" && words.size() == 2) {
-      greet();
-    } else if (what == "lease" && lease_.set(words)) {
-      return;
-    } else if (what == "will" && set_will(words)) {
-      return;
-    } else if (what == "seek") {
-      seek();
-    } else if (what == "withdraw") {
-      lease_.withdraw();
-    } else if (what == "release") {
-      release();
-    } else if (what == "run" && run_.begin(words, settings_of_run())) {
-      return;
-    } else if (what == "abort") {
-      run_.abort();
-    } else if (what == "kill" && words.size() == 2) {
-      run_.begin_killing(words[1]);
-    } else if (what == "end") {
-      over_ = !lease_.has() && !lease_.seeking() && !will_;
-    } else if (what != "alive") {
-      say("internal error: the guard received an unknown message from the supervisor: " + what);
-      supervisor_.hang_up();
-    }
-  }
-
-  // Whoever comes must not take for a running package what could not be stopped.
-  void greet() {
-    if (given_up_ && !will_) {
-      begin_will("");
-    }
-    Words words{"hello",           std::string(kTalkVersion), tree_.mark(), tree_.group_path(),
-                will_ ? "1" : "0", std::to_string(::getpid())};
-    lease_.append(words);
-    supervisor_.greet(words);
-    lease_.tell_term_again();
-  }
-
-  bool set_will(const Words& words) {
-    auto will = read_will(words);
-    will_text_ = will.value_or(will_text_);
-    return will.has_value();
-  }
-
-  // One that is gone, or says nothing for too long, is waited for; not for ever.
-  void watch_supervisor() {
-    const bool lives = supervisor_.lives();
-    if (lives || will_) {
-      gone_at_ = lives ? std::nullopt : gone_at_;
-      return;
-    }
-    if (!gone_at_) {
-      gone_at_ = boot_time();
-    }
-    if (!supervisor_.connected()) {
-      run_.abort();
-    }
-    lease_.stop_seeking();
-    if (!lease_.has() && !given_up_) {
-      over_ = !lease_.seeking() && !lease_.releasing();
-    } else if (boot_time() - *gone_at_ >= lease_.settings().timeout) {
-      say("the supervisor of " + lease_.settings().name + " has exited; stopping the package");
-      begin_will("");
-    }
-  }
-
-  // --- the lease
-
-  void seek() {
-    if (!will_) {
-      given_up_ = false;
-      lease_.seek();
-    }
-  }
-
-  void release() {
-    if (will_) {
-      return;
-    }
-    given_up_ = false;
-    if (lease_.has()) {
-      run_.abort();
-      lease_.release(GuardedLease::Told::yes);
-    } else {
-      lease_.disarm();  // it was lost while the package could not be stopped
-    }
-  }
-
-  void watch_lease() {
-    if (will_) {
-      return;
-    }
-    if (given_up_) {
-      if (!lease_.holds()) {
-        lease_.drop();
-      }
-      return;
-    }
-    if (const auto lost = lease_.watch()) {
-      begin_will(*lost);
-    }
-  }
-
-  [[nodiscard]] std::optional<nanoseconds> start_until() const {
-    return lease_.holds() && !will_ && !given_up_ ? std::optional(lease_.signal_at())
-                                                  : std::nullopt;
-  }
-
-  [[nodiscard]] std::vector<std::string> settings_of_run() const {
-    return {"DEXLOCK_NAME=" + lease_.settings().name,
-            "DEXLOCK_TOKEN=" + std::to_string(lease_.last_token())};
-  }
-
-  // --- the end of the lease, or of the supervisor
-
-  void begin_will(const std::string& lost) {
-    run_.abort();
-    run_.abort_killing();
-    by_loss_ = !lost.empty();
-    will_.emplace(will_text_, tree_, children_, settings_of_run(), lease_.kill_at());
-    if (by_loss_) {
-      say("lock " + lease_.settings().name + " is lost: " + lost + "; stopping the package");
-      supervisor_.tell({"lost", lost});
-    }
-  }
-
-  void go_on_with_will() {
-    if (!will_) {
-      return;
-    }
-    if (!by_loss_) {
-      lease_.feed();
-    }
-    const auto trouble = will_->go_on();
-    if (!trouble) {
-      return;
-    }
-    will_.reset();
-    if (!trouble->empty()) {
-      say("package " + lease_.settings().name + " could not be stopped: " + *trouble);
-    }
-    // While the package may still be there the lease is kept, if it can be.
-    given_up_ = !trouble->empty();
-    gone_at_.reset();
-    if (trouble->empty()) {
-      lease_.disarm();
-    }
-    if (trouble->empty() && lease_.holds()) {
-      lease_.release(GuardedLease::Told::no);
-    } else if (!lease_.holds()) {
-      lease_.drop();
-    }
-    supervisor_.tell({"will", trouble->empty() ? "1" : "0", *trouble});
-  }
-
-  // --- waiting
-
-  [[nodiscard]] nanoseconds next_time() const {
-    nanoseconds next = boot_time() + kLookAtLeast;
-    if (will_) {
-      return std::min(next, will_->next_time());
-    }
-    for (const auto& at : {run_.next_time(), given_up_ ? std::nullopt : lease_.next_time()}) {
-      next = at ? std::min(next, *at) : next;
-    }
-    return next;
+  [[nodiscard]] GuardReading take_reading() const {
+    return {.now = boot_time(),
+            .lease_age = lease_ ? lease_->elapsed() : nanoseconds(0),
+            .is_lease_valid = lease_ && lease_->holds(),
+            .is_supervisor_connected = supervisor_.connected()};
   }
 
   void wait() {
-    std::vector<int> fds{supervisor_.listener_fd(),
-                         supervisor_.fd(),
-                         ended_.fd(),
-                         inbox_->fd(),
-                         will_ ? -1 : lease_.loss_fd(),
-                         will_ ? will_->end_fd() : -1,
-                         will_ ? will_->output_fd() : -1};
-    const std::vector<int> of_run = run_.fds();
-    fds.insert(fds.end(), of_run.begin(), of_run.end());
+    std::vector<int> fds{supervisor_.listener_fd(), supervisor_.fd(), child_signals_.fd(),
+                         inbox_->fd(), machine_.watches_lease() ? lease_->loss_fd() : -1};
+    const std::vector<int> of_commands = commands_.fds();
+    fds.insert(fds.end(), of_commands.begin(), of_commands.end());
     std::vector<pollfd> watched;
     for (const int fd : fds) {
       watched.push_back({.fd = fd, .events = POLLIN, .revents = 0});
     }
-    const nanoseconds next = next_time();
-    lease_.plan_wake_up(next);
-    timer_.poll_until(watched, next);
-    while (ended_.next()) {
+    const nanoseconds wake_at = std::min(machine_.wake_time(take_reading()), commands_.wake_time());
+    pauses_.plan(boot_time(), wake_at);
+    timer_.poll_until(watched, wake_at);
+    while (child_signals_.next()) {
     }
     static_cast<void>(children_.status_of(0));
     inbox_->run();
-    run_.hear();
+    commands_.log_background_output();
     if (watched[1].revents != 0) {
-      supervisor_.hear([this](const Words& words) { obey(words); });
+      supervisor_.hear([this](const Words& words) {
+        machine_.on_message(words, take_reading());
+        perform_actions();
+      });
     }
-    if (watched[0].revents != 0) {
-      supervisor_.accept();
+    if (watched[0].revents != 0 && supervisor_.accept()) {
+      machine_.on_supervisor_connected(boot_time());
     }
   }
+
+  void perform_actions() {
+    while (const auto action = machine_.next(take_reading())) {
+      std::visit([this](const auto& one) { this->perform(one); }, *action);
+    }
+  }
+
+  // Moves a callback of the library to this thread.
+  [[nodiscard]] Executor executor() {
+    return [inbox = inbox_, this](std::function<void()> call) {
+      inbox->put([this, call = std::move(call)] {
+        call();
+        perform_actions();
+      });
+    };
+  }
+
+  void acquire(LeaseOptions options) {
+    auto on_result = [this, options](Result<std::unique_ptr<Lease>> result) mutable {
+      if (result) {
+        lease_ = std::move(*result);
+        machine_.on_acquired(lease_->token(), take_reading());
+      } else if (options.fifo && result.error().code == Errc::bad_config) {
+        options.fifo = false;  // These lock servers have no queue.
+        acquire(options);
+      } else {
+        machine_.on_refused(result.error());
+      }
+    };
+    Lease::async_acquire(std::move(options), executor(), std::move(on_result),
+                         cancellation_.get_token());
+  }
+
+  void perform(const GuardAction::Acquire& action) {
+    LeaseOptions options;
+    options.name = action.settings.lock;
+    options.command = action.settings.description;
+    options.timeout = action.settings.timeout;
+    options.stop_timeout = action.settings.stop_timeout;
+    options.fifo = true;
+    options.on_wait = [post = executor(), this](const Waiting& waiting) {
+      post([this, why = waiting.why] { machine_.on_waiting(why); });
+    };
+    cancellation_ = std::stop_source();
+    acquire(std::move(options));
+  }
+
+  void perform(GuardAction::CancelAcquire) { cancellation_.request_stop(); }
+
+  void perform(GuardAction::Release) {
+    async_release_lease(std::move(lease_), TimeLimit::at_least(kReleaseLimit), executor(),
+                        [this](const Result<void>&) { machine_.on_released(take_reading()); });
+  }
+
+  void perform(GuardAction::DropLease) { lease_.reset(); }
+
+  void perform(GuardAction::ReportLoss) {
+    const GuardSettings& settings = machine_.settings();
+    const nanoseconds now = boot_time();
+    const std::string why = pauses_.explain_loss(loss_summary(*lease_), now,
+                                                 now - lease_->elapsed(), settings.timeout) +
+                            renewal_problems(*lease_);
+    say("lock " + settings.lock + " is lost: " + why + "; stopping the package");
+    supervisor_.tell({"lost", why});
+  }
+
+  void perform(const GuardAction::OpenWatchdog& action) {
+    auto opened = Watchdog::open(action.device, action.ladder);
+    if (!opened) {
+      machine_.on_watchdog_opened(std::unexpected(opened.error()), take_reading());
+      return;
+    }
+    watchdog_ = std::move(*opened);
+    machine_.on_watchdog_opened(watchdog_->time(), take_reading());
+  }
+
+  void perform(GuardAction::FeedWatchdog) { watchdog_->feed(); }
+
+  void perform(GuardAction::DisarmWatchdog) {
+    watchdog_->disarm();
+    watchdog_.reset();
+  }
+
+  void perform(const ProcessAction::Any& action) {
+    if (const auto swept = commands_.perform(action)) {
+      machine_.on_swept(*swept, boot_time());
+    }
+  }
+
+  void perform(GuardAction::AbortCommand) { commands_.abort(); }
+  void perform(const GuardAction::Send& action) { supervisor_.tell(action.words); }
+  void perform(GuardAction::Disconnect) { supervisor_.hang_up(); }
+  static void perform(const GuardAction::Log& action) { say(action.line); }
 
   const std::filesystem::path directory_;
   PackageTree tree_;
   Children children_;
   std::shared_ptr<CallInbox> inbox_;
-  SignalReader ended_;
+  SignalReader child_signals_;
   BootTimer timer_;
   SupervisorLine supervisor_;
-  std::optional<nanoseconds> gone_at_;
-  GuardedLease lease_;
-  GuardedRun run_;
-  Will will_text_;  // of the next one
-  std::optional<LastWill> will_;
-  bool by_loss_ = false;
-  bool given_up_ = false;  // the package may be there, and nothing has helped
-  bool over_ = false;
+  PauseMeter pauses_;
+  std::optional<Watchdog> watchdog_;
+  std::unique_ptr<Lease> lease_;
+  std::stop_source cancellation_;
+  CommandRunner commands_;
+  GuardMachine machine_;
 };
 
 }  // namespace
@@ -307,9 +236,9 @@ int guard_package(PackageGuardOptions options) {
   }
   // Who has inherited it would seem to be a guard that does not answer.
   ::fcntl(options.listener.get(), F_SETFD, FD_CLOEXEC);
-  const int status = Guard(std::move(options)).go();
+  Guard(std::move(options)).run();
   static_cast<void>(Lease::wait_for_background(limit_for_exit(std::chrono::seconds(5))));
-  return status;
+  return 0;
 }
 
 }  // namespace dexlock

@@ -4,6 +4,7 @@
 // package. When the lease ends it stops the package whoever is there.
 //
 // The supervisor watches the guard in turn: if that is gone it stops the package itself.
+// GuardMachine makes the guard's decisions, and this code only carries them out.
 //
 // Invariants:  commands of a package that may start something run only under the lease;
 //              the lease is given up only when the supervisor says so, or the package is stopped.

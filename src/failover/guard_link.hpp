@@ -14,7 +14,7 @@
 #include <string>
 
 #include "dexlock/error.hpp"
-#include "failover/guard_message.hpp"
+#include "failover/guard_socket.hpp"
 #include "os/platform/unique_fd.hpp"
 #include "os/process/process_handle.hpp"
 

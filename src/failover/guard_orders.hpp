@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "failover/guard_message.hpp"
 #include "failover/package_settings.hpp"
+#include "failover/rules/guard_message.hpp"
 #include "failover/rules/look_plan.hpp"
 
 namespace dexlock {

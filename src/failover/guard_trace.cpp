@@ -9,7 +9,7 @@
 #include <system_error>
 
 #include "base/fields.hpp"
-#include "failover/guard_message.hpp"
+#include "failover/rules/guard_message.hpp"
 #include "os/platform/process_reads.hpp"
 #include "os/platform/spare_descriptors.hpp"
 #include "os/platform/system_queries.hpp"

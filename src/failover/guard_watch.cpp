@@ -4,15 +4,16 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <limits>
 #include <string_view>
 #include <utility>
 
 #include "base/fields.hpp"
+#include "failover/command_runner.hpp"
 #include "failover/event_log.hpp"
 #include "failover/package_tree.hpp"
+#include "failover/rules/emergency_stop.hpp"
 #include "failover/rules/package_records.hpp"
 #include "failover/rules/stops_due.hpp"
 #include "failover/saying.hpp"
@@ -34,6 +35,32 @@ constexpr milliseconds kHung{500};  // past the moment at which it has to act
 std::string number_of(const GuardTrace& trace) {
   const auto from = trace.mark.find('=') + 1;
   return trace.mark.substr(from, trace.mark.find('.', from) - from);
+}
+
+// Blocks until the stop is over, and returns its error.
+std::string run_emergency_stop(EmergencyStop stop, const PackageTree& tree, Children& children) {
+  CommandRunner commands(tree, children);
+  while (true) {
+    if (const auto end = commands.take_end()) {
+      stop.on_command_ended(*end, boot_time());
+    }
+    while (const auto action = stop.next(boot_time())) {
+      if (const auto swept = commands.perform(*action)) {
+        stop.on_swept(*swept, boot_time());
+      }
+    }
+    if (stop.is_over()) {
+      return stop.error();
+    }
+    std::vector<pollfd> watched;
+    for (const int fd : commands.fds()) {
+      watched.push_back({.fd = fd, .events = POLLIN, .revents = 0});
+    }
+    const auto left = std::chrono::ceil<milliseconds>(
+        stop.wake_time().value_or(commands.wake_time()) - boot_time());
+    ::poll(watched.data(), watched.size(),
+           static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 1'000)));
+  }
 }
 
 }  // namespace
@@ -205,19 +232,9 @@ std::string GuardWatch::stop_left(const GuardTrace& trace, std::vector<ProcessSt
   // The package is stopped in any case, but an incomplete list cannot confirm the stop.
   const std::string doubt = failures.any() ? why_not_killed(failures) : "";
   const PackageTree tree = PackageTree::left_by(trace.mark, trace.group, std::move(heads));
-  LastWill will(will_, tree, children_,
-                {"DEXLOCK_NAME=" + lock_, "DEXLOCK_TOKEN=" + std::to_string(lease_.token)},
-                kill_at);
-  while (true) {
-    if (const auto trouble = will.go_on()) {
-      return trouble->empty() ? doubt : *trouble;
-    }
-    std::array<pollfd, 2> watched{pollfd{will.end_fd(), POLLIN, 0},
-                                  pollfd{will.output_fd(), POLLIN, 0}};
-    const auto left = std::chrono::ceil<milliseconds>(will.next_time() - boot_time());
-    ::poll(watched.data(), watched.size(),
-           static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 1'000)));
-  }
+  const std::string error = run_emergency_stop(
+      EmergencyStop(will_, lock_environment(lock_, lease_.token), kill_at), tree, children_);
+  return error.empty() ? doubt : error;
 }
 
 nanoseconds GuardWatch::next_time(Holds holds) const {

@@ -13,9 +13,8 @@
 #include "dexlock/error.hpp"
 #include "failover/children.hpp"
 #include "failover/guard_link.hpp"
-#include "failover/guard_message.hpp"
+#include "failover/guard_socket.hpp"
 #include "failover/guard_trace.hpp"
-#include "failover/last_will.hpp"
 #include "failover/package_settings.hpp"
 
 namespace dexlock {

@@ -7,9 +7,8 @@
 //   guard_orders, guard_watch -- guard_link
 //                                    :          a socket, and another process
 //   guard --------------------- supervisor_line
-//       |-- guarded_lease                       holds the lock, feeds the watchdog
-//       |-- guarded_run -- job, package_tree    runs what the supervisor wants
-//       `-- last_will -- job, package_tree      stops the package when nobody is left to ask
+//       |-- guard_machine -- emergency_stop     pure: when to start, stop, kill and release
+//       `-- command_runner -- job, package_tree runs and kills the package's processes
 //
 // Threads: one; the watch of the other hosts has its own.
 #pragma once

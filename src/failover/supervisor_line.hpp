@@ -3,30 +3,28 @@
 // Threads: one.
 #pragma once
 
-#include <chrono>
 #include <functional>
 #include <utility>
 
-#include "failover/guard_message.hpp"
+#include "failover/guard_socket.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock {
 
 class SupervisorLine {
  public:
-  explicit SupervisorLine(UniqueFd listener);
+  explicit SupervisorLine(UniqueFd listener) : listener_(std::move(listener)) {}
 
-  void accept();
+  // Returns true if a new supervisor has replaced the previous one.
+  [[nodiscard]] bool accept();
   // Calls `obey` for all that it has said; that may hang up.
   void hear(const std::function<void(const Words&)>& obey);
   // It may be slow; one that reads nothing for so long that the socket is full is as good as gone.
+  // A new supervisor receives nothing before the reply to its "hello".
   void tell(const Words& words);
-  void greet(const Words& words);  // nothing is told before
   void hang_up() { socket_.reset(); }
 
   [[nodiscard]] bool connected() const { return socket_.get() >= 0; }
-  // Connected, or expected for the first time, and not silent for too long.
-  [[nodiscard]] bool lives() const;
 
   [[nodiscard]] int listener_fd() const { return listener_.get(); }
   [[nodiscard]] int fd() const { return socket_.get(); }
@@ -34,9 +32,7 @@ class SupervisorLine {
  private:
   UniqueFd listener_;
   UniqueFd socket_;
-  bool awaits_first_ = true;
   bool greeted_ = false;
-  std::chrono::nanoseconds heard_at_;
 };
 
 }  // namespace dexlock

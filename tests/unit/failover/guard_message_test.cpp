@@ -1,5 +1,5 @@
 // What supervisor and guard say to each other is read by earlier versions as well.
-#include "failover/guard_message.hpp"
+#include "failover/rules/guard_message.hpp"
 
 #include <gtest/gtest.h>
 

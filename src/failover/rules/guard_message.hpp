@@ -17,7 +17,7 @@
 // of a start or stop those up to the first that fails; a start only under the lease. A step is
 // LABEL LIMIT-MS W word... S setting...
 //
-// Threads: pure functions and plain sends.
+// Threads: pure functions.
 #pragma once
 
 #include <chrono>
@@ -39,12 +39,6 @@ using Words = std::vector<std::string>;
 // Each word ended by a zero byte. What follows the last one is none.
 [[nodiscard]] std::string text_of(const Words& words);
 [[nodiscard]] Words words_in(std::string_view text);
-
-// False: the other end is gone, or reads nothing. Waits for nobody.
-bool send_words(int socket, const Words& words);
-
-enum class Heard { message, nothing, closed };
-Heard receive_words(int socket, Words& words);
 
 struct HeldLease {
   std::uint64_t token = 0;
