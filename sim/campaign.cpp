@@ -5,6 +5,7 @@
 #include "sim/world/cas_scenario.hpp"
 #include "sim/world/cas_world.hpp"
 #include "sim/world/etcd_world.hpp"
+#include "sim/world/failover_runs.hpp"
 #include "sim/world/feature_world.hpp"
 #include "sim/world/forming_world.hpp"
 #include "sim/world/gateway_runs.hpp"
@@ -28,6 +29,9 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
   }
   if (limits.only_stopping) {
     return run_stopping(seed, limits, tracing);
+  }
+  if (limits.only_failover) {
+    return run_failover(seed, limits, tracing);
   }
   if (limits.only_slow) {
     return run_slow(seed, limits, tracing);
@@ -67,6 +71,9 @@ std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
   }
   if (limits.only_stopping) {
     return "feature=stopping " + mix_text(draw_stopping_mix(seed, limits));
+  }
+  if (limits.only_failover) {
+    return "feature=failover " + mix_text(draw_failover_mix(seed, limits));
   }
   if (limits.only_slow) {
     return slow_text(seed, limits);

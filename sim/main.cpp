@@ -84,6 +84,7 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_pruning ? " --pruning" : "";
   command += limits.only_slow ? " --slow" : "";
   command += limits.only_stopping ? " --stopping" : "";
+  command += limits.only_failover ? " --failover" : "";
   command += limits.only_gateways ? " --gateways" : "";
   command += limits.only_reservations ? " --reservations" : "";
   command += limits.only_recovery ? " --recovery" : "";
@@ -326,6 +327,10 @@ int main_or_throw(int argc, char** argv) {
   run_app->add_flag("--gateways", options.limits.only_gateways, "Add shell clients to every run")
       ->excludes("--forming", "--absences", "--brief", "--recovery", "--migration",
                  "--reservations", "--slow", "--calm", "--stopping", "--unbounded-clocks");
+  run_app->add_flag("--failover", options.limits.only_failover, "Run only failover packages")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations", "--slow", "--calm", "--stopping", "--gateways", "--jobs",
+                 "--pruning");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");

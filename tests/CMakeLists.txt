@@ -215,6 +215,8 @@ foreach(store etcd postgresql kubernetes)
 endforeach()
 set_tests_properties(sim.gateways sim.gateways_etcd sim.gateways_postgresql sim.gateways_kubernetes PROPERTIES
   LABELS sim TIMEOUT 600)
+add_test(NAME sim.failover COMMAND dex-lock-sim run --failover --seed 1 --count 200)
+set_tests_properties(sim.failover PROPERTIES LABELS sim TIMEOUT 600)
 add_test(NAME sim.planted COMMAND dex-lock-sim planted)
 add_test(NAME sim.exhaust COMMAND dex-lock-sim exhaust --set ci)
 set_tests_properties(sim.run sim.run_etcd sim.planted sim.exhaust PROPERTIES LABELS sim TIMEOUT 1500)

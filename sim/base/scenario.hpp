@@ -190,6 +190,7 @@ struct MixLimits {
   bool only_migration = false;     // Every seed moves its locks to another group.
   bool only_slow = false;          // Every seed has slow replies or slow connections.
   bool only_stopping = false;      // Every seed disturbs the calls of `run`.
+  bool only_failover = false;      // Every client is a host of a failover package.
   bool only_gateways = false;      // Every seed has shell clients.
   std::string only_judge;
   Plant plant = Plant::none;

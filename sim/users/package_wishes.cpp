@@ -7,52 +7,50 @@
 namespace dexlock::sim {
 
 void PackageHost::follow_wishes() {
+  Supervisor& supervisor = *supervisor_;
   const Nanoseconds now = sim_.now();
-  const Wish wish = outlook_->wish({.name = PackageBoard::kPackage}, *machine_, leave_, now);
-  if (outlook_->waits().starts_with("it is being moved")) {
-    board_.on_move(host_.name(), began_, now);
+  const Wish wish =
+      supervisor.outlook.wish({.name = PackageBoard::kPackage}, supervisor.machine, leaves_, now);
+  if (supervisor.outlook.waits().starts_with("it is being moved")) {
+    board_.on_move(host_.name(), supervisor.began, now);
   }
-  obey(machine_->wish(wish, now));
+  obey(supervisor.machine.wish(wish, now));
 }
 
 void PackageHost::report() {
-  if (!machine_) {
-    return;
-  }
-  const bool stands_by = machine_->state() == PackageState::standby;
-  if (stands_by && aim_ == Aim::idle && !work_.on) {
-    parts_.on_standby();
-  }
-
-  const auto told = outlook_->report(
-      PackageBoard::kPackage,
-      {.state = machine_->state(), .token = stands_by ? 0 : token_, .ready = machine_->seeks()});
-  if (told) {
-    board_.report(host_.name(), *told);
+  const PackageMachine& machine = supervisor_->machine;
+  const std::uint64_t token =
+      machine.state() == PackageState::standby ? 0 : supervisor_->lease.token;
+  const auto own = supervisor_->outlook.report(
+      PackageBoard::kPackage, {.state = machine.state(), .token = token, .ready = machine.seeks()});
+  if (own) {
+    board_.report(host_.name(), *own);
   }
 }
 
 void PackageHost::begin_look() {
+  Supervisor& supervisor = *supervisor_;
   const Record& lock = sim_.checkers.lock(kLockName).newest();
-  const bool old = sim_.planted(Plant::package_first_look_old) && began_ == sim_.now();
-  look_ = old ? board_.old_look(lock) : board_.look(lock);
-  look_begun_ = sim_.now();
-  look_at_ = look_begun_ + share(20);
+  const bool old = sim_.planted(Plant::package_first_look_old) && supervisor.began == sim_.now();
+  supervisor.look = old ? board_.old_look(lock) : board_.look(lock);
+  supervisor.look_begun = sim_.now();
+  supervisor.look_at = sim_.now() + share(20);
 }
 
 void PackageHost::end_look() {
+  Supervisor& supervisor = *supervisor_;
   const bool assumed = sim_.planted(Plant::package_wishes_assumed);
-  outlook_->saw(std::move(*look_), assumed ? Nanoseconds::max() : look_begun_);
-  seen_ = look_begun_;
-  look_.reset();
-  look_at_ = sim_.now() + share(5);
+  supervisor.outlook.saw(*std::exchange(supervisor.look, std::nullopt),
+                         assumed ? Nanoseconds::max() : supervisor.look_begun);
+  supervisor.seen = supervisor.look_begun;
+  supervisor.look_at = sim_.now() + share(5);
 }
 
 // --- operators
 
 void PackageHost::change_wish() {
   const Nanoseconds now = sim_.now();
-  wish_at_ = now + between(sim_.random, kAtOnce, sim_.scenario.patience_max);
+  supervisor_->wish_at = within(sim_.scenario.patience_max);
   ControlRecord control = board_.wanted();
   control.run = !happens(sim_.random, 200'000);
   control.maintenance = happens(sim_.random, 200'000);
@@ -64,9 +62,9 @@ void PackageHost::change_wish() {
                      : "c" + std::to_string(sim_.random.below(sim_.scenario.clients));
   }
   board_.want(control, now);
-  if (control.maintenance && aim_ == Aim::holding) {
+  if (control.maintenance && supervisor_->machine.holds()) {
     note("is taken down by hand");
-    parts_.clear();
+    processes_->remove_all();
     end_work();
   }
 }

@@ -134,7 +134,6 @@ void User::guard() {
   if (work_.on && !work_.frozen && elapsed_for_holder(work_.start, host_.now()) >= work_.limit) {
     sim_.counts.add(Seen::work_stopped_by_guard);
     end_work();
-    has_stopped_work_ = true;
   }
 }
 
@@ -153,9 +152,6 @@ void User::on_orphaned(bool work_goes_on) {
 
 void User::rearm() {
   std::optional<Nanoseconds> next = is_stalled() ? std::nullopt : own_timer();
-  if (has_stopped_work_ && !is_stalled()) {
-    next = sim_.now();
-  }
   if (const auto deadline = guard_timer()) {
     next = std::min(next.value_or(*deadline), *deadline);
   }
@@ -170,9 +166,6 @@ void User::on_timer() {
   guard();
   // A killed process is cleaned up in a later event of this instant, which calls on_killed().
   if (!is_stalled() && (!process_ || process_->alive())) {
-    if (std::exchange(has_stopped_work_, false)) {
-      on_work_stopped();
-    }
     if (const auto due = own_timer(); due && *due <= sim_.now()) {
       on_own_timer();
     }

@@ -1,6 +1,6 @@
 // A simulated user of the client: a program or a script on one host. A user calls only shipped
-// code. This base tracks the work that it does under a lock. Scripts and failover packages are
-// assumed to stop that work in time. RunUser leaves that to the shipped logic of `run`.
+// code. This base tracks the work that it does under a lock. Scripts are assumed to stop that work
+// in time. RunUser and PackageHost leave that to the shipped logic of `run` and of failover.
 //
 // Threads: none.
 #pragma once
@@ -52,7 +52,6 @@ class User {
   virtual void on_killed() = 0;
   virtual void on_rebooted() {}
   virtual void on_healed() {}
-  virtual void on_work_stopped() {}
   // Ends the work if its time is over. This is also called while the user is paused.
   virtual void guard();
   // Returns the true time at which guard() is due.
@@ -122,7 +121,6 @@ class User {
   void thaw();
 
   bool is_paused_ = false;
-  bool has_stopped_work_ = false;
   std::shared_ptr<Process> paused_process_;
   std::map<std::string, FencingToken> floors_;
   Wakeup timer_;

@@ -183,8 +183,9 @@ RunReport World::run() {
 
 void World::run_faulty_phase() {
   const auto has_budget = [&] {
-    // A run that stops its command wakes up very often, but that costs little.
-    return sim_.schedule.done() - sim_.counts.of(Seen::run_wakeups) +
+    // A run that stops its command and a package's guard wake up often, but that costs little.
+    return sim_.schedule.done() - sim_.counts.of(Seen::run_wakeups) -
+               sim_.counts.of(Seen::guard_wakeups) +
                kEventsPerProcess * sim_.counts.of(Seen::processes) <
            sim_.scenario.events_max;
   };
