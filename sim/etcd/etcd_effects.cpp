@@ -39,7 +39,7 @@ void EtcdEffects::on_put(std::string_view key, const std::string& before, const 
   } else if (kind == "mark") {
     lock_named(name).mark = parse_number(value, UINT64_MAX).value_or(0);
   } else if (kind == "beat") {
-    on_beat(lock_named(name), value);
+    on_beat(lock_named(name), value, before.empty());
   } else if (kind == "wait") {
     on_ticket(lock_named(name), value, false);
   }
@@ -105,11 +105,14 @@ void EtcdEffects::on_record(Lock& lock, const std::string& before, const std::st
   lock.value = value;
 }
 
-void EtcdEffects::on_beat(Lock& lock, std::string_view text) {
+void EtcdEffects::on_beat(Lock& lock, std::string_view text, bool is_new_key) {
   const auto beat = parse_beat(text);
   INVARIANT(beat);
   if (beat->beat != 0) {  // Heartbeat 0 is written together with the grant.
     sim_.counts.add(Seen::beats_taken);
+    if (is_new_key) {
+      lock.checkers.evictions.on_beat_recreated(beat->token, beat->beat, sim_.now());
+    }
     lock.checkers.evictions.on_beat_acknowledged(0, beat->token, beat->beat, sim_.now());
   }
 }

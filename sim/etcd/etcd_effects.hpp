@@ -44,7 +44,7 @@ class EtcdEffects {
   void on_group(const std::string& text);
   void on_record(Lock& lock, const std::string& before, const std::string& text,
                  std::int64_t revision);
-  void on_beat(Lock& lock, std::string_view text);
+  void on_beat(Lock& lock, std::string_view text, bool is_new_key);
   void on_ticket(Lock& lock, const std::string& text, bool is_removed);
 
   Simulation& sim_;

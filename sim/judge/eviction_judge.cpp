@@ -31,6 +31,13 @@ void EvictionJudge::on_beat_acknowledged(std::size_t server, FencingToken token,
   }
 }
 
+void EvictionJudge::on_beat_recreated(FencingToken token, std::uint32_t beat, Nanoseconds now) {
+  if (const auto at = beats_[token].find(beat);
+      at != beats_[token].end() && at->second.servers == 0) {
+    at->second.stored_after = now;
+  }
+}
+
 void EvictionJudge::on_vote(const Record& value) {
   for (const Holder& holder : value.holders) {
     const Terms& terms = holder.terms;
@@ -51,7 +58,8 @@ void EvictionJudge::on_evict_sent(const Prepare& prepare, Nanoseconds now) {
   }
   const auto& beats = beats_[prepare.victim];
   if (const auto later = beats.upper_bound(prepare.beat); later != beats.begin()) {
-    observed = std::max(observed, std::prev(later)->second.started);
+    const Beat& evidence = std::prev(later)->second;
+    observed = std::max({observed, evidence.started, evidence.stored_after});
   }
   if (const auto at = required_.find(prepare.victim); trusts_clocks_ && at != required_.end()) {
     observed =

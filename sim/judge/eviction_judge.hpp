@@ -27,6 +27,10 @@ class EvictionJudge {
   void on_beat_acknowledged(std::size_t server, FencingToken token, std::uint32_t beat,
                             Nanoseconds now);
 
+  // etcd has stored this heartbeat in a key that did not exist. If an operator has removed that key,
+  // the heartbeat may be a delayed one, which no client could have observed before.
+  void on_beat_recreated(FencingToken token, std::uint32_t beat, Nanoseconds now);
+
   void on_boot_shown(const BootId& boot, Nanoseconds now) { boots_.try_emplace(boot, now); }
   void on_vote(const Record& value);
   void on_evict_sent(const Prepare& prepare, Nanoseconds now);
@@ -45,7 +49,8 @@ class EvictionJudge {
   struct Beat {
     Nanoseconds started{};
     std::size_t asked = 1;
-    std::uint32_t servers = 0;  // that have acknowledged it, one bit each
+    std::uint32_t servers = 0;   // that have acknowledged it, one bit each
+    Nanoseconds stored_after{};  // It is no evidence before this time.
   };
   struct Eviction {
     FencingToken victim;

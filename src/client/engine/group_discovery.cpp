@@ -180,6 +180,9 @@ void GroupDiscovery::on_link_failed(std::size_t index, Error why) {
   GroupServer& server = servers_[index];
   if (server.state.connected && (server.state.is_from_pool ||
                                  (is_needed(index) && server.connection.take_second_chance(why)))) {
+    if (!servers_.assembly().votes(index)) {
+      servers_.assembly_.on_down(index, why.text);  // Any step to form the group is taken again.
+    }
     server.requests.hold_back_sent(why.text);
     repeat_handshake(index);
   } else {

@@ -70,6 +70,7 @@ void ServerConnection::on_link_down(std::uint64_t link_id, Error why) {
       is_quick_error(settings_.runtime.steady_now() - state_.opened, {}) &&
       take_second_chance(why)) {
     state_.link->close();
+    state_.is_retrying = true;
     is_stalled_ = false;
     reopen_.set_after({});
     return;
@@ -127,8 +128,9 @@ void ServerConnection::meet_deadline() {
   }
   const auto pause = hurried_pause(time_left());
   if (state_.opening) {
-    const auto limit = std::max<SteadyTime::duration>(
-        {pause, kShortestHandshakeLimit, ReplyDelay::kTolerance * usual_handshake_, kRepliesPerHandshakeMax * known_delay_});
+    const auto limit = std::max<SteadyTime::duration>({pause, kShortestHandshakeLimit,
+                                                       ReplyDelay::kTolerance * usual_handshake_,
+                                                       kRepliesPerHandshakeMax * known_delay_});
     state_.greeting_due = std::min(state_.greeting_due, state_.opened + limit);
   } else {
     state_.next_attempt = std::min(state_.next_attempt, state_.opened + pause);
@@ -174,6 +176,7 @@ void ServerConnection::note_greeting(const LinkGreeting& greeting) {
   }
   reopen_.cancel();
   is_stalled_ = false;
+  state_.is_retrying = false;
   state_.connected = true;
   state_.opening = false;
   failures_in_a_row_ = 0;

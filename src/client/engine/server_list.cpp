@@ -41,7 +41,8 @@ bool ServerList::has_majority() const {
 
 bool ServerList::all_up() const {
   return std::ranges::all_of(servers_, [](const GroupServer& server) {
-    return (server.state.connected || !server.state.down) && !server.requests.is_silent();
+    return (server.state.connected || (!server.state.down && !server.state.is_retrying)) &&
+           !server.requests.is_silent();
   });
 }
 

@@ -230,10 +230,10 @@ class GetLock final : public LockOperation {
     return {std::min(longest.least, end), std::min(longest.most, end)};
   }
 
-  // If another failure would use up half of the lease, the call waits as long as it can for servers
-  // that may only be slow. Earlier calls give up, so that the caller's work continues.
+  // If a call has timed out and another would use up half of the lease, this one waits as long as it
+  // can for servers that may only be slow. Earlier calls give up, so that the work continues.
   [[nodiscard]] bool is_renewal_urgent(Instant at) const {
-    return renews_ && !is_strict_ &&
+    return renews_ && !is_strict_ && elapsed_for_holder(lock_.saved.start, at) >= limit_.least &&
            time_to_renew(at) + options_.step - limit_.least < lock_.saved.lease / 2;
   }
 

@@ -82,8 +82,9 @@ TEST_F(GroupDiscoveryTest, DoublesThePauseBetweenConnectionsToANativeServerUpToO
   connect();
   advance(20s);
   ASSERT_GE(opens[0].size(), 12U);
+  EXPECT_LT(opens[0][1] - opens[0][0], 10ms) << "the first failure is repeated immediately";
   Nanoseconds pause = 200ms;
-  for (std::size_t at = 1; at < opens[0].size(); ++at) {
+  for (std::size_t at = 2; at < opens[0].size(); ++at) {
     EXPECT_THAT(opens[0][at] - opens[0][at - 1], IsBetween(pause, pause + 10ms)) << at;
     pause = std::min<Nanoseconds>(2 * pause, 1s);
   }

@@ -137,11 +137,14 @@ TEST_F(FailureCauses, AHolderKnowsTheFailingServersBeforeItsLeaseEnds) {
   servers[1]->stop();
   advance(1700ms);
   const std::string causes = holder.lease->renewal_problems();
-  EXPECT_THAT(causes, HasSubstr(servers[0]->address() + ": no answer"));
+  EXPECT_THAT(causes, HasSubstr(servers[0]->address() + ": not responding"));
   EXPECT_THAT(causes, HasSubstr(servers[1]->address()));
   EXPECT_THAT(causes, testing::Not(HasSubstr(servers[2]->address())));
   advance(1s);
-  EXPECT_THAT(holder.lease->loss(), testing::EndsWith(causes));
+  EXPECT_THAT(holder.lease->loss(),
+              testing::EndsWith(" | " + servers[0]->address() +
+                                ": connected, but received no response from a lock server | " +
+                                servers[1]->address() + ": connection refused"));
 }
 
 TEST_F(FailureCauses, AWaitOnFullDisksIsAnOutageAndNotABusyLock) {

@@ -109,7 +109,13 @@ void CasLock::spare_slow_store(Request& request) {
   skips_tickets_ = is_endangered(post->ticket.terms) ||
                    (known_ && std::ranges::any_of(known_->lock.durable.value->holders,
                                                   is_endangered, &Holder::terms));
-  if (skips_tickets_ && (!post->remove || std::ranges::any_of(known_->lock.queue, is_of_another))) {
+  // Waiters behind dead tickets cannot take over, so those tickets go once no holder is renewing.
+  const auto is_renewing = [this](const Terms& terms) {
+    return place_.quiet_time(known_->lock) < terms.lease;
+  };
+  if (skips_tickets_ && (!post->remove || (std::ranges::any_of(known_->lock.queue, is_of_another) &&
+                                           std::ranges::any_of(known_->lock.durable.value->holders,
+                                                               is_renewing, &Holder::terms)))) {
     request = Read{};
   }
 }
