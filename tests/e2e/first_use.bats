@@ -36,7 +36,7 @@ both_fail() {
 use_jump_host() {
   printf 'Host s2\n  ProxyJump gate\n' >>"$SSHD_DIR/ssh_config"
   printf 'Host gate\n  HostName 127.0.0.1\n  Port %s\n  BatchMode yes\n  StrictHostKeyChecking no\n%s\n' \
-    "$(ssh -F "$SSHD_DIR/ssh_config" -G s1 | sed -n 's/^port //p')" \
+    "$(<"$SSHD_DIR/1/port")" \
     "  UserKnownHostsFile /dev/null
   IdentitiesOnly yes
   IdentityFile $1" >>"$SSHD_DIR/ssh_config"

@@ -85,7 +85,7 @@ class GetLock final : public LockOperation {
               .on_event = [this](const Event& event) { on_event(event); },
               .on_change = [this] { check_witnesses(); },
               .ends_if_hopeless = true,
-              .awaits_slow_servers = is_renewal_urgent(began) ? limit_.most : milliseconds()},
+              .awaits_slow_servers = time_for_slow_renewal(began)},
              [this](bool) { yielding_ ? acquire_after_delay() : release_if_lost(); });
     if (renews_) {
       hurry_within(time_to_renew(began));
@@ -232,9 +232,13 @@ class GetLock final : public LockOperation {
 
   // If a call has timed out and another would use up half of the lease, this one waits as long as it
   // can for servers that may only be slow. Earlier calls give up, so that the work continues.
-  [[nodiscard]] bool is_renewal_urgent(Instant at) const {
-    return renews_ && !is_strict_ && elapsed_for_holder(lock_.saved.start, at) >= limit_.least &&
-           time_to_renew(at) + options_.step - limit_.least < lock_.saved.lease / 2;
+  [[nodiscard]] milliseconds time_for_slow_renewal(Instant at) const {
+    if (!renews_) {
+      return {};
+    }
+    const bool is_urgent = elapsed_for_holder(lock_.saved.start, at) >= limit_.least &&
+                           time_to_renew(at) + options_.step - limit_.least < lock_.saved.lease / 2;
+    return is_urgent ? limit_.most : std::min(limit_.least, kSlowLoginLimit);
   }
 
   void on_group_known() {

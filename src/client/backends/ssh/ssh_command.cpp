@@ -340,7 +340,7 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
   option(fmt::format(
       "ServerAliveCountMax={}",
       std::max<std::int64_t>(3, std::min(silence_limit, kConnectTimeoutMax).count() / 5)));
-  option("LogLevel=ERROR");
+  option("LogLevel=INFO");
   option("ControlMaster=no");
   for (const char* const word : {"-T", "-a", "-x", "--"}) {
     argv.emplace_back(word);
