@@ -193,10 +193,10 @@ add_test(NAME chaos.etcd
                  ${chaos}/chaos ${PROJECT_BINARY_DIR}/bin)
 set_tests_properties(chaos.etcd PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
 
-# Every mishap on every kind of server. It needs root, and takes much longer with DEXLOCK_LONG.
+# Mishaps on every kind of server and through every entry point. It needs root, and takes much longer with DEXLOCK_LONG.
 add_test(NAME mishaps.table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
 set_tests_properties(mishaps.table PROPERTIES
-  LABELS mishaps TIMEOUT 1500 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
+  LABELS mishaps TIMEOUT 5400 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 
 add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run)
 set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)

@@ -214,6 +214,11 @@ class SimulatedS3Store final : public SimulatedCasStore, private Bucket {
       keys_.write(change, handler);
     }));
   }
+  void prepare_for_writes() override {
+    keys_.with_proof([this](const Result<EtagForm>& form) {
+      *proven_ = form ? std::optional(*form) : *proven_;
+    });
+  }
   void listen(const std::string& /*mailbox*/, Listener /*listener*/) override {}
 
  private:

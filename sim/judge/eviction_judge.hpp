@@ -27,8 +27,8 @@ class EvictionJudge {
   void on_beat_acknowledged(std::size_t server, FencingToken token, std::uint32_t beat,
                             Nanoseconds now);
 
-  // etcd has stored this heartbeat in a key that did not exist. If an operator has removed that key,
-  // the heartbeat may be a delayed one, which no client could have observed before.
+  // etcd has stored this heartbeat in a key that did not exist. If an operator has removed that
+  // key, the heartbeat may be a delayed one, which no client could have observed before.
   void on_beat_recreated(FencingToken token, std::uint32_t beat, Nanoseconds now);
 
   void on_boot_shown(const BootId& boot, Nanoseconds now) { boots_.try_emplace(boot, now); }

@@ -59,6 +59,15 @@ class CallPool {
            std::ranges::any_of(slots_, [](const Slot& slot) { return slot.is_ready && !slot.job; });
   }
 
+  // Opens connections until there are this many. An unused pool waits for its first call.
+  void connect_ahead(std::size_t connections) {
+    ahead_ = std::min(connections, limits_.connections);
+    while (!slots_.empty() && slots_.size() < ahead_) {
+      add_connection();
+    }
+    ahead_ = slots_.empty() ? ahead_ : 0;
+  }
+
   // This does not close any connection.
   void limit_connections(std::size_t most) { limits_.connections = most; }
 
@@ -102,14 +111,19 @@ class CallPool {
                              slots_.size() < limits_.connections &&
                              std::ranges::all_of(slots_, &Slot::is_ready);
     if (is_worth_it && (may_connect || slots_.empty())) {
-      const auto slot = slots_.emplace(slots_.end());
-      slot->connection =
-          connect_({slot->alive.only([this, slot] {
-                      slot->is_ready = true;
-                      dispatch(true);
-                    }),
-                    slot->alive.only([this, slot](const Error& why) { on_end(slot, why); })});
+      add_connection();
+      connect_ahead(ahead_);
     }
+  }
+
+  void add_connection() {
+    const auto slot = slots_.emplace(slots_.end());
+    slot->connection =
+        connect_({slot->alive.only([this, slot] {
+                    slot->is_ready = true;
+                    dispatch(true);
+                  }),
+                  slot->alive.only([this, slot](const Error& why) { on_end(slot, why); })});
   }
 
   void on_response(SlotAt slot, Response response) {
@@ -147,6 +161,7 @@ class CallPool {
 
   PluginLoop& loop_;
   Limits limits_;
+  std::size_t ahead_ = 0;
   const Connect connect_;
   std::list<std::shared_ptr<Job>> waiting_;
   std::list<Slot> slots_;

@@ -101,3 +101,19 @@ use_jump_host() {
   run -0 within 60 dex-lock status
   [[ $output == *"3 of 3 lock servers reachable"* ]]
 }
+
+@test "no variable of a server's login environment reaches the store's script" {
+  local victim=$BATS_TEST_TMPDIR/victim name
+  mkdir "$victim" && touch "$victim/file"
+  grep -ohE '\$\{?[a-z_]+' "$BATS_TEST_DIRNAME"/../../src/client/backends/ssh/shell/*.sh | tr -d "\${" | sort -u |
+    while read -r name; do
+      [[ $name == dex_lock_* ]] || echo "export $name='$victim'"
+    done | server_profile 1
+  run -0 within 60 dex-lock status
+  [[ $output == *"3 of 3 lock servers reachable"* ]]
+  run -0 within 60 dex-lock doctor --clock-time 0
+  within 60 dex-lock run x -- true
+  run -0 within 60 dex-lock status
+  [[ $output == *"s1: up, voting"* ]]
+  [ "$(ls -A "$victim")" = file ]
+}

@@ -43,3 +43,23 @@ teardown() {
   ssh -F "$SSHD_DIR/ssh_config" -O check s1
   ssh -F "$SSHD_DIR/ssh_config" -O exit s1
 }
+
+@test "a refusal at the second address does not end a slow login at the first" {
+  unshare --mount true || skip "the test needs a mount namespace"
+  printf '127.0.0.1 two.test\n127.0.0.2 two.test\n' >"$BATS_TEST_TMPDIR/hosts"
+  cat >"$BATS_TEST_TMPDIR/ssh" <<END
+#!/bin/sh
+case " \$* " in
+  *' -G '*) printf 'hostname two.test\nport 22\n'; exit ;;
+  *' HostName=127.0.0.2 '*) echo refused >"$BATS_TEST_TMPDIR/second"; echo 'Permission denied (publickey).' >&2; exit 255 ;;
+esac
+exec ${DEXLOCK_SSH:-ssh} "\$@"
+END
+  chmod +x "$BATS_TEST_TMPDIR/ssh"
+  within 60 dex-lock run x -- true
+  echo 'sleep 5' | server_profile 1
+  # shellcheck disable=SC2016
+  DEXLOCK_SSH=$BATS_TEST_TMPDIR/ssh within 60 unshare --mount sh -c \
+    'mount --bind "$0" /etc/hosts && exec dex-lock run x -- true' "$BATS_TEST_TMPDIR/hosts"
+  [ -e "$BATS_TEST_TMPDIR/second" ]
+}

@@ -102,7 +102,7 @@ class Library(Run):
 class GetLock(Entry):
     name = "get-lock"
     abilities = {Ability.WRITES, Ability.WAITS, Ability.HOLDS, Ability.FOLLOWS_UP}
-    calls = ["get-lock job", "release-lock job"]
+    calls = ["get-lock job 90", "release-lock job"]
 
     def prepare(self, home: Path) -> dict[str, str]:
         return {"DEXLOCK_OWNER": "script"}

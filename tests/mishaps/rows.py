@@ -198,6 +198,7 @@ async def silent_servers(cell: Cell) -> None:
     await asyncio.gather(
         cell.call_fails(cell.entry.outage_statuses, r"\S", within=cell.entry.silence_limit() + SLACK),
         cell.run("run --wait 3 job -- true", 124, host="b", within=3 + SLACK),
+        cell.run("check --patience 1 --succeeded-within 1h job", 3, host="b", within=1 + SLACK),
         cell.run("status --patience 1", 1, host="b", within=1 + SLACK))
 
 
@@ -249,12 +250,13 @@ async def fail_each_request_once(cell: Cell, reply: bytes) -> None:
     stride = 1 if LONG else 3
     await cell.prepare()
     for first, line in enumerate(cell.entry.calls):
-        for position in itertools.count(first % stride, stride):
+        for position in itertools.chain([0], itertools.count(1 + first % stride, stride)):
             cell.note(f"Request {position} will fail.")
             for relay in cell.relays:
                 relay.fail_once(position, reply)
             await cell.call([line])
             if all([relay.cancel_failure() for relay in cell.relays]):
+                expect(position > 0, "the call made no request that could have failed")
                 break
             if first < 2 and Ability.FOLLOWS_UP in cell.entry.abilities:
                 await cell.call([cell.entry.calls[1 - first]])

@@ -1,12 +1,14 @@
 // Locks in a simulated S3 bucket, with the shipped client in virtual time.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/admin/admin.hpp"
 #include "scripted.hpp"
@@ -26,14 +28,16 @@ class CasBucket : public Scripted {
     return process.lease_source().acquire({.name = "a", .timeout = timeout, .wait = 200s}, {}, {});
   }
   // The lease appears in `granted` under the number of this request.
-  void request(const std::string& name = "a") {
-    start_process(host()).lease_source().start_acquire(
+  Process& request(const std::string& name = "a") {
+    Process& process = start_process(host());
+    process.lease_source().start_acquire(
         {.name = name, .timeout = 30s}, {}, {},
         [weak = std::weak_ptr(granted), number = requests++](auto lease) {
           if (const auto all = weak.lock(); all && lease) {
             all->emplace(number, std::move(*lease));
           }
         });
+    return process;
   }
   double calls_per_second() {
     const auto before = bucket.gets + bucket.puts;
@@ -56,6 +60,32 @@ TEST_F(CasBucket, AnUncontendedCycleTakesTwoWrites) {
   ASSERT_TRUE(take(process).value()->release(9s));
   EXPECT_EQ(bucket.gets, 0U);
   EXPECT_EQ(bucket.puts, 2U);
+}
+
+TEST_F(CasBucket, TheProbeOfANewProcessOverlapsWithItsReads) {
+  ASSERT_TRUE(take(start_process(host())).value()->release(9s));
+  sim.network.added_round_trip = 100ms;
+  const Nanoseconds began = sim.now();
+  ASSERT_TRUE(take(start_process(host())).value()->release(9s));
+  EXPECT_LT(sim.now() - began, 450ms);
+}
+
+// Each reply takes a sixth of the timeout, and the delay begins at every phase of the renewals.
+TEST_F(CasBucket, WaitersDoNotCostTheHolderItsLockWhenTheBucketBecomesSlow) {
+  for (auto phase = 0ms; phase < 7s; phase += 100ms) {
+    const std::string name = std::to_string(phase.count());
+    std::vector<Process*> processes;
+    for (int started = 0; started < 3; ++started) {
+      processes.push_back(&request(name));
+      advance(550ms);
+    }
+    const LeasePointer& holder = granted->at(requests - 3);
+    advance(phase);
+    sim.network.added_round_trip = 5s;
+    EXPECT_FALSE(advance_until([&] { return holder->remaining() < 3s; }, 60s)) << name << " ms";
+    sim.network.added_round_trip = {};
+    std::ranges::for_each(processes, &Process::exit);
+  }
 }
 
 TEST_F(CasBucket, WaitersMakeOneRequestASecondAndAreServedInOrder) {

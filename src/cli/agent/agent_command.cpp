@@ -93,7 +93,7 @@ class AgentLoop {
         left = locks_.left();
         progress_at = boot_time();
       } else if (left > 0 && boot_time() >= progress_at + limit) {
-        limit = limit_for_servers(kAgentEndLimit);
+        limit = limit_for_releases(kAgentEndLimit);
       }
     }
     return locks_.left() == 0;

@@ -38,7 +38,7 @@ namespace dexlock {
 // The result keeps `resources` alive, which may own the runtime.
 [[nodiscard]] Result<std::unique_ptr<Pruning>> prepare_pruning(
     Runtime& runtime, const ClientContext& context, const PruneOptions& options,
-    const std::vector<std::string>& patterns = {"*"}, std::shared_ptr<void> resources = {});
+    const std::vector<std::string>& patterns = {"*"}, const std::shared_ptr<void>& resources = {});
 
 [[nodiscard]] Result<RetiredServer> retire_server(Runtime& runtime, const ClientContext& context,
                                                   const std::string& server);

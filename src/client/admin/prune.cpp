@@ -79,6 +79,15 @@ class PruneRun final : public Pruning {
     return {};
   }
 
+  [[nodiscard]] bool has_lost_connection() const {
+    for (std::size_t server = 0; server < connected_at_.size(); ++server) {
+      if (queries_.server(server).disconnects > 0 && !queries_.timeout_cause(server)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   [[nodiscard]] const PrunePlan& plan() const override { return plan_; }
 
   Result<Pruned> run() override {
@@ -382,14 +391,18 @@ class PruneRun final : public Pruning {
 Result<std::unique_ptr<Pruning>> prepare_pruning(Runtime& runtime, const ClientContext& context,
                                                  const PruneOptions& options,
                                                  const std::vector<std::string>& patterns,
-                                                 std::shared_ptr<void> resources) {
+                                                 const std::shared_ptr<void>& resources) {
   if (std::ranges::any_of(patterns, &std::string::empty)) {
     return fail(Errc::bad_argument,
                 "a pattern is empty; pass a lock name, or a pattern such as 'files/*'");
   }
-  auto pruning =
-      std::make_unique<PruneRun>(runtime, context, options, patterns, std::move(resources));
-  TRY(pruning->make_plan());
+  auto pruning = std::make_unique<PruneRun>(runtime, context, options, patterns, resources);
+  auto planned = pruning->make_plan();
+  if (!planned && pruning->has_lost_connection()) {  // Planning only reads, so it can start over.
+    pruning = std::make_unique<PruneRun>(runtime, context, options, patterns, resources);
+    planned = pruning->make_plan();
+  }
+  TRY(planned);
   return pruning;
 }
 

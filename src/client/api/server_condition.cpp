@@ -27,6 +27,14 @@ std::chrono::milliseconds derive_from_servers(
   return usual;
 }
 
+std::chrono::milliseconds time_for_operation(const Cluster& cluster,
+                                             std::chrono::milliseconds least) {
+  const Nanoseconds delay =
+      cluster.load().may_still_answer() ? cluster.load().reply_delay() : Nanoseconds();
+  return std::max(least,
+                  std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
+}
+
 }  // namespace
 
 std::string renewal_problems(const Lease& lease) {
@@ -40,11 +48,14 @@ std::string loss_summary(const Lease& lease) {
 }
 
 std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual) {
+  return derive_from_servers(usual, time_for_operation);
+}
+
+std::chrono::milliseconds limit_for_releases(std::chrono::milliseconds usual) {
   return derive_from_servers(usual, [](const Cluster& cluster, std::chrono::milliseconds least) {
-    const Nanoseconds delay =
-        cluster.load().may_still_answer() ? cluster.load().reply_delay() : Nanoseconds();
-    return std::max(least,
-                    std::chrono::floor<std::chrono::milliseconds>(kRepliesPerOperation * delay));
+    const auto most =
+        std::chrono::floor<std::chrono::milliseconds>(2 * cluster.servers().longest_lease());
+    return std::max(least, std::min(time_for_operation(cluster, least), most));
   });
 }
 

@@ -20,6 +20,8 @@ namespace dexlock {
 
 // Returns `usual`, or more if the open connections of this process have been too slow for that.
 [[nodiscard]] std::chrono::milliseconds limit_for_servers(std::chrono::milliseconds usual);
+// This grows in the same way, but only up to twice the longest timeout that the process has used.
+[[nodiscard]] std::chrono::milliseconds limit_for_releases(std::chrono::milliseconds usual);
 
 // Returns the timeout for a brief lease that the user does not choose. It grows in the same way.
 [[nodiscard]] std::chrono::milliseconds timeout_for_servers(std::chrono::milliseconds usual);

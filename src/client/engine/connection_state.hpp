@@ -40,8 +40,8 @@ struct ConnectionState {
   bool is_from_pool = false;             // Its handshake may then be an old one.
   std::optional<LinkGreeting> greeting;  // This is the latest one, even after a disconnect.
   std::optional<Error> down;
-  bool is_retrying = false;    // A handshake has failed, and is being repeated.
-  bool has_timed_out = false;  // The server is down only because it was too slow to respond.
+  std::optional<Error> retry_cause;  // A handshake has failed with this, and is being repeated.
+  bool has_timed_out = false;        // The server is down only because it was too slow to respond.
   std::uint64_t disconnects = 0;
   SteadyTime opened{};
   std::optional<std::chrono::nanoseconds> greeted_after;

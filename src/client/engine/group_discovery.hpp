@@ -46,7 +46,7 @@ class GroupDiscovery final : private QueueOwner {
   void reconnect_now();
   // A caller needs a majority by `deadline`. Until then, no pause between two attempts and no wait
   // for a silent server takes more than half of the remaining time. The caller repeats this call
-  // after hurried_pause(), for as long as it is in need.
+  // after hurried_pause(), until it has a majority.
   void hurry(SteadyTime deadline);
   void cancel_probes() { search_.stop(); }
   [[nodiscard]] Subscribers<GroupFollower>& followers() { return followers_; }

@@ -120,6 +120,8 @@ class Link {
   // The server has denied a request. A link whose credentials belong to the connection goes down
   // if their files have changed.
   virtual void on_denied() {}
+  // This client is about to use a lease. The link may begin what has to precede its first write.
+  virtual void prepare_for_lease() {}
   // This number changes while a long answer, such as a list of names, is still arriving.
   [[nodiscard]] virtual std::uint64_t progress() const { return 0; }
 

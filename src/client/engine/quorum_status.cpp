@@ -32,6 +32,8 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
       ++found.down;
       found.misconfigured += must_correct(view.down->code) ? 1U : 0U;
       found.denied = found.denied || view.down->code == Errc::not_permitted;
+    } else if (one.state.retry_cause) {
+      found.lines += " | " + one.state.retry_cause->text;
     } else if (view.greeting && !view.fault.empty()) {
       found.lines += " | " + view.fault;
       ++found.faulty;

@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kFailureByTimeout{9};
 // Even in a hurry, a handshake gets this long.
 constexpr std::chrono::seconds kShortestHandshakeLimit{1};
 constexpr int kRepliesPerHandshakeMax = 12;
-constexpr std::chrono::seconds kLastChance{2};
+constexpr std::chrono::seconds kLastChance{4};
 
 }  // namespace
 
@@ -70,7 +70,7 @@ void ServerConnection::on_link_down(std::uint64_t link_id, Error why) {
       is_quick_error(settings_.runtime.steady_now() - state_.opened, {}) &&
       take_second_chance(why)) {
     state_.link->close();
-    state_.is_retrying = true;
+    state_.retry_cause = std::move(why);
     is_stalled_ = false;
     reopen_.set_after({});
     return;
@@ -128,6 +128,11 @@ void ServerConnection::meet_deadline() {
   }
   const auto pause = hurried_pause(time_left());
   if (state_.opening) {
+    // If the logins are only slow, a third one would add to the server's load.
+    if (overdue_attempt_.link && usual_handshake_.count() == 0 &&
+        !capabilities().reconnects_cheaply) {
+      return;
+    }
     const auto limit = std::max<SteadyTime::duration>({pause, kShortestHandshakeLimit,
                                                        ReplyDelay::kTolerance * usual_handshake_,
                                                        kRepliesPerHandshakeMax * known_delay_});
@@ -176,14 +181,15 @@ void ServerConnection::note_greeting(const LinkGreeting& greeting) {
   }
   reopen_.cancel();
   is_stalled_ = false;
-  state_.is_retrying = false;
+  if (!state_.connected || !state_.greeted_after) {  // A second handshake can come much later.
+    state_.greeted_after = usual_handshake_ = settings_.runtime.steady_now() - state_.opened;
+  }
+  state_.retry_cause.reset();
   state_.connected = true;
   state_.opening = false;
   failures_in_a_row_ = 0;
   state_.greeting = greeting;
   state_.down.reset();
-  state_.greeted_after = settings_.runtime.steady_now() - state_.opened;
-  usual_handshake_ = *state_.greeted_after;
 }
 
 void ServerConnection::note_failure(Error why) {

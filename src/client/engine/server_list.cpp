@@ -41,7 +41,7 @@ bool ServerList::has_majority() const {
 
 bool ServerList::all_up() const {
   return std::ranges::all_of(servers_, [](const GroupServer& server) {
-    return (server.state.connected || (!server.state.down && !server.state.is_retrying)) &&
+    return (server.state.connected || (!server.state.down && !server.state.retry_cause)) &&
            !server.requests.is_silent();
   });
 }
@@ -80,6 +80,15 @@ bool ServerList::lets_waiters_sleep() const {
 bool ServerList::takes_many_beats() const {
   return all_servers(config(), &Capabilities::batches_renewals) &&
          std::ranges::none_of(servers_, &RequestQueue::refuses_many_beats, &GroupServer::requests);
+}
+
+void ServerList::expect_lease(std::chrono::nanoseconds lease) {
+  if (lease > settings_.longest_lease &&
+      std::exchange(settings_.longest_lease, lease).count() == 0) {
+    for (GroupServer& server : servers_) {
+      server.state.link->prepare_for_lease();
+    }
+  }
 }
 
 void ServerList::assume_delay(std::chrono::milliseconds delay) {

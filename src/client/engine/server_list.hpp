@@ -89,10 +89,9 @@ class ServerList {
   [[nodiscard]] bool pushes() const { return all_servers(config(), &Capabilities::notifies); }
 
   // These two extend the time limits, for a long lease and for servers that are known to be slow.
-  void expect_lease(std::chrono::nanoseconds lease) {
-    settings_.longest_lease = std::max(settings_.longest_lease, lease);
-  }
+  void expect_lease(std::chrono::nanoseconds lease);
   void assume_delay(std::chrono::milliseconds delay);
+  [[nodiscard]] std::chrono::nanoseconds longest_lease() const { return settings_.longest_lease; }
 
  private:
   friend class GroupDiscovery;

@@ -29,7 +29,10 @@ class AssumedDelay {
   }
 
   void note_no_answer(Duration timeout) const {
-    if (!cluster_.servers().is_local() && may_only_be_slow(cluster_, lock_.name)) {
+    const bool has_timed_out = is_quorum_hopeless(cluster_, lock_.name, began_) &&
+                               !is_quorum_refused(cluster_, lock_.name, began_);
+    if (!cluster_.servers().is_local() &&
+        (has_timed_out || may_only_be_slow(cluster_, lock_.name))) {
       save(std::min({std::max(kFirst, 3 * delay_), timeout / 3, kLongest}));
     }
   }

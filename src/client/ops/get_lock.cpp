@@ -85,7 +85,7 @@ class GetLock final : public LockOperation {
               .on_event = [this](const Event& event) { on_event(event); },
               .on_change = [this] { check_witnesses(); },
               .ends_if_hopeless = true,
-              .awaits_slow_servers = time_for_slow_renewal(began)},
+              .awaits_slow_servers = time_despite_timeouts(began)},
              [this](bool) { yielding_ ? acquire_after_delay() : release_if_lost(); });
     if (renews_) {
       hurry_within(time_to_renew(began));
@@ -221,7 +221,7 @@ class GetLock final : public LockOperation {
   [[nodiscard]] milliseconds time_to_renew(Instant at) const {
     const milliseconds left = in_ms(Belief(lock_.saved.start, lock_.saved.lease).remaining(at));
     const milliseconds spare = left - 2 * options_.step - kAnswerTime;
-    return spare.count() > 0 ? spare : left - std::min(options_.step, left / 2);
+    return spare >= kAnswerTime ? spare : left - std::min(options_.step, left / 2);
   }
 
   [[nodiscard]] TimeLimit limit(Instant at) const {
@@ -230,11 +230,11 @@ class GetLock final : public LockOperation {
     return {std::min(longest.least, end), std::min(longest.most, end)};
   }
 
-  // If a call has timed out and another would use up half of the lease, this one waits as long as it
-  // can for servers that may only be slow. Earlier calls give up, so that the work continues.
-  [[nodiscard]] milliseconds time_for_slow_renewal(Instant at) const {
+  // If a renewal has timed out and another would use up half of the lease, this one waits as long
+  // as it can for servers that may only be slow. Earlier ones give up, so that the work continues.
+  [[nodiscard]] milliseconds time_despite_timeouts(Instant at) const {
     if (!renews_) {
-      return {};
+      return limit_.least;
     }
     const bool is_urgent = elapsed_for_holder(lock_.saved.start, at) >= limit_.least &&
                            time_to_renew(at) + options_.step - limit_.least < lock_.saved.lease / 2;

@@ -58,7 +58,8 @@ class Handover final : public LockOperation {
     run_step({.limit = TimeLimit::at_least(kHandOverLimit),
               .begin = [this] { on_group_known(); },
               .on_event = [this](const Event& event) { on_event(event); },
-              .on_change = on_change},
+              .on_change = on_change,
+              .ends_if_refused = true},
              [this](bool) {
                remember_seen();
                complete(done_, result());

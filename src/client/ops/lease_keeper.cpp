@@ -257,7 +257,7 @@ void LeaseKeeper::on_lost(const Lost& lost) {
     wait_.on_outage("the lock was granted, but " + why);
     return;
   }
-  writes_.abandon();
+  writes_.abandon(request_.facts->problems());
   if (const auto facts = request_.facts; facts->end(why)) {  // The holder may destroy the lease.
     facts->news().lost(why);
   }
@@ -285,7 +285,7 @@ void LeaseKeeper::on_closed(const Closed& closed) {
   wait_.on_closed(closed);
 }
 
-// A single try is repeated if it has failed only because the servers are slow, or of one error.
+// A single try is repeated if it has failed only because of slow servers or a single error.
 void LeaseKeeper::on_no_quorum() {
   if (request_.granted) {
     renewal_.on_failed();

@@ -12,7 +12,7 @@ namespace {
 // A process that exits waits this much longer for a withdrawal. Together with kTidyLimit, that is
 // as long as a command waits for a release.
 constexpr std::chrono::seconds kWithdrawalLimit{4};
-// With a shorter limit, a silent connection cannot be told from a brief delay.
+// With a shorter limit, a silent connection cannot be distinguished from a brief delay.
 constexpr std::chrono::milliseconds kShortestHurriedRelease{5'000};
 
 // Only the holder adds keys, so the newest record it has seen shows what its release will drop.
@@ -35,7 +35,8 @@ bool LeaseRelease::add_caller(TimeLimit limit, Completion<void> done) {
     return false;
   }
   if (request_.granted && limit.least >= kShortestHurriedRelease) {
-    hurry_.start(std::min(limit.least, std::max(request_.options.timeout, kShortestHurriedRelease)));
+    hurry_.start(
+        std::min(limit.least, std::max(request_.options.timeout, kShortestHurriedRelease)));
   }
   caller.expire_at(request_.deadline_for(limit), [this] {
     return Error{Errc::no_quorum,

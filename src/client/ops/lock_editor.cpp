@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/engine/lock_driver.hpp"
 #include "client/ops/record_description.hpp"
 
 namespace dexlock {
@@ -52,7 +53,8 @@ void LockEditor::amend(Amendment amendment, Completion<AmendOutcome> done) {
   amended_.reset();
   run_step({.limit = kAmendLimit,
             .begin = [this, amendment = std::move(amendment)] { driver()->amend(amendment); },
-            .on_event = [this](const Event& event) { on_amend_event(event); }},
+            .on_event = [this](const Event& event) { on_amend_event(event); },
+            .ends_if_refused = true},
            [this, done = std::move(done)](bool) { done(amend_result()); });
 }
 
@@ -73,7 +75,8 @@ Result<AmendOutcome> LockEditor::amend_result() {
     return std::move(*amended_);
   }
   Error cause = failure();
-  if (!error() && driver()->session().may_be_amended()) {
+  const bool is_denied = must_correct(cause.code) && !driver()->has_had_access();
+  if (!error() && !is_denied && driver()->session().may_be_amended()) {
     cause = {Errc::outcome_unknown,
              "the change may or may not have been applied; check with show-lock, or run the "
              "command again | " +

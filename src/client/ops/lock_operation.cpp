@@ -83,6 +83,13 @@ void LockOperation::check_servers() {
   }
 }
 
+void LockOperation::check_refusals() {
+  if ((step_.ends_if_hopeless || step_.ends_if_refused) && must_correct(failure().code) &&
+      is_hopeless()) {
+    finish_step(false);
+  }
+}
+
 bool LockOperation::may_be_slow() const {
   return slow_servers_.expiry() != SteadyTime::max() &&
          !is_quorum_refused(cluster(), name_, started_);
@@ -166,11 +173,7 @@ LockDriver& LockOperation::drive(const LockDriverOptions& options,
       step_.on_event(event);
     }
   };
-  const auto on_fault = [this] {
-    if (step_.ends_if_hopeless && must_correct(failure().code) && is_hopeless()) {
-      finish_step(false);
-    }
-  };
+  const auto on_fault = [this] { check_refusals(); };
   driver_ = std::make_unique<LockDriver>(cluster(), options,
                                          LockDriver::Handlers{on_event, std::move(save), on_fault});
   return *driver_;

@@ -30,6 +30,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
     std::function<void(const Event&)> on_event = {};  // Receives the events of the driver.
     std::function<void()> on_change = {};             // The state of a server has changed.
     bool ends_if_hopeless = false;
+    bool ends_if_refused = false;  // This is implied by `ends_if_hopeless`.
     Nanoseconds silence{};  // See OperationDeadline.
     // For this long, servers that time out do not make the step hopeless. A limit that may grow
     // also lasts this long if the first handshakes are still awaited.
@@ -48,6 +49,8 @@ class LockOperation : public AsyncOperation, private Engine::User {
   void end_step() { finish_step(true); }
   // Ends the step, and records the error if it is the first.
   void fail_step(Error error);
+  // Ends the step if a majority reports an error that the user must correct.
+  void check_refusals();
   void set_step_limit(TimeLimit limit);
   // Replaces silent connections in time for a reply within `limit`. See GroupDiscovery::hurry().
   void hurry_within(Nanoseconds limit) {

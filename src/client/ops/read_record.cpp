@@ -50,6 +50,7 @@ class RecordRead final : public LockOperation {
   // Without a record, the reader tries again by itself.
   void on_record(const std::optional<Record>& record) {
     if (!record) {
+      check_refusals();
       return;
     }
     record_ = record;

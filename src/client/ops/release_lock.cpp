@@ -29,8 +29,9 @@ class OwnerRelease : public LockOperation {
   }
 
  protected:
-  // Releases what the owner holds or may hold, until a majority has confirmed it.
-  void release(milliseconds limit, Nanoseconds silence, Completion<void> released) {
+  // Releases what the owner holds or may hold, until a majority has confirmed it. A longer `lease`
+  // allows more time for slow servers, and a handshake needs the time of several replies.
+  void release(milliseconds limit, Nanoseconds lease, Completion<void> released) {
     const bool may_hold = lock_.saved.token.value != 0 || lock_.saved.maybe_listed;
     // The owner stops believing in its lease first, whatever happens afterwards.
     const auto saved = may_hold ? lock_.state.save(given_up(lock_.saved)) : Result<void>();
@@ -41,7 +42,8 @@ class OwnerRelease : public LockOperation {
     run_step({.limit = TimeLimit::at_least(limit),
               .begin = [this] { send_release(); },
               .on_event = [this](const Event& event) { on_event(event); },
-              .silence = silence},
+              .silence = tolerated_silence(lease),
+              .awaits_slow_servers = std::min<Nanoseconds>(lease / 2, kSlowLoginLimit)},
              [this, released = std::move(released)](bool confirmed) {
                if (!confirmed || error()) {
                  released(std::unexpected(failure()));
@@ -110,7 +112,7 @@ class ReleaseLock final : public OwnerRelease {
     const Nanoseconds lease = lock_.is_held_at(now()) ? lock_.saved.lease : Nanoseconds();
     const AssumedDelay delay(cluster(), lock_);
     cluster().servers().expect_lease(lease);
-    release(kShortestCall, tolerated_silence(lease), [this, delay](const Result<void>& released) {
+    release(kShortestCall, lease, [this, delay](const Result<void>& released) {
       if (released) {
         lock_.state.forget(runtime().new_client_id());
       } else {

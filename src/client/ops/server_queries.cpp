@@ -148,9 +148,10 @@ void ServerQueries::start_connecting(bool follows_group) {
     const ConnectionState& one = server(index);
     connections_[index].destroy_closed_links();
     const bool is_due = steady_now() - one.opened >= kReconnectPause;
+    const bool may_be_stale =
+        queues_[index].was_denied || (may_have_joined && !assembly().votes(index));
     if (queues_[index].outdated ||
-        (one.connected ? may_have_joined && !assembly().votes(index) && is_due
-                       : !one.opening && (!one.down || is_due))) {
+        (one.connected ? may_be_stale && is_due : !one.opening && (!one.down || is_due))) {
       queues_[index] = {.heard = steady_now()};
       connections_[index].disconnect();
       connections_[index].open();
@@ -227,6 +228,7 @@ bool ServerQueries::take_answered(std::size_t index, std::uint64_t id, const Fau
   queue.delay.observe(silence, now);
   queue.answered = true;
   queue.faulted = queue.faulted || fault != nullptr;
+  queue.was_denied |= fault != nullptr && fault->kind == FaultKind::denied && !query.is_write_test;
   queue.outdated = queue.outdated || (fault != nullptr && fault->kind == FaultKind::not_member);
   return true;
 }
@@ -234,10 +236,11 @@ bool ServerQueries::take_answered(std::size_t index, std::uint64_t id, const Fau
 void ServerQueries::ask(std::size_t index, Question question,
                         std::function<void(const Told&)> handler) {
   const bool is_read = is_repeatable(question);
+  const bool is_write_test = std::holds_alternative<TryCommit>(question);
   auto send = [this, index, question = std::move(question), handler = std::move(handler)](auto id) {
     server(index).link->ask(question, on_answer(index, id, handler));
   };
-  enqueue(index, {std::move(send), is_read});
+  enqueue(index, {std::move(send), is_read, is_write_test});
 }
 
 void ServerQueries::change_group(std::size_t index, GroupStep step,
@@ -259,7 +262,10 @@ void ServerQueries::request(std::size_t index, const std::string& name, Request 
 
 void ServerQueries::enqueue(std::size_t index, Query query) {
   Queue& queue = queues_[index];
-  if (!(server(index).connected || (queue.resumption && query.is_read)) || canceled_) {
+  if (queue.resumption && !query.is_read) {
+    on_down(index, Error(queue.resumption->why));
+  }
+  if (!(server(index).connected || queue.resumption) || canceled_) {
     return;
   }
   if (!queue.is_busy()) {

@@ -122,6 +122,7 @@ class ServerQueries {
   struct Query {
     std::function<void(std::uint64_t id)> send;
     bool is_read = false;
+    bool is_write_test = false;
     bool was_repeated = false;
     SteadyTime sent_at = {};
   };
@@ -140,6 +141,7 @@ class ServerQueries {
     SteadyTime heard = {};  // This is the latest sign of life, or the start of the wait for one.
     std::uint64_t progress = 0;  // This is the link's progress at the previous check.
     bool outdated = false;       // The server has refused the epoch that its handshake named.
+    bool was_denied = false;     // A new connection may have newer credentials.
     std::optional<std::string> timeout_cause = {};
     bool answered = false;  // These two are reset when all_answered() holds.
     bool faulted = false;

@@ -37,11 +37,13 @@ class WriteQueue {
   }
 
   // The lease has ended. The changes behind the current one fail without being sent.
-  void abandon() {
+  // `problems` has the lines that describe the servers.
+  void abandon(const std::string& problems = {}) {
     if (current_) {
       settle(fail(Errc::outcome_unknown,
                   "the lease ended before a majority of the lock servers confirmed the value; the "
-                  "value may or may not have been stored"));
+                  "value may or may not have been stored" +
+                      problems));
     }
   }
 

@@ -76,6 +76,14 @@ TEST_F(GetLockRules, AHolderSurvivesLoginsThatSuddenlyTakeLongerThanACall) {
   }
 }
 
+TEST_F(GetLockRules, AHolderSurvivesLoginsThatTakeAlmostHalfOfItsTimeout) {
+  ASSERT_TRUE(holds(me, terms(10s)));
+  sim.network.time_to_connect = 4s;
+  for (const Nanoseconds began = sim.now(); sim.now() < began + 1min; advance(100ms)) {
+    ASSERT_TRUE(holds(me, terms(10s)));
+  }
+}
+
 // The commands of back-to-work choose their patience, but let it grow.
 TEST_F(GetLockRules, AChosenPatienceGrowsOnSlowServersOnlyIfItMay) {
   OneShotOptions options = terms(60s);

@@ -109,7 +109,7 @@ void CasLock::spare_slow_store(Request& request) {
   skips_tickets_ = is_endangered(post->ticket.terms) ||
                    (known_ && std::ranges::any_of(known_->lock.durable.value->holders,
                                                   is_endangered, &Holder::terms));
-  // Waiters behind dead tickets cannot take over, so those tickets go once no holder is renewing.
+  // Waiters behind dead tickets cannot take over, so the tickets are removed once no holder renews.
   const auto is_renewing = [this](const Terms& terms) {
     return place_.quiet_time(known_->lock) < terms.lease;
   };

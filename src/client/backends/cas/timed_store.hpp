@@ -31,6 +31,7 @@ class TimedCasStore final : public CasStore {
   void survey_standbys(const std::string& position, const Handler<StandbySurvey>& handler) override;
   void check_table(const Handler<bool>& handler) override;
   void set_role(Role role) override;
+  void prepare_for_writes() override { adapter_->prepare_for_writes(); }
   [[nodiscard]] std::string why_waiting() const override { return adapter_->why_waiting(); }
   [[nodiscard]] bool awaits_credentials() const override { return adapter_->awaits_credentials(); }
   [[nodiscard]] bool is_short_of_connections() const override {

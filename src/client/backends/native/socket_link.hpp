@@ -23,6 +23,7 @@ namespace dexlock {
 [[nodiscard]] std::unique_ptr<Link> make_socket_link(boost::asio::io_context& loop,
                                                      SocketAddress address,
                                                      std::function<Result<TlsContext>()> tls,
-                                                     Link::Handlers handlers, std::filesystem::path certificate = {});
+                                                     Link::Handlers handlers,
+                                                     std::filesystem::path certificate = {});
 
 }  // namespace dexlock

@@ -22,8 +22,6 @@ namespace {
 constexpr std::chrono::seconds kPauseAfterCredentials{10};
 constexpr std::chrono::seconds kPauseAfterHandshake{2};
 constexpr std::uint64_t kPauseFactorMax = 3;
-// With one more refusal, the host still owes less than the 15 s that get it banned.
-constexpr std::chrono::seconds kOwedBeforeLastChanceMax{5};
 // sshd has long forgotten a refusal of this age, so counting starts again.
 constexpr std::chrono::seconds kRefusalMemory{60};
 // Every SSH agent has files of its own, so old ones are removed.
@@ -32,11 +30,6 @@ constexpr std::size_t kLoginReportBytesMax = 64 * 1024;
 
 std::chrono::milliseconds login_clock() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(now().boot);
-}
-
-std::chrono::seconds first_login_pause(std::string_view error_text) {
-  return login_refusal(error_text) == LoginRefusal::credentials ? kPauseAfterCredentials
-                                                                : kPauseAfterHandshake;
 }
 
 }  // namespace
@@ -65,22 +58,19 @@ std::optional<LoginBackoff::Decision> LoginBackoff::current_pause(bool is_last_c
   if (!history_ || history_->refusals < (was_refused_ ? 1U : 2U)) {
     return std::nullopt;
   }
-  if (is_last_chance && owed_at(login_clock()) <= kOwedBeforeLastChanceMax) {
-    return std::nullopt;
-  }
-  const auto pause = first_login_pause(history_->error_text) *
-                     static_cast<int>(std::min(history_->refusals, kPauseFactorMax));
+  const auto first = login_refusal(history_->error_text) == LoginRefusal::credentials
+                         ? kPauseAfterCredentials
+                         : kPauseAfterHandshake;
+  // Half of the first pause is what sshd charges for one refusal.
+  const auto pause = is_last_chance
+                         ? first / 2
+                         : first * static_cast<int>(std::min(history_->refusals, kPauseFactorMax));
   const auto passed = login_clock() - history_->at;
   if (passed.count() < 0 || passed >= pause) {
     return std::nullopt;
   }
   return Decision{
       .kind = Decision::Kind::paused, .pause = pause, .error_text = history_->error_text};
-}
-
-std::chrono::milliseconds LoginBackoff::owed_at(std::chrono::milliseconds time) const {
-  constexpr std::chrono::milliseconds kNone{};
-  return history_ ? std::max(history_->owed - std::max(time - history_->at, kNone), kNone) : kNone;
 }
 
 void LoginBackoff::logged_in() {
@@ -138,11 +128,8 @@ void LoginBackoff::load() {
   std::uint64_t refusals = 0;
   std::int64_t at = 0;
   if (fields >> refusals >> at && at >= 0) {
-    std::uint16_t owed = 0;  // Version 0.4.0 does not write this, and its pauses cover its charges.
-    fields >> owed;
     history_ = History{.refusals = refusals,
                        .at = std::chrono::milliseconds(at),
-                       .owed = std::chrono::milliseconds(owed),
                        .error_text = text->substr(text->find('\n') + 1)};
   }
 }
@@ -181,8 +168,6 @@ void LoginBackoff::note_refusal(std::string_view error_text, std::chrono::millis
   const bool in_a_row = history_ && at - history_->at < kRefusalMemory;
   save({.refusals = (in_a_row ? history_->refusals : 0) + 1,
         .at = at,
-        .owed = (in_a_row ? owed_at(at) : std::chrono::milliseconds()) +
-                first_login_pause(error_text) / 2,
         .error_text = std::string(error_text)});
 }
 
@@ -197,8 +182,7 @@ void LoginBackoff::save(History history) {
                              [](const auto& /*file*/, auto age) { return age > kLoginFileAgeMax; });
   }
   const std::string text = std::to_string(history_->refusals) + ' ' +
-                           std::to_string(history_->at.count()) + ' ' +
-                           std::to_string(history_->owed.count()) + '\n' + history_->error_text;
+                           std::to_string(history_->at.count()) + '\n' + history_->error_text;
   if (!write_state_file(file_, text)) {
     file_.clear();  // An outdated file must not replace what this object knows.
   }

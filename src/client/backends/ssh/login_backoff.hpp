@@ -3,10 +3,10 @@
 // OpenSSH 9.8 and later charges the client's address 5 s for each refused login and 1 s for each
 // failed handshake, and bans the address once it owes more than 15 s (PerSourcePenalties). So a
 // refusal is followed by a pause that is longer than its charge, and processes take turns until one
-// login has succeeded. A holder that is about to lose its lease may skip the pause, as long as the
-// charges stay well below the ban. The user's processes share this knowledge through two files:
+// login has succeeded. A caller that is about to give up pauses only for as long as the charge. The
+// user's processes share this knowledge through two files:
 //
-//   KEY        a state file: "REFUSALS BOOT_MS OWED_MS", a newline, and ssh's last error output
+//   KEY        a state file: "REFUSALS BOOT_MS", a newline, and ssh's last error output
 //   KEY.late   the reports of background logins; its flock is the turn to try
 //
 // Invariants:  only delays logins; missing, damaged or unwritable files never prevent one.
@@ -55,7 +55,6 @@ class LoginBackoff {
   struct History {
     std::uint64_t refusals = 0;  // In a row; 0 means that the last login succeeded.
     std::chrono::milliseconds at{};
-    std::chrono::milliseconds owed{};  // sshd's charges had added up to this much at that time.
     std::string error_text{};
   };
 
@@ -63,7 +62,6 @@ class LoginBackoff {
   [[nodiscard]] std::filesystem::path report_file() const { return file_.native() + ".late"; }
   [[nodiscard]] UniqueFd open_report() const;
   [[nodiscard]] std::optional<Decision> current_pause(bool is_last_chance) const;
-  [[nodiscard]] std::chrono::milliseconds owed_at(std::chrono::milliseconds time) const;
   bool take_turn();
   void load();
   void read_report();

@@ -15,7 +15,8 @@ namespace dexlock {
 namespace {
 
 constexpr std::chrono::seconds kLoginRaceDelay{3};
-constexpr std::size_t kRivalLoginsMax = 3;
+// sshd tolerates three refused logins at the same time.
+constexpr std::size_t kLoginsAtOnceMax = 3;
 
 // The options go last, because the last -S counts.
 LoginRace::Command with_ssh_options(LoginRace::Command command,
@@ -24,18 +25,17 @@ LoginRace::Command with_ssh_options(LoginRace::Command command,
   return command;
 }
 
-// Returns the addresses that ssh tries after the first one.
-std::vector<std::string> later_addresses(const std::string& host, const std::string& family) {
+std::vector<std::string> first_addresses(const std::string& host, const std::string& family) {
   std::vector<std::string> addresses;
   for (const auto& endpoint :
        resolve_host(host, 0).value_or(std::vector<TcpConnector::Address>())) {
     const std::string text = endpoint.address().to_string();
     if (family != (endpoint.address().is_v4() ? "inet6" : "inet") &&
-        std::ranges::count(addresses, text) == 0 && addresses.size() <= kRivalLoginsMax) {
+        std::ranges::count(addresses, text) == 0 && addresses.size() < kLoginsAtOnceMax) {
       addresses.push_back(text);
     }
   }
-  return {addresses.begin() + (addresses.empty() ? 0 : 1), addresses.end()};
+  return addresses;
 }
 
 }  // namespace
@@ -109,13 +109,26 @@ void LoginRace::look_up(std::map<std::string, std::string> settings) {
     return;
   }
   resolver_->put([this, host, alias, family = settings["addressfamily"]] {
-    return [this, alias, addresses = later_addresses(host, family)] {
-      for (const std::string& address : addresses) {
-        add_rival(with_ssh_options(command_,
-                                   {"-o", "HostName=" + address, "-o", "HostKeyAlias=" + alias}));
-      }
+    return [this, alias, addresses = first_addresses(host, family)] {
+      try_addresses(addresses, alias);
     };
   });
+}
+
+// ssh has probably chosen the first address, but round-robin DNS may have given it the second.
+void LoginRace::try_addresses(const std::vector<std::string>& addresses, const std::string& alias) {
+  const auto log_in_at = [this, alias](const std::string& address) {
+    add_rival(
+        with_ssh_options(command_, {"-o", "HostName=" + address, "-o", "HostKeyAlias=" + alias}));
+  };
+  for (std::size_t index = 1; index < addresses.size(); ++index) {
+    log_in_at(addresses[index]);
+  }
+  if (addresses.size() == 2) {
+    timer_.expires_after(kLoginRaceDelay);
+    timer_.async_wait(alive_.only(
+        [this, log_in_at, first = addresses.front()](auto /*error*/) { log_in_at(first); }));
+  }
 }
 
 void LoginRace::add_rival(const Command& command) {
@@ -145,16 +158,15 @@ void LoginRace::on_line(int rival, std::string_view line) {
   handlers_.winner.on_line(line);
 }
 
-// A server that refuses the login at one address would refuse it at all of them.
+// A refusal does not end the race, because a key may be valid only for one of the addresses.
 void LoginRace::on_end(int rival, const ProcessEnd& end) {
-  if (const auto racing = rivals_.find(rival); racing != rivals_.end()) {
-    if (has_master_ || login_refusal(end.error_text) != LoginRefusal::credentials) {
-      rivals_.erase(racing);
-      return;
-    }
-    std::swap(first_, racing->second);
+  const auto ended = rivals_.extract(rival);
+  if (!ended) {
+    handlers_.winner.on_end(end);
+  } else if (!has_master_ && login_refusal(end.error_text) == LoginRefusal::credentials) {
+    alive_.forget();  // No further login is started.
+    handlers_.on_refused(end);
   }
-  handlers_.winner.on_end(end);
 }
 
 }  // namespace dexlock

@@ -29,7 +29,8 @@ class LoginRace {
 
   struct Handlers {
     std::function<Result<Login>(const Command&, LineProcess::Handlers)> log_in;
-    std::function<void(const Login&)> let_finish;  // This login is no longer needed.
+    std::function<void(const Login&)> let_finish;       // This login is no longer needed.
+    std::function<void(const ProcessEnd&)> on_refused;  // Another address has refused the login.
     LineProcess::Handlers winner;  // These receive the deciding event, and all later ones.
   };
 
@@ -46,6 +47,7 @@ class LoginRace {
   void check_master();
   void read_configuration();
   void look_up(std::map<std::string, std::string> settings);
+  void try_addresses(const std::vector<std::string>& addresses, const std::string& alias);
   void add_rival(const Command& command);
   void on_line(int rival, std::string_view line);
   void on_end(int rival, const ProcessEnd& end);

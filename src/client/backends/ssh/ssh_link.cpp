@@ -157,6 +157,7 @@ class SshLink final : public ConversationLink {
         race_(loop, process_,
               {.log_in = std::bind_front(&SshLink::connect, this),
                .let_finish = std::bind_front(&SshLink::let_login_finish, this),
+               .on_refused = std::bind_front(&SshLink::on_other_address_refused, this),
                .winner = process_handlers()}),
         other_login_(loop) {}
 
@@ -254,7 +255,13 @@ class SshLink final : public ConversationLink {
     process_ = std::move(*process);
     logging_in_ = true;
     since_ = seconds_of_boot();
+    other_refusal_.reset();
     race_.start(std::move(argv));
+  }
+
+  void on_other_address_refused(const ProcessEnd& end) {
+    backoff_->failed(end.error_text);
+    other_refusal_ = end;
   }
 
   void let_login_finish(const std::unique_ptr<LineProcess>& process) {
@@ -452,7 +459,8 @@ class SshLink final : public ConversationLink {
       backoff_->failed(end.error_text);
       login_timed_out_ = is_ssh_timeout(end.error_text);
     }
-    Error why = explain_ssh_end(options_.target, end,
+    const bool was_refused_elsewhere = !has_output && login_timed_out_ && other_refusal_;
+    Error why = explain_ssh_end(options_.target, was_refused_elsewhere ? *other_refusal_ : end,
                                 conversation_ ? "" : std::string_view(finder_->last_noise()));
     // The remote command prints an empty line, and then exits silently if it cannot run dd.
     if (!conversation_ && end.exit_status == 1) {
@@ -473,6 +481,7 @@ class SshLink final : public ConversationLink {
   std::optional<GreetingFinder> finder_;
   std::unique_ptr<LineProcess> process_;
   LoginRace race_;
+  std::optional<ProcessEnd> other_refusal_;  // This is reported if the first login times out.
   std::optional<LoginBackoff> backoff_;
   bool logging_in_ = false;  // ssh is running, and no line has come from the server yet.
   bool login_timed_out_ = false;

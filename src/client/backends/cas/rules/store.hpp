@@ -89,6 +89,9 @@ class CasStore {
   // Lists the keys of locks. The first cursor is empty. A key may be listed twice.
   virtual void list(const std::string& cursor, Handler<Page> handler) = 0;
 
+  // This client is about to use a lease. The store may begin what has to precede its first write.
+  virtual void prepare_for_writes() {}
+
   // This is called at most once. The store keeps listening across reconnections.
   virtual void listen(const std::string& mailbox, Listener listener) = 0;
   // Runs the checks of `dex-lock doctor`.

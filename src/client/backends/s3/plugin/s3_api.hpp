@@ -22,6 +22,7 @@ class S3Api {
   void call(S3Request request, Handler handler) {
     send(std::make_shared<Call>(Call{std::move(request), std::move(handler)}));
   }
+  void expect_calls(std::size_t concurrent) { pool_.connect_ahead(concurrent); }
   [[nodiscard]] const S3Address& address() const { return address_; }
   // Describes a response that the caller has no use for.
   [[nodiscard]] Error error_of(const HttpResponse& response) const;

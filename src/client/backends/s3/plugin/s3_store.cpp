@@ -13,6 +13,8 @@ namespace dexlock {
 namespace {
 
 constexpr int kS3Racers = 8;
+// The probe's two writes overlap with the read of the lock.
+constexpr std::size_t kS3FirstCalls = 3;
 
 // Stores or finds the result of a probe, so that a new link does not delay a renewal with another.
 std::optional<EtagForm> cached_s3_proof(const std::string& address, std::optional<EtagForm> form) {
@@ -44,6 +46,16 @@ class S3Store final : public CasStore, private Bucket {
       cached_s3_proof(address_, form);
       keys_.write(change, handler);
     }));
+  }
+
+  // If this probe fails, the first write starts another one.
+  void prepare_for_writes() override {
+    if (!keys_.has_proof()) {
+      api_.expect_calls(kS3FirstCalls);
+      keys_.with_proof([this](const Result<EtagForm>& form) {
+        cached_s3_proof(address_, form ? std::optional(*form) : std::nullopt);
+      });
+    }
   }
 
   void list(const std::string& cursor, Handler<Page> handler) override {

@@ -32,6 +32,8 @@ class BucketKeys {
     }
   }
 
+  [[nodiscard]] bool has_proof() const { return form_.has_value(); }
+
   void read(const std::string& key, const CasStore::Handler<CasRead>& handler) {
     bucket_.get(key, unless_failed(handler, [handler](const BucketObject& seen) {
                   handler(seen.is_tombstone() ? CasRead{}

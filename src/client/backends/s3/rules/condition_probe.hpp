@@ -30,7 +30,7 @@ class ConditionProbe {
 
   void read() {
     if (++rounds_ > kRoundsMax) {
-      refuse("rejects conditional writes whose condition holds");
+      handler_(unsafe_server("rejects conditional writes whose condition holds"));
       return;
     }
     bucket_.get(kKey, unless_failed(handler_, [this](const BucketObject& seen) {
@@ -56,14 +56,26 @@ class ConditionProbe {
     });
   }
 
+  // Both conditions are false whatever the other write does, so the two are sent together.
   void expect_refusals(const std::string& wrong_etag, EtagForm form) {
-    const auto on_replaced = [this, form](bool is_written) {
-      is_written ? refuse("ignores If-Match in conditional writes") : handler_(form);
-    };
-    put({}, form, kUnproven, [=, this](bool is_written) {
-      is_written ? refuse("ignores If-None-Match in conditional writes")
-                 : put(wrong_etag, form, kUnproven, on_replaced);
-    });
+    open_writes_ = 2;
+    verdict_ = form;
+    expect_refusal({}, form, "If-None-Match");
+    expect_refusal(wrong_etag, form, "If-Match");
+  }
+
+  void expect_refusal(const std::string& etag, EtagForm form, const std::string& header) {
+    bucket_.put_text(kKey, etag, form, kUnproven,
+                     [this, header](const Result<CasWritten>& written) {
+                       if (written && *written) {
+                         verdict_ = unsafe_server("ignores " + header + " in conditional writes");
+                       } else if (!written && verdict_) {
+                         verdict_ = std::unexpected(written.error());
+                       }
+                       if (--open_writes_ == 0) {
+                         handler_(verdict_);
+                       }
+                     });
   }
 
   void put(const std::string& etag, EtagForm form, const std::string& text,
@@ -73,16 +85,18 @@ class ConditionProbe {
         unless_failed(handler_, [then](const CasWritten& written) { then(written.has_value()); }));
   }
 
-  void refuse(const std::string& why) {
-    handler_(
-        fail(Errc::bad_config, "the server " + why +
-                                   ", so it cannot keep locks safely; use a server that docs/s3.md "
-                                   "lists, and check that no proxy changes the requests"));
+  static std::unexpected<Error> unsafe_server(const std::string& why) {
+    return fail(Errc::bad_config,
+                "the server " + why +
+                    ", so it cannot keep locks safely; use a server that docs/s3.md "
+                    "lists, and check that no proxy changes the requests");
   }
 
   Bucket& bucket_;
   const CasStore::Handler<EtagForm> handler_;
   int rounds_ = 0;
+  int open_writes_ = 0;
+  Result<EtagForm> verdict_;
 };
 
 }  // namespace dexlock

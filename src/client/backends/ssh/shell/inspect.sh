@@ -12,11 +12,11 @@ tell_facts() {
     case $unit$head in k*|*Inodes*) ;; *) pair=;; esac;
     case $pair in :*|*:|*[!0-9:]*|'') pair=-:-;; esac; facts="$facts ${pair%:*} ${pair#*:}"; done;
   read_line /proc/uptime; uptime=${line%% *}; facts="$facts ${uptime:--}";
-  if test -n "${incarnation-}" && closed; then is_word "$line" || line=elsewhere; facts="$facts $line"; fi;
+  if test -n "$incarnation" && closed; then is_word "$line" || line=elsewhere; facts="$facts $line"; fi;
   answer=$facts; };
 
 # Creates the kind of store that the first lock would, in a temporary directory with the name $1.  That directory stays until
-# the next test, so another server that shares $dir finds it.  Only a native store is hindered by a hidden file in $root.
+# the next test, so another server that shares $dir finds it.  Only a native store refuses a $root with a hidden file.
 rehearse() {
   is_native=; test "$native" != 1 || ! has dex-lock || is_native=1; one=$dir/.dex-lock-test.$1;
   if test -n "$is_native" && test "$place" = "$root"; then one=$dir.test.$1;
@@ -34,8 +34,8 @@ rehearse() {
 # Takes the steps of a new lock in a temporary directory.  Where there is no store, it only checks the permission to create
 # one, unless the client has set $rehearsal.
 try_write() {
-  if test -z "${incarnation-}"; then answer=ok; test -z "${stage-}" || rm -rf "$stage";
-    if test ! -w "$dir"; then answer='! write'; elif test -n "${rehearsal-}"; then rehearse "$rehearsal"; fi;
+  if test -z "$incarnation"; then answer=ok; test -z "$stage" || rm -rf "$stage";
+    if test ! -w "$dir"; then answer='! write'; elif test -n "$rehearsal"; then rehearse "$rehearsal"; fi;
     rehearsal=; return; fi;
   find_floor || return; new_scratch; answer='! write';
   for file in "$dir/$active" "$staging"; do test ! -d "$file" || test -w "$file" || return; done;
