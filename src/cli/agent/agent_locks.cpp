@@ -437,8 +437,11 @@ void AgentLocks::use_lease(AgentId id, AgentId lock, std::string event,
   });
 }
 
+// A renewal that succeeds at the last moment must still reach the program before its deadline.
 void AgentLocks::look_later(AgentId id, const Lock& lock) {
-  const nanoseconds period = nanoseconds(lock.timeout) / kLooks;
+  const nanoseconds usual = nanoseconds(lock.timeout) / kLooks;
+  const nanoseconds period =
+      std::clamp<nanoseconds>(lock.lease->remaining() / 3, usual / 32, usual);
   const nanoseconds due = boot_time() + period;
   const nanoseconds step = period / kLooksTogether;
   looks_.emplace(due - due % step + step, id);
