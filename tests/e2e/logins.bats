@@ -63,3 +63,15 @@ END
     'mount --bind "$0" /etc/hosts && exec dex-lock run x -- true' "$BATS_TEST_TMPDIR/hosts"
   [ -e "$BATS_TEST_TMPDIR/second" ]
 }
+
+@test "the server's banner is not quoted as the cause of an error" {
+  echo 'All activity is logged.' >"$BATS_TEST_TMPDIR/banner"
+  echo "Banner $BATS_TEST_TMPDIR/banner" >>"$SSHD_DIR/1/sshd_config"
+  sshd_stop 1
+  sshd_start 1
+  run -0 ssh -F "$SSHD_DIR/ssh_config" -o LogLevel=INFO s1 true
+  [[ $output == *'is logged'* ]]
+  echo 'exit 1' | server_profile 1
+  run -1 within 60 get-lock x
+  [[ $output == *"s1: the remote command exited with status 1; check"* ]]
+}

@@ -449,9 +449,11 @@ void ServerQueries::enforce_limit(std::size_t index) {
     if (limits_.is_live && !one.connected) {
       connections_[index].set_aside(false, [] {});
     }
-    drop(index, fmt::format("{} within {:g} s{}",
+    const bool has_chosen_limit = limits_.is_strict && !limits_.is_live && one.opening;
+    drop(index, fmt::format("{} within {:g} s{}{}",
                             one.opening ? "no handshake from a lock server" : "no answer",
-                            std::chrono::duration<double>(limit).count(), cause));
+                            std::chrono::duration<double>(limit).count(), cause,
+                            has_chosen_limit ? "; if it is only slow, raise --patience" : ""));
     return;
   }
   const milliseconds gap = std::min(limit, limits_.grace.value_or(limit)) / kSamplesPerLimit;

@@ -126,8 +126,8 @@ void LoginRace::try_addresses(const std::vector<std::string>& addresses, const s
   }
   if (addresses.size() == 2) {
     timer_.expires_after(kLoginRaceDelay);
-    timer_.async_wait(alive_.only(
-        [this, log_in_at, first = addresses.front()](auto /*error*/) { log_in_at(first); }));
+    timer_.async_wait(
+        alive_.only([log_in_at, first = addresses.front()](auto /*error*/) { log_in_at(first); }));
   }
 }
 

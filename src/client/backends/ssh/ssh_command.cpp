@@ -164,8 +164,13 @@ std::string clean_line(std::string_view line) {
 }
 
 bool is_chatter(std::string_view line) {
-  constexpr std::string_view starts[] = {
-      "debug1:", "debug2:", "debug3:", "Pseudo-terminal will not", "Warning: Permanently added"};
+  constexpr std::string_view starts[] = {"debug1:",
+                                         "debug2:",
+                                         "debug3:",
+                                         "Pseudo-terminal will not",
+                                         "Warning: Permanently added",
+                                         "Transferred: ",
+                                         "Bytes per second"};
   return line.empty() || std::ranges::all_of(line, [](char c) { return c == '@' || c == '*'; }) ||
          std::ranges::any_of(starts,
                              [&](std::string_view start) { return line.starts_with(start); });
@@ -207,9 +212,17 @@ std::string in_brackets(std::string_view quoted) {
   return quoted.empty() ? std::string() : fmt::format(" ({})", quoted);
 }
 
+// What precedes a successful login is only the server's banner.
+std::string_view after_login(std::string_view error_text) {
+  const std::size_t login = error_text.rfind("Authenticated to ");
+  return login == std::string_view::npos
+             ? error_text
+             : error_text.substr(std::min(error_text.find('\n', login), error_text.size()));
+}
+
 // The last words on both streams: a login gives its reason on either.
 std::string last_words(std::string_view printed, std::string_view error_text) {
-  const std::string error = last_line(error_text, "");
+  const std::string error = last_line(after_login(error_text), "");
   return printable_ssh_text(printed) + (printed.empty() || error.empty() ? "" : "; ") + error;
 }
 
@@ -340,7 +353,7 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
   option(fmt::format(
       "ServerAliveCountMax={}",
       std::max<std::int64_t>(3, std::min(silence_limit, kConnectTimeoutMax).count() / 5)));
-  option("LogLevel=INFO");
+  option("LogLevel=VERBOSE");
   option("ControlMaster=no");
   for (const char* const word : {"-T", "-a", "-x", "--"}) {
     argv.emplace_back(word);
@@ -365,7 +378,7 @@ Error explain_ssh_end(const SshTarget& target, const ProcessEnd& end, std::strin
                         server, end.signal, signal_name(end.signal))};
   }
   if (end.exit_status == kSshOwnFailure) {
-    if (auto explained = explain_own_failure(target, server, end.error_text)) {
+    if (auto explained = explain_own_failure(target, server, after_login(end.error_text))) {
       return *std::move(explained);
     }
     return {Errc::no_quorum,

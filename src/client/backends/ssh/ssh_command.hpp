@@ -36,12 +36,14 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt);
 //   fixed  -o BatchMode=yes -o ClearAllForwardings=yes [-p PORT]
 //   sshopt
 //   defaults, unless sshopt said otherwise
-//          -o ConnectTimeout -o ServerAliveInterval=5 -o ServerAliveCountMax=3 -o LogLevel=INFO
+//          -o ConnectTimeout -o ServerAliveInterval=5 -o ServerAliveCountMax=3
+//          -o LogLevel=VERBOSE
 //          -o ControlMaster=no
 //   fixed  -T -a -x -- USER_HOST REMOTE_COMMAND
 // ClearAllForwardings: a LocalForward for this host in the user's configuration would fail the
 // second connection. It does not reach ProxyJump or ProxyCommand, which run an ssh of their own.
-// LogLevel=INFO: at a lower level, a failure of a jump host looks like one of the server.
+// LogLevel=VERBOSE: at a lower level, a failure of a jump host looks like one of the server, or the
+// server's banner looks like an error message.
 // ControlMaster=no: a running master is used, but this connection, which may be killed any time,
 // never becomes the master of the user's other sessions.
 //

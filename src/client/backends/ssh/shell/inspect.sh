@@ -21,15 +21,15 @@ rehearse() {
   is_native=; test "$native" != 1 || ! has dex-lock || is_native=1; one=$dir/.dex-lock-test.$1;
   if test -n "$is_native" && test "$place" = "$root"; then one=$dir.test.$1;
     test "$(stat -c %d "$dir")" = "$(stat -c %d "$dir/..")" ||
-      { answer="! refused $dir is a mount point; set remote_path to a directory inside it"; return; }; fi;
+      { answer="! refused $dir is a mount point. Set remote_path to a directory inside it"; return; }; fi;
   mkdir "$one" || { answer='! write'; test ! -d "$one" || answer='! shared'; return; };
-  stage=$one; trap 'rm -rf "$stage"' 0; trap 'exit 1' 1 13 15;
+  stage=$one; trap 'rm -rf "$stage"' 0; trap 'exit 1' HUP PIPE TERM;
   if test -n "$is_native"; then one=$(dex-lock acceptor --stdio "$stage/s" < /dev/null 2>&1); one=${one%%"$newline"*};
     case $one in 'dex-lock 1 lmdb '*) ;;
     *"$stage/s"*) answer="! refused $root${one#*"$stage/s"}";;
     *) answer="! refused its dex-lock cannot create a store: ${one#dex-lock 1 error }";; esac;
   else case $(mkdir "$stage/a" && cd "$stage" && try_renames) in ok) ;; mv) answer='! unsafe mv';; ln) answer='! unsafe ln';;
-    *) answer="! refused cannot create files and hard links in $dir; set remote_path to a local disk with free space";; esac; fi; };
+    *) answer="! refused cannot create files and hard links in $dir. Set remote_path to a local disk with free space";; esac; fi; };
 
 # Takes the steps of a new lock in a temporary directory.  Where there is no store, it only checks the permission to create
 # one, unless the client has set $rehearsal.

@@ -24,7 +24,9 @@
 # hence before any sealing (mv root/ID... root/sealed.ID...).  Nobody waits for anybody, so nobody can block.
 
 # shellcheck disable=SC2154  # the assignments
-LC_ALL=C; export LC_ALL; IFS=' '; set -fu; temps=0 tested= incarnation= stage= rehearsal=
+LC_ALL=C; export LC_ALL; IFS=' '; set -fu; temps=0 tested=
+# shellcheck disable=SC2034  # The login environment must not set these for inspect.sh.
+incarnation='' stage='' rehearsal=
 newline='
 '
 die() { printf '%s\n' "dex-lock 1 error $*" | { read -r line; printf '%s\n' "$line"; }; exit 1; }

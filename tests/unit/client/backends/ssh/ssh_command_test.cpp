@@ -46,7 +46,7 @@ TEST_F(SshCommand, HasFixedOptionsAroundTheUsersAndDefaultsBehindThem) {
                        "-o",
                        "ServerAliveCountMax=3",
                        "-o",
-                       "LogLevel=INFO",
+                       "LogLevel=VERBOSE",
                        "-o",
                        "ControlMaster=no",
                        "-T",
