@@ -31,6 +31,10 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        with:
+          init-shell: none
       - name: Test the change
         if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: .ci/run
@@ -41,6 +45,10 @@ jobs:
   platforms:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/platforms.yml
+
+  release-files:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/release-files.yml
 
   # The macOS program is built on Linux, with the same script as the programs that are released.
   build-macos:

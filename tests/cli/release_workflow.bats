@@ -15,7 +15,7 @@ teardown() {
 
 step() { # NAME TAG
   local script
-  script=$(sed -n "/- name: $1/,/^      - / s/^ \{10\}//p" "$TOP/.github/workflows/release.yml")
+  script=$(sed -n "/- name: $1/,/^      - / s/^ \{10\}//p" "$TOP"/.github/workflows/release{-files,}.yml)
   GITHUB_REF_NAME=$2 sh -ec "${script:?}"
 }
 
