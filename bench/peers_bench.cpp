@@ -215,9 +215,9 @@ void cycles_in_programs(const Order& order) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
   const Cpu cpu(order, [&] { return cpu_of(programs); });
-  progress.cycles = 0;
+  const std::size_t before = progress.cycles;
   std::this_thread::sleep_for(order.length);
-  cpu.say_for(progress.cycles);
+  cpu.say_for(progress.cycles - before);
   progress.over = true;
   for (const pid_t pid : programs) {
     int status = 0;
@@ -225,6 +225,7 @@ void cycles_in_programs(const Order& order) {
       throw std::runtime_error("a program failed");
     }
   }
+  say("all_cycles", static_cast<double>(progress.ready + progress.cycles));
 }
 
 // Two requests to each server are a cycle. `under_way`: so many clients share their connections.

@@ -103,11 +103,6 @@ def queue_lengths(ours: Service, lengths: list[int], programs: int, seconds: flo
             bound("%d waiters, largest lead, s" % length, figures["largest_lead"], LEAD_TOLERANCE)
 
 
-def handovers_of_peer(peer: Service, waiters: int, seconds: float) -> Figures:
-    peer.measure("handoffs", seconds, 16)  # A Java server is slow until its code has been compiled.
-    return peer.measure("handoffs", seconds, waiters)
-
-
 def queue_of_peers(ours: Service, peers: list[Service], waiters: int, seconds: float) -> None:
     print("\nhandovers of one lock, %d waiters" % waiters)
     columns = [*RATE_COLUMNS, ("most between", "most_between", "%.0f")]
@@ -115,7 +110,7 @@ def queue_of_peers(ours: Service, peers: list[Service], waiters: int, seconds: f
     rates = [print_measured(title, columns, handovers, ours, waiters, programs, seconds).get("per_second", 0)
              for title, programs in (("dex-lock, one process", 1),
                                      ("dex-lock, %d processes" % SPREAD, min(SPREAD, waiters)))]
-    results = [print_measured(peer.title, columns, handovers_of_peer, peer, waiters, seconds) for peer in peers]
+    results = [print_measured(peer.title, columns, peer.measure, "handoffs", seconds, waiters) for peer in peers]
     for peer, figures in zip(peers, results):
         if figures.get("per_second"):
             bound("ratio of the slower to " + peer.title, min(rates) / figures["per_second"], 3, more=True)

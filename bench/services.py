@@ -12,6 +12,8 @@ import sys
 import tempfile
 import threading
 import time
+import urllib.request
+from typing import TypeVar
 
 FIXTURES = pathlib.Path(__file__).resolve().parents[1] / "tests/servers"
 SERVERS = 3
@@ -177,14 +179,18 @@ class Service:
                    for path in (self.directory / str(number)).rglob("*") if path.is_file())
 
     def measure_memory(self, locks):
-        before = *self.memory(), self.stored()
+        before = self.memory()
         holder = self.begin("hold", locks)
         try:
-            after = *self.memory(), self.stored()
+            after = self.memory()
         finally:
             holder.communicate()
         return {key: (end - begin) / locks
-                for key, end, begin in zip(("private", "mapped", "stored"), after, before)}
+                for key, end, begin in zip(("private", "mapped"), after, before)}
+
+    def requests(self) -> int:
+        """Returns how many requests the servers have answered, or 0 if they do not count them."""
+        return 0
 
     def command(self):
         """Words and environment of a command that runs `true` under a lock."""
@@ -203,13 +209,21 @@ class DexLock(Service):
     client = "the installed library's interface"
 
     def start_servers(self):
+        self.ports, self.metrics_ports = (ports := free_ports(2 * SERVERS))[:SERVERS], ports[SERVERS:]
         for number, port in enumerate(self.ports):
             self.start_server(number, port)
+
+    def requests(self) -> int:
+        pages = [urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+            "http://127.0.0.1:%d/metrics" % port).read().decode() for port in self.metrics_ports]
+        return sum(int(line.split()[-1]) for page in pages for line in page.splitlines()
+                   if line.startswith("dexlock_requests_total"))
 
     def start_server(self, number: int, port: int) -> None:
         home = self.directory / str(number)
         path = os.path.dirname(os.path.abspath(self.bench)) + os.pathsep + os.environ["PATH"]
-        self.spawn(number, [FIXTURES / "native", "run", home / "store", "-q", "--listen", "tcp://127.0.0.1:%d" % port],
+        self.spawn(number, [FIXTURES / "native", "run", home / "store", "-q", "--listen", "tcp://127.0.0.1:%d" % port,
+                            "--metrics", "127.0.0.1:%d" % self.metrics_ports[number]],
                    env=dict(os.environ, PATH=path))
 
     def environment(self):
@@ -219,9 +233,12 @@ class DexLock(Service):
         return run_true(self.bench), self.environment()
 
 
-def fresh(ours: Service, name: str, cleaning: contextlib.ExitStack) -> DexLock:
+AnyService = TypeVar("AnyService", bound=Service)
+
+
+def fresh(ours: AnyService, name: str, cleaning: contextlib.ExitStack) -> AnyService:
     """Servers without the locks of earlier rows."""
-    servers = DexLock(ours.bench, pathlib.Path(tempfile.mkdtemp(prefix=name, dir=ours.directory)))
+    servers = type(ours)(ours.bench, pathlib.Path(tempfile.mkdtemp(prefix=name, dir=ours.directory)))
     cleaning.callback(servers.stop)
     servers.start()
     if servers.why_not is not None:
