@@ -89,9 +89,26 @@ class SimulatedCasStore : public CasStore {
   ~SimulatedCasStore() override { server_.stop_listening(listener_); }
 
   void read(const std::string& key, Handler<CasRead> handler) override {
-    call<CasRead>(std::move(handler), [&server = server_, plant = sim_.plant, key] {
+    const auto early = key == kCasRootKey ? std::exchange(early_, nullptr) : nullptr;
+    const auto on_result = [early, handler = std::move(handler)](Result<CasRead> seen) {
+      if (early && early->seen && seen) {
+        early->on_read(*early->seen);
+      }
+      handler(std::move(seen));
+    };
+    call<CasRead>(on_result, [&server = server_, plant = sim_.plant, key, early] {
+      if (early && early->on_read) {
+        early->seen = server.read(early->key);
+      }
       return plant == Plant::none ? server.read(key) : with_planted_error(plant, server.read(key));
     });
+  }
+
+  void read_with_root(const std::string& key,
+                      const std::function<void(CasRead)>& on_read) override {
+    if (const auto early = unanswered_early_.lock(); early && !early->on_read) {
+      *early = {key, on_read};
+    }
   }
 
   void write(CasWrite change, Handler<CasWritten> handler) override {
@@ -189,6 +206,15 @@ class SimulatedCasStore : public CasStore {
   CasServer& server_;
 
  private:
+  // The first read of the root takes another key along, if that is named before the read arrives.
+  struct EarlyRead {
+    std::string key;
+    std::function<void(CasRead)> on_read;
+    std::optional<CasRead> seen = {};
+  };
+
+  std::shared_ptr<EarlyRead> early_ = std::make_shared<EarlyRead>();
+  std::weak_ptr<EarlyRead> unanswered_early_ = early_;
   CasCallOrder order_;
   std::deque<std::function<void()>> unsent_;
   std::uint64_t listener_ = 0;
@@ -214,6 +240,7 @@ class SimulatedS3Store final : public SimulatedCasStore, private Bucket {
       keys_.write(change, handler);
     }));
   }
+  void read_with_root(const std::string&, const std::function<void(CasRead)>&) override {}
   void prepare_for_writes() override {
     keys_.with_proof([this](const Result<EtagForm>& form) {
       *proven_ = form ? std::optional(*form) : *proven_;

@@ -42,7 +42,7 @@ class ForwardingLink : public Link {
   std::unique_ptr<ExternalAdmin> admin(const AdminWait& wait) override {
     return inner_->admin(wait);
   }
-  void prepare_for_lease() override { inner_->prepare_for_lease(); }
+  void prepare_for_lease(const std::string& name) override { inner_->prepare_for_lease(name); }
   std::uint64_t progress() const override { return inner_->progress(); }
   void watch(const Where& where, const std::string& name, const ClientId& client,
              AnswerHandler handler) override {

@@ -41,7 +41,7 @@ class Cluster {
 
   // A request waits until its server may vote. See RequestQueue for the replies.
   void request(std::shared_ptr<const Requester> requester, const Send& send) {
-    servers_.expect_lease(requester->lease);
+    servers_.expect_lease(requester->name, requester->lease);
     servers_[send.server].requests.request(std::move(requester), send);
   }
   void request(std::shared_ptr<const Requester> requester, std::size_t index,

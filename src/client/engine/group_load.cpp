@@ -43,6 +43,11 @@ GroupLoad::Duration GroupLoad::handover_delay() const {
   return std::max(reply_delay(), call + kFurtherCalls * (call - kIgnored));
 }
 
+GroupLoad::Duration GroupLoad::reply_jitter() const {
+  return of_fastest_majority(
+      [](const GroupServer& server) { return server.requests.limits().jitter(); });
+}
+
 GroupLoad::Duration GroupLoad::request_limit() const {
   return of_fastest_majority(
       [](const GroupServer& server) { return server.requests.limits().limit(Traffic::ordinary); });

@@ -23,6 +23,8 @@ class GroupLoad {
   [[nodiscard]] Duration handover_delay() const;
   // Returns the time after which a request is overdue.
   [[nodiscard]] Duration request_limit() const;
+  // Returns how much the delay of replies varies. A single erratic server does not raise it.
+  [[nodiscard]] Duration reply_jitter() const;
   // Returns how many holders with this lease can all renew one lock in time, if that is limited.
   [[nodiscard]] std::optional<std::size_t> holders_that_can_renew(Duration lease) const;
 

@@ -120,8 +120,9 @@ class Link {
   // The server has denied a request. A link whose credentials belong to the connection goes down
   // if their files have changed.
   virtual void on_denied() {}
-  // This client is about to use a lease. The link may begin what has to precede its first write.
-  virtual void prepare_for_lease() {}
+  // This client is about to use a lease on this lock. The link may begin what has to precede the
+  // first write. This can be called at any time, even before open().
+  virtual void prepare_for_lease(const std::string& /*name*/) {}
   // This number changes while a long answer, such as a list of names, is still arriving.
   [[nodiscard]] virtual std::uint64_t progress() const { return 0; }
 

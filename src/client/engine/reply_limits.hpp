@@ -28,6 +28,10 @@ class ReplyLimits {
   // renewal restores the limit for renewals.
   void measure(const PendingRequest& answered, SteadyTime now) {
     const Duration took = now - answered.sent_at;
+    // As in TCP, these are moving averages of the delay and of its deviation.
+    const Duration deviation = mean_ == Duration() ? Duration() : took - mean_;
+    mean_ = mean_ == Duration() ? took : mean_ + deviation / 8;
+    jitter_ += (std::chrono::abs(deviation) - jitter_) / 4;
     for (const Traffic traffic : {Traffic::ordinary, Traffic::renewal}) {
       auto& [delay, slowest_kind] = estimates_[std::to_underlying(traffic)];
       const bool is_comparable = answered.kind == slowest_kind ||
@@ -40,6 +44,7 @@ class ReplyLimits {
   [[nodiscard]] Duration reply_delay() const {
     return std::max(delay_of(Traffic::ordinary).value(), call_delay_.value());
   }
+  [[nodiscard]] Duration jitter() const { return jitter_; }
   [[nodiscard]] Duration limit(Traffic traffic) const {
     return std::max(delay_of(traffic).limit(usual_), kCallsPerRequestMax * call_delay_.value());
   }
@@ -65,6 +70,8 @@ class ReplyLimits {
   Duration usual_;
   const ReplyDelay& call_delay_;
   std::array<Estimate, 2> estimates_;
+  Duration mean_{};
+  Duration jitter_{};
 };
 
 }  // namespace dexlock

@@ -16,8 +16,10 @@ constexpr std::uint32_t kOverdueDoublings = 6;
 constexpr std::chrono::seconds kSecondChancePeriod{10};
 // ssh gives up on a silent server after 10 s, and reports that like any other failure.
 constexpr std::chrono::seconds kFailureByTimeout{9};
-// Even in a hurry, a handshake gets this long.
+// Even in a hurry, a handshake gets this long. Unfinished logins are a burden for a server, and TCP
+// repeats a lost connection request after 1 and 3 seconds by itself.
 constexpr std::chrono::seconds kShortestHandshakeLimit{1};
+constexpr std::chrono::seconds kShortestLoginLimit{4};
 constexpr int kRepliesPerHandshakeMax = 12;
 constexpr std::chrono::seconds kLastChance{4};
 
@@ -108,8 +110,15 @@ void ServerConnection::reopen() {
     set_aside(false, [] {});
   }
   state_.link->close();
+  open_link();
+}
+
+void ServerConnection::open_link() {
   state_.link->open();
   state_.is_from_pool = state_.link->is_from_pool();
+  if (!settings_.first_lock.empty()) {
+    state_.link->prepare_for_lease(settings_.first_lock);
+  }
 }
 
 SteadyTime::duration ServerConnection::time_left() const {
@@ -129,13 +138,14 @@ void ServerConnection::meet_deadline() {
   const auto pause = hurried_pause(time_left());
   if (state_.opening) {
     // If the logins are only slow, a third one would add to the server's load.
-    if (overdue_attempt_.link && usual_handshake_.count() == 0 &&
-        !capabilities().reconnects_cheaply) {
+    const bool is_costly = overdue_attempt_.link && !capabilities().reconnects_cheaply;
+    if (is_costly && usual_handshake_.count() == 0) {
       return;
     }
-    const auto limit = std::max<SteadyTime::duration>({pause, kShortestHandshakeLimit,
-                                                       ReplyDelay::kTolerance * usual_handshake_,
-                                                       kRepliesPerHandshakeMax * known_delay_});
+    const auto least = is_costly ? kShortestLoginLimit : kShortestHandshakeLimit;
+    const auto limit =
+        std::max<SteadyTime::duration>({pause, least, ReplyDelay::kTolerance * usual_handshake_,
+                                        kRepliesPerHandshakeMax * known_delay_});
     state_.greeting_due = std::min(state_.greeting_due, state_.opened + limit);
   } else {
     state_.next_attempt = std::min(state_.next_attempt, state_.opened + pause);
@@ -150,8 +160,7 @@ void ServerConnection::open() {
   // An overdue attempt stays open, so an earlier delay need not postpone the next attempt.
   state_.greeting_due = state_.opened + ReplyDelay(settings_.assumed_delay).limit(kGreetingLimit);
   meet_deadline();
-  state_.link->open();
-  state_.is_from_pool = state_.link->is_from_pool();
+  open_link();
 }
 
 void ServerConnection::open_again_for(SteadyTime::duration limit) {

@@ -87,6 +87,7 @@ class ServerConnection {
   [[nodiscard]] std::unique_ptr<Link> make_current_link();
   void on_link_down(std::uint64_t link_id, Error why);
   void reopen();
+  void open_link();
   void meet_deadline();
   [[nodiscard]] SteadyTime::duration time_left() const;
 

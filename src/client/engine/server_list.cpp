@@ -82,11 +82,12 @@ bool ServerList::takes_many_beats() const {
          std::ranges::none_of(servers_, &RequestQueue::refuses_many_beats, &GroupServer::requests);
 }
 
-void ServerList::expect_lease(std::chrono::nanoseconds lease) {
+void ServerList::expect_lease(const std::string& name, std::chrono::nanoseconds lease) {
   if (lease > settings_.longest_lease &&
       std::exchange(settings_.longest_lease, lease).count() == 0) {
+    settings_.first_lock = name;
     for (GroupServer& server : servers_) {
-      server.state.link->prepare_for_lease();
+      server.state.link->prepare_for_lease(name);
     }
   }
 }

@@ -89,7 +89,7 @@ class ServerList {
   [[nodiscard]] bool pushes() const { return all_servers(config(), &Capabilities::notifies); }
 
   // These two extend the time limits, for a long lease and for servers that are known to be slow.
-  void expect_lease(std::chrono::nanoseconds lease);
+  void expect_lease(const std::string& name, std::chrono::nanoseconds lease);
   void assume_delay(std::chrono::milliseconds delay);
   [[nodiscard]] std::chrono::nanoseconds longest_lease() const { return settings_.longest_lease; }
 

@@ -23,7 +23,7 @@ class GatewayOperation final : public LockOperation {
         began_(now()) {}
 
   Result<GatewayReply> run() {
-    cluster().servers().expect_lease(call_.timeout);
+    cluster().servers().expect_lease(name(), call_.timeout);
     TRY(await([this] { end_step(); }, {}));
     group_ = cluster().group()->id;
     if (!call_.group.empty() && call_.group != group_) {

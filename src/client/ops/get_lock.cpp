@@ -76,7 +76,7 @@ class GetLock final : public LockOperation {
     const Instant began = now();
     renews_ = lock_.is_held_at(began);
     limit_ = limit(began);
-    cluster().servers().expect_lease(options_.timeout);
+    cluster().servers().expect_lease(name(), options_.timeout);
     if (!is_strict_) {
       delay_.emplace(cluster(), lock_);
     }

@@ -32,7 +32,7 @@ void LeaseKeeper::acquire(Completion<void> done) {
   if (!wait_.start(std::move(done))) {
     return;
   }
-  request_.cluster.servers().expect_lease(request_.options.timeout);
+  request_.cluster.servers().expect_lease(request_.name(), request_.options.timeout);
   request_.engine.enter(*this);
   if (!request_.driver) {
     on_change(0);  // What is already known about the servers may decide the request.

@@ -31,7 +31,7 @@ class LockOperation : public AsyncOperation, private Engine::User {
     std::function<void()> on_change = {};             // The state of a server has changed.
     bool ends_if_hopeless = false;
     bool ends_if_refused = false;  // This is implied by `ends_if_hopeless`.
-    Nanoseconds silence{};  // See OperationDeadline.
+    Nanoseconds silence{};         // See OperationDeadline.
     // For this long, servers that time out do not make the step hopeless. A limit that may grow
     // also lasts this long if the first handshakes are still awaited.
     Nanoseconds awaits_slow_servers{};

@@ -36,7 +36,7 @@ class PoolRead final : public AsyncOperation {
         locks_.options.wait ? options_now().wait.value_or(milliseconds(0)) : kLongestPoolRead;
     const TimeLimit limit(std::clamp(left, kShortestPoolRead, kLongestPoolRead),
                           locks_.options.wait ? left : milliseconds::max());
-    engine_.cluster().servers().expect_lease(locks_.options.timeout);
+    engine_.cluster().servers().expect_lease(locks_.names.front(), locks_.options.timeout);
     unanswered_ = records_.size();
     for (std::size_t at = 0; at < records_.size(); ++at) {
       reads_.push_back(start_read(engine_, locks_.names[at], limit,

@@ -111,7 +111,7 @@ class ReleaseLock final : public OwnerRelease {
     }
     const Nanoseconds lease = lock_.is_held_at(now()) ? lock_.saved.lease : Nanoseconds();
     const AssumedDelay delay(cluster(), lock_);
-    cluster().servers().expect_lease(lease);
+    cluster().servers().expect_lease(name(), lease);
     release(kShortestCall, lease, [this, delay](const Result<void>& released) {
       if (released) {
         lock_.state.forget(runtime().new_client_id());

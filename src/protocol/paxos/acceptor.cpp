@@ -5,6 +5,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/record/change.hpp"
+#include "protocol/record/job_client.hpp"
 
 namespace dexlock {
 namespace {
@@ -117,7 +118,8 @@ Step on(Durable& durable, SoftState& soft, const BootId&, const Fast& fast) {
                     durable.promised == durable.accepted && base.is_free() &&
                     base.reservations.empty();
   if (!open || durable.accepted.round >= kRoundMax || fast.others_wait ||
-      waited_for(soft, fast.asker) || comes_late(base, Epoch{durable.promised.epoch}, fast.asker)) {
+      waited_for(soft, fast.asker) || comes_late(base, Epoch{durable.promised.epoch}, fast.asker) ||
+      has_done_job(claim.client, base.done)) {
     return Step{.verdict = Verdict::low};
   }
   Change change = acquire(base, AcquireSpec{.claim = claim,

@@ -31,6 +31,12 @@ bool has_job_key(const ClientId& client, std::string_view key) {
   return std::string_view(client.text).ends_with(job_id_suffix(key));
 }
 
+bool has_done_job(const ClientId& client, const std::vector<DoneJob>& done) {
+  return is_job_client(client) && std::ranges::any_of(done, [&](const DoneJob& job) {
+           return has_job_key(client, job.key);
+         });
+}
+
 std::vector<Ticket> without_done_jobs(std::vector<Ticket> waiting,
                                       const std::vector<DoneJob>& done) {
   if (std::ranges::none_of(waiting,

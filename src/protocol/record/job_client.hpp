@@ -19,6 +19,8 @@ namespace dexlock {
 [[nodiscard]] bool is_job_client(const ClientId& client);
 [[nodiscard]] bool has_job_key(const ClientId& client, std::string_view key);
 
+[[nodiscard]] bool has_done_job(const ClientId& client, const std::vector<DoneJob>& done);
+
 // Returns `waiting` without the clients whose job is among `done`.
 [[nodiscard]] std::vector<Ticket> without_done_jobs(std::vector<Ticket> waiting,
                                                     const std::vector<DoneJob>& done);

@@ -16,11 +16,15 @@ namespace {
 constexpr std::int64_t kFastSpread = 6;
 constexpr Nanoseconds kShortestSpread = std::chrono::milliseconds(5);
 constexpr Nanoseconds kShortSpread = std::chrono::milliseconds(10);
+// On busy servers, a vote is often late, and a classic ballot would add to their load.
+constexpr std::int64_t kJittersAwaited = 8;
+constexpr Nanoseconds kLongestJitterWait = std::chrono::milliseconds(100);
 
 // For the last answers, when the attempt has taken `so_far`.
-Nanoseconds time_to_wait(Proposer::Wait wait, Nanoseconds so_far) {
+Nanoseconds time_to_wait(Proposer::Wait wait, Nanoseconds so_far, Nanoseconds jitter) {
   return wait == Proposer::Wait::brief
-             ? std::max(so_far / kFastSpread, std::clamp(so_far, kShortestSpread, kShortSpread))
+             ? std::max({so_far / kFastSpread, std::clamp(so_far, kShortestSpread, kShortSpread),
+                         std::min(kJittersAwaited * jitter, kLongestJitterWait)})
              : std::max(so_far, kShortSpread);
 }
 
@@ -147,7 +151,7 @@ SessionOutput Session::follow(std::size_t servers, Epoch epoch, Instant now) {
   SessionOutput output{.save = true};
   post(output, place_.follow(servers, now));
   if (auto* acquiring = std::get_if<Acquiring>(&task_)) {
-    acquiring->retries = acquiring->insists = false;  // it looks first
+    acquiring->retries = acquiring->insists = acquiring->tries_fast = false;  // it looks first
     acquiring->free_since.reset();
     acquiring->sleeps = false;
     // An outdated survivor may have voted for this request with a token that was already granted.
@@ -226,7 +230,7 @@ void Session::take(SessionOutput& output, ProposerOutput produced, Instant now) 
     last_heard_by_.reset();
   } else if (!last_heard_by_) {
     INVARIANT(attempt_started_.has_value());
-    last_heard_by_ = now.boot + time_to_wait(wait, now.boot - *attempt_started_);
+    last_heard_by_ = now.boot + time_to_wait(wait, now.boot - *attempt_started_, reply_jitter_);
   }
   if (produced.done) {
     on_done(output, *produced.done, now);

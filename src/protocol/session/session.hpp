@@ -264,6 +264,8 @@ class Session {
   // The new limit applies from the next time the lock is found to be held.
   void set_waiting_max(std::optional<std::size_t> limit) { setup_.waiting_max = limit; }
   void set_holders_max(std::size_t limit) { setup_.holders_max = limit; }
+  // The delays of the servers' replies have recently varied by this much.
+  void set_reply_jitter(Nanoseconds jitter) { reply_jitter_ = jitter; }
   void set_attempt_limit(Nanoseconds limit) { setup_.attempt_limit = limit; }
   // Returns true if this client waits for the lock in the queue.
   [[nodiscard]] bool in_line() const;
@@ -389,6 +391,7 @@ class Session {
   // session_agree.cpp: what others say by the record
   bool heed(SessionOutput& output, Instant now);
   void hear(SessionOutput& output, const Boxed<Plea>& plea, bool newer);
+  void skip_done_job(SessionOutput& output, const Record& record, Instant now);
   void give_up(SessionOutput& output, Event why, Instant now);
   [[nodiscard]] bool is_passed_over() const;
   void on_ticket_withdrawn(SessionOutput& output, Instant now);
@@ -431,6 +434,7 @@ class Session {
   std::optional<Nanoseconds> last_heard_by_;    // then the proposer goes on with a majority
   std::optional<Nanoseconds> pause_until_;
   Nanoseconds round_trip_{};  // of the latest phase that got its majority
+  Nanoseconds reply_jitter_{};
   std::uint32_t conflicts_ = 0;
 };
 

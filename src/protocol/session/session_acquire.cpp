@@ -28,11 +28,10 @@ SessionOutput Session::acquire(Patience patience, Instant now, bool all_up) {
   done_.reset();
   outcome_.reset();
   // Servers refuse a request for the client that had the lock last if it cannot name that grant.
-  task_ =
-      Acquiring{.patience = patience,
-                .since = now,
-                .op = draw_op(),
-                .tries_fast = setup_.fast_ballots && all_up && last_grant_ && setup_.job.empty()};
+  task_ = Acquiring{.patience = patience,
+                    .since = now,
+                    .op = draw_op(),
+                    .tries_fast = setup_.fast_ballots && all_up && last_grant_};
   SessionOutput output;
   place_.forget_ticket();
   if (patience == Patience::once && place_.saved()) {
@@ -129,6 +128,11 @@ void Session::on_grant(SessionOutput& output, const Chosen& chosen, Instant now)
     return;
   }
   INVARIANT(acquiring.sent.has_value());
+  // A server before version 0.5.0 also casts a fast vote for a job that has just been done.
+  if (is_done(chosen.value, setup_.job)) {
+    skip_done_job(output, chosen.value, now);
+    return;
+  }
   const Belief belief(*acquiring.sent, mine->terms.lease);
   task_ = Nothing{};
   if (mine->token <= setup_.known_token) {  // by a fast ballot: it asks nobody what was before
@@ -233,6 +237,7 @@ void Session::on_busy(SessionOutput& output, const Record& record, Instant now) 
 
 void Session::report_busy(SessionOutput& output, const Record& record, Instant now) {
   conflicts_ = 1;
+  std::get<Acquiring>(task_).tries_fast = false;
   const auto takeover = view_.takeover_wait(record, delay_of_rank(), now);
   Busy busy{record, is_kept_out(record) ? std::nullopt : takeover};
   drop_expired_reservations(busy.record, wall_time_);

@@ -28,8 +28,7 @@ bool Session::heed(SessionOutput& output, Instant now) {
     return false;
   }
   if (is_done(record, setup_.job)) {
-    const DoneJob* done = done_job(record, setup_.job);
-    give_up(output, AlreadyDone{done != nullptr ? *done : DoneJob{.key = setup_.job}}, now);
+    skip_done_job(output, record, now);
     return true;
   }
   const OpId latest = record.newer ? record.newer->op : OpId{};
@@ -47,6 +46,11 @@ void Session::hear(SessionOutput& output, const Boxed<Plea>& plea, bool newer) {
   if (setup_.listens && plea && plea->token >= token_ && heard_.insert(plea->op).second) {
     output.events.emplace_back(PleaHeard{*plea, newer});
   }
+}
+
+void Session::skip_done_job(SessionOutput& output, const Record& record, Instant now) {
+  const DoneJob* done = done_job(record, setup_.job);
+  give_up(output, AlreadyDone{done != nullptr ? *done : DoneJob{.key = setup_.job}}, now);
 }
 
 void Session::give_up(SessionOutput& output, Event why, Instant now) {

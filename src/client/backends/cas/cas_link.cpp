@@ -51,14 +51,12 @@ class CasLink final : public Link {
     wait_.emplace(*place_);
     read_root(
         [this](const Result<void>& done) { done ? check_first_use() : go_down(done.error()); });
-    if (handlers_.longest_wait && handlers_.longest_wait().count() > 0) {
-      prepare_for_lease();
-    }
   }
 
-  void prepare_for_lease() override {
+  void prepare_for_lease(const std::string& name) override {
     if (store_ && !options_.looks) {
       store_->prepare_for_writes();
+      locks_->read_early(name);
     }
   }
 

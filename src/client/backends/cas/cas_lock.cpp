@@ -192,8 +192,31 @@ void CasLock::attempt() {
       registration_.reset();
       known_.reset();
     }
-    known_ && known_->is_stored ? evaluate(false) : load();
+    start_from_cache();
   });
+}
+
+void CasLock::start_from_cache() {
+  shard_.reset();
+  const auto early = std::exchange(early_read_, std::nullopt);
+  if (early && !known_ && early->timeline == root_.timeline) {
+    if (early->version.empty() && wants_lease()) {
+      create_placeholder();
+      return;
+    }
+    if (auto lock = parse_stored_lock(early->text);
+        lock && lock->generation <= root_.generation && !stands_in_for_mark(*lock)) {
+      use_stored(early->version, std::move(*lock));
+    }
+  }
+  known_ && known_->is_stored ? evaluate(false) : load();
+}
+
+void CasLock::use_stored(const std::string& version, StoredLock lock) {
+  known_ = {version, lock_in(root_, std::move(lock)), true};
+  if (root_.lossless) {
+    proof_.on_read(known_->lock, place_.client.mailbox);
+  }
 }
 
 template <class T>
@@ -241,14 +264,13 @@ void CasLock::load() {
         done ? retry() : give_up(done.error());
       });
     } else if (lock && !stands_in_for_mark(*lock)) {
-      known_ = {seen->version, lock_in(root_, std::move(*lock)), true};
-      if (root_.lossless) {
-        proof_.on_read(known_->lock, place_.client.mailbox);
-      }
+      use_stored(seen->version, std::move(*lock));
       if (conflicts_ > 0 && !needs_proof() && unchecked_span().count() == 0) {
         on_served_();  // A successor must learn of its handover even if its own write keeps losing.
       }
       evaluate(true);
+    } else if (seen->version.empty() && wants_lease()) {
+      create_placeholder();
     } else {
       resolve(seen->version);
     }
@@ -264,6 +286,7 @@ void CasLock::resolve(const std::string& version) {
     const RegistryShard& content = (*shard)->content;
     known_ = {version, lock_without_key(root_, content, registry_.entry), false};
     if (!content.entries.contains(registry_.entry)) {
+      shard_ = **shard;
       evaluate_unregistered();
       return;
     }
@@ -366,7 +389,7 @@ void CasLock::evaluate(bool is_fresh) {
     use_ = CasCatalog::Use::hold;
     attempt();
   } else if (!known_->is_stored) {
-    establish();
+    known_->version.empty() ? create_placeholder() : establish();
   } else if (known_->lock.registered == kBeingPruned) {
     interrupt_pruning();
   } else if (const auto bounds = missing_bounds(plan.next)) {
@@ -376,19 +399,29 @@ void CasLock::evaluate(bool is_fresh) {
   }
 }
 
-// The registry is read again while the placeholder exists. It then covers every earlier record of
-// this lock, including one that was created and deleted since the key was found absent.
-void CasLock::establish() {
-  const bool is_absent = known_->version.empty();
-  place_.store.write({key_, known_->version, root_.timeline,
-                      is_absent ? std::string(kPlaceholderText) : stored_lock_text(known_->lock)},
-                     [this, is_absent](const Result<CasWritten>& written) {
-                       if (!proceeds(written)) {
-                         return;
+bool CasLock::wants_lease() const {
+  return std::ranges::any_of(batch_, asks_for_lease, &Asked::request);
+}
+
+// The registry is read while the placeholder exists. It then covers every earlier record of this
+// lock, including one that was created and deleted since the key was found absent.
+void CasLock::create_placeholder() {
+  place_.store.write({key_, "", root_.timeline, std::string(kPlaceholderText)},
+                     [this](const Result<CasWritten>& written) {
+                       if (proceeds(written)) {
+                         resolve(**written);
                        }
-                       known_->version = **written;
-                       known_->is_stored = !is_absent;
-                       is_absent ? resolve(**written) : evaluate(true);
+                     });
+}
+
+void CasLock::establish() {
+  place_.store.write({key_, known_->version, root_.timeline, stored_lock_text(known_->lock)},
+                     [this](const Result<CasWritten>& written) {
+                       if (proceeds(written)) {
+                         known_->version = **written;
+                         known_->is_stored = true;
+                         evaluate(true);
+                       }
                      });
 }
 
@@ -406,7 +439,7 @@ void CasLock::interrupt_pruning() {
 }
 
 void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
-  place_.catalog.read_shard(root_, registry_.key, [this, plan, bounds](auto shard) mutable {
+  auto on_shard = [this, plan, bounds](Result<std::optional<CasCatalog::Shard>> shard) mutable {
     if (!proceeds(shard)) {
       return;
     }
@@ -433,7 +466,10 @@ void CasLock::register_bounds(Plan plan, const LockBounds& bounds) {
                                  }
                                  write(std::move(plan));
                                });
-  });
+  };
+  // An earlier read is as good as a new one, because the write fails if the shard has changed.
+  shard_ ? on_shard(std::exchange(shard_, std::nullopt))
+         : place_.catalog.read_shard(root_, registry_.key, std::move(on_shard));
 }
 
 void CasLock::write(Plan&& plan) {

@@ -49,6 +49,9 @@ class CasLock {
 
   void ask(Request request, Link::ReplyHandler handler);
 
+  // This read precedes all requests, so like any cached state, it counts only after a write.
+  void note_early_read(CasRead seen) { early_read_ = std::move(seen); }
+
   [[nodiscard]] bool is_idle() const { return batch_.empty() && waiting_.empty(); }
   // Returns the state that the latest replies were based on, or null after a failure.
   [[nodiscard]] const StoredLock* known() const { return known_ ? &known_->lock : nullptr; }
@@ -87,7 +90,9 @@ class CasLock {
   void spare_slow_store(Request& request);
   void write_deferred(Post post);
   void attempt();
+  void start_from_cache();
   void load();
+  void use_stored(const std::string& version, StoredLock lock);
   void resolve(const std::string& version);
   void evaluate_unregistered();
   [[nodiscard]] bool needs_proof() const;
@@ -95,6 +100,8 @@ class CasLock {
   [[nodiscard]] Plan plan_batch();
   [[nodiscard]] bool awaits_safe_wait();
   void evaluate(bool is_fresh);
+  [[nodiscard]] bool wants_lease() const;
+  void create_placeholder();
   void establish();
   void interrupt_pruning();
   void register_bounds(Plan plan, const LockBounds& bounds);
@@ -124,6 +131,8 @@ class CasLock {
   std::chrono::milliseconds safe_wait_{};        // This was read with root_.
   bool has_awaited_standbys_ = false;            // A batch waits for them only once.
   std::optional<Known> known_;
+  std::optional<CasRead> early_read_;
+  std::optional<CasCatalog::Shard> shard_;  // The current attempt has read this without an entry.
   std::optional<Registration> registration_;
   std::uint32_t conflicts_ = 0;
   bool has_priority_ = false;  // If the current write loses a race, it is retried without a pause.

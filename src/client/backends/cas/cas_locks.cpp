@@ -50,6 +50,12 @@ void CasLocks::ask(const std::string& name, Request request, Link::ReplyHandler 
   entry_of(name).lock.ask(std::move(request), std::move(handler));
 }
 
+void CasLocks::read_early(const std::string& name) {
+  place_.store.read_with_root(std::string(kCasLockPrefix) + name, [this, name](CasRead seen) {
+    entry_of(name).lock.note_early_read(std::move(seen));
+  });
+}
+
 void CasLocks::inspect(
     const std::string& name,
     std::function<void(const std::expected<const StoredLock*, Fault>&)> handler) {

@@ -17,6 +17,7 @@ class CasLocks {
   explicit CasLocks(const CasPlace& place) : place_(place) {}
 
   void ask(const std::string& name, Request request, Link::ReplyHandler handler);
+  void read_early(const std::string& name);  // See CasStore::read_with_root().
   // Reads the lock, and passes its whole state to `handler`.
   void inspect(const std::string& name,
                std::function<void(const std::expected<const StoredLock*, Fault>&)> handler);

@@ -32,6 +32,10 @@ class TimedCasStore final : public CasStore {
   void check_table(const Handler<bool>& handler) override;
   void set_role(Role role) override;
   void prepare_for_writes() override { adapter_->prepare_for_writes(); }
+  void read_with_root(const std::string& key,
+                      const std::function<void(CasRead)>& on_read) override {
+    adapter_->read_with_root(key, on_read);
+  }
   [[nodiscard]] std::string why_waiting() const override { return adapter_->why_waiting(); }
   [[nodiscard]] bool awaits_credentials() const override { return adapter_->awaits_credentials(); }
   [[nodiscard]] bool is_short_of_connections() const override {

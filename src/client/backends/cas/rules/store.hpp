@@ -91,6 +91,10 @@ class CasStore {
 
   // This client is about to use a lease. The store may begin what has to precede its first write.
   virtual void prepare_for_writes() {}
+  // If the first read of the root has not been sent yet, the store may read `key` with it for free.
+  // It then calls `on_read` before that read's handler. Otherwise, it never calls `on_read`.
+  virtual void read_with_root(const std::string& /*key*/,
+                              const std::function<void(CasRead)>& /*on_read*/) {}
 
   // This is called at most once. The store keeps listening across reconnections.
   virtual void listen(const std::string& mailbox, Listener listener) = 0;

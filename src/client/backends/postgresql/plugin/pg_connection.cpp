@@ -77,16 +77,23 @@ bool PgOutcome::has_affected_rows() const {
   return !count.empty() && count != "0";
 }
 
-PgConnection::PgConnection(PluginLoop& loop, const Result<PgAddress>& address, PgHealth& health,
+PgConnection::PgConnection(PluginLoop& loop, const Result<PgLogin>& login, PgHealth& health,
+                           std::function<void(const std::string&)> on_login,
                            ConnectionEvents events)
     : loop_(loop), events_(std::move(events)), health_(health) {
-  if (!address) {
-    loop_.soon(alive_.only([this, why = address.error()] { events_.on_end(why); }));
+  if (!login) {
+    loop_.soon(alive_.only([this, why = login.error()] { events_.on_end(why); }));
     return;
   }
-  connector_ = std::make_unique<PgConnector>(loop_, address->url, [this](Result<PgSession> made) {
-    made ? start(std::move(*made)) : give_up(made.error());
-  });
+  connector_ = std::make_unique<PgConnector>(
+      loop_, *login, [this, on_login = std::move(on_login)](Result<PgSession> made) {
+        if (!made) {
+          give_up(made.error());
+          return;
+        }
+        on_login(made->schema);
+        start(std::move(*made));
+      });
 }
 
 // A commit that waits for a missing standby would keep its row locked and its server process alive.

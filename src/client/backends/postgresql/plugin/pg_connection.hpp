@@ -61,8 +61,9 @@ class PgConnection {
   using Request = PgStatement;
   using Response = PgOutcome;
 
-  PgConnection(PluginLoop& loop, const Result<PgAddress>& address, PgHealth& health,
-               ConnectionEvents events);
+  // `on_login` receives PgSession::schema before the connection is ready.
+  PgConnection(PluginLoop& loop, const Result<PgLogin>& login, PgHealth& health,
+               std::function<void(const std::string&)> on_login, ConnectionEvents events);
   PgConnection(const PgConnection&) = delete;
   PgConnection& operator=(const PgConnection&) = delete;
   ~PgConnection();

@@ -15,8 +15,8 @@ constexpr std::chrono::milliseconds kPgRefusalDelay{2500};
 
 }  // namespace
 
-PgConnector::PgConnector(PluginLoop& loop, std::string url, Handler handler)
-    : loop_(loop), url_(std::move(url)), handler_(std::move(handler)), attempts_(1) {
+PgConnector::PgConnector(PluginLoop& loop, PgLogin login, Handler handler)
+    : loop_(loop), login_(std::move(login)), handler_(std::move(handler)), attempts_(1) {
   start_next();
 }
 
@@ -38,15 +38,17 @@ void PgConnector::start_next() {
 }
 
 PgTask::Work PgConnector::work_of(AttemptAt attempt) {
-  return [this, attempt, url = url_, host = attempt->host](int canceled) -> std::function<void()> {
-    if (!host || host->needs_lookup()) {
-      return [this, attempt, hosts = host ? pg_addresses(*host) : pg_hosts(url)] {
-        expand(attempt, hosts);
+  return
+      [this, attempt, login = login_, host = attempt->host](int canceled) -> std::function<void()> {
+        if (!host || host->needs_lookup()) {
+          return [this, attempt, hosts = host ? pg_addresses(*host) : pg_hosts(login.url)] {
+            expand(attempt, hosts);
+          };
+        }
+        return [this, attempt, result = pg_log_in(login, *host, canceled)] {
+          on_result(attempt, result);
+        };
       };
-    }
-    return
-        [this, attempt, result = pg_log_in(url, *host, canceled)] { on_result(attempt, result); };
-  };
 }
 
 void PgConnector::expand(AttemptAt attempt, const Result<std::vector<PgHost>>& hosts) {

@@ -20,7 +20,7 @@ class PgConnector {
  public:
   using Handler = std::function<void(Result<PgSession>)>;
 
-  PgConnector(PluginLoop& loop, std::string url, Handler handler);
+  PgConnector(PluginLoop& loop, PgLogin login, Handler handler);
 
   // Describes each attempt so far. The text is empty unless one has failed.
   [[nodiscard]] std::string failures() const;
@@ -41,7 +41,7 @@ class PgConnector {
   void finish(Result<PgSession> result);
 
   PluginLoop& loop_;
-  const std::string url_;
+  const PgLogin login_;
   Handler handler_;
   std::list<Attempt> attempts_;
   PluginLoop::Timer stagger_;

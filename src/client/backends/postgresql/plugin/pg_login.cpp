@@ -24,6 +24,16 @@ constexpr const char* kPgSetup =
     "set_config('default_transaction_isolation', 'read committed', false) || "
     "set_config('lock_timeout', '3s', false) END";
 
+// This column spares PgTable its search in the usual case, and makes the same choice.
+std::string table_schema_column() {
+  return std::string(
+             ", CASE WHEN pg_backend_pid()::text = $1 THEN (SELECT quote_ident(name) FROM "
+             "unnest(CASE WHEN $2::text = '' THEN current_schemas(false) ELSE ARRAY[$2::name] END) "
+             "WITH ORDINALITY AS path (name, place) WHERE NOT starts_with(name, 'pg_') AND "
+             "quote_ident(name) IN (SELECT relnamespace::regnamespace::text FROM ") +
+         kPgLockTables + ") ORDER BY place LIMIT 1) END";
+}
+
 // Returns false if the login was canceled or the deadline has passed.
 bool await_pg_socket(const PGconn* connection, bool writes, int canceled,
                      PgClock::time_point until = PgClock::time_point::max()) {
@@ -71,11 +81,13 @@ bool may_work_without_dot(const PgHost& host, const PGconn* failed) {
 }
 
 Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHost& host,
-                                 int canceled) {
+                                 const std::optional<std::string>& lock_schema, int canceled) {
   PGconn* raw = connection.get();
   const std::string process = std::to_string(PQbackendPID(raw));
-  const char* parameter = process.c_str();
-  bool is_open = PQsendQueryParams(raw, kPgSetup, 1, nullptr, &parameter, nullptr, nullptr, 0) == 1;
+  const std::array<const char*, 2> values{process.c_str(), lock_schema ? lock_schema->c_str() : ""};
+  const std::string query = kPgSetup + (lock_schema ? table_schema_column() : "");
+  bool is_open = PQsendQueryParams(raw, query.c_str(), lock_schema ? 2 : 1, nullptr, values.data(),
+                                   nullptr, nullptr, 0) == 1;
   std::shared_ptr<PGresult> row;
   while (is_open) {
     if (PQisBusy(raw) != 0) {
@@ -89,21 +101,22 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
   if (!is_open || PQstatus(raw) != CONNECTION_OK) {
     return std::unexpected(pg_lost_connection(raw));
   }
-  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == 2;
+  const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == (lock_schema ? 3 : 2);
   if (has_row && *PQgetvalue(row.get(), 0, 0) == 't') {
     return fail(Errc::no_quorum, "the session is read-only on " + host.shown() + kPgCheckPrimary);
   }
-  return PgSession{std::move(connection), !has_row || PQgetisnull(row.get(), 0, 1) == 1};
+  return PgSession{std::move(connection), !has_row || PQgetisnull(row.get(), 0, 1) == 1,
+                   has_row && lock_schema ? PQgetvalue(row.get(), 0, 2) : ""};
 }
 
 }  // namespace
 
-Result<PgSession> pg_log_in(const std::string& url, const PgHost& host, int canceled) {
-  auto connection = try_login(url, host, "", canceled);
+Result<PgSession> pg_log_in(const PgLogin& login, const PgHost& host, int canceled) {
+  auto connection = try_login(login.url, host, "", canceled);
   if (may_work_without_dot(host, connection.get())) {
     PgHost undotted = host;
     undotted.name.pop_back();
-    connection = try_login(url, undotted, PQpass(connection.get()), canceled);
+    connection = try_login(login.url, undotted, PQpass(connection.get()), canceled);
   }
   if (PQstatus(connection.get()) == CONNECTION_BAD) {
     return std::unexpected(pg_login_error(connection.get()));
@@ -112,7 +125,7 @@ Result<PgSession> pg_log_in(const std::string& url, const PgHost& host, int canc
     return fail(Errc::no_quorum, "connect_timeout expired for " + host.shown() +
                                      "; check the server and the network, or raise that limit");
   }
-  return set_up_session(std::move(connection), host, canceled);
+  return set_up_session(std::move(connection), host, login.lock_schema, canceled);
 }
 
 }  // namespace dexlock

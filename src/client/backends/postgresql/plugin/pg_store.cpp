@@ -68,14 +68,18 @@ void append_element(std::string& array, std::string_view element) {
   array += "\"}";
 }
 
+// The root is read together with the key in $2.
 std::string read_text(const std::string& table, bool is_root) {
   const std::string columns = std::string("SELECT t.version, t.value, ") + kTimeline;
   const std::string source = " FROM (SELECT) AS one LEFT JOIN " + table + " AS t ON t.key = $1";
   if (!is_root) {
     return columns + source;
   }
-  return columns + ", (SELECT system_identifier FROM pg_control_system()), s.version, s.value" +
-         source + " LEFT JOIN " + table + " AS s ON s.key = '" + std::string(kCasSafeWaitKey) + "'";
+  return columns +
+         ", (SELECT system_identifier FROM pg_control_system()), s.version, s.value, e.version, "
+         "e.value" +
+         source + " LEFT JOIN " + table + " AS s ON s.key = '" + std::string(kCasSafeWaitKey) +
+         "' LEFT JOIN " + table + " AS e ON e.key = $2";
 }
 
 // This skips locked rows, so batches cannot deadlock and a blocked row does not delay the others.
@@ -104,8 +108,11 @@ class PgStore final : public CasStore {
         address_(parse_pg_address(options.address)),
         pool_(*loop_, {.connections = kPgConnectionsMax, .backlog = 2},
               [this](ConnectionEvents events) {
-                auto made =
-                    std::make_shared<PgConnection>(*loop_, address_, health_, std::move(events));
+                auto made = std::make_shared<PgConnection>(
+                    *loop_,
+                    address_ ? Result<PgLogin>(table_.login()) : std::unexpected(address_.error()),
+                    health_, [this](const std::string& schema) { table_.on_login(schema); },
+                    std::move(events));
                 newest_ = made;
                 return made;
               }),
@@ -119,13 +126,29 @@ class PgStore final : public CasStore {
           handler, [=, this] { read(key, handler); }, is_root ? Result<CasRead>() : no_table());
       return;
     }
-    call({read_text(table_.name(), is_root), {key}, is_root ? nullptr : "dex_lock_read"},
-         [handler = std::move(handler)](const Result<PgOutcome>& row) {
-           if (succeeded(row, handler)) {
-             handler(CasRead{row->at(0, 0), row->at(0, 1), number_in<std::uint32_t>(row->at(0, 2)),
-                             row->at(0, 3), row->at(0, 4), row->at(0, 5)});
+    EarlyRead early = is_root ? std::exchange(early_, {}) : EarlyRead{};
+    call({read_text(table_.name(), is_root),
+          is_root ? std::vector{key, early.key} : std::vector{key},
+          is_root ? nullptr : "dex_lock_read"},
+         [handler = std::move(handler),
+          on_read = std::move(early.on_read)](const Result<PgOutcome>& row) {
+           if (!succeeded(row, handler)) {
+             return;
            }
+           const auto timeline = number_in<std::uint32_t>(row->at(0, 2));
+           if (on_read) {
+             on_read({row->at(0, 6), row->at(0, 7), timeline, ""});
+           }
+           handler(CasRead{row->at(0, 0), row->at(0, 1), timeline, row->at(0, 3), row->at(0, 4),
+                           row->at(0, 5)});
          });
+  }
+
+  void read_with_root(const std::string& key,
+                      const std::function<void(CasRead)>& on_read) override {
+    if (table_.name().empty()) {
+      early_ = {key, on_read};
+    }
   }
 
   void write(CasWrite change, Handler<CasWritten> handler) override {
@@ -221,6 +244,10 @@ class PgStore final : public CasStore {
   }
 
  private:
+  struct EarlyRead {
+    std::string key;
+    std::function<void(CasRead)> on_read;
+  };
   struct Write {
     CasWrite change;
     std::string version;
@@ -432,6 +459,7 @@ class PgStore final : public CasStore {
   const std::shared_ptr<PluginLoop> loop_;
   const Result<PgAddress> address_;
   std::mt19937_64 random_ = seeded();
+  EarlyRead early_;
   std::string update_text_;
   std::deque<Write> updates_;
   std::size_t updates_running_ = 0;

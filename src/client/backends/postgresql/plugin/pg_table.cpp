@@ -71,6 +71,16 @@ std::string PgTable::Schemas::first_with_table() const {
 PgTable::PgTable(CallPool<PgConnection>& pool, PgAddress address, bool may_create)
     : pool_(pool), address_(std::move(address)), may_create_(may_create) {}
 
+PgLogin PgTable::login() const {
+  return {address_.url, name_.empty() ? std::optional(address_.lock_schema) : std::nullopt};
+}
+
+void PgTable::on_login(const std::string& schema) {
+  if (name_.empty() && !schema.empty()) {
+    name_ = schema + ".dex_lock";
+  }
+}
+
 void PgTable::find(Handler handler) {
   waiting_.push_back(std::move(handler));
   if (waiting_.size() == 1) {
@@ -95,24 +105,30 @@ void PgTable::read_schemas(const std::optional<std::string>& path,
   if (path) {
     query.before = "SELECT set_config('search_path', " + sql_literal(*path) + ", true)";
   }
-  pool_.call(std::move(query), [this, then = std::move(then)](const Result<PgOutcome>& rows) {
-    if (const auto error = pg_error_of(rows)) {
-      finish(std::unexpected(*error));
-      return;
-    }
-    Schemas schemas;
-    for (int row = 0; row < rows->rows(); ++row) {
-      if (const std::string kind = rows->at(row, 0); kind == "requested") {
-        schemas.requested = rows->at(row, 1);
-        schemas.has_requested = rows->at(row, 2) != "0";
-      } else if (kind == "user") {
-        schemas.users.push_back(rows->at(row, 1));
-      } else {
-        (kind == "path" ? schemas.path : schemas.with_table).push_back(rows->at(row, 1));
-      }
-    }
-    then(schemas, *rows);
-  });
+  const auto unless_found = [this, query] { return name_.empty() ? query : PgStatement{}; };
+  pool_.call({.text = "", .compose = unless_found},
+             [this, then = std::move(then)](const Result<PgOutcome>& rows) {
+               if (!name_.empty()) {
+                 finish({});
+                 return;
+               }
+               if (const auto error = pg_error_of(rows)) {
+                 finish(std::unexpected(*error));
+                 return;
+               }
+               Schemas schemas;
+               for (int row = 0; row < rows->rows(); ++row) {
+                 if (const std::string kind = rows->at(row, 0); kind == "requested") {
+                   schemas.requested = rows->at(row, 1);
+                   schemas.has_requested = rows->at(row, 2) != "0";
+                 } else if (kind == "user") {
+                   schemas.users.push_back(rows->at(row, 1));
+                 } else {
+                   (kind == "path" ? schemas.path : schemas.with_table).push_back(rows->at(row, 1));
+                 }
+               }
+               then(schemas, *rows);
+             });
 }
 
 void PgTable::search() {

@@ -16,11 +16,6 @@
 
 namespace dexlock {
 
-// This selects the rows of pg_class that are lock tables.
-inline constexpr const char* kPgLockTables =
-    "pg_catalog.pg_class WHERE relname = 'dex_lock' AND relkind IN ('r', 'p', 'v', 'f') AND "
-    "relpersistence <> 't'";
-
 class PgTable {
  public:
   using Handler = std::function<void(const Result<void>&)>;
@@ -31,6 +26,9 @@ class PgTable {
   void find(Handler handler);
   // After `find` has found no table, this creates one and rolls that back.
   void try_creation(const Handler& handler);
+  // Returns what a new connection needs, which looks for the table while its name is unknown.
+  [[nodiscard]] PgLogin login() const;
+  void on_login(const std::string& schema);
   // Returns the quoted name with its schema. Once it is set, it never changes.
   [[nodiscard]] const std::string& name() const { return name_; }
 
