@@ -86,7 +86,7 @@ class WarmLock {
                   .on_fatal = [](const Error& error) { throw std::runtime_error(error.text); },
                   .on_change = [](std::size_t) {}}) {
     cluster_.open();
-    run_until(loop_, [this] { return ready_ && cluster_.settled(); });
+    run_until(loop_, [this] { return ready_ && cluster_.discovery().settled(); });
     LockDriverOptions options;
     options.name = "bench-renew";
     options.setup.claim.client = runtime.new_client_id();

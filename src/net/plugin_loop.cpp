@@ -7,6 +7,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
+#include <map>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -29,8 +30,10 @@ constexpr std::size_t kWireChunk = std::size_t{16} << 10U;
 class WireConnection : public std::enable_shared_from_this<WireConnection> {
  public:
   WireConnection(asio::io_context& loop, PluginWire::Handlers handlers,
-                 std::function<void()> on_stalled)
-      : handlers_(std::move(handlers)), connector_(loop, std::move(on_stalled)), socket_(loop) {}
+                 std::function<void()> on_stalled, TcpConnector::CommonAddress common)
+      : handlers_(std::move(handlers)),
+        connector_(loop, std::move(on_stalled), std::move(common)),
+        socket_(loop) {}
 
   void connect(const std::string& host, const std::string& port) {
     connector_.connect(host, static_cast<asio::ip::port_type>(std::stoul(port)),
@@ -166,7 +169,14 @@ class AsioPluginLoop final : public PluginLoop {
 
   std::unique_ptr<PluginWire> connect(const std::string& host, const std::string& port,
                                       PluginWire::Handlers handlers) override {
-    auto connection = std::make_shared<WireConnection>(loop_, std::move(handlers), on_stalled_);
+    // An owner with `on_stalled` replaces the whole loop if its address hangs. Until then, all its
+    // connections use that address, because a call could hang at any other one.
+    TcpConnector::CommonAddress& common = common_addresses_[{host, port}];
+    if (on_stalled_ && !common) {
+      common = std::make_shared<std::optional<TcpConnector::Address>>();
+    }
+    auto connection =
+        std::make_shared<WireConnection>(loop_, std::move(handlers), on_stalled_, common);
     connection->connect(host, port);
     return std::make_unique<Wire>(std::move(connection));
   }
@@ -206,6 +216,7 @@ class AsioPluginLoop final : public PluginLoop {
  private:
   asio::io_context& loop_;
   std::function<void()> on_stalled_;
+  std::map<std::pair<std::string, std::string>, TcpConnector::CommonAddress> common_addresses_;
   std::optional<SideThread> thread_;
 };
 

@@ -92,8 +92,8 @@ Result<TcpAddresses> resolve_host(const std::string& host, std::uint16_t port) {
 // A race is kept alive by its pending operations.
 class TcpConnector::Race : public std::enable_shared_from_this<Race> {
  public:
-  Race(asio::io_context& loop, Handler handler)
-      : loop_(loop), handler_(std::move(handler)), timer_(loop) {}
+  Race(asio::io_context& loop, CommonAddress common, Handler handler)
+      : loop_(loop), common_(std::move(common)), handler_(std::move(handler)), timer_(loop) {}
 
   // Asio resolves all names on one thread, where a slow lookup would delay the other servers.
   void resolve(const std::string& host, std::uint16_t port) {
@@ -125,6 +125,11 @@ class TcpConnector::Race : public std::enable_shared_from_this<Race> {
     addresses_ = std::move(*found);
     alternate_families(addresses_);
     of_this_process<UnansweredAddresses>().move_to_end(addresses_);
+    if (common_) {
+      std::ranges::stable_partition(addresses_,
+                                    [this](const auto& one) { return one == *common_; });
+      *common_ = addresses_.front();
+    }
     try_next();
   }
 
@@ -185,6 +190,7 @@ class TcpConnector::Race : public std::enable_shared_from_this<Race> {
   }
 
   asio::io_context& loop_;
+  CommonAddress common_;
   Handler handler_;  // This is empty after the end.
   asio::steady_timer timer_;
   std::optional<SideThread> resolver_;
@@ -195,15 +201,18 @@ class TcpConnector::Race : public std::enable_shared_from_this<Race> {
 };
 
 std::shared_ptr<TcpConnector::Race> TcpConnector::make_race(Handler handler) {
-  auto race =
-      std::make_shared<Race>(loop_, [this, handler = std::move(handler)](Result<Socket> socket) {
-        if (socket) {
-          error_code ignored;
-          unanswered_ = socket->remote_endpoint(ignored);
-          watch_for_stall();
-        }
-        handler(std::move(socket));
-      });
+  auto race = std::make_shared<Race>(loop_, common_,
+                                     [this, handler = std::move(handler)](Result<Socket> socket) {
+                                       if (socket) {
+                                         error_code ignored;
+                                         unanswered_ = socket->remote_endpoint(ignored);
+                                         if (common_) {
+                                           *common_ = unanswered_;
+                                         }
+                                         watch_for_stall();
+                                       }
+                                       handler(std::move(socket));
+                                     });
   race_ = race;
   return race;
 }

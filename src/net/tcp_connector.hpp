@@ -28,9 +28,12 @@ class TcpConnector {
   using Address = boost::asio::ip::tcp::endpoint;
   using Socket = boost::asio::ip::tcp::socket;
   using Handler = std::function<void(Result<Socket>)>;
+  // Connectors that share this start with the same address, even if it has not answered yet.
+  using CommonAddress = std::shared_ptr<std::optional<Address>>;
 
-  explicit TcpConnector(boost::asio::io_context& loop, std::function<void()> on_stalled = {})
-      : loop_(loop), on_stalled_(std::move(on_stalled)) {}
+  explicit TcpConnector(boost::asio::io_context& loop, std::function<void()> on_stalled = {},
+                        CommonAddress common = {})
+      : loop_(loop), on_stalled_(std::move(on_stalled)), common_(std::move(common)) {}
   TcpConnector(const TcpConnector&) = delete;
   TcpConnector& operator=(const TcpConnector&) = delete;
   ~TcpConnector() { cancel(); }
@@ -50,6 +53,7 @@ class TcpConnector {
 
   boost::asio::io_context& loop_;
   std::function<void()> on_stalled_;
+  CommonAddress common_;
   std::shared_ptr<boost::asio::steady_timer> stall_;
   std::weak_ptr<Race> race_;
   std::optional<Address> unanswered_;

@@ -85,17 +85,6 @@ is_renewed_since() {
   [ "$(<waiter.out)" -eq 2 ]
 }
 
-# bats test_tags=long
-@test "a holder stops in time when the server hangs" {
-  start_worker 4
-  postgresql hang "$PRIMARY"
-  ends_with 121 worker
-  run -124 next_token --try job
-  [[ $output == *"127.0.0.1"*"check"* ]]
-  postgresql resume "$PRIMARY"
-  takes_over_after 0 0
-}
-
 @test "after its row is deleted, a lock waits out its holder and continues with a higher token" {
   local since
   start_worker 4

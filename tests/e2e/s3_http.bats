@@ -84,12 +84,14 @@ use_tls_server() {
 @test "only MinIO gets a new connection after a refused write" {
   use_fault server MinIO
   [ "$(next_token --wait 30 job)" -eq 1 ]
-  # The probe of each process makes two writes that are refused.
+  # A process opens three connections. The probe has two writes refused, and the grant is the third.
+  echo lock/job >proxy/collide
   : >proxy/connections
   [ "$(next_token --wait 30 job)" -eq 2 ]
   local with_minio
   with_minio=$(wc -l <proxy/connections)
   echo AmazonS3 >proxy/server
+  echo lock/job >proxy/collide
   : >proxy/connections
   [ "$(next_token --wait 30 job)" -eq 3 ]
   echo "connections: $with_minio, then $(wc -l <proxy/connections)"

@@ -202,9 +202,10 @@ async def silent_servers(cell: Cell) -> None:
         cell.run("status --patience 1", 1, host="b", within=1 + SLACK))
 
 
-async def hide_behind_addresses(cell: Cell, spoil: Callable[[Relay, str], None]) -> None:
-    """Only the last of a server's three addresses works."""
-    *broken, working = [found[4][0] for found in socket.getaddrinfo(MULTIHOMED, 0, type=socket.SOCK_STREAM)]
+async def hide_behind_addresses(cell: Cell, spoil: Callable[[Relay, str], None], working_at: int = -1) -> None:
+    """Only one of a server's three addresses works."""
+    broken = [found[4][0] for found in socket.getaddrinfo(MULTIHOMED, 0, type=socket.SOCK_STREAM)]
+    working = broken.pop(working_at)
     expect(len(broken) == 2, "the resolver did not return three addresses")
     await cell.prepare()
     for relay in cell.relays:
@@ -223,6 +224,11 @@ async def silent_addresses(cell: Cell) -> None:
 @row(Need.NETWORK)
 async def hung_addresses(cell: Cell) -> None:
     await hide_behind_addresses(cell, Relay.accept_and_hang)
+
+
+@row(Need.NETWORK)
+async def hung_later_addresses(cell: Cell) -> None:
+    await hide_behind_addresses(cell, Relay.accept_and_hang, working_at=0)
 
 
 @row(Need.NETWORK, Ability.HOLDS)

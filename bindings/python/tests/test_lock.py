@@ -113,7 +113,8 @@ class LockTest(PlaceTest):
             self.assertFalse(lock.lost.is_set())
 
     def test_a_loss_names_the_servers_that_did_not_answer(self) -> None:
-        with self.assertRaisesRegex(dexlock.Lost, "no answer yet"), dexlock.Lock("x", timeout=4) as lock:
+        cause = r"a\.sock: (no answer yet|not responding|connected, but received no response)"
+        with self.assertRaisesRegex(dexlock.Lost, cause), dexlock.Lock("x", timeout=4) as lock:
             self.signal_servers(signal.SIGSTOP)
             self.assertTrue(lock.lost.wait(60))
             self.signal_servers(signal.SIGCONT)

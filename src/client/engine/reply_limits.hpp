@@ -28,10 +28,7 @@ class ReplyLimits {
   // renewal restores the limit for renewals.
   void measure(const PendingRequest& answered, SteadyTime now) {
     const Duration took = now - answered.sent_at;
-    // As in TCP, these are moving averages of the delay and of its deviation.
-    const Duration deviation = mean_ == Duration() ? Duration() : took - mean_;
-    mean_ = mean_ == Duration() ? took : mean_ + deviation / 8;
-    jitter_ += (std::chrono::abs(deviation) - jitter_) / 4;
+    measure_jitter(answered.kind, took);
     for (const Traffic traffic : {Traffic::ordinary, Traffic::renewal}) {
       auto& [delay, slowest_kind] = estimates_[std::to_underlying(traffic)];
       const bool is_comparable = answered.kind == slowest_kind ||
@@ -62,6 +59,17 @@ class ReplyLimits {
     ReplyDelay delay{ReplyDelay::Duration()};
     std::size_t slowest_kind = 0;  // A request of this kind has set `delay`.
   };
+
+  // As in TCP, these are moving averages of the delay and of its deviation. Only votes count,
+  // because a request that needs no sync is always faster.
+  void measure_jitter(std::size_t kind, Duration took) {
+    static const std::array kVotes{Request(Fast{}).index(), Request(Accept{}).index()};
+    if (std::ranges::count(kVotes, kind) > 0) {
+      const Duration deviation = mean_ == Duration() ? Duration() : took - mean_;
+      mean_ = mean_ == Duration() ? took : mean_ + deviation / 8;
+      jitter_ += (std::chrono::abs(deviation) - jitter_) / 4;
+    }
+  }
 
   [[nodiscard]] const ReplyDelay& delay_of(Traffic traffic) const {
     return estimates_[std::to_underlying(traffic)].delay;

@@ -281,8 +281,13 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
       without_done_jobs(admissible(base, {waiting.begin(), mine}, spec.now), base.done);
   const Holder* own = base.find(spec.claim.client);
   const bool inherited = own != nullptr && own->ticket;
+  // Only one client runs a job, so passing this grant on to a rival for it would only use a token.
+  const bool only_has_rivals = own != nullptr && own->op == spec.op && !spec.job.empty() &&
+                               std::ranges::all_of(seniors, [&](const Ticket& senior) {
+                                 return has_job_key(senior.claim.client, spec.job);
+                               });
   if (seniors.empty() || base.version > kRecordVersion || base.gate.state != GateState::open ||
-      inherited || has_reservation(base, spec)) {
+      inherited || only_has_rivals || has_reservation(base, spec)) {
     return acquire(base, spec);
   }
   // Another grant of its own it does not rely on, or it would not ask: a vote of a fast ballot,

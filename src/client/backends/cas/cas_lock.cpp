@@ -199,17 +199,19 @@ void CasLock::attempt() {
 void CasLock::start_from_cache() {
   shard_.reset();
   const auto early = std::exchange(early_read_, std::nullopt);
+  bool is_absent = known_ && known_->version.empty();
   if (early && !known_ && early->timeline == root_.timeline) {
-    if (early->version.empty() && wants_lease()) {
-      create_placeholder();
-      return;
-    }
+    is_absent = early->version.empty();
     if (auto lock = parse_stored_lock(early->text);
         lock && lock->generation <= root_.generation && !stands_in_for_mark(*lock)) {
       use_stored(early->version, std::move(*lock));
     }
   }
-  known_ && known_->is_stored ? evaluate(false) : load();
+  if (is_absent && wants_lease()) {
+    create_placeholder();
+  } else {
+    known_ && known_->is_stored ? evaluate(false) : load();
+  }
 }
 
 void CasLock::use_stored(const std::string& version, StoredLock lock) {
