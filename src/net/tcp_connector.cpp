@@ -126,8 +126,9 @@ class TcpConnector::Race : public std::enable_shared_from_this<Race> {
     alternate_families(addresses_);
     of_this_process<UnansweredAddresses>().move_to_end(addresses_);
     if (common_) {
-      std::ranges::stable_partition(addresses_,
-                                    [this](const auto& one) { return one == *common_; });
+      if (*common_ && std::erase(addresses_, **common_) > 0) {
+        addresses_.insert(addresses_.begin(), **common_);
+      }
       *common_ = addresses_.front();
     }
     try_next();

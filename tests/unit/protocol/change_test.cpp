@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "protocol/record/job_client.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock::change_test {
@@ -509,6 +510,17 @@ TEST(AcquireInTurn, DoesNotPassSeniorsByAGrantOfItsOwn) {
     ASSERT_EQ(record.holders.size(), 1U);
     EXPECT_EQ(record.holders[0].client, ClientId{"a"});
     EXPECT_EQ(record.holders[0].token, FencingToken{2});
+  }
+}
+
+TEST(AcquireInTurn, KeepsAFastGrantIfTheSeniorsWantTheSameJob) {
+  AcquireSpec spec = wants("b", "op1");
+  spec.job = "night";
+  const Record voted = after(acquire(Record{}, spec));
+  for (const std::string key : {"night", "other"}) {
+    const std::string senior(job_client(ClientId{"a"}, key).text);
+    const Record record = after(acquire_in_turn(voted, spec, {ticket(1, senior), ticket(2, "b")}));
+    EXPECT_EQ(record.holders.at(0).client, ClientId{key == spec.job ? "b" : senior});
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "cluster.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
 
 namespace dexlock::session_agree_test {
 namespace {
@@ -55,6 +56,31 @@ TEST_F(SessionAgreeTest, AJobThatIsDoneIsSeenInOneRoundTrip) {
   EXPECT_EQ(cluster.count<AlreadyDone>(b), 1U);
   EXPECT_EQ(cluster.count<Granted>(b), 0U);
   EXPECT_TRUE(cluster.holds(asks("c", "next night")));
+}
+
+// A client ID without the hash of the key gets a vote, as every client does from an older server.
+TEST_F(SessionAgreeTest, AJobThatIsDoneBetweenTheReadAndTheFastBallotIsSkipped) {
+  cluster.fast_ballots = true;
+  for (const bool has_hash : {true, false}) {
+    const std::string night = has_hash ? "first" : "second";
+    cluster.release(asks("before" + night));  // This opens the lock for a fast ballot.
+    cluster.run_for(seconds(2));
+    const auto b = add(std::string(job_client(ClientId{"b"}, has_hash ? night : "").text), night);
+    cluster.acquire(b);
+    cluster.deliver_all([](const auto& m) { return std::holds_alternative<Read>(m.request); });
+    ASSERT_TRUE(std::ranges::any_of(cluster.wire, FakeCluster::asking<Fast>()));
+    const auto a = add("a" + night, night);
+    cluster.acquire(a);
+    cluster.deliver_all(FakeCluster::of(a));
+    cluster.finish(a);
+    cluster.deliver_all(FakeCluster::of(a));
+    const auto count = newest().count;
+    cluster.run_for(seconds(2));
+    EXPECT_EQ(cluster.count<AlreadyDone>(b), 1U);
+    EXPECT_EQ(cluster.count<Granted>(b), 0U);
+    EXPECT_TRUE(newest().is_free());
+    EXPECT_EQ(newest().count, count + (has_hash ? 0 : 1));
+  }
 }
 
 TEST_F(SessionAgreeTest, WhoeverWaitsForAJobLeavesWhenItIsDone) {
