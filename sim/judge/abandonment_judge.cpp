@@ -9,6 +9,12 @@ void AbandonmentJudge::on_request(const Ticket& asker) {
   withdrawn_.erase(asker.claim.client);
 }
 
+void AbandonmentJudge::on_ticket(const Ticket& ticket) {
+  if (tickets_.emplace(ticket.claim.client, ticket.refresh).second) {
+    on_request(ticket);
+  }
+}
+
 void AbandonmentJudge::on_chosen(const Ballot& ballot, const Record& value) {
   const auto proposer = clients_.find(ballot.proposer);
   if (ballot.fast == 0 && proposer != clients_.end() && value.find(proposer->second) == nullptr) {

@@ -7,10 +7,12 @@
 // Threads: none.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "base/instant.hpp"
 #include "protocol/paxos/ballot.hpp"
@@ -24,8 +26,9 @@ class AbandonmentJudge {
  public:
   explicit AbandonmentJudge(Findings& findings) : findings_(findings) {}
 
-  // A client has sent a ticket or a fast request.
-  void on_request(const Ticket& asker);
+  void on_request(const Ticket& asker);  // A client has sent a fast request.
+  // A ticket is a new request only once, although a link may send it to a slow server much later.
+  void on_ticket(const Ticket& ticket);
   void on_chosen(const Ballot& ballot, const Record& value);
   // The user has canceled the request `who`, has seen it fail, or has released its lease.
   void on_given_up(const std::string& who, std::function<bool()> is_alive, Nanoseconds now);
@@ -41,6 +44,7 @@ class AbandonmentJudge {
 
   Findings& findings_;
   std::map<ProposerId, ClientId> clients_;
+  std::set<std::pair<ClientId, std::uint32_t>> tickets_;  // The number is the ticket's refresh.
   std::set<ClientId> withdrawn_;
   std::map<std::string, GivenUp> given_up_;
 };

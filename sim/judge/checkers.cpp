@@ -28,7 +28,7 @@ void RegisterCheckers::on_sent(const Peer& peer, const Request& request) {
   } else if (const auto* fast = std::get_if<Fast>(&request)) {
     lock_.abandoned.on_request(fast->asker);
   } else if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
-    lock_.abandoned.on_request(post->ticket);
+    lock_.abandoned.on_ticket(post->ticket);
   } else if (const auto* accept = std::get_if<Accept>(&request); accept != nullptr && is_first) {
     queue.on_proposed(accept->ballot, accept->value, now);
   } else if (const auto* prepare = std::get_if<Prepare>(&request); prepare != nullptr && is_first) {

@@ -167,6 +167,8 @@ void GuardMachine::check_supervisor(const GuardReading& reading) {
     may_exit_ = !is_acquiring_ && !releasing_;
   } else if (reading.now - *alone_since_ >= settings_.timeout) {
     log("the supervisor of " + settings_.lock + " has exited; stopping the package");
+    // A supervisor that was only hung must not assume that it still has the lock.
+    send({"lost", "its supervisor did not respond for too long"});
     begin_emergency_stop(StopCause::no_supervisor, reading);
   }
 }

@@ -135,6 +135,15 @@ class EtcdLink final : public Link {
     if (!calls_) {
       return;
     }
+    // The caller may know of the group from another link, whose handshake was more recent.
+    if (step.kind != GroupStep::Kind::propose && group_.group != step.group) {
+      look_at_group([this, step, handler] { take_group_step(step, handler); });
+    } else {
+      take_group_step(step, std::move(handler));
+    }
+  }
+
+  void take_group_step(const GroupStep& step, GroupHandler handler) {
     EtcdGroup next = group_;
     // What stands is not written again: all who rest on it compare its revision.
     if (is_done(step)) {
