@@ -116,9 +116,12 @@ bool ShellScript::renew(Process& process) {
 bool ShellScript::release(Process& process) {
   const bool reuses = sim_.planted(Plant::hold_id_reused) && file_.hold.generation == 0;
   file_.next = reuses ? Kind::acquire : Kind::restart;
+  // The real client waits at least 7 s. During the faults, a shorter limit makes more calls fail.
+  const Nanoseconds limit =
+      std::max<Nanoseconds>(terms_.lease / 2, std::chrono::seconds(sim_.healed ? 7 : 0));
   for (std::size_t left = gateways_.size(); left > 0 && process.alive(); --left) {
     const GatewayCall request = request_for(Kind::release);
-    if (request.hold.id.empty() || call(process, request, terms_.lease / 2)) {
+    if (request.hold.id.empty() || call(process, request, limit)) {
       sim_.counts.add(Seen::releases);
       file_ = {};
       return true;

@@ -26,7 +26,7 @@ Scenario draw_recovery_mix(std::uint64_t seed, const MixLimits& limits) {
   // Only a long lease outlasts the attempts to reach the lost servers, and so tests the wait.
   if (seed % 3 == 0) {
     calm_down(scenario);
-    scenario.calm = limits.calm;
+    scenario.calm = false;  // The queue is lost with the majority, so its order is not checked.
     scenario.lease = std::chrono::minutes(2);
     scenario.hold_max = 2 * scenario.lease;
     scenario.think_max = scenario.lease;
