@@ -236,7 +236,8 @@ TEST_F(GuardRules, ADeadSupervisorHasOneTimeoutToBeReplaced) {
   is_connected = false;
   advance();
   EXPECT_THAT(advance_with_renewal(9s), IsEmpty());
-  EXPECT_THAT(advance_with_renewal(1s), ElementsAre("log", testing::StartsWith("lost"), "run stop"));
+  EXPECT_THAT(advance_with_renewal(1s),
+              ElementsAre("log", testing::StartsWith("lost"), "run stop"));
   EXPECT_THAT(end_command(0), Contains("release"));
   advance();
   EXPECT_FALSE(machine.may_exit());
@@ -250,7 +251,8 @@ TEST_F(GuardRules, ASupervisorThatIsSilentForTenSecondsCountsAsDead) {
   advance_with_renewal(9s);
   receive({"alive"});
   EXPECT_THAT(advance_with_renewal(10s), IsEmpty());
-  EXPECT_THAT(advance_with_renewal(10s), ElementsAre("log", testing::StartsWith("lost"), "run stop"));
+  EXPECT_THAT(advance_with_renewal(10s),
+              ElementsAre("log", testing::StartsWith("lost"), "run stop"));
 }
 
 TEST_F(GuardRules, AWaitingGuardWithoutASupervisorWithdrawsAndExits) {
