@@ -79,7 +79,8 @@ Job::~Job() {
   children_.forget(pid_);
   output_.reset();
   handle_.reset();
-  refill_spare_descriptors();
+  // The reserve returns to the lowest numbers, which stay usable if the limit is lowered.
+  const DescriptorLoan loan(kSpareDescriptorsMax);
 }
 
 std::chrono::nanoseconds Job::next_time() const {

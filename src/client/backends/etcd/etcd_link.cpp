@@ -143,6 +143,7 @@ class EtcdLink final : public Link {
     }
   }
 
+  // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses sight of a std::function
   void take_group_step(const GroupStep& step, GroupHandler handler) {
     EtcdGroup next = group_;
     // What stands is not written again: all who rest on it compare its revision.
@@ -176,6 +177,7 @@ class EtcdLink final : public Link {
       });
     });
   }
+  // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
   [[nodiscard]] std::string instead_of_greeting() const override {
     return calls_ && !calls_->last_error().empty()
