@@ -227,6 +227,20 @@ second_epoch_is_complete() {
   locks_of_third_release_are_complete 1
 }
 
+@test "a table of version 0.5.0 with a schedule and a raised wait" {
+  load postgresql.bash
+  postgresql_setup_file
+  postgresql_setup
+  system=$(postgresql sql "$SERVER" -At -c 'SELECT system_identifier FROM pg_control_system()')
+  sed "s/7724770145998948280/$system/" "$RELEASED/postgresql-1-schedules.sql" | postgresql sql "$SERVER" -c 'SET ROLE app' -f -
+  configured "$URL?max_timeout=900s"
+  run dex-lock check --json nightly
+  [[ $output == *'"schedule":{"expression":"7 3 * * *","zone":"UTC"'* ]]
+  dex-lock list | grep -q '^twice  *free .*failed with exit status 1 on web1.*last success: 2026-12-29'
+  dex-lock doctor | grep -q 'blocks all locks for 15 min'
+  [ "$(released_token --timeout 15min long)" = 2 ]
+}
+
 @test "the Leases of a Kubernetes namespace" {
   load kubernetes.bash
   uses_kubernetes=1
