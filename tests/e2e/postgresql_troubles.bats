@@ -191,6 +191,14 @@ try_long_lease() {
   [[ $output == *"read-only"*"check that the URL leads to the running primary"* ]]
 }
 
+@test "a standby is skipped even if the search for the table fails" {
+  sql -c 'REVOKE SELECT ON pg_class FROM public'
+  add_standby
+  configured "${STANDBY_URL%/app},${URL#*@}"
+  run ! next_token --try job
+  [[ $output == *"permission denied for table pg_class"* ]]
+}
+
 waits_for_standby() {
   [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")" -gt 0 ]
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <utility>
 
 #include "client/engine/pending_request.hpp"
@@ -60,14 +61,15 @@ class ReplyLimits {
     std::size_t slowest_kind = 0;  // A request of this kind has set `delay`.
   };
 
-  // As in TCP, these are moving averages of the delay and of its deviation. Only votes count,
-  // because a request that needs no sync is always faster.
+  // As in RTP, this is a moving average of the difference between consecutive delays. Only votes
+  // count, because a request that needs no sync is always faster. A single stall has little effect.
   void measure_jitter(std::size_t kind, Duration took) {
     static const std::array kVotes{Request(Fast{}).index(), Request(Accept{}).index()};
     if (std::ranges::count(kVotes, kind) > 0) {
-      const Duration deviation = mean_ == Duration() ? Duration() : took - mean_;
-      mean_ = mean_ == Duration() ? took : mean_ + deviation / 8;
-      jitter_ += (std::chrono::abs(deviation) - jitter_) / 4;
+      const Duration limit = std::max<Duration>(2 * jitter_, std::chrono::milliseconds(4));
+      const Duration difference = std::chrono::abs(took - last_vote_.value_or(took));
+      jitter_ += (std::min(difference, limit) - jitter_) / 4;
+      last_vote_ = took;
     }
   }
 
@@ -78,7 +80,7 @@ class ReplyLimits {
   Duration usual_;
   const ReplyDelay& call_delay_;
   std::array<Estimate, 2> estimates_;
-  Duration mean_{};
+  std::optional<Duration> last_vote_;
   Duration jitter_{};
 };
 

@@ -38,6 +38,24 @@ TEST_F(ReplyLimitsTest, RemembersASlowWriteUntilAWriteIsFast) {
   EXPECT_EQ(limits.limit(Traffic::ordinary), 5s);
 }
 
+TEST_F(ReplyLimitsTest, DoesNotMistakeOneStallForJitter) {
+  const std::size_t vote = Request(Fast{}).index();
+  for (const auto took : {1ms, 1ms, 1500ms, 1ms}) {
+    answer(vote, took);
+    EXPECT_LT(limits.jitter(), 2ms);
+  }
+}
+
+TEST_F(ReplyLimitsTest, FollowsTheJitterOfABusyServer) {
+  const std::size_t vote = Request(Fast{}).index();
+  for (int round = 0; round < 10; ++round) {
+    answer(vote, 5ms);
+    answer(vote, 15ms);
+  }
+  EXPECT_GT(limits.jitter(), 9ms);
+  EXPECT_LE(limits.jitter(), 10ms);
+}
+
 TEST_F(ReplyLimitsTest, AllowsForAllCallsOfOneRequest) {
   call_delay.observe(1s, now);
   EXPECT_EQ(limits.limit(Traffic::ordinary), kCallsPerRequestMax * 1s);

@@ -102,6 +102,9 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
     return std::unexpected(pg_lost_connection(raw));
   }
   const bool has_row = PQntuples(row.get()) == 1 && PQnfields(row.get()) == (lock_schema ? 3 : 2);
+  if (!has_row && lock_schema) {  // A failed search has also undone the setup.
+    return set_up_session(std::move(connection), host, std::nullopt, canceled);
+  }
   if (has_row && *PQgetvalue(row.get(), 0, 0) == 't') {
     return fail(Errc::no_quorum, "the session is read-only on " + host.shown() + kPgCheckPrimary);
   }
