@@ -94,16 +94,15 @@ class Cpu {
   Clock::time_point began_;
 };
 
-// Runs `work(client, number)` on a thread for each of the clients until `length` is over; what
-// goes before it, connecting and the first cycle, is not measured.
+// Runs `work(client, number)` on a thread for each of the clients until `length` is over. The
+// measurement excludes connecting and the first round of cycles, in which a queue fills.
 class Crowd {
  public:
   using Work = std::function<void(LockClient&, std::size_t)>;
 
   Crowd(const Order& order, bool one_lock) : order_(order), one_lock_(one_lock) {}
 
-  void run(const Work& work, const std::function<void()>& at_begin,
-           const std::function<void()>& at_end) {
+  void run(const Work& work) {
     std::barrier ready(static_cast<std::ptrdiff_t>(order_.number) + 1);
     std::barrier begun(static_cast<std::ptrdiff_t>(order_.number) + 1);
     std::vector<std::thread> threads;
@@ -121,14 +120,19 @@ class Crowd {
         begun.arrive_and_wait();
         while (!over_) {
           work(*client, i);
+          ++cycles_;
         }
       });
     }
     ready.arrive_and_wait();
-    at_begin();
     begun.arrive_and_wait();
+    while (one_lock_ && cycles_ < order_.number) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    const std::size_t before = cycles_;
+    const Cpu cpu(order_);
     std::this_thread::sleep_for(order_.length);
-    at_end();
+    cpu.say_for(cycles_ - before);
     over_ = true;
     std::ranges::for_each(threads, &std::thread::join);
   }
@@ -136,20 +140,15 @@ class Crowd {
  private:
   const Order& order_;
   bool one_lock_;
+  std::atomic<std::size_t> cycles_ = 0;
   std::atomic<bool> over_ = false;
 };
 
 void cycles(const Order& order) {
-  std::atomic<std::size_t> done = 0;
-  std::optional<Cpu> cpu;
-  Crowd(order, false)
-      .run(
-          [&](LockClient& client, std::size_t) {
-            client.acquire();
-            client.release();
-            ++done;
-          },
-          [&] { cpu.emplace(order); }, [&] { cpu->say_for(done); });
+  Crowd(order, false).run([&](LockClient& client, std::size_t) {
+    client.acquire();
+    client.release();
+  });
 }
 
 void cycles_in_one_program(const Order& order) {
@@ -294,23 +293,18 @@ void handoffs(const Order& order) {
   std::atomic<std::size_t> most_between = 0;  // grants to others while one waited
   std::vector<std::size_t> shares(order.number);
   std::vector<Clock::duration> longest_waits(order.number);
-  std::optional<Cpu> cpu;
-  Crowd(order, true)
-      .run(
-          [&](LockClient& client, std::size_t number) {
-            const std::size_t asked = grants;
-            const auto began = Clock::now();
-            client.acquire();
-            const std::size_t granted = grants++;
-            longest_waits[number] = std::max(longest_waits[number], Clock::now() - began);
-            ++shares[number];
-            client.release();
-            std::size_t most = most_between;
-            while (most < granted - asked &&
-                   !most_between.compare_exchange_weak(most, granted - asked)) {
-            }
-          },
-          [&] { cpu.emplace(order); }, [&] { cpu->say_for(grants); });
+  Crowd(order, true).run([&](LockClient& client, std::size_t number) {
+    const std::size_t asked = grants;
+    const auto began = Clock::now();
+    client.acquire();
+    const std::size_t granted = grants++;
+    longest_waits[number] = std::max(longest_waits[number], Clock::now() - began);
+    ++shares[number];
+    client.release();
+    std::size_t most = most_between;
+    while (most < granted - asked && !most_between.compare_exchange_weak(most, granted - asked)) {
+    }
+  });
   const auto [least, most] = std::ranges::minmax(shares);
   say("least_share", static_cast<double>(least));
   say("greatest_share", static_cast<double>(most));

@@ -222,6 +222,8 @@ class DexLock(Service):
     def start_server(self, number: int, port: int) -> None:
         home = self.directory / str(number)
         path = os.path.dirname(os.path.abspath(self.bench)) + os.pathsep + os.environ["PATH"]
+        if number == len(self.metrics_ports):  # This server replaces another one.
+            self.metrics_ports += [other for other in free_ports(2) if other != port][:1]
         self.spawn(number, [FIXTURES / "native", "run", home / "store", "-q", "--listen", "tcp://127.0.0.1:%d" % port,
                             "--metrics", "127.0.0.1:%d" % self.metrics_ports[number]],
                    env=dict(os.environ, PATH=path))
