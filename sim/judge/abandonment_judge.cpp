@@ -1,5 +1,6 @@
 #include "sim/judge/abandonment_judge.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace dexlock::sim {
@@ -7,11 +8,25 @@ namespace dexlock::sim {
 void AbandonmentJudge::on_request(const Ticket& asker) {
   clients_[asker.proposer] = asker.claim.client;
   withdrawn_.erase(asker.claim.client);
+  sleeping_.erase(asker.claim.client);
 }
 
 void AbandonmentJudge::on_ticket(const Ticket& ticket) {
   if (tickets_.emplace(ticket.claim.client, ticket.refresh).second) {
     on_request(ticket);
+  }
+}
+
+void AbandonmentJudge::on_queue_shown(const ClientId& waiter, const std::vector<Ticket>& head) {
+  const auto is_own = [&](const Ticket& ticket) { return ticket.claim.client == waiter; };
+  if (head.size() == kQueueHead && std::ranges::none_of(head, is_own)) {
+    sleeping_.insert(waiter);
+  }
+}
+
+void AbandonmentJudge::on_removal(const Ticket& ticket) {
+  if (sleeping_.contains(ticket.claim.client)) {
+    withdrawn_.insert(ticket.claim.client);
   }
 }
 

@@ -3,6 +3,7 @@
 //
 // A client cannot prevent a grant that comes after its own release has been chosen, through a
 // ticket that a server has kept or a fast request that was delayed. Such a grant is not reported.
+// Neither is a grant to a sleeping waiter, which by design only removes its ticket.
 //
 // Threads: none.
 #pragma once
@@ -13,6 +14,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/instant.hpp"
 #include "protocol/paxos/ballot.hpp"
@@ -29,6 +31,8 @@ class AbandonmentJudge {
   void on_request(const Ticket& asker);  // A client has sent a fast request.
   // A ticket is a new request only once, although a link may send it to a slow server much later.
   void on_ticket(const Ticket& ticket);
+  void on_queue_shown(const ClientId& waiter, const std::vector<Ticket>& head);
+  void on_removal(const Ticket& ticket);
   void on_chosen(const Ballot& ballot, const Record& value);
   // The user has canceled the request `who`, has seen it fail, or has released its lease.
   void on_given_up(const std::string& who, std::function<bool()> is_alive, Nanoseconds now);
@@ -45,6 +49,7 @@ class AbandonmentJudge {
   Findings& findings_;
   std::map<ProposerId, ClientId> clients_;
   std::set<std::pair<ClientId, std::uint32_t>> tickets_;  // The number is the ticket's refresh.
+  std::set<ClientId> sleeping_;
   std::set<ClientId> withdrawn_;
   std::map<std::string, GivenUp> given_up_;
 };
