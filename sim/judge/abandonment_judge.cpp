@@ -1,14 +1,14 @@
 #include "sim/judge/abandonment_judge.hpp"
 
-#include <algorithm>
 #include <utility>
+
+#include "protocol/record/quorum.hpp"
 
 namespace dexlock::sim {
 
 void AbandonmentJudge::on_request(const Ticket& asker) {
   clients_[asker.proposer] = asker.claim.client;
   withdrawn_.erase(asker.claim.client);
-  sleeping_.erase(asker.claim.client);
 }
 
 void AbandonmentJudge::on_ticket(const Ticket& ticket) {
@@ -17,15 +17,24 @@ void AbandonmentJudge::on_ticket(const Ticket& ticket) {
   }
 }
 
-void AbandonmentJudge::on_queue_shown(const ClientId& waiter, const std::vector<Ticket>& head) {
-  const auto is_own = [&](const Ticket& ticket) { return ticket.claim.client == waiter; };
-  if (head.size() == kQueueHead && std::ranges::none_of(head, is_own)) {
-    sleeping_.insert(waiter);
+void AbandonmentJudge::on_reply(const Peer& peer, const SentRequest& sent, const State& state) {
+  if (sent.waiter && state.tickets.size() == kQueueHead) {
+    behind_head_[{peer.process, *sent.waiter}].insert(peer.member);
+  }
+  for (const Ticket& ticket : state.tickets) {
+    if (const auto servers = behind_head_.find({peer.process, ticket.claim.client});
+        servers != behind_head_.end()) {
+      servers->second.erase(peer.member);
+    }
+  }
+  for (const Holder& holder : record_of(state).holders) {
+    behind_head_.erase({peer.process, holder.client});
   }
 }
 
-void AbandonmentJudge::on_removal(const Ticket& ticket) {
-  if (sleeping_.contains(ticket.claim.client)) {
+void AbandonmentJudge::on_removal(const Peer& peer, const Ticket& ticket) {
+  const auto servers = behind_head_.find({peer.process, ticket.claim.client});
+  if (servers != behind_head_.end() && servers->second.size() >= majority(peer.members)) {
     withdrawn_.insert(ticket.claim.client);
   }
 }

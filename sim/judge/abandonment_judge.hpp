@@ -14,13 +14,13 @@
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/instant.hpp"
 #include "protocol/paxos/ballot.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/record/ticket.hpp"
 #include "sim/base/finding.hpp"
+#include "sim/judge/proposal_watch.hpp"
 
 namespace dexlock::sim {
 
@@ -31,8 +31,8 @@ class AbandonmentJudge {
   void on_request(const Ticket& asker);  // A client has sent a fast request.
   // A ticket is a new request only once, although a link may send it to a slow server much later.
   void on_ticket(const Ticket& ticket);
-  void on_queue_shown(const ClientId& waiter, const std::vector<Ticket>& head);
-  void on_removal(const Ticket& ticket);
+  void on_reply(const Peer& peer, const SentRequest& sent, const State& state);
+  void on_removal(const Peer& peer, const Ticket& ticket);
   void on_chosen(const Ballot& ballot, const Record& value);
   // The user has canceled the request `who`, has seen it fail, or has released its lease.
   void on_given_up(const std::string& who, std::function<bool()> is_alive, Nanoseconds now);
@@ -49,7 +49,8 @@ class AbandonmentJudge {
   Findings& findings_;
   std::map<ProposerId, ClientId> clients_;
   std::set<std::pair<ClientId, std::uint32_t>> tickets_;  // The number is the ticket's refresh.
-  std::set<ClientId> sleeping_;
+  // For each process and waiter, these servers have reported a position behind the head.
+  std::map<std::pair<std::uint64_t, ClientId>, std::set<std::size_t>> behind_head_;
   std::set<ClientId> withdrawn_;
   std::map<std::string, GivenUp> given_up_;
 };

@@ -211,7 +211,9 @@ void World::run_resting_phase() {
   const Nanoseconds end = given_up_by + kReconnecting + 2 * scenario.slow_max;
   while (!sim_.findings.first() && !sim_.ends_at && sim_.step(end)) {
   }
-  sim_.checkers.check_abandoned(given_up_by);
+  if (scenario.remove_every.count() == 0) {  // Nobody can release a record that etcd has lost.
+    sim_.checkers.check_abandoned(given_up_by);
+  }
   rested_ = sim_.now() - began;
 }
 
