@@ -216,23 +216,24 @@ second_epoch_is_complete() {
   lock-server-init "$(server_home 1)/locks"
 }
 
-@test "a table in PostgreSQL" {
+restore_table() { # SAMPLE SYSTEM-IDENTIFIER
+  local system
   load postgresql.bash
   postgresql_setup_file
   postgresql_setup
   # With another system identifier, the table would count as restored.
   system=$(postgresql sql "$SERVER" -At -c 'SELECT system_identifier FROM pg_control_system()')
-  sed "s/7724144511073039484/$system/" "$RELEASED/postgresql-1.sql" | postgresql sql "$SERVER" -c 'SET ROLE app' -f -
+  sed "s/$2/$system/" "$RELEASED/$1" | postgresql sql "$SERVER" -c 'SET ROLE app' -f -
+}
+
+@test "a table in PostgreSQL" {
+  restore_table postgresql-1.sql 7724144511073039484
   configured "$URL"
   locks_of_third_release_are_complete 1
 }
 
 @test "a table of version 0.5.0 with a schedule and a raised wait" {
-  load postgresql.bash
-  postgresql_setup_file
-  postgresql_setup
-  system=$(postgresql sql "$SERVER" -At -c 'SELECT system_identifier FROM pg_control_system()')
-  sed "s/7724770145998948280/$system/" "$RELEASED/postgresql-1-schedules.sql" | postgresql sql "$SERVER" -c 'SET ROLE app' -f -
+  restore_table postgresql-1-schedules.sql 7724770145998948280
   configured "$URL?max_timeout=900s"
   run dex-lock check --json nightly
   [[ $output == *'"schedule":{"expression":"7 3 * * *","zone":"UTC"'* ]]
