@@ -235,7 +235,7 @@ serves_70_in_order() {
   diff names order
 }
 
-# bats test_tags=long
+# bats test_tags=long,plain
 @test "70 commands keep their order in a directory, and are all counted" {
   serves_70_in_order
 }

@@ -1,5 +1,5 @@
 # The whole table of job_table.bash on Kubernetes.
-# bats file_tags=long
+# bats file_tags=long,plain
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
 load sshd.bash

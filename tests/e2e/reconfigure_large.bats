@@ -78,7 +78,7 @@ lists_all() {
   lists_all 10000
 }
 
-# bats test_tags=long
+# bats test_tags=long,plain
 @test "100,000 locks move on SSH servers" {
   touch ssh
   sshd_setup 4
@@ -88,7 +88,7 @@ lists_all() {
   lists_all 100000
 }
 
-# bats test_tags=long
+# bats test_tags=long,plain
 @test "1,000,000 locks move on native servers" {
   up a b c d
   moves_all 1000000 0 a b c
