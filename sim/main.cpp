@@ -6,6 +6,7 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <ctime>
 #include <exception>
 #include <fstream>
 #include <sstream>
@@ -153,6 +154,9 @@ int run(const Options& options) {
   return campaign.finding() ? 1 : 0;
 }
 
+// A limit on processor time lets a busy machine try as many seeds as an idle one.
+double processor_seconds() { return static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
+
 int planted(const Options& options) {
   constexpr std::uint64_t kUsually = 60;
   const auto longest = static_cast<double>(options.seconds == 0 ? kUsually : options.seconds);
@@ -165,8 +169,9 @@ int planted(const Options& options) {
       continue;
     }
     const Stopwatch watch;
+    const double limit = processor_seconds() + longest;
     PlantTrial trial;
-    for (std::uint64_t seed = options.seed; !trial.caught && watch.seconds() < longest; ++seed) {
+    for (std::uint64_t seed = options.seed; !trial.caught && processor_seconds() < limit; ++seed) {
       Options told = options;
       told.plant = error.name;
       note_seed(told, seed);
@@ -334,7 +339,7 @@ int main_or_throw(int argc, char** argv) {
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");
-  planted_app->add_option("--seconds", options.seconds, "At most so many for each; 60 if not said");
+  planted_app->add_option("--seconds", options.seconds, "Processor time for each bug (default: 60)");
   for (CLI::App* each : {run_app, planted_app}) {
     each->add_option("--judge", options.limits.only_judge, "Hear this judge only");
   }
