@@ -47,7 +47,7 @@ class Agent:
         return event
 
     def reply(self) -> Event:
-        while (event := self.event())["event"] in ("hello", "waiting", "renewed"):
+        while (event := self.event())["event"] in ("hello", "waiting", "renewed", "overdue"):
             pass
         return event
 
