@@ -159,8 +159,9 @@ foreach(file ${node_tests})
 endforeach()
 bats_tests(e2e 1200)
 # These run only with DEXLOCK_LONG, or then include their large cases.
-set_tests_properties(e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.reconfigure_large
-  e2e.job_table_postgresql e2e.job_table_kubernetes e2e.job_table_s3 e2e.released_jobs PROPERTIES TIMEOUT 5400)
+set(job_tables e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.job_table_postgresql
+  e2e.job_table_kubernetes e2e.job_table_s3)
+set_tests_properties(${job_tables} e2e.reconfigure_large e2e.released_jobs PROPERTIES TIMEOUT 5400)
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(posix)
 endif()
@@ -193,10 +194,14 @@ add_test(NAME chaos.etcd
                  ${chaos}/chaos ${PROJECT_BINARY_DIR}/bin)
 set_tests_properties(chaos.etcd PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
 
-# Mishaps on every kind of server and through every entry point. It needs root, and takes much longer with DEXLOCK_LONG.
-add_test(NAME mishaps.table COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
-set_tests_properties(mishaps.table PROPERTIES
+# Mishaps on every kind of server and through every entry point. These tests need root.
+add_test(NAME mishaps.table COMMAND env DEXLOCK_LONG= ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
+add_test(NAME mishaps.whole_table
+         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\"" ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
+set_tests_properties(mishaps.table mishaps.whole_table PROPERTIES
   LABELS mishaps TIMEOUT 5400 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
+# The whole table keeps every processor busy, so other tests would miss their deadlines.
+set_tests_properties(mishaps.whole_table PROPERTIES RUN_SERIAL ON)
 
 add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run)
 set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)
@@ -251,6 +256,9 @@ set_tests_properties(lint.tidy PROPERTIES LABELS tidy TIMEOUT 900 PROCESSORS 2 S
 # CTest several slots for each processor, and a test that computes all the time takes two of them.
 set_tests_properties(cli.library package.library model.lease sim.run sim.run_etcd sim.planted sim.exhaust
   failover.systemd_hosts e2e.keeper PROPERTIES PROCESSORS 2)
+# Each job table starts six clients at a time. On SSH servers, their logins must finish within the 2 s of `--wait`.
+set_tests_properties(${job_tables} PROPERTIES PROCESSORS 2 COST 1500)
+set_tests_properties(e2e.job_table_ssh PROPERTIES PROCESSORS 4 COST 1501)
 # These tests allocate all the time, and run faster if the C library caches more blocks and uses huge pages.
 set_tests_properties(sim.run sim.planted sim.exhaust model.lease lint.tidy PROPERTIES
   ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000)

@@ -96,7 +96,11 @@ class Library(Run):
         return {"PYTHONPATH": str(SOURCES / "bindings/python")}
 
     def job(self, request: Request, locks: str = "job") -> str:
-        return f"{self.program} {request.timeout} {'key' if request.once else ''}"
+        command = f"{self.program} {request.timeout} {'key' if request.once else ''}"
+        # The agent connects before it knows the timeout, so docs/connections.md asks for this option on such servers.
+        if self.reply_delay > 15 and request.timeout == 6 * self.reply_delay:
+            return f"env DEXLOCK_SSH='ssh -o ServerAliveCountMax={int(request.timeout) // 20}' {command}"
+        return command
 
 
 class GetLock(Entry):
