@@ -339,7 +339,7 @@ int main_or_throw(int argc, char** argv) {
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");
-  planted_app->add_option("--seconds", options.seconds, "Processor time for each bug (default: 60)");
+  planted_app->add_option("--seconds", options.seconds, "Processor time per bug (default: 60)");
   for (CLI::App* each : {run_app, planted_app}) {
     each->add_option("--judge", options.limits.only_judge, "Hear this judge only");
   }
