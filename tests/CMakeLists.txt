@@ -130,6 +130,7 @@ add_test(NAME cli.serve_by_epoll COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-bats ${
 set_tests_properties(cli.serve_by_epoll PROPERTIES
   LABELS cli TIMEOUT 600 SKIP_RETURN_CODE 77
   ENVIRONMENT "DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin;SERVE_IO=epoll;DEXLOCK_SANITIZED=${DEXLOCK_SANITIZE}")
+set_tests_properties(cli.overload_large PROPERTIES RUN_SERIAL ON)
 # The main commands: these run under the sanitizers for each change.
 set(main_commands cli.one_shot cli.run_status cli.run_lost cli.queue cli.sharing)
 set_tests_properties(${main_commands} PROPERTIES LABELS "cli;main")

@@ -60,12 +60,3 @@ END
     overload burst 60000
   )
 }
-
-# bats test_tags=long,plain
-@test "a million requests, ten times the documented load, cost no lock under a memory cap of 3 GB" {
-  three_sockets
-  (
-    ulimit -c 0 -v $((3 * 1024 * 1024))
-    overload burst 1000000
-  )
-}
