@@ -103,7 +103,8 @@ END
   echo 'a b c' >conf/lock_servers
   beside waiter env DEXLOCK_CONF="$PLACE/conf" DEXLOCK_SSH=false dex-lock run --verbose x -- touch ran
   eventually grep -q '^  lock server b: ' waiter.err
-  grep -q '^dex-lock: waiting: the lock servers have not formed a group yet' waiter.err
+  # No server has answered, so the client cannot tell whether they have formed a group.
+  grep -q '^dex-lock: waiting: too few lock servers are reachable (2 of 3 needed)' waiter.err
   runs waiter
   [ ! -e ran ]
 }

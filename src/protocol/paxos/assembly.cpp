@@ -619,7 +619,10 @@ std::string Assembly::waiting_for() const {
                                 ? ""
                                 : " (or the server may have missed a membership change)" + missing);
   }
-  if (remembered_ && !missing.empty()) {
+  // A client without saved state cannot tell whether silent servers have formed a group.
+  const bool has_answer =
+      std::ranges::any_of(servers_, [](const auto& server) { return server.identity.has_value(); });
+  if ((remembered_ || !has_answer) && !missing.empty()) {
     return "too few lock servers are reachable (" + std::to_string(majority(servers_.size())) +
            " of " + std::to_string(servers_.size()) + " needed)" + missing;
   }

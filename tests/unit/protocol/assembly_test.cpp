@@ -12,10 +12,12 @@ using ::testing::IsEmpty;
 
 TEST_F(AssemblyTest, FormsTheGroupOnceAllServersHaveGreeted) {
   Client client({&c_, &a_, &b_});
+  EXPECT_THAT(client.assembly().waiting_for(), HasSubstr("too few lock servers are reachable"));
   client.greet(0);
   client.greet(1);
   client.settle();
   EXPECT_FALSE(client.assembly().group());
+  EXPECT_THAT(client.assembly().waiting_for(), HasSubstr("have not formed a group yet"));
   EXPECT_THAT(client.assembly().waiting_for(), HasSubstr("s3"));
   client.greet(2);
   client.settle();
