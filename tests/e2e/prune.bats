@@ -198,6 +198,28 @@ migrates_above_the_floor() {
   migrates_above_the_floor
 }
 
+waiters_on_each_server() {
+  [ "$(dex-lock show --json job | json '[len(s["lock"]["waiters"]) for s in d["servers"]]')" = "$1" ]
+}
+
+@test "a waiter that only a minority still lists does not keep a lock" {
+  group_of d1 d2 d3
+  get-lock --owner me job 600
+  on_host other beside waiter dex-lock run --timeout 600 job -- true
+  eventually waiters_on_each_server '[1, 1, 1]'
+  freeze_store "$PLACE/d1"
+  kill -TERM "${PID[waiter]}"
+  status_of waiter
+  thaw_store
+  release-lock --owner me job
+  waiters_on_each_server '[1, 0, 0]'
+
+  run -0 dex-lock prune --idle 0 --yes
+  [[ $output == *"removed 1 lock" ]]
+  [ -z "$(names)" ]
+  [ "$(token_of job)" -gt 1 ]
+}
+
 @test "a server returns the disk space of pruned locks, and keeps its holder" {
   seeded 3000
   export DEXLOCK_CONF=$PLACE/conf

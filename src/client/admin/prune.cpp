@@ -207,10 +207,10 @@ class PruneRun final : public Pruning {
     std::ranges::transform(shown, states.begin(), &ShownState::state);
     const Record& newest = record_of(*std::ranges::max_element(states, {}, &State::accepted));
     UnusedLock lock = describe_unused(name, states, queries_.size());
+    auto stale_tickets = only_stale_tickets(shown, queries_.size());
     if (!match_patterns(name)) {
       ++plan_.unmatched;
-    } else if (!newest.is_free() ||
-               std::ranges::any_of(states, [](const State& one) { return !one.tickets.empty(); })) {
+    } else if (!newest.is_free() || !stale_tickets) {
       ++plan_.in_use;
     } else if (!is_disposable(newest) || highest_of(lock.floor, kFloorMax) != kFloorMax) {
       ++plan_.with_state;
@@ -218,6 +218,7 @@ class PruneRun final : public Pruning {
       if (newest.last_run) {
         plan_.outcomes.push_back({name, newest.last_run->last_success});
       }
+      lock.stale_tickets = std::move(*stale_tickets);
       unused_.push_back(std::move(lock));
       return;
     }
@@ -301,6 +302,7 @@ class PruneRun final : public Pruning {
     for (std::size_t first = 0; first < unused_.size(); first += kPruneBatchMax) {
       report_progress(0);
       TRY(check_members());
+      remove_stale_tickets(queries_, batch_at(first));
       align_records(queries_, batch_at(first));
     }
     std::erase_if(unused_, [](const UnusedLock& lock) { return !lock.is_aligned; });

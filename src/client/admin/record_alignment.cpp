@@ -9,6 +9,7 @@
 #include "protocol/paxos/choose.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/record/record.hpp"
+#include "protocol/record/ticket_lists.hpp"
 
 namespace dexlock {
 namespace {
@@ -79,6 +80,38 @@ UnusedLock describe_unused(std::string name, const std::vector<State>& states,
                       state.accepted.round > 0 && state.value == states.front().value;
   }
   return lock;
+}
+
+std::optional<std::vector<StaleTicket>> only_stale_tickets(const std::vector<ShownState>& shown,
+                                                           std::size_t members) {
+  const std::vector<Ticket> without_record;
+  TicketLists lists(members);
+  for (const ShownState& one : shown) {
+    lists.add(one.state.tickets, one.state.queue.has_value());
+  }
+  for (std::size_t member = shown.size(); member < members; ++member) {
+    lists.add(without_record);
+  }
+  std::vector<StaleTicket> stale;
+  for (const ShownState& one : shown) {
+    for (const Ticket& ticket : one.state.tickets) {
+      if (lists.standing_of(ticket) != Standing::incomplete) {
+        return std::nullopt;
+      }
+      stale.push_back({one.server, ticket});
+    }
+  }
+  return stale;
+}
+
+void remove_stale_tickets(BlockingQueries& queries, std::span<const UnusedLock> locks) {
+  for (const UnusedLock& lock : locks) {
+    for (const auto& [server, ticket] : lock.stale_tickets) {
+      queries.request(server, lock.name, Post{.ticket = ticket, .remove = true},
+                      [](const Reply&) {});
+    }
+  }
+  queries.settle();
 }
 
 void align_records(BlockingQueries& queries, std::span<UnusedLock> locks) {
