@@ -162,7 +162,7 @@ bats_tests(e2e 1200)
 # These run only with DEXLOCK_LONG, or then include their large cases.
 set(job_tables e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.job_table_postgresql
   e2e.job_table_kubernetes e2e.job_table_s3)
-set_tests_properties(${job_tables} e2e.reconfigure_large e2e.released_jobs PROPERTIES TIMEOUT 5400)
+set_tests_properties(${job_tables} e2e.reconfigure_large e2e.released_jobs e2e.prune PROPERTIES TIMEOUT 5400)
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(posix)
 endif()

@@ -25,6 +25,7 @@ def boot_ms() -> int:
 
 class Agent:
     def __init__(self, timeout_ms: int) -> None:
+        self.notices = {"hello", "waiting", "renewed"}
         self.process = subprocess.Popen(["dex-lock", "agent"], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert self.process.stdin and self.process.stdout
         self.input, self.output = self.process.stdin, self.process.stdout
@@ -47,13 +48,15 @@ class Agent:
         return event
 
     def reply(self) -> Event:
-        while (event := self.event())["event"] in ("hello", "waiting", "renewed", "overdue"):
+        while (event := self.event())["event"] in self.notices:
             pass
         return event
 
 
 def burst(count: int) -> None:
     agent = Agent(10_000)
+    if count > LOCKS_MAX:
+        agent.notices.add("overdue")  # Beyond the limit, a renewal may be late, but no lock may be lost.
     agent.send_in_background({"id": n, "do": "acquire", "name": f"n/{n}"} for n in range(count))
     held, limit = 0, LOCKS_MAX
     for _ in range(count):

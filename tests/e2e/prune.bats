@@ -6,6 +6,7 @@ load ../failover/cluster.bash
 load ../cli/json.bash
 load sshd.bash
 load members.bash
+load released_programs.bash
 
 setup() {
   cluster_setup
@@ -270,9 +271,10 @@ answered() {
   grep "\"id\":$1" agent.out | grep -qv '"waiting"'
 }
 
-# DEXLOCK_RELEASED_BIN names a directory with the programs of 0.2.0.
+# bats test_tags=long
 @test "version 0.2.0 respects the floor as a client of servers, and refuses pruned stores" {
-  [ -n "${DEXLOCK_RELEASED_BIN-}" ] || skip "needs DEXLOCK_RELEASED_BIN"
+  released_programs
+  [ -n "${DEXLOCK_RELEASED_BIN-}" ] || skip "needs the git history or DEXLOCK_RELEASED_BIN"
   local old=$DEXLOCK_RELEASED_BIN/dex-lock
   up a b c
   group_of a b c

@@ -1,23 +1,14 @@
 # Clients and servers of version 0.2.0 keep what this version adds to a lock's record.
-#
-# DEXLOCK_RELEASED_BIN names a directory with the programs of 0.2.0. Without it they are built from the git history,
-# which needs the development files of libmd and liburing.
 # bats file_tags=long
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
 load ../cli/json.bash
 load sshd.bash
 load kept_state.bash
+load released_programs.bash
 
 setup_file() {
-  local tree=$BATS_FILE_TMPDIR/released top=$BATS_TEST_DIRNAME/../..
-  [ -z "${DEXLOCK_RELEASED_BIN-}" ] || return 0
-  git -C "$top" cat-file -e 'e91007d^{commit}' 2>/dev/null || return 0
-  mkdir "$tree"
-  git -C "$top" archive e91007d | tar -x -C "$tree"
-  cmake -S "$tree" -B "$tree/build" -G Ninja -DCMAKE_BUILD_TYPE=None -DCMAKE_UNITY_BUILD=ON -DDEXLOCK_TESTS=OFF
-  cmake --build "$tree/build" --target dex-lock --parallel 2
-  export DEXLOCK_RELEASED_BIN=$tree/build/bin
+  released_programs
 }
 
 setup() {

@@ -84,13 +84,10 @@ UnusedLock describe_unused(std::string name, const std::vector<State>& states,
 
 std::optional<std::vector<StaleTicket>> only_stale_tickets(const std::vector<ShownState>& shown,
                                                            std::size_t members) {
-  const std::vector<Ticket> without_record;
+  // A member that is missing from `shown` proves nothing, because its read may have failed.
   TicketLists lists(members);
   for (const ShownState& one : shown) {
     lists.add(one.state.tickets, one.state.queue.has_value());
-  }
-  for (std::size_t member = shown.size(); member < members; ++member) {
-    lists.add(without_record);
   }
   std::vector<StaleTicket> stale;
   for (const ShownState& one : shown) {
