@@ -30,6 +30,7 @@ from ._handlers import reraise_if_from_handler
 READ_BYTES = 65536
 # A caller waits this many seconds for its reply. The reader checks as often for data that a caller has left behind.
 DIRECT_LIMIT = 0.05
+EPOLLEXCLUSIVE = 1 << 28  # The select module lacks this flag if Python was built with old headers, as on conda-forge.
 
 
 class EventPipe:
@@ -74,9 +75,9 @@ class SharedEventPipe(EventPipe):
             fallback = opened.enter_context(select.epoll())
             self._wake_caller = _open_waker(opened)
             self._wake_reader = _open_waker(opened)
-            self._caller_poll.register(fd, select.EPOLLIN | select.EPOLLEXCLUSIVE)
+            self._caller_poll.register(fd, select.EPOLLIN | EPOLLEXCLUSIVE)
             self._caller_poll.register(self._wake_caller, select.EPOLLIN | select.EPOLLET)
-            fallback.register(fd, select.EPOLLIN | select.EPOLLEXCLUSIVE)
+            fallback.register(fd, select.EPOLLIN | EPOLLEXCLUSIVE)
             self._reader_poll = select.poll()
             self._reader_poll.register(fallback, select.POLLIN)
             self._reader_poll.register(self._wake_reader, select.POLLIN)
@@ -175,6 +176,6 @@ def _wake(waker: io.FileIO) -> None:
 def open_event_pipe(fd: int) -> EventPipe:
     has_gil = sys.implementation.name == "cpython" and getattr(sys, "_is_gil_enabled", lambda: True)()
     if has_gil and hasattr(os, "eventfd") and hasattr(select, "epoll") and not has_greenlets():
-        with contextlib.suppress(OSError, AttributeError):  # Descriptors have run out, or EPOLLEXCLUSIVE is missing.
+        with contextlib.suppress(OSError):  # Descriptors have run out.
             return SharedEventPipe(fd)
     return EventPipe(fd)
