@@ -293,14 +293,13 @@ denied_more_than() {
   mkfifo requests
   beside agent sh -c 'exec dex-lock agent <requests'
   exec {to}<>requests
-  limit=1000
-  [ -z "${DEXLOCK_EMULATED-}" ] || limit=10000 # A TLS handshake takes more than a second there.
-  echo '{"id":1,"do":"read_value","name":"db/job","limit_ms":'$limit'}' >&"$to"
+  # The denial must end the read, because this limit is longer than the test waits.
+  echo '{"id":1,"do":"read_value","name":"db/job","limit_ms":3600000}' >&"$to"
   eventually grep -q '"id":1,"error":"not_permitted"' agent.out
   echo "web1 web/ db/" >permissions
   kill -HUP "${PID[a]}"
   eventually logged 1 reloaded
-  echo '{"id":2,"do":"read_value","name":"db/job"}' >&"$to"
+  echo '{"id":2,"do":"read_value","name":"db/job","limit_ms":3600000}' >&"$to"
   eventually grep -q '"id":2' agent.out
   grep '"event":"value","id":2' agent.out
 }
