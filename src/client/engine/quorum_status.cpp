@@ -17,6 +17,7 @@ struct ServerProblems {
   std::size_t down = 0;
   std::size_t misconfigured = 0;
   std::size_t faulty = 0;  // These respond, but cannot change the lock.
+  std::size_t silent = 0;  // These have timed out, or have not answered yet.
   bool denied = false;
 };
 
@@ -30,6 +31,7 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
     if (view.down) {
       found.lines += " | " + view.down->text;
       ++found.down;
+      found.silent += one.state.down && one.state.has_timed_out ? 1U : 0U;
       found.misconfigured += must_correct(view.down->code) ? 1U : 0U;
       found.denied = found.denied || view.down->code == Errc::not_permitted;
     } else if (one.state.retry_cause) {
@@ -44,6 +46,7 @@ ServerProblems server_problems(const Cluster& cluster, const std::string& name,
       const bool explains = one.state.opening || one.connection.capabilities().times_its_calls;
       found.lines += " | " + view.shown + ": no answer yet" +
                      (explains ? one.state.link->instead_of_greeting() : "");
+      ++found.silent;
     } else {
       continue;
     }
@@ -99,6 +102,11 @@ bool may_only_be_slow(const Cluster& cluster, const std::string& name) {
 
 bool has_outage(const Cluster& cluster, const std::string& name) {
   return cluster.size() - server_problems(cluster, name, nullptr).count < majority(cluster.size());
+}
+
+bool has_explained_outage(const Cluster& cluster, const std::string& name) {
+  const ServerProblems found = server_problems(cluster, name, nullptr);
+  return cluster.size() - (found.count - found.silent) < majority(cluster.size());
 }
 
 std::string server_problem_lines(const Cluster& cluster, const std::string& name,

@@ -32,6 +32,9 @@ namespace dexlock {
 // Returns true if too many servers are down or silent, or have failed to change this lock.
 [[nodiscard]] bool has_outage(const Cluster& cluster, const std::string& name);
 
+// Returns true if errors alone explain an outage, without the servers that are only silent.
+[[nodiscard]] bool has_explained_outage(const Cluster& cluster, const std::string& name);
+
 // Returns what each failing server last reported, with " | " before each. A server also counts as
 // failing if it has left a request unanswered for `overdue`.
 [[nodiscard]] std::string server_problem_lines(const Cluster& cluster, const std::string& name,

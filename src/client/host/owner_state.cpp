@@ -9,6 +9,7 @@
 #include <cstring>
 #include <system_error>
 
+#include "base/fields.hpp"
 #include "client/host/owner_files.hpp"
 #include "client/host/state_file.hpp"
 #include "os/platform/clock.hpp"
@@ -87,6 +88,29 @@ void OwnerState::forget(const ClientId& fresh) const {
 }
 
 bool OwnerState::is_known() const { return file_.exists(); }
+
+OwnerNote OwnerState::note(const char* suffix) const {
+  return {StatePath(file_.host(), turn_file_).with_suffix(suffix), whose_};
+}
+
+std::chrono::milliseconds OwnerState::assumed_delay() const {
+  return std::chrono::milliseconds(
+      parse_number(note(".delays").read(), kSmallNumberMax).value_or(0));
+}
+
+void OwnerState::set_assumed_delay(std::chrono::milliseconds delay) const {
+  note(".delays").write(delay.count() > 0 ? std::to_string(delay.count()) : "");
+}
+
+std::string OwnerState::renewal_failure(Instant lease_start) const {
+  const std::string prefix = std::to_string(lease_start.boot.count()) + ' ';
+  const std::string text = note(".errors").read();
+  return text.starts_with(prefix) ? text.substr(prefix.size()) : "";
+}
+
+void OwnerState::set_renewal_failure(Instant lease_start, const std::string& cause) const {
+  note(".errors").write(std::to_string(lease_start.boot.count()) + ' ' + cause);
+}
 
 Result<OwnerIdentity> find_owner_of(const std::string& lock_file, const fs::path& state_dir,
                                     const std::optional<std::string>& given) {

@@ -15,6 +15,7 @@
 
 #include "client/host/host_state.hpp"
 #include "client/host/owner.hpp"
+#include "client/host/owner_note.hpp"
 #include "dexlock/error.hpp"
 #include "os/small_file.hpp"
 #include "protocol/session/saved.hpp"
@@ -49,8 +50,13 @@ class OwnerState {
   [[nodiscard]] std::chrono::milliseconds assumed_delay() const;
   void set_assumed_delay(std::chrono::milliseconds delay) const;
 
+  // The last call of a lease may have too little time to learn why the renewals fail. These keep
+  // the cause for it. The cause is empty unless it was saved since the renewal at `lease_start`.
+  [[nodiscard]] std::string renewal_failure(Instant lease_start) const;
+  void set_renewal_failure(Instant lease_start, const std::string& cause) const;
+
  private:
-  [[nodiscard]] StatePath delays_file() const;
+  [[nodiscard]] OwnerNote note(const char* suffix) const;
   [[nodiscard]] bool is_in_place() const;
 
   StatePath file_;

@@ -47,6 +47,11 @@ std::string lapsed_text(const Saved& saved, Instant at) {
          "try to acquire the lock again";
 }
 
+std::string earlier_failure_text(const OwnedLock& lock) {
+  const std::string cause = lock.state.renewal_failure(lock.saved.start);
+  return cause.empty() ? "" : " | an earlier renewal failed: " + cause;
+}
+
 std::string busy_text(const Busy& busy, const Sharing& asked) {
   std::string text = held_text(busy.record, asked);
   if (busy.takeover) {
@@ -97,7 +102,7 @@ class GetLock final : public LockOperation {
     const Instant at = now();
     if (has_lapsed(lock_, at)) {
       TRY(lock_.state.save(given_up(lock_.saved)));
-      remarks_.warnings.push_back(lapsed_text(lock_.saved, at));
+      remarks_.warnings.push_back(lapsed_text(lock_.saved, at) + earlier_failure_text(lock_));
       return GetOutcome{.reason = remarks_.warnings.back()};
     }
     const LocalFallback& fallback = engine().context().fallback;
@@ -145,6 +150,9 @@ class GetLock final : public LockOperation {
     }
     if (is_news_) {
       remarks_.warnings.push_back(reason_);
+    }
+    if (renews_ && !fresh_ && has_explained_outage(cluster(), name())) {
+      lock_.state.set_renewal_failure(lock_.saved.start, failure().text);
     }
     auto result = outcome();
     if (!(result && result->held) && may_have_left_grant()) {
@@ -317,8 +325,8 @@ class GetLock final : public LockOperation {
     } else if (const auto* lost = std::get_if<Lost>(&event)) {
       lapsed_ = true;
       is_news_ = renews_;
-      reason_ =
-          "lost: " + lost->why + server_problem_lines(cluster(), name(), options_.timeout / 5);
+      reason_ = "lost: " + lost->why +
+                server_problem_lines(cluster(), name(), options_.timeout / 5) + earlier_cause();
       end_step();
     } else if (std::holds_alternative<AlarmRaised>(event)) {
       fail_step(cloned_client_error());
@@ -396,9 +404,13 @@ class GetLock final : public LockOperation {
     }
     Error why = failure();
     if (renews_) {
-      why.text = "lost: the lease cannot be renewed: " + why.text;
+      why.text = "lost: the lease cannot be renewed: " + why.text + earlier_cause();
     }
     return std::unexpected(std::move(why));
+  }
+
+  [[nodiscard]] std::string earlier_cause() const {
+    return renews_ && !has_explained_outage(cluster(), name()) ? earlier_failure_text(lock_) : "";
   }
 
   void tell_who(GetOutcome& outcome) {

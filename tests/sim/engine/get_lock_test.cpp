@@ -290,6 +290,57 @@ TEST_F(GetLockRules, ARenewalThatHangsLeavesTheCallerTimeToStop) {
   EXPECT_THAT(command_took, IsBetween(700ms, 800ms));
 }
 
+class GetLockAfterRefusals : public GetLockRules {
+ protected:
+  void fail_one_renewal() {
+    ASSERT_TRUE(holds(me, terms(12s)));
+    servers[0]->stop();
+    servers[1]->stop();
+    ASSERT_TRUE(holds(me, terms(12s)));
+  }
+  void restart() {
+    servers[0]->start();
+    servers[1]->start();
+  }
+  std::string renew_until_lost() {
+    auto outcome = get(me, terms(12s));
+    for (int call = 0; call < 20 && outcome && outcome->held; ++call) {
+      advance(1s);
+      outcome = get(me, terms(12s));
+    }
+    return outcome ? outcome->reason : outcome.error().text;
+  }
+};
+
+TEST_F(GetLockAfterRefusals, ALastCallWithoutAnswersReportsTheEarlierCause) {
+  fail_one_renewal();
+  restart();
+  hang(3);
+  EXPECT_THAT(renew_until_lost(), testing::ContainsRegex("an earlier renewal failed: .*refused"));
+}
+
+TEST_F(GetLockAfterRefusals, ACallAfterTheEndOfTheLeaseReportsTheEarlierCause) {
+  fail_one_renewal();
+  advance(12s);
+  EXPECT_THAT(renew_until_lost(), testing::ContainsRegex("an earlier renewal failed: .*refused"));
+}
+
+TEST_F(GetLockAfterRefusals, ALastCallThatSeesTheCauseDoesNotRepeatIt) {
+  fail_one_renewal();
+  EXPECT_THAT(renew_until_lost(),
+              testing::AllOf(HasSubstr("refused"), testing::Not(HasSubstr("earlier"))));
+}
+
+TEST_F(GetLockAfterRefusals, ASuccessfulRenewalMakesTheCauseObsolete) {
+  fail_one_renewal();
+  restart();
+  advance(1s);
+  ASSERT_TRUE(holds(me, terms(12s)));
+  hang(3);
+  EXPECT_THAT(renew_until_lost(),
+              testing::AllOf(HasSubstr("lost: "), testing::Not(HasSubstr("earlier"))));
+}
+
 TEST_F(GetLockRules, ADelayPostponesAnAcquireButNotARenewalOrARefusal) {
   OneShotOptions options = terms(30s);
   options.delay = 3s;
