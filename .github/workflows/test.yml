@@ -14,7 +14,14 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 330 }}
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 355 }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # GitHub ends a job after six hours, so each part of the nightly run has its own job.
+        part: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["change"]'
+          || '["tests", "searches", "platforms"]') }}
     container:
       image: debian:12
       # The tests mount file systems and create namespaces and cgroups, which takes a privileged container.
@@ -40,7 +47,7 @@ jobs:
         run: .ci/run
       - name: Run the long tests and new simulator seeds
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: .ci/nightly
+        run: .ci/nightly ${{ matrix.part }}
 
   platforms:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
