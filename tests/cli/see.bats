@@ -35,6 +35,17 @@ held() {
   [[ ${lines[-1]} == "1 of 1 lock servers reachable: no group yet; it is formed when you first use a lock" ]]
 }
 
+@test "a host without saved state reports an outage, and not a missing group, if no server answers" {
+  mkdir conf
+  echo 'a b c' >conf/lock_servers
+  export DEXLOCK_CONF=$PLACE/conf DEXLOCK_SSH=false
+  for command in status list doctor 'check --all'; do
+    # shellcheck disable=SC2086
+    run ! dex-lock $command
+    [[ $output == *"0 of 3 lock servers reachable: no majority"* && $output != *"no group"* ]]
+  done
+}
+
 @test "looking forms no group" {
   dex-lock status >"$PLACE/out"
   dex-lock list >>"$PLACE/out"

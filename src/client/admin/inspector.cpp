@@ -315,7 +315,8 @@ std::string ServersStatus::verdict() const {
   if (group.empty() && reachable() == servers.size() && !has_majority()) {
     return text + ": no group yet, and a server has a problem; fix it before you use a lock";
   }
-  if (group.empty() && (servers.size() > 1 || has_majority())) {
+  // Without an answer, the client cannot tell whether the servers have formed a group.
+  if (group.empty() && reachable() > 0) {
     return text +
            (has_majority()
                 ? ": no group yet; it is formed when you first use a lock"
