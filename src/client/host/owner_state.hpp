@@ -50,8 +50,8 @@ class OwnerState {
   [[nodiscard]] std::chrono::milliseconds assumed_delay() const;
   void set_assumed_delay(std::chrono::milliseconds delay) const;
 
-  // The last call of a lease may have too little time to learn why the renewals fail. These keep
-  // the cause for it. The cause is empty unless it was saved since the renewal at `lease_start`.
+  // The last call of a lease may have too little time to learn why the renewals fail. Earlier calls
+  // therefore save the cause, which applies only to the lease that began at `lease_start`.
   [[nodiscard]] std::string renewal_failure(Instant lease_start) const;
   void set_renewal_failure(Instant lease_start, const std::string& cause) const;
 

@@ -22,6 +22,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kAnswerTime{20};  // from the end of a call's patience to its exit status
 constexpr milliseconds kWitnessLimit{1'000};   // A slower server has this long to connect.
 constexpr milliseconds kTakeoverLimit{2'000};  // The eviction then has this long.
+constexpr milliseconds kNoteTime{250};         // Saving the cause of a failure may take this long.
 
 milliseconds in_ms(Nanoseconds span) { return std::chrono::duration_cast<milliseconds>(span); }
 
@@ -151,14 +152,21 @@ class GetLock final : public LockOperation {
     if (is_news_) {
       remarks_.warnings.push_back(reason_);
     }
-    if (renews_ && !fresh_ && has_explained_outage(cluster(), name())) {
-      lock_.state.set_renewal_failure(lock_.saved.start, failure().text);
-    }
+    note_failed_renewal();
     auto result = outcome();
     if (!(result && result->held) && may_have_left_grant()) {
       withdraw_grant(std::move(result));
     } else {
       complete(done_, std::move(result));
+    }
+  }
+
+  // A slow write must not use up the time that the caller needs to keep the lock.
+  void note_failed_renewal() {
+    if (renews_ && !fresh_ && has_explained_outage(cluster(), name()) &&
+        Belief(lock_.saved.start, lock_.saved.lease).remaining(now()) >
+            2 * options_.step + kNoteTime) {
+      lock_.state.set_renewal_failure(lock_.saved.start, failure().text);
     }
   }
 
@@ -326,7 +334,8 @@ class GetLock final : public LockOperation {
       lapsed_ = true;
       is_news_ = renews_;
       reason_ = "lost: " + lost->why +
-                server_problem_lines(cluster(), name(), options_.timeout / 5) + earlier_cause();
+                server_problem_lines(cluster(), name(), options_.timeout / 5) +
+                (lost->expired ? earlier_cause() : "");
       end_step();
     } else if (std::holds_alternative<AlarmRaised>(event)) {
       fail_step(cloned_client_error());

@@ -331,6 +331,14 @@ TEST_F(GetLockAfterRefusals, ALastCallThatSeesTheCauseDoesNotRepeatIt) {
               testing::AllOf(HasSubstr("refused"), testing::Not(HasSubstr("earlier"))));
 }
 
+TEST_F(GetLockAfterRefusals, ALockThatWasBrokenIsNotBlamedOnTheServers) {
+  fail_one_renewal();
+  restart();
+  ASSERT_TRUE(amend("job", BreakHolder{FencingToken{1}}));
+  EXPECT_THAT(renew_until_lost(),
+              testing::AllOf(HasSubstr("lost: "), testing::Not(HasSubstr("earlier"))));
+}
+
 TEST_F(GetLockAfterRefusals, ASuccessfulRenewalMakesTheCauseObsolete) {
   fail_one_renewal();
   restart();
