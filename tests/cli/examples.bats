@@ -64,6 +64,7 @@ exec_start() {
   sed -nE 's/^ExecStart=//p' "$PLACE/$1"
 }
 
+# bats test_tags=plain
 @test "the timer fires exactly when its service is due, also on the nights when the clocks change" {
   command -v systemd-analyze >/dev/null || skip "systemd-analyze is not installed"
   command -v faketime >/dev/null || skip "faketime is not installed"

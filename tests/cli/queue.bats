@@ -133,9 +133,10 @@ EOF
   local name
   configured "dir:$PLACE/a dir:$PLACE/b dir:$PLACE/c"
   for name in job{1..20}; do
-    get-lock --owner first "$name"
-    run -1 get-lock --owner gone "$name" 30 0 1
-    run -1 get-lock --owner gone "$name" 30 0 1
+    get-lock --owner first "$name" 600
+    # A script joins the queue with a second call within two steps, so a long STEP keeps the speed out of this test.
+    run -1 get-lock --owner gone "$name" 600 0 100
+    run -1 get-lock --owner gone "$name" 600 0 100
     shows "$name" 'waiting: 1'
     release-lock --owner gone "$name"
     run -1 shows "$name" 'waiting: 1'

@@ -18,10 +18,12 @@ beside_at() { # NAME TIME COMMAND...
   on_host "$1" beside "$1" env TZ=Europe/Berlin "$AT_TIME" "2037-$2" "${@:3}"
 }
 
+# bats test_tags=plain
 @test "a local store" {
   check_scheduled_job
 }
 
+# bats test_tags=plain
 @test "due times agree with a model of cron and with croniter" {
   /usr/bin/python3 "$BATS_TEST_DIRNAME/schedule_oracle.py" 62 "$([ -n "${DEXLOCK_LONG-}" ] && echo 3000 || echo 200)"
 }
@@ -52,6 +54,7 @@ beside_at() { # NAME TIME COMMAND...
   [ -z "$output" ]
 }
 
+# bats test_tags=plain
 @test "a waiter gives up when the next run is due" {
   run -0 dex-lock freeze backup
   [[ $output == *'has never been used'* ]]
@@ -61,6 +64,7 @@ beside_at() { # NAME TIME COMMAND...
   [[ $output == *frozen* ]]
 }
 
+# bats test_tags=plain
 @test "a mailing that has failed is not repeated by the next host" {
   local mailing=(dex-lock run --schedule "$WEEKDAYS" --try --min-hold 1d backup -- sh -c 'echo >>sent; false')
   beside_at first '01-05 03:07:00' "${mailing[@]}"
@@ -77,6 +81,7 @@ beside_at() { # NAME TIME COMMAND...
   dex-lock run --try backup -- true
 }
 
+# bats test_tags=plain
 @test "hosts that disagree about the schedule do not excuse a failing job" {
   local hour
   for hour in 04 05; do
@@ -88,6 +93,7 @@ beside_at() { # NAME TIME COMMAND...
   [ -z "$output" ]
 }
 
+# bats test_tags=plain
 @test "a run by hand counts as running, and a crashed one does not" {
   backup_at '01-05 03:07:00'
   beside_at hand '01-08 12:00:00' dex-lock run --timeout 3 --no-cgroup backup -- sleep 600
@@ -99,6 +105,7 @@ beside_at() { # NAME TIME COMMAND...
   [[ $output == *crashed* ]]
 }
 
+# bats test_tags=plain
 @test "a frequent job drops its old keys silently" {
   local minute
   for minute in {0..322}; do
@@ -107,6 +114,7 @@ beside_at() { # NAME TIME COMMAND...
   done
 }
 
+# bats test_tags=plain
 @test "migrate and reconfigure keep the schedule" {
   backup_at '01-05 03:07:00'
   mkdir second third

@@ -1,4 +1,5 @@
 # A scheduled job on each kind of lock server. ../cli/schedule.bats has the details.
+# bats file_tags=plain
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
 load sshd.bash
