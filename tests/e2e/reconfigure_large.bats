@@ -68,7 +68,7 @@ lists_all() {
   [ "$(operator dex-lock list --json | json '[l["name"] for l in d["locks"] if l.get("closed")]')" = "[]" ]
 }
 
-# bats test_tags=long
+# bats test_tags=long,plain
 @test "migrate --all moves 10,000 locks with 20 MB of values" {
   up a b c
   seeded 10000 2000
