@@ -17,7 +17,7 @@ teardown() {
   run -0 "$TOP/quickstart"
   [[ $output == *"All checks passed."* ]]
   local prefix=$BATS_TEST_TMPDIR/prefix
-  cmake --install "$TOP/build/quickstart" --prefix "$prefix"
+  cmake --install "$TOP/build/quickstart" --prefix "$prefix" >/dev/null
   export DEXLOCK_BIN=$prefix/bin
   place_setup
 
@@ -29,6 +29,8 @@ teardown() {
   [ "$output" = "making the report, token 1" ]
   [ -x "$prefix/libexec/dex-lock/compat/dex-show" ]
   [ -s "$prefix/share/man/man1/dex-lock-serve.1" ]
-  [ "$(find "$prefix" -name 'libdexlock_*.so' | wc -l)" -eq 4 ]
+  for plugin in etcd kubernetes postgresql s3 tls; do
+    compgen -G "$prefix/lib*/dex-lock/libdexlock_$plugin-*.so"
+  done
   finds_plugins "$prefix" ./job
 }
