@@ -113,7 +113,6 @@ class GatewayOperation final : public LockOperation {
           drive({.client = saved->client}, {.lease = call_.timeout}, call_.step, call_.who, state);
       started.resume(*saved);
       started.renew();
-      hurry_within(time_left());
     };
     // After a reset or on a silent connection, a second heartbeat spares the client a transfer.
     const auto ended = await(begin, [this, has_repeated = false](const Event& event) mutable {
@@ -236,6 +235,10 @@ class GatewayOperation final : public LockOperation {
                [this, done](bool ended) {
                  done(ended && !error() ? Result<void>() : std::unexpected(failure()));
                });
+      // A holder's lease is running out, so its call hurries from the first connection on.
+      if (call_.kind == GatewayCall::Kind::renew || call_.kind == GatewayCall::Kind::transfer) {
+        hurry_within(time_left());
+      }
     });
   }
 
