@@ -86,11 +86,11 @@ with_slow_login() {
   [[ $output == *"3 of 3 lock servers reachable"* ]]
 }
 
-# The shell client gives a call this little time only near the end of its lease.
+# The shell client gives a call this little time when about ten seconds of its lease remain.
 late_call_reports_short_pause() {
   printf '%s\n' dex-lock-gateway-1 "call $1" 'limit 4' 'name x' 'timeout 30' 'stop_timeout 0' 'step 2' \
     'hold aaaaaaaaaaaaaaaaaaaaaaaa' 'generation 1' 'token 1' 'gateways 1' 'user u' 'host h' 'pid 7' 'command sh' \
-    'lock_servers s3' 'remote_path locks' end | dex-lock gateway 2>&1 | tee /dev/stderr | grep 'waits 5 s between attempts'
+    'lock_servers s3' 'remote_path locks' end | dex-lock gateway 2>&1 | tee -a /dev/stderr | grep 'waits 5 s between attempts'
 }
 
 @test "a gateway shortens its pause for a holder whose lease is ending" {

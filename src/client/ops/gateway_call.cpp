@@ -235,11 +235,17 @@ class GatewayOperation final : public LockOperation {
                [this, done](bool ended) {
                  done(ended && !error() ? Result<void>() : std::unexpected(failure()));
                });
-      // A holder's lease is running out, so its call hurries from the first connection on.
-      if (call_.kind == GatewayCall::Kind::renew || call_.kind == GatewayCall::Kind::transfer) {
+      if (should_hurry()) {
         hurry_within(time_left());
       }
     });
+  }
+
+  // A holder's lease is running out. A transfer hurries only until it has found the group, because
+  // replacing a connection would discard the reply to a slow write.
+  [[nodiscard]] bool should_hurry() const {
+    return call_.kind == GatewayCall::Kind::renew ||
+           (call_.kind == GatewayCall::Kind::transfer && group_.empty());
   }
 
   [[nodiscard]] std::chrono::milliseconds time_left() const {

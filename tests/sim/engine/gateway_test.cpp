@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "client/ops/gateway_call.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
 #include "tests/sim/scripted.hpp"
 
 namespace dexlock::sim::gateway_test {
@@ -21,8 +22,10 @@ class Gateways : public Scripted {
     Process& process = start_process(gateway);
     Remarks remarks;
     DrivenEngine engine(process, gateway.context(), Process::call_options());
-    const GatewayReply reply = run_gateway_call(engine, client, remarks).value();
+    const auto result = run_gateway_call(engine, client, remarks);
     process.exit();
+    EXPECT_TRUE(result) << result.error().text;
+    const GatewayReply reply = result.value();
     client.hold.id = reply.hold;
     client.token = reply.token;
     return reply.kind;
@@ -65,6 +68,20 @@ TEST_F(Gateways, ATransferKeepsTheTermsAndNeverTakesAFreeLock) {
   ASSERT_TRUE(rival_wins_within(5s));
   ASSERT_EQ(call(second, rival, Call::release), Said::done);
   EXPECT_EQ(call(first, holder, Call::transfer), Said::lost);
+}
+
+class GatewaysOfADatabase : public Gateways {
+ protected:
+  void SetUp() override { route_cas_links(sim, database); }
+
+  CasServer database{sim};
+  Host& gateway = sim.add_host({"postgresql://app@db/app?max_timeout=1h"});
+};
+
+TEST_F(GatewaysOfADatabase, ATransferWaitsForASlowWrite) {
+  ASSERT_EQ(call(gateway, holder, Call::restart), Said::held);
+  database.write_delay = 3900ms;  // A call to the database may take four seconds.
+  EXPECT_EQ(call(gateway, holder, Call::transfer), Said::held);
 }
 
 std::string attempt(char number) { return std::string(23, 'a') + number; }
