@@ -76,6 +76,38 @@ with_slow_login() {
   [[ $output == *"3 of 3 lock servers reachable"* ]]
 }
 
+new_key() {
+  rm -f "$SSHD_DIR/new_key"
+  ssh-keygen -q -t ecdsa -N '' -f "$SSHD_DIR/new_key"
+}
+
+status_reports_pause() {
+  dex-lock status 2>&1 | grep 'waits [23]0 s between attempts'
+}
+
+@test "a new key file ends the pause" {
+  revoke_key
+  new_key
+  echo " -i $SSHD_DIR/new_key" >>"$DEXLOCK_CONF/sshopt"
+  wait_for 60 status_reports_pause
+  new_key
+  cp "$SSHD_DIR/new_key.pub" "$SSHD_DIR/3/keys"
+  run -0 within 60 dex-lock status
+  [[ $output == *"3 of 3 lock servers reachable"* ]]
+}
+
+@test "a wrong key that is rewritten for every command causes no ban" {
+  revoke_key
+  echo " -i $SSHD_DIR/new_key" >>"$DEXLOCK_CONF/sshopt"
+  for _ in $(seq 8); do
+    new_key
+    run within 60 dex-lock status
+  done
+  wait_for 180 logins_are_over
+  logged_at_least 3 'closed by authenticating user'
+  [ "$(logged 'closed by authenticating user')" -le $((3 + (SECONDS - REVOKED_AT + 1) / 5)) ]
+}
+
 @test "a refusal does not hold up a caller with other credentials" {
   revoke_key
   for _ in 1 2; do

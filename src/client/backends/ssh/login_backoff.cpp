@@ -22,6 +22,8 @@ namespace {
 constexpr std::chrono::seconds kPauseAfterCredentials{10};
 constexpr std::chrono::seconds kPauseAfterHandshake{2};
 constexpr std::uint64_t kPauseFactorMax = 3;
+constexpr std::chrono::seconds kRefusalCharge{5};
+constexpr std::chrono::seconds kToleratedDebt{15};
 // sshd has long forgotten a refusal of this age, so counting starts again.
 constexpr std::chrono::seconds kRefusalMemory{60};
 // Every SSH agent has files of its own, so old ones are removed.
@@ -34,9 +36,11 @@ std::chrono::milliseconds login_clock() {
 
 }  // namespace
 
-LoginBackoff::LoginBackoff(std::filesystem::path file) : file_(std::move(file)) {}
+LoginBackoff::LoginBackoff(std::filesystem::path file, std::vector<std::filesystem::path> keys)
+    : file_(std::move(file)), keys_(std::move(keys)) {}
 
 LoginBackoff::Decision LoginBackoff::decide(bool is_last_chance) {
+  began_ = login_clock();
   load();
   read_report();
   if (is_accepted()) {
@@ -66,11 +70,24 @@ std::optional<LoginBackoff::Decision> LoginBackoff::current_pause(bool is_last_c
                          ? first / 2
                          : first * static_cast<int>(std::min(history_->refusals, kPauseFactorMax));
   const auto passed = login_clock() - history_->at;
-  if (passed.count() < 0 || passed >= pause) {
+  if (passed.count() < 0 || passed >= pause || may_try_new_key(*history_)) {
     return std::nullopt;
   }
   return Decision{
       .kind = Decision::Kind::paused, .pause = pause, .error_text = history_->error_text};
+}
+
+// A date in the future does not count, because it would end every pause.
+bool LoginBackoff::may_try_new_key(const History& history) const {
+  const auto time = login_clock();
+  const auto is_new = [since_login = time - history.began](const std::filesystem::path& key) {
+    std::error_code error;
+    const auto written = std::filesystem::last_write_time(key, error);
+    const auto now = std::filesystem::file_time_type::clock::now();
+    return !error && written <= now && written > now - since_login;
+  };
+  return history.paid_at - time + kRefusalCharge < kToleratedDebt &&
+         std::ranges::any_of(keys_, is_new);
 }
 
 void LoginBackoff::logged_in() {
@@ -84,7 +101,7 @@ void LoginBackoff::failed(std::string_view error_text) {
   if (login_refusal(error_text) != LoginRefusal::none) {
     was_refused_ = true;
     load();
-    note_refusal(error_text, login_clock());
+    note_refusal(error_text, login_clock(), began_);
   }
   end_turn();
 }
@@ -124,12 +141,20 @@ void LoginBackoff::load() {
   if (!text) {
     return;
   }
-  std::istringstream fields(*text);
+  std::istringstream fields(text->substr(0, text->find('\n')));
   std::uint64_t refusals = 0;
   std::int64_t at = 0;
   if (fields >> refusals >> at && at >= 0) {
+    std::int64_t began = 0;
+    std::int64_t paid_at = 0;
+    // Older versions do not write these fields.
+    if (!(fields >> began >> paid_at) || began < 0 || paid_at < 0) {
+      began = paid_at = at;
+    }
     history_ = History{.refusals = refusals,
                        .at = std::chrono::milliseconds(at),
+                       .began = std::chrono::milliseconds(began),
+                       .paid_at = std::chrono::milliseconds(paid_at),
                        .error_text = text->substr(text->find('\n') + 1)};
   }
 }
@@ -164,10 +189,15 @@ void LoginBackoff::note_success() {
   }
 }
 
-void LoginBackoff::note_refusal(std::string_view error_text, std::chrono::milliseconds at) {
+void LoginBackoff::note_refusal(std::string_view error_text, std::chrono::milliseconds at,
+                                std::optional<std::chrono::milliseconds> began) {
   const bool in_a_row = history_ && at - history_->at < kRefusalMemory;
+  // A history from the future was saved before the host restarted.
+  const History earlier = history_ && history_->at <= login_clock() ? *history_ : History{};
   save({.refusals = (in_a_row ? history_->refusals : 0) + 1,
         .at = at,
+        .began = std::max(earlier.began, began.value_or(at)),
+        .paid_at = std::max(earlier.paid_at, at) + kRefusalCharge,
         .error_text = std::string(error_text)});
 }
 
@@ -182,7 +212,9 @@ void LoginBackoff::save(History history) {
                              [](const auto& /*file*/, auto age) { return age > kLoginFileAgeMax; });
   }
   const std::string text = std::to_string(history_->refusals) + ' ' +
-                           std::to_string(history_->at.count()) + '\n' + history_->error_text;
+                           std::to_string(history_->at.count()) + ' ' +
+                           std::to_string(history_->began.count()) + ' ' +
+                           std::to_string(history_->paid_at.count()) + '\n' + history_->error_text;
   if (!write_state_file(file_, text)) {
     file_.clear();  // An outdated file must not replace what this object knows.
   }

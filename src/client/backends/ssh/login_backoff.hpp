@@ -3,10 +3,12 @@
 // OpenSSH 9.8 and later charges the client's address 5 s for each refused login and 1 s for each
 // failed handshake, and bans the address once it owes more than 15 s (PerSourcePenalties). So a
 // refusal is followed by a pause that is longer than its charge, and processes take turns until one
-// login has succeeded. A caller that is about to give up pauses only for as long as the charge. The
-// user's processes share this knowledge through two files:
+// login has succeeded. A caller that is about to give up pauses only for as long as the charge. A
+// new key ends the pause unless one more refusal would cause a ban. The user's processes share this
+// knowledge through two files:
 //
-//   KEY        a state file: "REFUSALS BOOT_MS", a newline, and ssh's last error output
+//   KEY        a state file: "REFUSALS AT BEGAN PAID_AT" with times in ms since boot, a newline,
+//              and ssh's last error output
 //   KEY.late   the reports of background logins; its flock is the turn to try
 //
 // Invariants:  only delays logins; missing, damaged or unwritable files never prevent one.
@@ -20,6 +22,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "os/platform/unique_fd.hpp"
 
@@ -35,7 +38,7 @@ class LoginBackoff {
   };
 
   // With an empty path, this object only remembers its own logins.
-  explicit LoginBackoff(std::filesystem::path file);
+  explicit LoginBackoff(std::filesystem::path file, std::vector<std::filesystem::path> keys = {});
   LoginBackoff(const LoginBackoff&) = delete;
   LoginBackoff& operator=(const LoginBackoff&) = delete;
   ~LoginBackoff() { end_turn(); }
@@ -55,6 +58,8 @@ class LoginBackoff {
   struct History {
     std::uint64_t refusals = 0;  // In a row; 0 means that the last login succeeded.
     std::chrono::milliseconds at{};
+    std::chrono::milliseconds began{};    // When the refused login started, or else `at`.
+    std::chrono::milliseconds paid_at{};  // When sshd's charges for all refusals run out.
     std::string error_text{};
   };
 
@@ -62,16 +67,20 @@ class LoginBackoff {
   [[nodiscard]] std::filesystem::path report_file() const { return file_.native() + ".late"; }
   [[nodiscard]] UniqueFd open_report() const;
   [[nodiscard]] std::optional<Decision> current_pause(bool is_last_chance) const;
+  [[nodiscard]] bool may_try_new_key(const History& history) const;
   bool take_turn();
   void load();
   void read_report();
   void note_success();
-  void note_refusal(std::string_view error_text, std::chrono::milliseconds at);
+  void note_refusal(std::string_view error_text, std::chrono::milliseconds at,
+                    std::optional<std::chrono::milliseconds> began = {});
   void save(History history);
 
   std::filesystem::path file_;
+  std::vector<std::filesystem::path> keys_;
   std::optional<History> history_;
-  bool was_refused_ = false;  // A login of this very object was refused.
+  std::optional<std::chrono::milliseconds> began_;  // When the current login was allowed.
+  bool was_refused_ = false;                        // A login of this very object was refused.
   UniqueFd turn_;
 };
 

@@ -320,6 +320,20 @@ Result<void> check_sshopt(const std::vector<std::string>& sshopt) {
   return {};
 }
 
+std::vector<std::filesystem::path> key_files(const std::vector<std::string>& sshopt) {
+  std::vector<std::filesystem::path> files;
+  const char* const home = std::getenv("HOME");
+  for (std::size_t i = 0; i < sshopt.size(); ++i) {
+    if (!sshopt[i].starts_with("-i")) {
+      continue;
+    }
+    const bool is_separate = sshopt[i] == "-i" && i + 1 < sshopt.size();
+    const std::string file = is_separate ? sshopt[++i] : sshopt[i].substr(2);
+    files.emplace_back(file.starts_with("~/") && home != nullptr ? home + file.substr(1) : file);
+  }
+  return files;
+}
+
 Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
                                           const std::vector<std::string>& sshopt,
                                           std::string_view remote_command,

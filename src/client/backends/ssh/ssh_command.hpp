@@ -8,6 +8,7 @@
 #pragma once
 
 #include <chrono>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,9 @@ struct SshTarget {
 // taken for the host, and another host would be locked without a word. Some options end the
 // connection before it begins, or leave stdin to nobody.
 Result<void> check_sshopt(const std::vector<std::string>& sshopt);
+
+// Returns the key files that `sshopt` names with -i.
+[[nodiscard]] std::vector<std::filesystem::path> key_files(const std::vector<std::string>& sshopt);
 
 // The words to run. `remote_command` is one word for ssh, read by the login shell of the other
 // side.

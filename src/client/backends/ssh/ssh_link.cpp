@@ -175,7 +175,7 @@ class SshLink final : public ConversationLink {
       return;
     }
     if (!backoff_) {
-      backoff_.emplace(login_file(*argv));
+      backoff_.emplace(login_file(*argv), key_files(options_.ssh_options));
     }
     using std::chrono::seconds;
     const auto silence =
