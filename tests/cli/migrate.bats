@@ -110,7 +110,8 @@ END
   dex-lock run job -- work
   beside ours client "$PLACE/old"
   eventually eval '[ "$(wc -l <journal)" -gt 20 ]'
-  dex-lock migrate --to new job || true # held or not: from here on the new side is on hold
+  run dex-lock migrate --to new job
+  [[ $status -eq 0 || $output == *"on hold, but still held"* ]] # In both cases, the new side cannot start over at token 1.
   beside theirs client "$PLACE/new"
   beside one dex-lock migrate --to new --wait 60 job
   beside two dex-lock migrate --to new --wait 60 job

@@ -105,6 +105,12 @@ void Proposer::start_above(std::uint32_t round) {
   round_seen_ = std::max(round_seen_, std::min(round, kRoundMax - kRoundStepMax));
 }
 
+void Proposer::skip_rounds_if_overtaken(std::uint32_t count) {
+  if (round_seen_ > round_used_) {
+    start_above(round_seen_ + count);
+  }
+}
+
 ProposerOutput Proposer::start(Operation operation, std::optional<Sticky> sticky, Instant now) {
   INVARIANT(phase_ == Phase::idle);
   INVARIANT(operation.change != nullptr);

@@ -127,6 +127,8 @@ class Proposer {
   // The highest round seen anywhere; a later process begins above it.
   [[nodiscard]] std::uint32_t round_seen() const { return round_seen_; }
   void start_above(std::uint32_t round);
+  // Only a rival's higher round counts, so that retries during an outage use up no extra rounds.
+  void skip_rounds_if_overtaken(std::uint32_t count);
 
  private:
   enum class Phase { idle, fast, preparing, accepting };

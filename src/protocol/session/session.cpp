@@ -387,9 +387,13 @@ void Session::back_off(Instant now) {
     pause(Nanoseconds(0), now);
     return;
   }
+  const std::uint32_t round_trips = std::uint32_t{2} << std::min(conflicts_, kBackOffDoublings);
+  // A busy client uses more rounds during the pause, and an amendment has no queue to wait in.
+  if (std::holds_alternative<Amending>(task_)) {
+    proposer_.skip_rounds_if_overtaken(round_trips);
+  }
   const Nanoseconds widest =
-      std::min(kLongestBackOff, 2 * std::max(round_trip_, kShortestRoundTrip) *
-                                    (std::int64_t{1} << std::min(conflicts_, kBackOffDoublings)));
+      std::min(kLongestBackOff, std::max(round_trip_, kShortestRoundTrip) * round_trips);
   pause(Nanoseconds(random_.below(static_cast<std::uint64_t>(widest.count()) + 1)), now);
 }
 

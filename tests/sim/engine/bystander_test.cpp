@@ -154,5 +154,33 @@ TEST_F(Bystander, ADrainOfALockThatIsNoLongerFrozenDoesNotKeepIt) {
   EXPECT_TRUE(is_free("job"));
 }
 
+TEST_F(Bystander, ADistantAmendmentSucceedsWhileAnotherClientUsesTheLockContinuously) {
+  Host& distant = add_host(servers);
+  ASSERT_EQ(distant.index(), 0U);
+  sim.scenario.far_delay = 5ms;
+  Process& rival = new_client();
+  LeaseRequest* latest = nullptr;
+  std::function<void()> take_or_release = [&] {
+    if (latest == nullptr) {
+      latest = &request(rival, {.name = "job"});
+    } else if (latest->lease) {
+      release_after(0ms, *std::exchange(latest, nullptr));
+    }
+    sim.after(20ms, take_or_release);
+  };
+  take_or_release();
+  const Alter rewrite{.change = [](Record same, const ReleaseSpec& spec) {
+    same.op = spec.op;
+    return Change::write(std::move(same));
+  }};
+  for (int attempt = 0; attempt < 100; ++attempt) {
+    const auto outcome = command<AmendOutcome>(distant, [&](Engine& engine, auto done) {
+      return start_amend(engine, "job", rewrite, std::move(done));
+    });
+    ASSERT_TRUE(outcome) << "attempt " << attempt << ": " << outcome.error().text;
+    advance(37ms);
+  }
+}
+
 }  // namespace
 }  // namespace dexlock::sim::bystander_test
