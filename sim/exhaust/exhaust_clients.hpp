@@ -56,7 +56,7 @@ struct ClientNode {
   Proposer proposer;
   std::optional<std::uint32_t> request;  // under way, the same to all servers
   std::vector<std::uint32_t> fed;        // replies to it, sorted
-  std::uint32_t round_used = 0;
+  std::uint64_t round_used = 0;
   std::optional<Sticky> sticky;
   FencingToken token;  // believed in, as far as the register goes; 0: none
   Ballot granted_at;

@@ -119,7 +119,8 @@ void RegisterSpace::settle(World world, std::uint32_t client, const ClientStep& 
       if (entry.client == client && entry.kind == Kind::request) {
         entry.kind = Kind::stray;
       } else if (entry.client == client && entry.kind == Kind::reply) {
-        const std::uint32_t round = servers_.reply_of(entry.what).state.promised.round;
+        const auto round =
+            static_cast<std::uint32_t>(servers_.reply_of(entry.what).state.promised.round);
         entry = {Kind::notice, client, round};
       }
     }

@@ -252,7 +252,8 @@ void RegisterSpace::serve(const World& world, std::size_t server, std::size_t at
   if (!step.silent && entry.kind == Kind::request) {
     column.entries.push_back({Kind::reply, entry.client, step.reply});
   } else if (!step.silent && entry.client != kNobody) {
-    const std::uint32_t round = servers_.reply_of(step.reply).state.promised.round;
+    const auto round =
+        static_cast<std::uint32_t>(servers_.reply_of(step.reply).state.promised.round);
     column.entries.push_back({Kind::notice, entry.client, round});
   }
   std::string finding;

@@ -129,7 +129,7 @@ class CheckedLink final : public ForwardingLink {
     });
     if (const auto* answer = std::get_if<Answer>(&reply)) {
       sim_.log.mix(static_cast<std::uint64_t>(answer->verdict) ^
-                   (std::uint64_t{answer->state.promised.round} << 8U));
+                   (answer->state.promised.round << 8U));
       checkers.on_received(peer, sent, *answer);
     }
   }

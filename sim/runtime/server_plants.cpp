@@ -184,7 +184,7 @@ void ServerPlants::change_answer(ConnectionId connection, std::uint32_t id, Answ
     }
   } else if (sim_.planted(Plant::queue_jumped)) {
     for (Ticket& ticket : state.tickets) {
-      ticket.number = kRoundMax - ticket.number;
+      ticket.number = kTicketNumberMax - ticket.number;
     }
   } else if (sim_.planted(Plant::ticket_of_one_server) ||
              sim_.planted(Plant::ticket_of_all_servers)) {

@@ -86,7 +86,7 @@ inline std::vector<Home> homes() {
           shell("zsh", {"zsh", "--emulate", "sh"})};
 }
 
-inline Ballot ballot(std::uint32_t round, std::uint32_t proposer = 1) {
+inline Ballot ballot(std::uint64_t round, std::uint32_t proposer = 1) {
   return Ballot{1, round, {proposer, 7}, 0};
 }
 

@@ -169,7 +169,7 @@ class Script {
     return static_cast<std::uint32_t>(below(bound));
   }
   [[nodiscard]] Ballot near(const Ballot& base) {
-    const std::uint32_t round = base.round + small(3);
+    const std::uint64_t round = base.round + small(3);
     return ballot(round > 0 && below(4) == 0 ? round - 1 : round, 1 + small(2));
   }
   [[nodiscard]] FencingToken token() { return {1 + below(4)}; }

@@ -207,13 +207,25 @@ TEST_P(ShellStore, TakesLongValuesAndNames) {
   EXPECT_EQ(store->ask(on('C', "k - w 0 X " + std::string(17000, 'v'))), "?");
 }
 
-TEST_P(ShellStore, StopsBeforeVersionsOverflow) {
+// Only mksh counts with 32 bits.
+TEST_P(ShellStore, CountsVersionsAsHighAsTheShellCan) {
   const auto store = open_active();
   store->ask(on('C', "k - w 0 K v"));
   fs::rename(lock() / "p.0.0-w.0", lock() / "p.1999999999.0-w.0");
   EXPECT_EQ(store->ask(on('G')), "= 1999999999.0-w.0 K v");
-  EXPECT_EQ(store->ask(on('C', "k 1999999999.0-w.0 w2 0 K v2")), "! bad");
-  EXPECT_EQ(store->ask(on('H', "k 1999999999.0-w.0 1")), "! bad");
+  if (GetParam().name == "mksh") {
+    EXPECT_EQ(store->ask(on('C', "k 1999999999.0-w.0 w2 0 K v2")), "! worn");
+    EXPECT_EQ(store->ask(on('H', "k 1999999999.0-w.0 1")), "! worn");
+    EXPECT_EQ(names_in(lock()), (std::vector<std::string>{"c.0-w", "p.1999999999.0-w.0"}));
+    return;
+  }
+  EXPECT_EQ(store->ask(on('H', "k 1999999999.0-w.0 1")), "ok 2000000000.0-w.1");
+  fs::rename(lock() / "p.2000000000.0-w.1", lock() / "p.99999999999.0-w.1");
+  EXPECT_EQ(store->ask(on('C', "k 99999999999.0-w.1 w2 0 K v2")),
+            "ok 100000000000.100000000000-w2.0");
+  EXPECT_EQ(store->ask(on('G')), "= 100000000000.100000000000-w2.0 K v2");
+  EXPECT_EQ(names_in(lock()),
+            (std::vector<std::string>{"c.100000000000-w2", "p.100000000000.100000000000-w2.0"}));
 }
 
 TEST_P(ShellStore, TellsTheRoomOnTheDiskAndTheUptime) {

@@ -17,6 +17,7 @@
 #include "client/admin/first_use_check.hpp"
 #include "client/admin/host_examination.hpp"
 #include "client/admin/lock_scan.hpp"
+#include "client/admin/round_limit_check.hpp"
 #include "client/admin/server_sights.hpp"
 #include "client/host/clock_rate.hpp"
 #include "client/host/host_memory.hpp"
@@ -250,8 +251,10 @@ class ServersExamination {
     const std::vector<std::size_t> voters = queries_.voters();
     // A server that is behind on a lock catches up when that lock is next used.
     std::vector<std::size_t> behind(queries_.size());
+    RoundLimitCheck rounds;
     const auto scans = scan_locks(
-        queries_, "*", [&behind](const std::string&, const std::vector<ShownState>& shown) {
+        queries_, "*", [&](const std::string& name, const std::vector<ShownState>& shown) {
+          rounds.add(name, shown);
           for (const ShownState& one : shown) {
             const auto newer = [&one](const ShownState& other) {
               return other.state.accepted > one.state.accepted;
@@ -261,6 +264,9 @@ class ServersExamination {
         });
     for (const std::size_t server : voters) {
       tell_locks_of(server, scans[server], behind[server]);
+      if (const auto finding = rounds.examine(queries_, server)) {
+        tell_about(server, *finding);
+      }
     }
   }
 

@@ -9,6 +9,7 @@
 #include "base/digest.hpp"
 #include "base/fields.hpp"
 #include "client/host/state_file.hpp"
+#include "protocol/paxos/ballot.hpp"
 
 namespace dexlock {
 namespace {
@@ -97,12 +98,11 @@ std::optional<SeenLock> parse_seen(std::string_view text) {
     return std::nullopt;
   }
   const auto head = split_fields(lines->front(), ' ', 4);
-  const auto round =
-      head && head->size() == 4 ? parse_number((*head)[3], kSmallNumberMax) : std::nullopt;
+  const auto round = head && head->size() == 4 ? parse_number((*head)[3], kRoundMax) : std::nullopt;
   if (!round || (*head)[0] != "group" || (*head)[2] != "round") {
     return std::nullopt;
   }
-  SeenLock seen{.group = std::string((*head)[1]), .round = static_cast<std::uint32_t>(*round)};
+  SeenLock seen{.group = std::string((*head)[1]), .round = *round};
   for (std::size_t i = 1; i < lines->size(); ++i) {
     const Fields parts = split_fields((*lines)[i], ' ', kSightParts).value_or(Fields());
     if (auto sight = parts.size() == kSightParts ? parse_sight(parts) : std::nullopt) {

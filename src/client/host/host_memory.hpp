@@ -23,7 +23,7 @@ namespace dexlock {
 
 struct SeenLock {
   std::string group;
-  std::uint32_t round = 0;  // highest ballot round seen: where to begin
+  std::uint64_t round = 0;  // highest ballot round seen: where to begin
   struct Sight {
     GrantId grant;
     std::string incarnation;

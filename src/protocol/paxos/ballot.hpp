@@ -17,16 +17,22 @@ namespace dexlock {
 
 struct Ballot {
   std::uint32_t epoch = 1;
-  std::uint32_t round = 0;
+  std::uint64_t round = 0;
   ProposerId proposer;
   std::uint32_t fast = 0;  // 1: the fast child of the classic ballot that is equal but for this
   friend constexpr auto operator<=>(const Ballot&, const Ballot&) = default;
 };
 
-inline constexpr std::uint32_t kRoundMax = (std::uint32_t{1} << 31) - 1;
+// At a million rounds a second, a lock would reach this number after 146,000 years.
+inline constexpr std::uint64_t kRoundMax = (std::uint64_t{1} << 62) - 1;
 
-// A server refuses rounds further above its promise: a broken client cannot use the numbers up.
-inline constexpr std::uint32_t kRoundStepMax = std::uint32_t{1} << 16;
+// A server refuses a prepare that is further above its promise, so that one faulty prepare cannot
+// use up the numbers. A server that was down for years is still within this distance.
+inline constexpr std::uint64_t kRoundStepMax = std::uint64_t{1} << 40;
+
+// Clients and servers up to version 0.5.0 have these limits instead.
+inline constexpr std::uint64_t kReleasedRoundMax = (std::uint64_t{1} << 31) - 1;
+inline constexpr std::uint64_t kReleasedRoundStep = std::uint64_t{1} << 16;
 
 // The virtual ballot at which a record that is absent "was accepted" as free.
 constexpr Ballot zero_ballot(Epoch epoch) {
@@ -34,7 +40,7 @@ constexpr Ballot zero_ballot(Epoch epoch) {
 }
 
 // Returns a ballot that is above every ballot of this round that a client can propose.
-[[nodiscard]] Ballot end_of_round(std::uint32_t epoch, std::uint32_t round);
+[[nodiscard]] Ballot end_of_round(std::uint32_t epoch, std::uint64_t round);
 
 // epoch.round.high.low.fast
 [[nodiscard]] std::string ballot_text(const Ballot& ballot);

@@ -8,8 +8,9 @@ namespace dexlock {
 namespace {
 
 // Neither the fence nor the accepted ballot is above the promise.
-std::uint32_t last_unsynced_round(const Durable& synced, const PromiseCeiling& ceiling) {
-  return synced.promised.round + std::min(ceiling.rounds, kRoundMax - synced.promised.round);
+std::uint64_t last_unsynced_round(const Durable& synced, const PromiseCeiling& ceiling) {
+  return synced.promised.round +
+         std::min<std::uint64_t>(ceiling.rounds, kRoundMax - synced.promised.round);
 }
 
 Ballot ceiling_of(const Durable& synced, const PromiseCeiling& ceiling) {
@@ -31,7 +32,7 @@ Ballot promised_in_effect(const Durable& synced, const SoftState& soft,
 CeilingStep apply(Durable& synced, SoftState& soft, const BootId& boot, const Request& request,
                   PromiseCeiling& ceiling, const TokenFloor& floor) {
   const Ballot synced_before = synced.promised;
-  const std::uint32_t last_round = last_unsynced_round(synced, ceiling);
+  const std::uint64_t last_round = last_unsynced_round(synced, ceiling);
   synced.promised = promised_in_effect(synced, soft, ceiling);
   CeilingStep step{apply(synced, soft, boot, request, floor)};
   const auto* prepare = std::get_if<Prepare>(&request);

@@ -101,7 +101,7 @@ void Proposer::saw(const State& state) { start_above(state.promised.round); }
 
 // Only rounds that the acceptor itself could have promised count; a liar's jump is cut to one step.
 
-void Proposer::start_above(std::uint32_t round) {
+void Proposer::start_above(std::uint64_t round) {
   round_seen_ = std::max(round_seen_, std::min(round, kRoundMax - kRoundStepMax));
 }
 

@@ -125,8 +125,8 @@ class Proposer {
   [[nodiscard]] AttemptId last_attempt() const { return attempt_; }
 
   // The highest round seen anywhere; a later process begins above it.
-  [[nodiscard]] std::uint32_t round_seen() const { return round_seen_; }
-  void start_above(std::uint32_t round);
+  [[nodiscard]] std::uint64_t round_seen() const { return round_seen_; }
+  void start_above(std::uint64_t round);
   // Only a rival's higher round counts, so that retries during an outage use up no extra rounds.
   void skip_rounds_if_overtaken(std::uint32_t count);
 
@@ -149,8 +149,8 @@ class Proposer {
   std::size_t servers_;
   Epoch epoch_;
   ProposerId me_;
-  std::uint32_t round_seen_ = 0;
-  std::uint32_t round_used_ = 0;
+  std::uint64_t round_seen_ = 0;
+  std::uint64_t round_used_ = 0;
   AttemptId attempt_ = 0;
   std::vector<BootId> boots_;  // The ID of a server that has not replied is empty.
 

@@ -10,11 +10,12 @@ TokenFloor highest_of(const TokenFloor& a, const TokenFloor& b) {
 }
 
 TokenFloor next_floor(const TokenFloor& lowest, const TokenFloor& target) {
-  return {.count = target.count, .round = std::min(target.round, lowest.round + kRoundStepMax / 2)};
+  return {.count = target.count,
+          .round = std::min(target.round, lowest.round + kReleasedRoundStep / 2)};
 }
 
 TokenFloor floor_for(const State& state) {
-  return {.count = state.value->count, .round = std::max(state.promised.round, 1U)};
+  return {.count = state.value->count, .round = std::max<std::uint64_t>(state.promised.round, 1)};
 }
 
 Record floor_record(const TokenFloor& floor, const BootId& boot) {

@@ -15,15 +15,15 @@ namespace dexlock {
 
 struct TokenFloor {
   std::uint64_t count = 0;  // A lock without a value counts its grants from here.
-  std::uint32_t round = 0;  // A lock without a record is promised up to the end of this round.
+  std::uint64_t round = 0;  // A lock without a record is promised up to the end of this round.
   friend bool operator==(const TokenFloor&, const TokenFloor&) = default;
 
   [[nodiscard]] bool is_set() const { return round > 0; }
 };
 
-// Every new lock starts at the floor, so the floor may use up only half of the numbers. A lock
-// whose numbers are higher keeps its record.
-inline constexpr TokenFloor kFloorMax{.count = kTokenCountMax / 2, .round = kRoundMax / 2};
+// Every new lock starts at the floor, so the floor may use up only half of the numbers that all
+// versions can store. A lock whose numbers are higher keeps its record.
+inline constexpr TokenFloor kFloorMax{.count = kTokenCountMax / 2, .round = kReleasedRoundMax / 2};
 
 // Returns the higher count and the higher round.
 [[nodiscard]] TokenFloor highest_of(const TokenFloor& a, const TokenFloor& b);

@@ -17,6 +17,9 @@
 
 namespace dexlock {
 
+// The numbers in a ticket are below 2^31.
+inline constexpr std::uint32_t kTicketNumberMax = (std::uint32_t{1} << 31) - 1;
+
 struct Ticket {
   std::uint32_t number = 0;  // bakery number; order is (number, client)
   Claim claim;

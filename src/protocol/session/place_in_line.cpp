@@ -89,7 +89,7 @@ std::optional<Post> PlaceInLine::keep_ticket(Instant now) {
     return std::nullopt;
   }
   if (!ticket_) {
-    if (queue_.highest_number() >= kRoundMax) {
+    if (queue_.highest_number() >= kTicketNumberMax) {
       return std::nullopt;  // without a ticket it waits all the same, after all others
     }
     take(arrived_after_.value_or(queue_.highest_number()) + 1, 0);
@@ -101,7 +101,7 @@ std::optional<Post> PlaceInLine::keep_ticket(Instant now) {
 
 std::optional<Post> PlaceInLine::renew(Instant now) {
   const auto number = std::max<std::int64_t>(std::int64_t{refresh_} + 1, now.boot / kRefreshUnit);
-  if (number > std::int64_t{kRoundMax}) {
+  if (number > std::int64_t{kTicketNumberMax}) {
     return std::nullopt;
   }
   refresh_ = static_cast<std::uint32_t>(number);
@@ -214,7 +214,7 @@ void PlaceInLine::resume(const std::optional<SavedPlace>& saved) {
 bool PlaceInLine::refused(Instant now) {
   const bool soon =
       queues_ && step_ > Nanoseconds(0) && kTriesMissed * step_ <= Nanoseconds(asker_.terms.lease);
-  if (!soon || (!saved_ && queue_.highest_number() >= kRoundMax)) {
+  if (!soon || (!saved_ && queue_.highest_number() >= kTicketNumberMax)) {
     return false;
   }
   if (!saved_) {

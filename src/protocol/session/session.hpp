@@ -259,8 +259,8 @@ class Session {
 
   // The newest state received from each server.
   [[nodiscard]] const std::vector<std::optional<State>>& states() const { return view_.states(); }
-  [[nodiscard]] std::uint32_t round_seen() const { return proposer_.round_seen(); }
-  void start_above(std::uint32_t round) { proposer_.start_above(round); }
+  [[nodiscard]] std::uint64_t round_seen() const { return proposer_.round_seen(); }
+  void start_above(std::uint64_t round) { proposer_.start_above(round); }
   // The new limit applies from the next time the lock is found to be held.
   void set_waiting_max(std::optional<std::size_t> limit) { setup_.waiting_max = limit; }
   void set_holders_max(std::size_t limit) { setup_.holders_max = limit; }

@@ -140,7 +140,8 @@ void Session::on_grant(SessionOutput& output, const Chosen& chosen, Instant now)
     return;
   }
   token_ = mine->token;
-  last_grant_ = static_cast<std::uint32_t>(std::min<std::uint64_t>(chosen.value->count, kRoundMax));
+  last_grant_ =
+      static_cast<std::uint32_t>(std::min<std::uint64_t>(chosen.value->count, kTicketNumberMax));
   granted_at_ = chosen.ballot;
   record_ = chosen.value;
   sticky_ = chosen.sticky;

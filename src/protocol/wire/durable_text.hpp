@@ -25,7 +25,7 @@
 namespace dexlock {
 
 // The largest text parse_durable accepts: the record, three ballots and what stands between.
-inline constexpr std::size_t kDurableBytesMax = kRecordBytesMax + 3 * 45 + 35;
+inline constexpr std::size_t kDurableBytesMax = kRecordBytesMax + 3 * 54 + 35;
 
 [[nodiscard]] std::string durable_text(const Durable& durable);
 void append_durable(std::string& out, const Durable& durable);

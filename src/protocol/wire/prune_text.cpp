@@ -50,7 +50,7 @@ std::optional<TokenFloor> parse_floor(std::string_view count, std::string_view r
   if (!grants || !rounds || (*grants > 0 && *rounds == 0)) {
     return std::nullopt;
   }
-  return TokenFloor{.count = *grants, .round = static_cast<std::uint32_t>(*rounds)};
+  return TokenFloor{.count = *grants, .round = *rounds};
 }
 
 std::string prune_step_text(const PruneStep& step) {

@@ -8,7 +8,7 @@
 namespace dexlock::acceptor_test {
 namespace {
 
-constexpr Ballot ballot(std::uint32_t round, std::uint32_t who = 1) {
+constexpr Ballot ballot(std::uint64_t round, std::uint32_t who = 1) {
   return Ballot{.round = round, .proposer = {who, who}};
 }
 
@@ -27,11 +27,11 @@ struct AcceptorTest : testing::Test {
 
   Verdict ask(const Request& request) { return apply(durable, soft, boot, request).verdict; }
 
-  static Prepare prepare(std::uint32_t round, Intent intent = Intent::plain,
+  static Prepare prepare(std::uint64_t round, Intent intent = Intent::plain,
                          std::uint32_t who = 1) {
     return Prepare{.ballot = ballot(round, who), .intent = intent, .claim = {.client = {"me"}}};
   }
-  static Prepare evict(std::uint32_t round, std::uint64_t victim, std::uint32_t beat) {
+  static Prepare evict(std::uint64_t round, std::uint64_t victim, std::uint32_t beat) {
     Prepare request = prepare(round, Intent::evict, 9);
     request.victim = {victim};
     request.beat = beat;
@@ -368,7 +368,7 @@ struct FastVote : AcceptorTest {
   static Fast fast(const std::string& client, const std::string& op) {
     return Fast{{.claim = {.client = {client}}, .proposer = {3, 3}, .who = client}, {op}};
   }
-  void release_open(std::uint32_t round) {
+  void release_open(std::uint64_t round) {
     ASSERT_EQ(ask(Accept{ballot(round), Record{.count = 4, .op = {"r"}}, {}, true}),
               Verdict::accepted);
   }

@@ -45,10 +45,10 @@ TEST(Ballot, ReadsBackItsText) {
   EXPECT_EQ(ballot_text(ballot(7, {11, 22}, 1)), "1.7.11.22.1");
 }
 
-// Numbers a shell must compare stay below 2^31.
+// A round is below 2^62, and the other numbers are below 2^31.
 TEST(Ballot, RefusesTextsThatAreNoneOfItsOwn) {
   for (const std::string_view bad :
-       {"", ".", "1.2.3.4", "1.2.3.4.5.6", "1.2.3.4.2", "0.2.3.4.0", "1.2147483648.3.4.0",
+       {"", ".", "1.2.3.4", "1.2.3.4.5.6", "1.2.3.4.2", "0.2.3.4.0", "1.4611686018427387904.3.4.0",
         "1.2.2147483648.4.0", "1.2.3.4.0 ", " 1.2.3.4.0", "1.02.3.4.0", "1.-2.3.4.0", "1.+2.3.4.0",
         "1.2.3..0", "1.2.3.4.x", "99999999999999999999.1.1.1.0"}) {
     EXPECT_FALSE(parse_ballot(bad)) << bad;

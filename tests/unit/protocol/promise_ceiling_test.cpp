@@ -10,7 +10,7 @@ namespace {
 const BootId kBoot{"b"};
 constexpr std::uint32_t kRounds = 4;
 
-Ballot ballot(std::uint32_t round, std::uint32_t proposer = 1) {
+Ballot ballot(std::uint64_t round, std::uint32_t proposer = 1) {
   return Ballot{1, round, {proposer, 7}, 0};
 }
 
@@ -25,7 +25,7 @@ class PromiseCeilingTest : public ::testing::Test {
   CeilingStep ask(const Request& request) {
     return apply(synced_, soft_, kBoot, request, ceiling_);
   }
-  CeilingStep prepare(std::uint32_t round, Intent intent = Intent::plain) {
+  CeilingStep prepare(std::uint64_t round, Intent intent = Intent::plain) {
     return ask(Prepare{.ballot = ballot(round), .intent = intent, .boots = {kBoot}});
   }
   [[nodiscard]] Ballot promised() const { return promised_in_effect(synced_, soft_, ceiling_); }
@@ -67,7 +67,7 @@ TEST_F(PromiseCeilingTest, TheValueThatFollowsSyncsThePromiseWithIt) {
 
 TEST_F(PromiseCeilingTest, SyncsAPromiseThatSetsAFence) {
   for (const Intent intent : {Intent::evict, Intent::force}) {
-    const std::uint32_t round = promised().round + 1;
+    const std::uint64_t round = promised().round + 1;
     const CeilingStep step = prepare(round, intent);
     EXPECT_EQ(step.verdict, Verdict::promise);
     EXPECT_TRUE(step.durable_changed);
@@ -103,7 +103,7 @@ TEST_F(PromiseCeilingTest, AfterTheLossNothingUpToTheCeilingIsPromisedOrTaken) {
   ASSERT_TRUE(prepare(3).unsynced);
   lose_the_soft_state();
   const Ballot ceiling = promised();
-  EXPECT_EQ(ceiling, (Ballot{1, 1 + kRounds, {kRoundMax, kRoundMax}, 1}));
+  EXPECT_EQ(ceiling, (Ballot{1, 1 + kRounds, {INT32_MAX, INT32_MAX}, 1}));
   EXPECT_EQ(state_of(synced_, soft_, kBoot, ceiling_).promised, ceiling);
   Ballot last = ceiling;
   last.fast = 0;

@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint32_t kAnn = 1;
 constexpr std::uint32_t kBob = 2;
 
-Ballot ballot(std::uint32_t round, std::uint32_t proposer) { return {1, round, {proposer, 0}, 0}; }
+Ballot ballot(std::uint64_t round, std::uint32_t proposer) { return {1, round, {proposer, 0}, 0}; }
 
 Record held(std::uint64_t token) {
   Record record{.count = token, .op = {"op"}};

@@ -15,7 +15,7 @@ namespace {
 
 constexpr TokenFloor kFloor{.count = 500, .round = 9};
 
-Ballot at(std::uint32_t round) { return Ballot{1, round, {1, 7}, 0}; }
+Ballot at(std::uint64_t round) { return Ballot{1, round, {1, 7}, 0}; }
 
 Verdict ask(Durable& durable, const Request& request, const TokenFloor& floor = kFloor) {
   SoftState soft;
@@ -49,9 +49,11 @@ TEST(TokenFloor, APromiseReportsTheCountAtBallotZero) {
 TEST(TokenFloor, AnOldRecordAcceptsTheRoundsThatTheFloorDemandsElsewhere) {
   constexpr TokenFloor kHigh{.count = 1, .round = 1'000'000};
   Durable durable = absent_record(Epoch{1});
-  EXPECT_EQ(ask(durable, Prepare{.ballot = at(2'000'000)}, kHigh), Verdict::far);
-  EXPECT_EQ(ask(durable, Prepare{.ballot = at(1'000'001)}, kHigh), Verdict::promise);
-  EXPECT_LT(next_floor({}, kHigh).round, kRoundStepMax);
+  EXPECT_EQ(ask(durable, Prepare{.ballot = at(kHigh.round + kRoundStepMax + 1)}, kHigh),
+            Verdict::far);
+  EXPECT_EQ(ask(durable, Prepare{.ballot = at(kHigh.round + kRoundStepMax)}, kHigh),
+            Verdict::promise);
+  EXPECT_LT(next_floor({}, kHigh).round, kReleasedRoundStep);
 }
 
 TEST(TokenFloor, OnlyAnUnchangedRecordBelowTheFloorMayBeRemoved) {
@@ -87,7 +89,8 @@ TEST(TokenFloor, EveryStepHasOneText) {
 
 TEST(TokenFloor, TheLargestBatchFitsIntoALine) {
   RemoveRecords step;
-  step.locks.assign(kPruneBatchMax, {std::string(200, 'x'), end_of_round(kEpochMax, kRoundMax)});
+  step.locks.assign(kPruneBatchMax,
+                    {std::string(200, 'x'), end_of_round(kEpochMax, kFloorMax.round)});
   const Where where{std::string(32, 'g'), std::string(32, 'i'), Epoch{kEpochMax}};
   EXPECT_TRUE(parse_request_line(request_line({1, PruneRequest{where, step}})));
 }

@@ -15,7 +15,7 @@ using namespace embedded_store_fixture;
 
 constexpr std::uint32_t kCeilingRound = 64;
 
-Ballot ballot(std::uint32_t round) { return Ballot{1, round, {1, 7}, 0}; }
+Ballot ballot(std::uint64_t round) { return Ballot{1, round, {1, 7}, 0}; }
 
 Record held_by(const std::string& client) {
   Record record{.count = 1, .op = {"op"}};
@@ -67,7 +67,7 @@ class EmbeddedAcceptorTest : public EmbeddedStoreTest {
     }
     return std::get<Answer>(reply);
   }
-  Verdict prepare(const std::string& name, std::uint32_t round) {
+  Verdict prepare(const std::string& name, std::uint64_t round) {
     return ask(name, Prepare{.ballot = ballot(round)}).verdict;
   }
   Ballot promised(const std::string& name) { return ask(name, Read{}).state.promised; }
@@ -276,7 +276,7 @@ TEST_F(EmbeddedAcceptorTest, ASoleAcceptorKeepsToUnsyncedPromisesAndToTheCeiling
 // Each of those that were promised on sight and not used was one round: there may be many.
 TEST_F(EmbeddedAcceptorTest, ForASoleAcceptorNoRoundIsTooFar) {
   open(true);
-  const std::uint32_t far = 3 * kRoundStepMax;
+  const std::uint64_t far = 3 * kRoundStepMax;
   EXPECT_EQ(prepare("job", far), Verdict::promise);
   EXPECT_EQ(ask("job", Accept{.ballot = ballot(far), .value = held_by("a")}).verdict,
             Verdict::accepted);

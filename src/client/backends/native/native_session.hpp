@@ -3,6 +3,7 @@
 // Threads: the event loop's.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -11,10 +12,9 @@
 namespace dexlock {
 
 // `server`: for messages. `before`: of another process on this connection. `brief` is true if
-// the server takes brief requests.
-[[nodiscard]] std::unique_ptr<Conversation> make_native_session(Conversation::Write write,
-                                                                std::string server,
-                                                                const Unfinished& before = {},
-                                                                bool brief = false);
+// the server takes brief requests. Only the simulator passes another `round_step`.
+[[nodiscard]] std::unique_ptr<Conversation> make_native_session(
+    Conversation::Write write, std::string server, const Unfinished& before = {},
+    bool brief = false, std::uint64_t round_step = kReleasedRoundStep);
 
 }  // namespace dexlock

@@ -160,9 +160,9 @@ sync_moved() { flush "$@" || fault sync "$1"; }                        # $1: a d
 sync_shared() { flush "$@" || test ! -e "$1" || { answer='! sync'; return 1; }; }  # $1: others may have removed it
 same_store() { read_line "$dir/incarnation"; test "$line" = "$incarnation" || absent; }
 is_word() { case $1 in ''|-*|*[!!-~]*|*[\\\"\']*) return 1;; esac; }
-is_pointer() {                                # VERSION.CONTENT.BEATS, the version below 2^31
+is_pointer() {                                # VERSION.CONTENT.BEATS, the version of at most 18 digits
   case $1 in *[!a-z0-9_.-]*|*.*.*.*) return 1;; ?*.?*-?*.?*) ;; *) return 1;; esac
-  case ${1%%.*} in *[!0-9]*|0?*|[!1]?????????*|???????????*) return 1;; esac; }
+  case ${1%%.*} in *[!0-9]*|0?*|???????????????????*) return 1;; esac; }
 
 find_floor() {                                # Sets $floor, and $staging with its $serial, where new locks are made.
   floor='' staging=$dir/tmp serial='' rereads=0; test -d "$dir/floor" || test -h "$staging" || return 0
@@ -219,9 +219,10 @@ clean() {
     *) continue;; esac; set -- ${1+"$@"} "$file"; done
   test $# = 0 || test -z "$current" || rm -rf "$@"; }
 
-# Moves the pointer from $old to $1, whose content is $2: the rename decides.
+# Moves the pointer from $old to $1, whose content is $2: the rename decides.  Some shells count with only 32 bits.
 swap() {
-  test "$version" -lt 1999999999 || { answer='! bad'; return; }
+  test "$version" -lt 1999999999 || (test $((65536 * 65536)) = 4294967296 && test 4294967296 -gt 1) ||
+    { test "$content" = "$2" || rm -f "$lock/c.$2"; answer='! worn'; return; }
   if mv -f "$lock/p.$old" "$lock/p.$1"; then pointer=$1 version=${1%%.*} content=$2
   else look; fi                               # NFS may deny what it did
   after_reply=clean; case $answer$pointer in
