@@ -140,16 +140,21 @@ END
   [ "$(token_of_run readers)" = 2 ]
 }
 
-@test "the keys of an etcd cluster" {
+restore_keys() { # SAMPLE CLUSTER-ID REVISIONS
+  local cluster key value
   load etcd.bash
   etcd_setup
   # Its id is another one here, and its revision lower.
   DEXLOCK_STATE=$PLACE/other init-lock
   cluster=$(ctl get --print-value-only /dex-lock/v1/group | cut -d' ' -f3)
-  for _ in {1..30}; do ctl put revision x >/dev/null; done
+  for _ in $(seq "$3"); do ctl put revision x >/dev/null; done
   while read -r key value; do
-    ctl put "$key" "${value/babc9795b64f03e3/$cluster}" >/dev/null
-  done <"$RELEASED/etcd-1"
+    ctl put "$key" "${value/$2/$cluster}" >/dev/null
+  done <"$RELEASED/$1"
+}
+
+@test "the keys of an etcd cluster" {
+  restore_keys etcd-1 babc9795b64f03e3 30
   lists <<'END'
 held held 27 web1
 moved closed 20 -
@@ -214,6 +219,30 @@ second_epoch_is_complete() {
   released files-3 "$(server_home 1)/locks"
   locks_of_third_release_are_complete 4
   lock-server-init "$(server_home 1)/locks"
+}
+
+@test "a native store of version 0.5.0 with schedules and a mount record, whose server was killed" {
+  released lmdb-4-schedules "$PLACE/store-a"
+  serve a --listen "unix:$PLACE/a.sock"
+  configured "unix:$PLACE/a.sock"
+  locks_of_fifth_release_are_complete 2 2
+  lock-server-init "$PLACE/store-a"
+}
+
+@test "plain files of version 0.5.0 with schedules" {
+  load sshd.bash
+  sshd_setup 1
+  export DEXLOCK_CONF=$PLACE/conf
+  write_conf "$DEXLOCK_CONF" s1
+  released files-3-schedules "$(server_home 1)/locks"
+  locks_of_fifth_release_are_complete 2 2
+  lock-server-init "$(server_home 1)/locks"
+}
+
+@test "etcd keys of version 0.5.0 with schedules and outcomes" {
+  restore_keys etcd-1-schedules 7f0badb906a0ed37 30
+  locks_of_fifth_release_are_complete 7 19
+  dex-lock history twice | grep -q 'failed  *exit 1 on web1'
 }
 
 restore_table() { # SAMPLE SYSTEM-IDENTIFIER

@@ -1,7 +1,8 @@
-# The shell client of 0.4.0, and the files that it left on a client, a gateway and a native server.
+# The shell clients of 0.4.0 and 0.5.0, and the files that they left on a client, a gateway and a native server.
 #
-# In the sample, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
-# to s1. The lock "handed" has been handed over to a job, so its record lists boot IDs.
+# In both samples, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
+# to s1. In the first sample, the lock "handed" has been handed over to a job, so its record lists boot IDs. In the
+# second, the owner has released "done", and has been granted "unanswered" without a reply.
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
 load ../cli/served.bash
@@ -9,8 +10,11 @@ load shell_client.bash
 
 setup() {
   place_setup
-  tar -xzf "$BATS_TEST_DIRNAME/../released/shell-client-1.tar.gz" --no-same-owner
-  SAMPLE=$PLACE/shell-client-1
+}
+
+use_sample() { # NUMBER
+  tar -xzf "$BATS_TEST_DIRNAME/../released/shell-client-$1.tar.gz" --no-same-owner
+  SAMPLE=$PLACE/shell-client-$1
   mv "$SAMPLE/store" store-first
   tcp_server first
   direct_gateways
@@ -31,17 +35,18 @@ restore_client_state() {
   for file in "$base"/web1@name.script/lock.*; do
     sed -i -E "s| [0-9]{9} | $(($(date +%s) - $(date -ud 2021-01-01 +%s))) |; s|boot=\S+|boot=$boot|; s|/srv/conf|$CLIENT/conf|" "$file"
   done
+  [ ! -e "$base/released" ] || sed -i "s/^web1@/$(uname -n)@/" "$base/released"
   [ "$(uname -n)" = web1 ] || mv "$base/web1@name.script" "$base/$(uname -n)@name.script"
 }
 
 # shellcheck disable=SC2034  # The function client uses SHELL_CLIENT.
-@test "the released client acquires, transfers and releases through today's gateways" {
+check_released_client() {
   SHELL_CLIENT=$SAMPLE/bin
   client init-lock x
   check_transfer touch "$GATEWAYS/s2/down"
 }
 
-@test "holds continue after the client and its gateways are upgraded" {
+check_upgraded_holds() {
   restore_client_state
   mv "$SAMPLE/gateway" "$GATEWAYS/s2/state"
   [ "$(get first)" -ge 1 ]
@@ -54,7 +59,47 @@ restore_client_state() {
   done
 }
 
+@test "the client of 0.4.0 acquires, transfers and releases through today's gateways" {
+  use_sample 1
+  check_released_client
+}
+
+@test "the client of 0.5.0 acquires, transfers and releases through today's gateways" {
+  use_sample 2
+  check_released_client
+}
+
+@test "holds of 0.4.0 continue after the client and its gateways are upgraded" {
+  use_sample 1
+  check_upgraded_holds
+}
+
+@test "holds, releases and unanswered requests of 0.5.0 are known after the upgrade" {
+  use_sample 2
+  check_upgraded_holds
+  get-lock --owner rival "done"
+  run -0 client release-lock "done"
+  [ -z "$output" ]
+  run -1 get-lock --owner rival unanswered
+  release-lock --owner rival unanswered
+  client release-lock unanswered
+  get-lock --owner rival unanswered
+}
+
+@test "the client understands the replies of a gateway of 0.5.0" {
+  use_sample 2
+  write_script replay <<<'[ "$1" = -V ] || cat "$PLACE/reply"'
+  CLIENT_ENV+=(DEXLOCK_SSH=replay)
+  cp "$SAMPLE/replies/busy" reply
+  run -1 client get-lock --verbose first
+  [[ $output == *'held by root@web1 pid 19362 gen.sh, token 1'* ]]
+  cp "$SAMPLE/replies/refused" reply
+  run -1 client get-lock refused
+  [[ $output == *'cannot request the lock refused through any gateway'* ]]
+}
+
 @test "a lock that was handed over keeps its holder and its token" {
+  use_sample 1
   dex-lock list | grep -q '^handed  *held  *2 .*root@web1'
   run -1 get-lock --owner rival handed
 }

@@ -1,5 +1,5 @@
-// tests/released/texts: lines that version 0.1.0 has written, each behind its kind. What is read
-// whole can be written again as it was.
+// tests/released/texts has lines that version 0.1.0 has written, and texts-2 has those of 0.5.0.
+// Each line starts with its kind. A line that is parsed completely can be written again unchanged.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -9,11 +9,17 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "client/host/host_memory.hpp"
 #include "failover/guard_trace.hpp"
 #include "failover/rules/package_records.hpp"
 #include "os/small_file.hpp"
+#include "protocol/record/annotations.hpp"
+#include "protocol/record/job_client.hpp"
+#include "protocol/record/job_schedule.hpp"
+#include "protocol/record/record_text.hpp"
 #include "protocol/session/saved.hpp"
 #include "protocol/wire/greeting_line.hpp"
 #include "protocol/wire/reply_line.hpp"
@@ -46,7 +52,20 @@ Text report_again(const std::string& text) {
   constexpr std::string_view kLater = " waits=";
   Text again =
       written(parse_report(text), [](const HostReport& report) { return text_of(report); });
-  return again ? Text(again->erase(again->find(kLater), kLater.size())) : again;
+  return again && !text.contains(kLater) ? Text(again->erase(again->find(kLater), kLater.size()))
+                                         : again;
+}
+
+// Returns the kind and the text of each line.
+std::vector<std::pair<std::string, std::string>> sample_lines(const std::string& name) {
+  std::ifstream file(DEXLOCK_SOURCES "/tests/released/" + name);
+  std::vector<std::pair<std::string, std::string>> lines;
+  std::string kind;
+  std::string text;
+  while (file >> kind && file.ignore() && std::getline(file, text)) {
+    lines.emplace_back(kind, text);
+  }
+  return lines;
 }
 
 TEST(Released, TextsAreReadWhole) {
@@ -62,6 +81,11 @@ TEST(Released, TextsAreReadWhole) {
                         [](const NumberedRequest& request) { return request_line(request); });
        }},
       {"reply", [](const auto& text) { return written(parse_reply_line(text), reply_line); }},
+      {"record",
+       [](const auto& text) {
+         return written(parse_record(text),
+                        [](const Record& record) { return record_text(record); });
+       }},
       {"owner", [](const auto& text) { return written(parse_saved(text), saved_text); }},
       {"seen", seen_again},
       {"control",
@@ -70,16 +94,36 @@ TEST(Released, TextsAreReadWhole) {
                         [](const ControlRecord& control) { return text_of(control); });
        }},
       {"report", report_again}};
-  std::ifstream file(DEXLOCK_SOURCES "/tests/released/texts");
-  std::map<std::string, int> read;
-  std::string kind;
-  std::string text;
-  while (file >> kind && file.ignore() && std::getline(file, text)) {
-    ASSERT_TRUE(kinds.contains(kind)) << kind;
-    EXPECT_EQ(kinds.at(kind)(text), text) << kind;
-    ++read[kind];
+  for (const auto& [name, count] :
+       {std::pair("texts", kinds.size() - 1), {"texts-2", kinds.size()}}) {
+    std::map<std::string, int> read;
+    for (const auto& [kind, text] : sample_lines(name)) {
+      ASSERT_TRUE(kinds.contains(kind)) << kind;
+      EXPECT_EQ(kinds.at(kind)(text), text) << kind;
+      ++read[kind];
+    }
+    EXPECT_EQ(read.size(), count) << name;
   }
-  EXPECT_EQ(read.size(), kinds.size());
+}
+
+// A record keeps unknown fields as text, so writing it again does not show that they are parsed.
+TEST(Released, TheFieldsOfScheduledJobsAreUnderstood) {
+  std::vector<Record> records;
+  for (const auto& [kind, text] : sample_lines("texts-2")) {
+    if (kind == "record") {
+      records.push_back(parse_record(text).value());
+    }
+  }
+  ASSERT_EQ(records.size(), 5U);
+  const StoredSchedule schedule = stored_schedule(records[0]).value();
+  EXPECT_EQ(schedule.text(), "CRON_TZ=Europe/Berlin 7 3 * * *");
+  EXPECT_TRUE(schedule.is_replacement);
+  EXPECT_EQ(due_key(job_facts(records[0]).latest_done.at(0)), "2026-12-30T02:07:00Z");
+  EXPECT_TRUE(has_run_repeatedly(records[1]));
+  EXPECT_EQ(records[2].last.value().token, FencingToken{1});
+  EXPECT_EQ(latest_departure(records[2]).value().token, FencingToken{2});
+  EXPECT_TRUE(job_facts(records[3]).runs.at(2).start);
+  EXPECT_TRUE(has_job_key(records[4].holders.at(0).client, "v42"));
 }
 
 // What stops the package was added to it later.
@@ -94,6 +138,20 @@ TEST(Released, TheTraceOfAGuardIsRead) {
   EXPECT_EQ(trace->mark, "DEXLOCK_GUARD=67.1406581");
   EXPECT_EQ(trace->group, "/sys/fs/cgroup/unified/dex-lock.67");
   EXPECT_TRUE(trace->stop.empty());
+}
+
+// Version 0.5.0 has written this file. Its first line is the boot ID.
+TEST(Released, TheTraceOfAGuardHasTheStopCommands) {
+  const ScratchDirectory directory;
+  const auto boot = read_small("/proc/sys/kernel/random/boot_id", 64);
+  const auto sample = read_small(DEXLOCK_SOURCES "/tests/released/guard-trace-2", 1024);
+  ASSERT_TRUE(boot && sample);
+  static_cast<void>(directory.write("guard-trace", *boot + sample->substr(sample->find('\n') + 1)));
+  const auto trace = read_trace(directory.path());
+  ASSERT_TRUE(trace);
+  ASSERT_EQ(trace->stop.size(), 1U);
+  EXPECT_EQ(trace->stop[0].words, (std::vector<std::string>{"/srv/conf/failover/web", "stop"}));
+  EXPECT_EQ(trace->stop[0].limit, std::chrono::seconds(30));
 }
 
 }  // namespace
