@@ -209,7 +209,6 @@ void PackageHost::update_work() {
 
 // A guard that was paused or killed since the last renewal cannot keep the deadline. That is the
 // task of the supervisor or a watchdog, so the simulation assumes that the package is gone in time.
-// It assumes the same for a slewed boot clock, which is the only clock that times a stop.
 void PackageHost::guard() {
   track_lease();
   if (is_stalled() || known_stalls_ != stalls_) {
@@ -221,7 +220,7 @@ void PackageHost::guard() {
   if (!work_.on || work_.frozen || elapsed_for_holder(work_.start, host_.now()) < work_.limit) {
     return;
   }
-  if (impaired_at_ < work_.start.boot && sim_.scenario.clocks != ClockFaults::slew) {
+  if (impaired_at_ < work_.start.boot) {
     report_fault("still runs the package after the stop timeout");
   }
   processes_->remove_all();

@@ -34,7 +34,8 @@ void PackageProcesses::launch(const ProcessAction::Run& run) {
   const Nanoseconds boot = host_.now().boot;
   Command& command = command_.emplace(Command{.resource = run.step.words[0],
                                               .verb = run.step.words[1],
-                                              .deadline = boot + run.step.limit,
+                                              .started = host_.now(),
+                                              .limit = run.step.limit,
                                               .ends_at = sim_.now()});
   if (run.not_after && boot >= *run.not_after) {
     command.end.status = 126;
@@ -80,7 +81,7 @@ std::optional<Nanoseconds> PackageProcesses::command_end_time() const {
     return std::nullopt;
   }
   return std::min(command_->ends_at.value_or(Nanoseconds::max()),
-                  host_.clock().when_boot_shows(command_->deadline, sim_.now()));
+                  host_.clock().when_holder_counts(command_->started, command_->limit, sim_.now()));
 }
 
 std::optional<StepEnd> PackageProcesses::take_end() {

@@ -43,7 +43,8 @@ class PackageProcesses {
   struct Command {
     std::string resource;
     std::string verb;
-    Nanoseconds deadline{};              // This is a boot time.
+    Instant started{};
+    Nanoseconds limit{};
     std::optional<Nanoseconds> ends_at;  // This is a true time. A hung command has none.
     StepEnd end{};
     bool stops_service = false;

@@ -38,12 +38,18 @@ std::string number_of(const GuardTrace& trace) {
 }
 
 // Blocks until the stop is over, and returns its error.
-std::string run_emergency_stop(EmergencyStop stop, const PackageTree& tree, Children& children) {
+std::string run_emergency_stop(const Will& will, std::vector<std::string> environment,
+                               nanoseconds kill_at, const PackageTree& tree, Children& children) {
+  EmergencyStop stop(will, std::move(environment), kill_at);
   CommandRunner commands(tree, children);
+  const Instant began = now();
   while (true) {
     if (const auto end = commands.take_end()) {
       stop.on_command_ended(*end, boot_time());
     }
+    const Instant present = now();
+    const nanoseconds lag = elapsed_for_holder(began, present) - (present.boot - began.boot);
+    stop.correct_kill_time(kill_at - lag);
     while (const auto action = stop.next(boot_time())) {
       if (const auto swept = commands.perform(*action)) {
         stop.on_swept(*swept, boot_time());
@@ -232,8 +238,8 @@ std::string GuardWatch::stop_left(const GuardTrace& trace, std::vector<ProcessSt
   // The package is stopped in any case, but an incomplete list cannot confirm the stop.
   const std::string doubt = failures.any() ? why_not_killed(failures) : "";
   const PackageTree tree = PackageTree::left_by(trace.mark, trace.group, std::move(heads));
-  const std::string error = run_emergency_stop(
-      EmergencyStop(will_, lock_environment(lock_, lease_.token), kill_at), tree, children_);
+  const std::string error =
+      run_emergency_stop(will_, lock_environment(lock_, lease_.token), kill_at, tree, children_);
   return error.empty() ? doubt : error;
 }
 

@@ -40,7 +40,7 @@ bool is_in_time(const char* program, std::chrono::nanoseconds not_after) {
 Job::Job(const PackageStep& step, const PackageTree& tree, const std::vector<std::string>& more,
          Children& children, const JobOutput& kept,
          std::optional<std::chrono::nanoseconds> not_after)
-    : children_(children), said_max_(kept.bytes_max), deadline_(boot_time() + step.limit) {
+    : children_(children), said_max_(kept.bytes_max), started_(now()), limit_(step.limit) {
   const DescriptorLoan loan(kSpareDescriptorsMax);
   auto pipe = open_pipe();
   if (!pipe) {
@@ -84,7 +84,11 @@ Job::~Job() {
 }
 
 std::chrono::nanoseconds Job::next_time() const {
-  return handle_.get() >= 0 ? deadline_ : std::min(deadline_, boot_time() + kExitPoll);
+  // The timer runs on the boot clock, which can be a tenth too slow.
+  const Instant present = now();
+  const Nanoseconds left = time_left(present);
+  const Nanoseconds pause = left - left / 10;
+  return present.boot + (handle_.get() >= 0 ? pause : std::min<Nanoseconds>(pause, kExitPoll));
 }
 
 void Job::kill() const {
@@ -128,7 +132,7 @@ void Job::look() {
     end_ = StepEnd{
         .status = WIFSIGNALED(*status) ? kSignalled + WTERMSIG(*status) : WEXITSTATUS(*status),
         .output = said_};
-  } else if (boot_time() >= deadline_) {
+  } else if (time_left(now()).count() <= 0) {
     kill();  // it may take its time to die: nobody waits for that
     end_ = StepEnd{.timed_out = true, .status = kSignalled + SIGKILL, .output = said_};
   }

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/instant.hpp"
 #include "failover/children.hpp"
 #include "failover/package_tree.hpp"
 #include "failover/rules/resource.hpp"
@@ -51,13 +52,18 @@ class Job {
   [[nodiscard]] bool is_running() const { return !end_; }
 
  private:
+  // The limit has passed when either clock says so, because the boot clock can be slewed.
+  [[nodiscard]] std::chrono::nanoseconds time_left(Instant present) const {
+    return limit_ - elapsed_for_holder(started_, present);
+  }
   void look();
   void kill() const;
   void read_output();
 
   Children& children_;
   const std::size_t said_max_;
-  std::chrono::nanoseconds deadline_;
+  Instant started_;
+  std::chrono::nanoseconds limit_;
   UniqueFd handle_;
   UniqueFd output_;
   pid_t pid_ = -1;

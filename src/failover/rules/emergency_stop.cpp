@@ -22,7 +22,10 @@ std::vector<std::string> lock_environment(const std::string& lock, std::uint64_t
 }
 
 EmergencyStop::EmergencyStop(Will will, std::vector<std::string> environment, Nanoseconds kill_at)
-    : will_(std::move(will)), environment_(std::move(environment)), kill_at_(kill_at) {}
+    : will_(std::move(will)),
+      environment_(std::move(environment)),
+      planned_kill_at_(kill_at),
+      kill_at_(kill_at) {}
 
 std::optional<ProcessAction::Any> EmergencyStop::next(Nanoseconds now) {
   while (actions_.empty() && !awaits_result_ && phase_ != Phase::over && now >= resume_at_) {
@@ -50,7 +53,7 @@ void EmergencyStop::decide(Nanoseconds now) {
       }
       break;
     case Phase::check:
-      run(look_after(will_.stop[current_]).step, phase_until_ - now);
+      check_resource(now);
       break;
     case Phase::sweep:
       actions_.emplace_back(ProcessAction::Sweep{units_in(will_.stop)});
@@ -77,6 +80,13 @@ void EmergencyStop::stop_next_resource(Nanoseconds now) {
     // Without a fence command, a late stop is better than none.
     run(step, step.limit);
   }
+}
+
+// Only a unit has been killed already. Any other check must not delay the SIGKILL.
+void EmergencyStop::check_resource(Nanoseconds now) {
+  const PackageStep& stop = will_.stop[current_];
+  const bool is_unit = !units_in({stop}).empty();
+  run(look_after(stop).step, (is_unit ? phase_until_ : std::min(phase_until_, kill_at_)) - now);
 }
 
 void EmergencyStop::end_round(Nanoseconds now) {
@@ -113,12 +123,8 @@ void EmergencyStop::on_stop_ended(const StepEnd& end, Nanoseconds now) {
   // If SIGKILL has not changed the error, then something other than a process cannot be stopped.
   const bool is_repeated = std::exchange(last_errors_[current_], error_) == error_;
   const bool is_unit = kill_current_unit();
-  // Only a unit has been killed already. Any other check must not delay the SIGKILL.
   phase_until_ = now + kCheckAfterStopLimit;
-  if (!is_unit) {
-    phase_until_ = std::min(phase_until_, kill_at_);
-  }
-  if (is_unit || (!end.timed_out && !is_repeated && now < phase_until_)) {
+  if (is_unit || (!end.timed_out && !is_repeated && now < kill_at_)) {
     phase_ = Phase::check;
   } else {
     skip_failed_resource();

@@ -8,11 +8,13 @@
 //   3. Kill the remaining processes, and wait until they are gone.
 //   4. If any of this fails or the time runs out, kill everything and run the fence command.
 //
-// All times are readings of the boot clock.
+// All times are readings of the boot clock. That clock can be slewed, so a driver calls
+// correct_kill_time() before next().
 //
 // Threads: one.      Never does: read a clock, run anything.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -35,6 +37,8 @@ class EmergencyStop {
   // The processes are killed at `kill_at` if the stop commands have not succeeded by then.
   EmergencyStop(Will will, std::vector<std::string> environment, Nanoseconds kill_at);
 
+  // `kill_at` is the time of the kill by the latest clock readings. It never postpones the kill.
+  void correct_kill_time(Nanoseconds kill_at) { kill_at_ = std::min(planned_kill_at_, kill_at); }
   // Returns the next action, or nothing if the stop has to wait or is over.
   [[nodiscard]] std::optional<ProcessAction::Any> next(Nanoseconds now);
   void on_command_ended(const StepEnd& end, Nanoseconds now);
@@ -51,6 +55,7 @@ class EmergencyStop {
 
   void decide(Nanoseconds now);
   void stop_next_resource(Nanoseconds now);
+  void check_resource(Nanoseconds now);
   void end_round(Nanoseconds now);
   void on_stop_ended(const StepEnd& end, Nanoseconds now);
   void on_check_ended(const StepEnd& end, Nanoseconds now);
@@ -62,6 +67,7 @@ class EmergencyStop {
 
   Will will_;
   std::vector<std::string> environment_;
+  Nanoseconds planned_kill_at_;
   Nanoseconds kill_at_;
   Phase phase_ = Phase::stop;
   std::size_t current_ = 0;  // This is an index into the stop commands.

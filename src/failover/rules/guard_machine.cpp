@@ -37,6 +37,9 @@ void GuardMachine::advance(const GuardReading& reading) {
 
 std::optional<GuardAction::Any> GuardMachine::next(const GuardReading& reading) {
   if (actions_.empty() && emergency_) {
+    if (has_lease_) {  // The age of the lease also counts on the raw clock.
+      emergency_->correct_kill_time(lease_start_of(reading) + ladder_.kill_at);
+    }
     if (auto action = emergency_->next(reading.now)) {
       return std::move(*action);
     }

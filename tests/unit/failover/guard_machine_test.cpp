@@ -210,6 +210,18 @@ TEST_F(GuardRules, APauseDoesNotPostponeTheKill) {
   EXPECT_EQ(last_run.step.limit, Nanoseconds(2s));
 }
 
+TEST_F(GuardRules, ASlowBootClockDoesNotPostponeTheKill) {
+  receive(words_of(Will{.stop = {command("stop"), command("stop")}, .fence = {}}));
+  acquire();
+  advance(9s);
+  EXPECT_EQ(last_run.step.limit, Nanoseconds(5s));
+  // The first command takes 5 s, of which the boot clock counts nine tenths.
+  now += 4500ms;
+  renewed_at -= 500ms;
+  end_command(0);
+  EXPECT_EQ(last_run.step.limit, Nanoseconds(5s));
+}
+
 TEST_F(GuardRules, ALeaseKeepsItsTimeouts) {
   acquire();
   receive({"lease", "60000", "60000", "failover/web", "web on a", ""});
