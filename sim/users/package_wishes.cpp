@@ -70,7 +70,8 @@ void PackageHost::change_wish() {
 }
 
 void PackageHost::ask_whether_stopped() const {
-  if (board_.wanted().run || sim_.scenario.members != 0 ||
+  // The holder of a removed record runs until its next renewal, and no record shows it.
+  if (board_.wanted().run || sim_.scenario.remove_every.count() != 0 ||
       sim_.scenario.clocks == ClockFaults::unbounded) {
     return;
   }

@@ -18,9 +18,8 @@ void prepare_migration(Scenario& scenario, Random& random) {
   scenario.jobs = scenario.modes == ModeKind::exclusive && happens(random, 500'000);
   scenario.store_share = 500'000;
   scenario.freezes = false;
-  scenario.brief = false;            // A lock is idle while it moves, even if clients are waiting.
-  scenario.expects_refusals = true;  // The old servers refuse names that they do not know.
-  scenario.exit_share = 1'000'000;   // Only a new process reads the new list of servers.
+  scenario.brief = false;           // A lock is idle while it moves, even if clients are waiting.
+  scenario.exit_share = 1'000'000;  // Only a new process reads the new list of servers.
   // Raising the epoch needs every server.
   scenario.wipe_every = Nanoseconds(0);
   scenario.tear_record = 0;
