@@ -151,9 +151,9 @@ void LeaseHolder::on_release_outcome(const Result<void>& outcome, bool job_done)
              host_.duplicated_at > sim_.now() - terms_.lease) {
     // A real link never delivers the refusal of a duplicate in place of the original's reply.
     note("may have been misled by a duplicate of its release");
-  } else if (outcome.error().code == Errc::lease_lost && !job_done &&
-             !sim_.scenario.loses_records() && sim_.scenario.clocks != ClockFaults::unbounded &&
-             !sim_.scenario.expects_refusals) {
+  } else if (outcome.error().code == Errc::lease_lost &&
+             (!job_done || lease_->elapsed() < terms_.lease) && !sim_.scenario.loses_records() &&
+             sim_.scenario.clocks != ClockFaults::unbounded && !sim_.scenario.expects_refusals) {
     sim_.findings.add(sim_.now(), "releases",
                       name_ + " got a false alarm: " + outcome.error().text);
   } else {
@@ -167,8 +167,7 @@ void LeaseHolder::store_value() {
   // The values rise, also as texts.
   const std::string text = std::to_string(1'000'000'000 + sim_.next_number());
   lease_->start_set_value(text, terms_.lease, while_current([this, text](const Result<void>& done) {
-                            if (!done || !lease_ || !lease_->holds() || clients_.empty() ||
-                                sim_.scenario.clocks == ClockFaults::unbounded) {
+                            if (!done || !lease_ || !lease_->holds() || clients_.empty()) {
                               return;
                             }
                             sim_.counts.add(Seen::values_stored);
