@@ -234,3 +234,14 @@ END
   run -0 dex-lock migrate --to new job
   [ "$(with_new token_of_run)" -gt "$before" ]
 }
+
+@test "a move that has to raise the tokens needs every new server" {
+  with_new init-lock
+  token_of_run
+  echo "dir:$PLACE/a1 dir:$PLACE/a2 dir:$PLACE/a4" >old/lock_servers
+  dex-lock reconfigure --yes
+  mv b3 away
+  touch b3
+  run -1 dex-lock migrate --to new job
+  [[ $output == *"every lock server must be reachable to raise the tokens"* ]]
+}

@@ -110,3 +110,12 @@ teardown() {
   done
   [ ! -e ran ]
 }
+
+@test "a shared lock keeps only the outcome of the holder that releases it last" {
+  beside slow dex-lock run --shared x -- sh -c 'touch began; until [ -e end ]; do sleep 0.05; done'
+  eventually test -e began
+  run -3 dex-lock run --shared x -- sh -c 'exit 3'
+  touch end
+  [ "$(status_of slow)" -eq 0 ]
+  dex-lock show x | grep 'last run: token 1 succeeded'
+}

@@ -158,6 +158,15 @@ restore_snapshot() {
   [ "$(on_host other get-lock --print-token y)" -gt $((1 << 40)) ]
 }
 
+@test "a host without saved state cannot detect a restore, and repeats a token" {
+  get-lock x
+  release-lock x
+  ETCDCTL_API=3 etcdctl --endpoints "127.0.0.1:${ports[0]}" snapshot save "$BATS_TEST_TMPDIR/snapshot" >/dev/null 2>&1 3>&-
+  token=$(get-lock --print-token x 600)
+  restore_snapshot
+  [ "$(on_host other within 60 get-lock --print-token x)" -eq "$token" ]
+}
+
 @test "raised tokens keep their holders, and survive the loss of the group's key" {
   dex-lock run idle -- true
   record=$(ctl get --print-value-only /dex-lock/v1/lock/idle)

@@ -54,6 +54,27 @@ half_done() {
   goes_on "$before"
 }
 
+@test "a recovery forgets the value, the finished job, the freeze and the release that only the lost servers had" {
+  up a b c d e
+  listed conf a b c
+  before=$(get-lock --owner first --print-token job 5)
+  eventually eval 'dex-lock show job | grep -q "/a.sock: held"'
+  lost a
+  release-lock --owner first job
+  dex-lock run --once today job -- dex-lock value job --set newest
+  dex-lock freeze job
+  lost b
+  lost c
+  up a
+  listed new a d e
+  group=$(operator dex-lock reconfigure --yes 2>&1 | sed -n 's/.*--from-minority \([0-9a-z]*\).*/\1/p')
+  operator dex-lock reconfigure --yes --from-minority "$group" --longest-timeout 1
+  operator dex-lock list | grep -E "^job +(held|lapsed) +$before "
+  operator dex-lock break job --token "$before"
+  [ -z "$(operator dex-lock value job)" ]
+  (($(operator dex-lock run --once today job -- printenv DEXLOCK_TOKEN) > before + 1))
+}
+
 @test "a change that was half done when a majority was lost is given up" {
   up a b c d e f
   listed conf a b c

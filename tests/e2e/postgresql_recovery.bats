@@ -100,3 +100,17 @@ is_renewed_in_second_generation() {
   end_holder holder
   [ "$(next_token --try job)" -gt 268435456 ]
 }
+
+@test "a restore forgets a value, a finished job, a freeze and a release" {
+  local token
+  token=$(get-lock --owner first --print-token job 5)
+  sql 'CREATE TABLE backup AS TABLE dex_lock'
+  release-lock --owner first job
+  dex-lock run --timeout 5 --once today job -- dex-lock value job --set newest
+  dex-lock freeze job
+  sql 'DELETE FROM dex_lock; INSERT INTO dex_lock TABLE backup'
+  in_new_pod dex-lock list | grep -E "^job +(held|lapsed) +$token "
+  in_new_pod dex-lock restored --yes
+  (($(next_token --timeout 5 --once today job) > token + 1))
+  [ -z "$(in_new_pod dex-lock value job)" ]
+}

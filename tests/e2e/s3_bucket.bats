@@ -72,3 +72,15 @@ END
   AWS_ACCESS_KEY_ID=least run dex-lock doctor --clock-time 0
   [[ $output == *"allow s3:GetLifecycleConfiguration"* ]]
 }
+
+@test "on MinIO, a running program becomes a second holder after the lock's object is deleted" {
+  PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python python3 -B - "$BATS_TEST_DIRNAME/../servers/s3" "$bucket" <<'END'
+import os, subprocess, sys, dexlock
+with dexlock.Lock("job"):
+    pass
+rival = int(subprocess.check_output(["get-lock", "--owner", "rival", "--print-token", "job", "240"]))
+subprocess.check_call([sys.argv[1], "request", os.environ["S3_DIR"], "DELETE", sys.argv[2] + "/locks/lock/job"])
+with dexlock.Lock("job", wait=60) as lock:
+    assert lock.token == rival
+END
+}

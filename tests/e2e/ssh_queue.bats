@@ -60,3 +60,17 @@ enqueue() {
   wait "${WAITERS[@]}"
   [ -e ran ]
 }
+
+@test "on plain files, only a wait recovers a dead holder's permit while another holder is alive" {
+  local name expired
+  for name in alive dead; do
+    DEXLOCK_STATE=$PWD/host.$name dex-lock run --of 2 --timeout 6 x -- sh -c "touch $name; exec sleep 600" 3>&- 4>&- &
+    WAITERS+=($!)
+    wait_for 60 test -e "$name"
+  done
+  kill -KILL "${WAITERS[1]}"
+  expired=$((SECONDS + 8))
+  wait_for 60 eval '((SECONDS >= expired))'
+  run -124 on_host fresh dex-lock run --try --of 2 x -- true
+  on_host patient dex-lock run --wait 120 --of 2 x -- true
+}
