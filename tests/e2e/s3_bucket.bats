@@ -78,7 +78,8 @@ END
 import os, subprocess, sys, dexlock
 with dexlock.Lock("job"):
     pass
-rival = int(subprocess.check_output(["get-lock", "--owner", "rival", "--print-token", "job", "240"]))
+other_host = {**os.environ, "DEXLOCK_STATE": os.environ["DEXLOCK_STATE"] + ".rival"}
+rival = int(subprocess.check_output(["get-lock", "--owner", "rival", "--print-token", "job", "240"], env=other_host))
 subprocess.check_call([sys.argv[1], "request", os.environ["S3_DIR"], "DELETE", sys.argv[2] + "/locks/lock/job"])
 with dexlock.Lock("job", wait=60) as lock:
     assert lock.token == rival

@@ -70,7 +70,7 @@ enqueue() {
   done
   kill -KILL "${WAITERS[1]}"
   expired=$((SECONDS + 8))
-  wait_for 60 eval '((SECONDS >= expired))'
+  wait_for 60 eval "((SECONDS >= $expired))"
   run -124 on_host fresh dex-lock run --try --of 2 x -- true
   on_host patient dex-lock run --wait 120 --of 2 x -- true
 }
