@@ -39,20 +39,20 @@ CasWritten CasServer::write(const CasWrite& change) {
   return version;
 }
 
-Result<CasWritten> CasServer::put_object(const std::string& key, const std::string& if_match,
-                                         const std::string& body) {
+Result<BucketWrite> CasServer::put_object(const std::string& key, const std::string& if_match,
+                                          const std::string& body) {
   if (read(key).text == kPlaceholderText && sim_.fault(sim_.scenario.loss_after_write)) {
     held_back_[key] = {if_match, body};
     return fail(Errc::no_quorum, "the connection was closed");
   }
   const BucketObject object{.etag = {}, .body = body};
-  Result<CasWritten> written = CasWritten("deleted");
+  Result<BucketWrite> written = BucketWrite{.etag = "deleted"};
   if (object.is_tombstone() && sim_.planted(Plant::s3_real_delete)) {
     bucket.remove(key);
   } else {
     written = bucket.put(key, if_match, body);
   }
-  if (written && *written) {
+  if (written && written->etag) {
     static_cast<void>(write({key, read(key).version, timeline_,
                              object.is_tombstone() ? std::nullopt : std::optional(object.text())}));
     if (object.text() == kPlaceholderText && held_back_.contains(key)) {

@@ -39,8 +39,8 @@ class CasServer {
   [[nodiscard]] CasRead read(const std::string& key) const;
   [[nodiscard]] CasWritten write(const CasWrite& change);
   // Writes to the bucket. The rows mirror its texts, for the checkers and for listings.
-  [[nodiscard]] Result<CasWritten> put_object(const std::string& key, const std::string& if_match,
-                                              const std::string& body);
+  [[nodiscard]] Result<BucketWrite> put_object(const std::string& key, const std::string& if_match,
+                                               const std::string& body);
   [[nodiscard]] CasStore::Page list(const std::string& cursor) const;
   [[nodiscard]] std::uint64_t listen(Mailbox mailbox);
   void stop_listening(std::uint64_t id) { mailboxes_.erase(id); }

@@ -25,20 +25,21 @@ bool SimulatedBucket::is_met(const std::string& key, const std::string& if_match
   return quirks.ignores_if_match || if_match == (quirks.needs_bare_etags ? etag : '"' + etag + '"');
 }
 
-Result<CasWritten> SimulatedBucket::put(const std::string& key, const std::string& if_match,
-                                        const std::string& body) {
+Result<BucketWrite> SimulatedBucket::put(const std::string& key, const std::string& if_match,
+                                         const std::string& body) {
   ++puts;
   const BucketQuirks& quirks = sim_.scenario.bucket;
   if (quirks.limits_rate && !sim_.healed && sim_.now() < limited_until_[key]) {
     return fail(Errc::store_busy, "the server is limiting the rate of requests");
   }
-  if (!is_met(key, if_match) || sim_.fault(quirks.conflict)) {
+  const bool holds = is_met(key, if_match);
+  if (!holds || sim_.fault(quirks.conflict)) {
     sim_.counts.add(Seen::cas_races_lost);
-    return CasWritten{};
+    return BucketWrite{.etag = {}, .has_failed_condition = !holds && objects.contains(key)};
   }
   limited_until_[key] = sim_.now() + std::chrono::seconds(1);
   objects[key] = {sha256_hex(body), body};
-  return objects[key].etag;
+  return BucketWrite{.etag = objects[key].etag};
 }
 
 }  // namespace dexlock::sim

@@ -18,8 +18,8 @@ class SimulatedBucket {
 
   [[nodiscard]] BucketObject get(const std::string& key);
   // The error store_busy stands for the status 429.
-  [[nodiscard]] Result<CasWritten> put(const std::string& key, const std::string& if_match,
-                                       const std::string& body);
+  [[nodiscard]] Result<BucketWrite> put(const std::string& key, const std::string& if_match,
+                                        const std::string& body);
   // A deletion has no condition.
   void remove(const std::string& key) { objects.erase(key); }
 

@@ -258,14 +258,14 @@ class SimulatedS3Store final : public SimulatedCasStore, private Bucket {
   }
 
   void put(const std::string& key, const std::string& if_match, std::string body,
-           Handler<CasWritten> handler) override {
+           Handler<BucketWrite> handler) override {
     send_put([=, &server = server_] { return server.put_object(key, if_match, body); }, handler, 1);
   }
 
-  void send_put(const std::function<Result<CasWritten>()>& execute,
-                const Handler<CasWritten>& handler, int attempt) {
+  void send_put(const std::function<Result<BucketWrite>()>& execute,
+                const Handler<BucketWrite>& handler, int attempt) {
     const auto again = [=, this] { send_put(execute, handler, attempt + 1); };
-    const auto on_reply = [=, this](const Result<CasWritten>& written) {
+    const auto on_reply = [=, this](const Result<BucketWrite>& written) {
       if (written) {
         handler(written);
       } else if (written.error().code == Errc::store_busy && attempt < kAttempts) {
@@ -276,7 +276,11 @@ class SimulatedS3Store final : public SimulatedCasStore, private Bucket {
         handler(fail(Errc::no_quorum, written.error().text));
       }
     };
-    call<CasWritten>(on_reply, execute);
+    call<BucketWrite>(on_reply, execute);
+  }
+
+  void after(std::chrono::milliseconds pause, std::function<void()> then) override {
+    pauses_.emplace_back(process_, std::move(then)).set_after(pause);
   }
 
   std::string new_nonce() override {

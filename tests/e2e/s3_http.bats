@@ -33,12 +33,19 @@ use_tls_server() {
 }
 
 @test "409 ConditionalRequestConflict counts as a lost race" {
-  use_fault conflict
+  use_fault collide probe
   [ "$(next_token --wait 30 job)" -eq 1 ]
   grep -q '^PUT .*/probe .* 409$' proxy/log
   echo lock/job >proxy/collide
   [ "$(next_token --wait 30 job)" -eq 2 ]
   [ ! -e proxy/collide ]
+}
+
+@test "only the status 412 proves that a server honors conditions" {
+  use_fault conflict
+  run -124 dex-lock run --wait 6 job -- true
+  [[ $output == *"keeps answering 409 or 404 instead of 412"* ]]
+  run ! grep '^PUT .*/lock/' proxy/log
 }
 
 @test "a server that matches only unquoted ETags keeps locks" {

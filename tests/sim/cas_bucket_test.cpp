@@ -147,6 +147,34 @@ TEST_F(CasBucket, ANewProcessRefusesAServerThatHasBegunToIgnoreACondition) {
   }
 }
 
+TEST_F(CasBucket, AConflictDoesNotProveThatTheServerHonorsACondition) {
+  for (bool* quirk : {&quirks.ignores_if_match, &quirks.ignores_if_none_match}) {
+    quirks.conflict = 0;
+    ASSERT_TRUE(take(start_process(host())).value()->release(9s));
+    const std::string before = bucket.get("lock/a").etag;
+    *quirk = true;
+    quirks.conflict = 500'000;
+    for (int attempt = 0; attempt < 20; ++attempt) {
+      const auto refused = take(start_process(host()));
+      ASSERT_FALSE(refused) << attempt;
+      EXPECT_TRUE(refused.error().text.contains("ignores If-")) << refused.error().text;
+    }
+    EXPECT_EQ(bucket.get("lock/a").etag, before);
+    *quirk = false;
+  }
+}
+
+TEST_F(CasBucket, ConflictsDoNotDiscreditACorrectServer) {
+  quirks.conflict = 700'000;
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    bucket.remove("probe");
+    const auto lease = take(start_process(host()), 150s);
+    ASSERT_TRUE(lease) << lease.error().text;
+    EXPECT_EQ(bucket.get("probe").text(), "dex-lock-probe-1 quoted");
+    ASSERT_TRUE((*lease)->release(150s));
+  }
+}
+
 TEST_F(CasBucket, AnIdleClientDoesNotRepeatATokenOfAnExpiredObject) {
   quirks.matches_absent = true;
   Process& idle = start_process(host());

@@ -96,15 +96,25 @@ class S3Store final : public CasStore, private Bucket {
   }
 
   void put(const std::string& key, const std::string& if_match, std::string body,
-           Handler<CasWritten> handler) override {
+           Handler<BucketWrite> handler) override {
     S3Request request = s3_write_request(api_.address(), key, if_match, std::move(body));
     api_.call(
         std::move(request), unless_failed(handler, [this, handler](const HttpResponse& response) {
           const bool has_lost = response.status == 412 || is_s3_key_absent(response) ||
                                 (response.status == 409 &&
                                  s3_field(response.body, "Code") == "ConditionalRequestConflict");
-          has_lost ? handler(CasWritten{}) : handler(etag_of(response));
+          if (has_lost) {
+            handler(BucketWrite{.etag = {}, .has_failed_condition = response.status == 412});
+          } else if (const auto etag = etag_of(response)) {
+            handler(BucketWrite{.etag = *etag});
+          } else {
+            handler(std::unexpected(etag.error()));
+          }
         }));
+  }
+
+  void after(std::chrono::milliseconds pause, std::function<void()> then) override {
+    pause_ = loop_->after(pause, std::move(then));
   }
 
   std::string new_nonce() override {
@@ -160,6 +170,7 @@ class S3Store final : public CasStore, private Bucket {
   std::random_device random_;
   S3Api api_;
   BucketKeys keys_;
+  PluginLoop::Timer pause_;
 };
 
 }  // namespace

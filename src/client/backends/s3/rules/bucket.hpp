@@ -29,6 +29,13 @@ struct BucketObject {
 // Some servers only match an ETag that has no quotes.
 enum class EtagForm { quoted, bare };
 
+struct BucketWrite {
+  CasWritten etag;  // This is empty if the write was refused.
+  // Only the status 412 sets this. A server can refuse a write with 409 or 404 without having
+  // looked at its condition.
+  bool has_failed_condition = false;
+};
+
 class Bucket {
  public:
   Bucket() = default;
@@ -37,17 +44,28 @@ class Bucket {
   virtual ~Bucket() = default;
 
   virtual void get(const std::string& key, CasStore::Handler<BucketObject> handler) = 0;
-  // If `if_match` is empty, the object must be absent. The result is the new ETag.
+  // If `if_match` is empty, the object must be absent.
   virtual void put(const std::string& key, const std::string& if_match, std::string body,
-                   CasStore::Handler<CasWritten> handler) = 0;
+                   CasStore::Handler<BucketWrite> handler) = 0;
   // Returns kObjectNonceBytes random characters.
   virtual std::string new_nonce() = 0;
+  // Only one call may be waiting at a time.
+  virtual void after(std::chrono::milliseconds pause, std::function<void()> then) = 0;
 
   // Equal bodies get equal ETags, so the nonce keeps a key from having a version twice.
-  void put_text(const std::string& key, const std::string& etag, EtagForm form,
-                const std::string& text, CasStore::Handler<CasWritten> handler) {
+  void try_text(const std::string& key, const std::string& etag, EtagForm form,
+                const std::string& text, CasStore::Handler<BucketWrite> handler) {
     put(key, etag.empty() || form == EtagForm::bare ? etag : '"' + etag + '"',
         text + '\n' + new_nonce() + '\n', std::move(handler));
+  }
+
+  // This treats every refusal as a lost race. The result is the new ETag.
+  void put_text(const std::string& key, const std::string& etag, EtagForm form,
+                const std::string& text, CasStore::Handler<CasWritten> handler) {
+    try_text(key, etag, form, text,
+             [handler = std::move(handler)](const Result<BucketWrite>& write) {
+               write ? handler(write->etag) : handler(std::unexpected(write.error()));
+             });
   }
 };
 

@@ -1,8 +1,12 @@
 // Tests whether a server honors the conditions of writes. All clients share the object `probe`. The
 // first one stores the form of ETag that works, and later ones only make writes that must fail.
 //
-// Threads: as CasStore.
+// Invariants: the server passes only after it has answered 412 for each of the two conditions.
+// Threads:    as CasStore.
 #pragma once
+
+#include <chrono>
+#include <vector>
 
 #include "client/backends/s3/rules/bucket.hpp"
 
@@ -15,14 +19,19 @@ class ConditionProbe {
 
   // This may be called again after the handler.
   void start() {
-    rounds_ = 0;
+    rounds_ = conflicts_ = 0;
+    unproven_ = {kIfNoneMatch, kIfMatch};
     read();
   }
 
  private:
   static constexpr const char* kKey = "probe";
   static constexpr const char* kUnproven = "dex-lock-probe-1 -";
+  static constexpr const char* kIfNoneMatch = "If-None-Match";
+  static constexpr const char* kIfMatch = "If-Match";
   static constexpr int kRoundsMax = 6;
+  static constexpr int kConflictsMax = 10;
+  static constexpr std::size_t kPauseStepMs = 80;
 
   static std::string proof_of(EtagForm form) {
     return form == EtagForm::bare ? "dex-lock-probe-1 bare" : "dex-lock-probe-1 quoted";
@@ -56,33 +65,74 @@ class ConditionProbe {
     });
   }
 
-  // Both conditions are false whatever the other write does, so the two are sent together.
+  // Both conditions are false whatever the other write does, so the two are sent together. They
+  // may collide, so they are sent one at a time after any conflict.
   void expect_refusals(const std::string& wrong_etag, EtagForm form) {
-    open_writes_ = 2;
+    const std::vector<std::string> headers =
+        conflicts_ == 0 ? unproven_ : std::vector{unproven_.front()};
+    open_writes_ = headers.size();
     verdict_ = form;
-    expect_refusal({}, form, "If-None-Match");
-    expect_refusal(wrong_etag, form, "If-Match");
+    has_conflict_ = false;
+    for (const std::string& header : headers) {
+      bucket_.try_text(kKey, header == kIfMatch ? wrong_etag : "", form, kUnproven,
+                       [=, this](const Result<BucketWrite>& write) {
+                         note_reply(header, write);
+                         if (--open_writes_ == 0) {
+                           conclude(wrong_etag, form);
+                         }
+                       });
+    }
   }
 
-  void expect_refusal(const std::string& etag, EtagForm form, const std::string& header) {
-    bucket_.put_text(kKey, etag, form, kUnproven,
-                     [this, header](const Result<CasWritten>& written) {
-                       if (written && *written) {
-                         verdict_ = unsafe_server("ignores " + header + " in conditional writes");
-                       } else if (!written && verdict_) {
-                         verdict_ = std::unexpected(written.error());
-                       }
-                       if (--open_writes_ == 0) {
-                         handler_(verdict_);
-                       }
-                     });
+  void note_reply(const std::string& header, const Result<BucketWrite>& write) {
+    if (!write) {
+      verdict_ = verdict_ ? std::unexpected(write.error()) : verdict_;
+    } else if (write->etag) {
+      verdict_ = unsafe_server("ignores " + header + " in conditional writes");
+    } else if (write->has_failed_condition) {
+      std::erase(unproven_, header);
+    } else {
+      has_conflict_ = true;
+    }
   }
 
+  void conclude(const std::string& wrong_etag, EtagForm form) {
+    if (!verdict_ || unproven_.empty()) {
+      handler_(verdict_);
+    } else if (has_conflict_) {
+      repeat_after_conflict([=, this] { expect_refusals(wrong_etag, form); });
+    } else {
+      expect_refusals(wrong_etag, form);
+    }
+  }
+
+  // The first conflict is usually between this probe's own writes. Later ones are with other
+  // clients, which a random pause separates.
+  void repeat_after_conflict(const std::function<void()>& repeat) {
+    if (++conflicts_ > kConflictsMax) {
+      handler_(fail(Errc::no_quorum,
+                    "cannot confirm that the server honors conditional writes, because it keeps "
+                    "answering 409 or 404 instead of 412; try again, and if this persists, use a "
+                    "server that docs/s3.md lists"));
+      return;
+    }
+    const std::size_t longest = kPauseStepMs * static_cast<std::size_t>(conflicts_ - 1);
+    const std::size_t pause = std::hash<std::string>()(bucket_.new_nonce()) % (longest + 1);
+    bucket_.after(std::chrono::milliseconds(pause), repeat);
+  }
+
+  // `then` is only called if the server has stored the text, or has found the condition false.
   void put(const std::string& etag, EtagForm form, const std::string& text,
            const std::function<void(bool)>& then) {
-    bucket_.put_text(
-        kKey, etag, form, text,
-        unless_failed(handler_, [then](const CasWritten& written) { then(written.has_value()); }));
+    bucket_.try_text(kKey, etag, form, text,
+                     unless_failed(handler_, [this, then](const BucketWrite& write) {
+                       if (write.etag || write.has_failed_condition) {
+                         then(write.etag.has_value());
+                       } else {
+                         --rounds_;
+                         repeat_after_conflict([this] { read(); });
+                       }
+                     }));
   }
 
   static std::unexpected<Error> unsafe_server(const std::string& why) {
@@ -95,7 +145,10 @@ class ConditionProbe {
   Bucket& bucket_;
   const CasStore::Handler<EtagForm> handler_;
   int rounds_ = 0;
-  int open_writes_ = 0;
+  int conflicts_ = 0;
+  bool has_conflict_ = false;  // This applies to the writes that were sent last.
+  std::vector<std::string> unproven_;
+  std::size_t open_writes_ = 0;
   Result<EtagForm> verdict_;
 };
 
