@@ -309,6 +309,15 @@ log_statements() {
   done
 }
 
+@test "every statement starts with a comment, which keeps it away from the standbys of Pgpool-II" {
+  log_statements
+  start_pooler
+  dex-lock run job -- true
+  tail -c "+$LOG_START" "$SERVER/files/log" | grep -F 'LOG:  execute' >statements
+  grep -q 'set_config' statements
+  run -1 grep -vF ': /* dex-lock */ ' statements
+}
+
 @test "a timeout above max_timeout is refused" {
   run -125 next_token --timeout 301 job
   [[ $output == *"max_timeout is 300s"*"max_timeout=301s"* ]]

@@ -153,7 +153,9 @@ bool PgConnection::queue(Step step, const char* text) {
     return true;
   }
   steps_.push_back(step);
-  return PQsendQueryParams(connection_.get(), text, 0, nullptr, nullptr, nullptr, nullptr, 0) == 1;
+  const std::string marked = std::string(kPgMark) + text;
+  return PQsendQueryParams(connection_.get(), marked.c_str(), 0, nullptr, nullptr, nullptr, nullptr,
+                           0) == 1;
 }
 
 bool PgConnection::queue_preamble() {

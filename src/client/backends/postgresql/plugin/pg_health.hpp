@@ -13,7 +13,8 @@ namespace dexlock {
 
 struct PgOutcome;
 
-// Every statement starts with this mark, so that clients cancel only the commits of dex-lock.
+// Every statement starts with this mark, so that clients cancel only the commits of dex-lock. A
+// leading comment also keeps Pgpool-II from sending a SELECT to a standby.
 inline constexpr const char* kPgMark = "/* dex-lock */ ";
 
 class PgHealth {

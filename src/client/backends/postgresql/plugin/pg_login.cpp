@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/backends/postgresql/plugin/pg_errors.hpp"
+#include "client/backends/postgresql/plugin/pg_health.hpp"
 
 namespace dexlock {
 namespace {
@@ -85,7 +86,8 @@ Result<PgSession> set_up_session(std::shared_ptr<PGconn> connection, const PgHos
   PGconn* raw = connection.get();
   const std::string process = std::to_string(PQbackendPID(raw));
   const std::array<const char*, 2> values{process.c_str(), lock_schema ? lock_schema->c_str() : ""};
-  const std::string query = kPgSetup + (lock_schema ? table_schema_column() : "");
+  const std::string query =
+      std::string(kPgMark) + kPgSetup + (lock_schema ? table_schema_column() : "");
   bool is_open = PQsendQueryParams(raw, query.c_str(), lock_schema ? 2 : 1, nullptr, values.data(),
                                    nullptr, nullptr, 0) == 1;
   std::shared_ptr<PGresult> row;
