@@ -12,6 +12,8 @@ spec:
   timeZone: Etc/UTC
   jobTemplate:
     spec:
+      # This must exceed --timeout plus --max-run. A pod needs the whole timeout to take over from one that has crashed.
+      activeDeadlineSeconds: 8100
       template:
         spec:
           serviceAccountName: dex-lock

@@ -5,8 +5,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <future>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,6 +20,7 @@
 #include "cli/run/hook.hpp"
 #include "cli/run/outer_runs.hpp"
 #include "cli/run/rules/holding_machine.hpp"
+#include "cli/run/unnoticed_expiry.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "client/api/async_calls.hpp"
@@ -57,6 +60,7 @@ class Holding {
                  context.wanted,
                  with_exported_choices(settings())},
         granted_at_(boot_time() - lease_.elapsed()),
+        tokens_(lease_.tokens()),
         previous_(lease_.previous()),
         machine_({.previous = kind_of(previous_),
                   .has_acquire_hook = !options_.hooks.on_acquire.empty(),
@@ -163,6 +167,11 @@ class Holding {
                             guarded_.settings.end());
     program.group = group_;
     machine_.on_program_ended(run_guarded_program(guarded_, program, limit));
+    const ProgramResult& result = machine_.last_program();
+    if (result.fate == ProgramResult::Fate::lost && result.was_revoked &&
+        report_unnoticed_expiry(tokens_)) {
+      machine_.on_unnoticed_expiry();
+    }
   }
 
   void run_locked_hook(const std::string& option, const std::string& line,
@@ -229,6 +238,7 @@ class Holding {
           "waiting " + duration_text(left) +
           " for --min-hold, because this container or service ends when dex-lock exits");
     }
+    has_stayed_ = lease_.holds();
     wait_until(end, lease_, signals_);
   }
 
@@ -241,6 +251,8 @@ class Holding {
     const milliseconds limit =
         std::max(kReleaseLimit,
                  job_done_ ? std::chrono::ceil<milliseconds>(lease_.remaining()) : milliseconds(0));
+    const bool was_held = lease_.holds();
+    const nanoseconds lease_end = boot_time() - lease_.elapsed() + options_.lease.timeout;
     async_release_lease(std::move(held_), TimeLimit::at_least(limit), at_once,
                         [told](Result<void> released) { told->set_value(std::move(released)); });
     sentinel_.end();
@@ -251,11 +263,18 @@ class Holding {
                              "free when its lease expires");
       return;
     }
-    if (const auto released = outcome.get(); !released && !machine_.has_lost_lock()) {
+    const auto released = outcome.get();
+    if (!released && !machine_.has_lost_lock()) {
       const bool unsure = job_done_ && released.error().code == Errc::no_quorum;
       std::string text = released.error().text;
       text.insert(std::min(text.find(" | "), text.size()), unsure ? "; the job may run again" : "");
       complain_at_once(text);
+    }
+    // After a pause, the command can exit before the next renewal would have shown the loss.
+    const bool was_revoked = !was_held || (!released && released.error().code == Errc::lease_lost);
+    if (was_revoked && boot_time() < lease_end && !has_stayed_ && machine_.has_started_program() &&
+        report_unnoticed_expiry(tokens_)) {
+      machine_.on_unnoticed_expiry();
     }
   }
 
@@ -298,10 +317,12 @@ class Holding {
   const GuardianContext guarded_;
   nanoseconds granted_at_;  // This is a time on the boot clock.
   const nanoseconds began_at_ = boot_time();
+  const std::map<std::string, std::uint64_t> tokens_;
   const std::optional<Predecessor> previous_;
   HoldingMachine machine_;
   std::string hook_option_;  // This names the latest hook that has run under the lock.
   bool job_done_ = false;
+  bool has_stayed_ = false;  // The lease may then have expired long after the command's exit.
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,17 @@ TEST(HoldingMachine, FencesBeforeAnyOtherWork) {
             (Steps{run_fence_hook, record_fence, run_acquire_hook, run_command, dismiss_sentinel,
                    note_outcome, hold_for_minimum, release}));
   EXPECT_TRUE(machine.has_succeeded());
+}
+
+TEST(HoldingMachine, AnUnnoticedExpiryGives122AndRunsTheLostHookOnce) {
+  for (const Fate fate : {Fate::lost, Fate::exited}) {
+    HoldingMachine machine({});
+    ASSERT_EQ(machine.next(), run_command);
+    machine.on_program_ended({.fate = fate});
+    machine.on_unnoticed_expiry();
+    EXPECT_EQ(std::ranges::count(steps_with(machine, {}), run_lost_hook), 1);
+    EXPECT_EQ(machine.status().code, 122);
+  }
 }
 
 TEST(HoldingMachine, StartsNothingUnlessTheFenceIsRecorded) {

@@ -53,6 +53,7 @@ void GuardianMachine::on_clock(Instant present) {
 void GuardianMachine::on_lease(bool holds, Nanoseconds age) {
   holds_ = holds;
   reported_age_ = age;
+  result_.was_revoked = result_.was_revoked || (!holds && age < settings_.terms.lease);
 }
 
 void GuardianMachine::on_signal(int signal) {

@@ -26,6 +26,7 @@ HoldingStep HoldingMachine::next() {
 
 void HoldingMachine::on_program_ended(const ProgramResult& result) {
   last_ = result;
+  has_started_program_ = result.fate != Fate::start_failed && result.fate != Fate::too_late;
   if (result.fate == Fate::start_failed) {
     give_up(result.status, {});
   } else if (result.fate == Fate::too_late) {
@@ -49,6 +50,14 @@ void HoldingMachine::on_fence_recorded(bool succeeded) {
   if (!succeeded) {
     give_up(Termination::with(ExitStatus::failed), {});
   }
+}
+
+void HoldingMachine::on_unnoticed_expiry() {
+  if (!has_lost_lock()) {
+    steps_.push_back(HoldingStep::run_lost_hook);
+  }
+  last_.fate = Fate::lost_late;
+  status_ = Termination::with(ExitStatus::lost_late);
 }
 
 void HoldingMachine::on_hook_ended() {

@@ -53,6 +53,9 @@ class HoldingMachine {
 
   void on_program_ended(const ProgramResult& result);
   void on_fence_recorded(bool succeeded);
+  // The servers show that the lease expired while the last program was running, although this
+  // machine's clocks do not. The driver calls this after on_program_ended() or the release.
+  void on_unnoticed_expiry();
 
   [[nodiscard]] const ProgramResult& last_program() const { return last_; }
   // These are final once the last program has ended.
@@ -60,6 +63,7 @@ class HoldingMachine {
   [[nodiscard]] bool has_succeeded() const;
   [[nodiscard]] bool was_interrupted() const;
   [[nodiscard]] bool has_lost_lock() const;
+  [[nodiscard]] bool has_started_program() const { return has_started_program_; }
 
  private:
   using Fate = ProgramResult::Fate;
@@ -69,6 +73,7 @@ class HoldingMachine {
   void give_up(Termination status, std::initializer_list<HoldingStep> reports);
 
   bool runs_once_;
+  bool has_started_program_ = false;  // This applies to the last program.
   std::deque<HoldingStep> steps_;
   HoldingStep current_ = HoldingStep::exit;
   ProgramResult last_;

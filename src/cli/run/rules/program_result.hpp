@@ -50,6 +50,7 @@ struct ProgramResult {
   Termination status{};
   std::optional<int> received_signal{};  // This is a signal that asked `run` itself to terminate.
   std::string replaced_by{};
+  bool was_revoked = false;  // The servers ended the lease before this machine's clocks did.
 };
 
 }  // namespace dexlock
