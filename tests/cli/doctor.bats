@@ -40,7 +40,7 @@ faked() {
   says ok sync "a commit takes"
   says ok locks "1 locks, 1 read"
   says ok majority "1 of 1"
-  says ok tolerance "timeout 10 s and stop timeout 5 s: clocks may drift by 0.1%.* outage of up to 8 s"
+  says ok tolerance "timeout 10 s and stop timeout 5 s: clocks may drift by 0.1%.* outage of up to 7 s"
 }
 
 @test "json has the same, one object for each finding" {

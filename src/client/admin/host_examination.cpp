@@ -17,11 +17,13 @@
 #include "base/try.hpp"
 #include "client/admin/disk_room.hpp"
 #include "client/config/hidden_config.hpp"
+#include "client/config/private_store.hpp"
 #include "os/platform/abilities.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
 #include "os/platform/quiet_thread.hpp"
 #include "os/small_file.hpp"
+#include "protocol/lease/outage.hpp"
 #include "protocol/lease/timing.hpp"
 
 namespace dexlock {
@@ -114,6 +116,9 @@ std::optional<Config> examine_configuration(milliseconds limit, const TellDiagno
   for (const std::string& warning : config.warnings) {
     tell({.grade = Grade::warn, .check = check, .text = warning});
   }
+  if (const auto found = find_private_store(standard_config_places(), config)) {
+    tell({.grade = Grade::fail, .check = check, .text = found->problem, .remedy = found->remedy});
+  }
   return config;
 }
 
@@ -177,11 +182,11 @@ void tell_tolerance(const ExamineOptions& options, const TellDiagnosis& tell) {
   const StopLadder ladder = stop_ladder(terms);
   const Nanoseconds evicted = observation_time(terms, true, clock_drift_ppm());
   tell({.check = "tolerance",
-        .text = fmt::format("with timeout {} and stop timeout {}: clocks may drift by {:g}%; a "
-                            "holder keeps its lock through a pause or network outage of up to {}; "
-                            "a dead holder's lock is taken over after {}",
+        .text = fmt::format("with timeout {} and stop timeout {}: clocks may drift by {:g}%; a job "
+                            "survives a pause or network outage of up to {}, including the time to "
+                            "reconnect and renew; a dead holder's lock is taken over after {}",
                             seconds(terms.lease), seconds(terms.stop), clock_drift_ppm() / 1e4,
-                            seconds(terms.lease - renewal_period(terms)), seconds(evicted))});
+                            seconds(survivable_outage(terms)), seconds(evicted))});
   tell({.check = "tolerance",
         .text = fmt::format(
             "dex-lock run asks its command to stop {} after the last renewal, and kills it after "

@@ -10,6 +10,7 @@
 #include "base/try.hpp"
 #include "client/config/cluster_switch.hpp"
 #include "client/config/hidden_config.hpp"
+#include "client/config/private_store.hpp"
 #include "client/config/remembered_servers.hpp"
 #include "client/host/used_groups.hpp"
 #include "client/host/warn.hpp"
@@ -55,6 +56,9 @@ Result<ClientContext> ClientContext::load(const ConfigPlaces& places) {
   ClientContext context{std::move(config), std::move(paths), std::move(memory)};
   if (const auto warning = has_chosen ? cluster_switch_warning(context) : std::nullopt) {
     warn_once(*warning);
+  }
+  if (const auto found = find_private_store(places, context.present_config())) {
+    warn_once("warning: " + found->problem + " | " + found->remedy);
   }
   // After reconfigure has moved the local store to servers, the default leads to those servers.
   if (context.config.embedded_default && !places.local &&

@@ -1,10 +1,12 @@
 // Detects that a file system has been mounted again. A file system that fails loses its unsynced
-// writes, so the kernel's boot ID alone does not show that a file is still current.
+// writes, so the kernel's boot ID alone does not show that a file is still current. It also detects
+// mounts that only one service can see.
 //
 // Threads: any.
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,5 +26,17 @@ namespace dexlock {
 void label_with_mount(const std::filesystem::path& file);
 // Returns false for a file without a label.
 [[nodiscard]] bool is_from_earlier_mount(const std::filesystem::path& file);
+
+// Each kind includes the ones before it.
+enum class PrivateMounts {
+  private_tmp,  // This is a /tmp or /var/tmp that systemd has made for one unit.
+  memory,       // This is a tmpfs that the machine's other processes do not see.
+  any
+};
+
+// Returns the mount point above `path` if this process has a private copy of it. A container counts
+// as a machine of its own. The end of `path` need not exist.
+[[nodiscard]] std::optional<std::string> private_mount_of(const std::filesystem::path& path,
+                                                          PrivateMounts kinds);
 
 }  // namespace dexlock

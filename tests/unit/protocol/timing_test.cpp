@@ -7,6 +7,7 @@
 #include <sstream>
 #include <vector>
 
+#include "protocol/lease/outage.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock::timing_test {
@@ -149,9 +150,9 @@ All times are in seconds, rounded up to the nearest millisecond.
 
 )";
   out << "| `timeout` | `stop_timeout` | Renewal interval | Polling interval | Stop signal | "
-         "SIGKILL "
+         "SIGKILL | Longest outage "
          "| Takeover | Takeover with 10% clock drift |\n"
-         "|---|---|---|---|---|---|---|---|\n";
+         "|---|---|---|---|---|---|---|---|---|\n";
   for (const std::int64_t lease : {1'000, 5'000, 10'000, 30'000, 300'000}) {
     for (const std::int64_t stop : {0, 5'000, 60'000}) {
       const Terms t = terms(lease, stop, kDriftPpm);
@@ -159,7 +160,7 @@ All times are in seconds, rounded up to the nearest millisecond.
       out << "| " << lease / 1000 << " | " << stop / 1000;
       for (const Nanoseconds span :
            {renewal_period(t), poll_period(t), ladder.signal_at, ladder.kill_at,
-            observation_time(t, true, kDriftPpm),
+            survivable_outage(t), observation_time(t, true, kDriftPpm),
             observation_time(terms(lease, stop, 100'000), true, kDriftPpm)}) {
         out << " | " << seconds_text(span);
       }
@@ -172,6 +173,9 @@ All times are in seconds, rounded up to the nearest millisecond.
 - **Stop signal** is when `run` asks the command to stop. The time counts from the moment when the
   holder sent its last successful renewal.
 - **SIGKILL** is when `run` kills a command that is still running, counted from the same moment.
+- **Longest outage** is how long the lock servers can be unreachable before `run` or failover may
+  stop your job. It assumes that the outage begins just before a renewal, and includes the time to
+  reconnect and renew. A program that uses a library can work until the end of its lease.
 - **Takeover** is how long a waiter must see no renewal before it can take the lock.
 
 The takeover time allows for the clocks of the holder and the waiter to run fast or slow by up to
@@ -180,7 +184,7 @@ The takeover time allows for the clocks of the holder and the waiter to run fast
   out << R"( parts per million. The last column shows the takeover time that is needed if the
 holder's clock can be off by 10%.
 
-The formulas are in `src/protocol/lease/timing.hpp`. The test `tests/unit/protocol/timing_test.cpp`
+The formulas are in `src/protocol/lease`. The test `tests/unit/protocol/timing_test.cpp`
 generates this page from them, and fails if the page is out of date.
 )";
   return out.str();

@@ -16,6 +16,9 @@
 #include <cstdint>
 #include <system_error>
 
+#include "os/platform/files.hpp"
+#include "os/platform/linux/mount_table.hpp"
+
 namespace dexlock {
 namespace {
 
@@ -99,6 +102,18 @@ bool is_from_earlier_mount(const std::filesystem::path& file) {
   const ssize_t size = ::getxattr(file.c_str(), kMountLabel, label.data(), label.size());
   const std::string id = size > 0 ? global_mount_id(file) : "";
   return !id.empty() && id != std::string_view(label.data(), static_cast<std::size_t>(size));
+}
+
+std::optional<std::string> private_mount_of(const std::filesystem::path& path,
+                                            PrivateMounts kinds) {
+  std::error_code error;
+  const auto resolved = std::filesystem::weakly_canonical(path, error);
+  const auto read_init_table = []() -> std::optional<std::string> {
+    const auto table = read_whole("/proc/1/mountinfo");
+    return table ? std::optional(*table) : std::nullopt;
+  };
+  return private_mount_in(read_whole("/proc/self/mountinfo").value_or(""),
+                          (error ? path : resolved).native(), kinds, read_init_table);
 }
 
 }  // namespace dexlock

@@ -9,4 +9,9 @@ void label_with_mount(const std::filesystem::path& /*file*/) {}
 
 bool is_from_earlier_mount(const std::filesystem::path& /*file*/) { return false; }
 
+std::optional<std::string> private_mount_of(const std::filesystem::path& /*path*/,
+                                            PrivateMounts /*kinds*/) {
+  return std::nullopt;
+}
+
 }  // namespace dexlock
