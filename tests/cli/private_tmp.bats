@@ -84,10 +84,10 @@ with dexlock.Lock("job"):
 @test "DEXLOCK_LOCAL, shared locks and a container cause no warning" {
   run -0 machine unit 'strict private' env DEXLOCK_LOCAL=1 sh -c 'dex-lock run job -- true && dex-lock doctor --clock-time 0'
   [[ $output != *private* ]]
-  run -0 machine unit private dex-lock run job -- true
-  [ -z "$output" ]
   run -0 machine unit 'strict private' env DEXLOCK_SERVERS="dir:$PLACE/store" dex-lock run job -- true
   [[ $output != *private* ]]
+  run -0 machine unit private dex-lock run job -- true
+  [ -z "$output" ]
   run -0 machine sh -ec 'exec unshare --pid --fork --mount-proc sh -ec "
     mount -t tmpfs -o ro tmpfs /var/lib; mount -t tmpfs tmpfs /var/tmp; dex-lock run job -- true"'
   [ -z "$output" ]

@@ -24,7 +24,7 @@ void ReleaseEvidence::on_reply(std::size_t server, AttemptId attempt, const Answ
 
 bool ReleaseEvidence::was_taken_away(const Record& chosen) const {
   if (chosen.last && chosen.last->token == token_) {
-    return chosen.last->how == EndKind::broken;
+    return chosen.last->how != EndKind::released;
   }
   return std::ranges::all_of(proposals_, [](const Proposal& proposal) {
     return proposal.refused_by.size() == proposal.servers && !proposal.accepted;

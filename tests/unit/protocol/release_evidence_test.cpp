@@ -39,7 +39,7 @@ class ReleaseEvidenceTest : public testing::Test {
 TEST_F(ReleaseEvidenceTest, TheRecordDecidesWhileItNamesTheHolder) {
   EXPECT_TRUE(evidence_.was_taken_away(left_by(kOwn, EndKind::broken)));
   EXPECT_FALSE(evidence_.was_taken_away(left_by(kOwn, EndKind::released)));
-  EXPECT_FALSE(evidence_.was_taken_away(left_by(kOwn, EndKind::expired)));
+  EXPECT_TRUE(evidence_.was_taken_away(left_by(kOwn, EndKind::expired)));
 }
 
 TEST_F(ReleaseEvidenceTest, WaitsBrieflyForTheLastServerAfterAMajorityHasRefused) {
