@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/quoted_text.hpp"
+#include "protocol/record/longer_terms.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/wire/past_hold.hpp"
 
@@ -20,22 +21,18 @@ std::string lock_field(const ClientLine& asked) {
   return lock != nullptr ? " lock=" + *lock : "";
 }
 
-bool lists(const Record& record, const Holder& holder) {
-  return record.find(GrantId{holder.token, holder.op}) != nullptr;
-}
-
 }  // namespace
 
 std::vector<std::string> lines_of_change(std::string_view lock, const Record& before,
                                          const Record& after) {
   std::vector<std::string> lines;
   for (const Holder& holder : before.holders) {
-    if (!lists(after, holder)) {
+    if (!lists_hold(after, holder)) {
       lines.push_back(line_of(hold_word(how_ended(holder, after)), lock, holder));
     }
   }
   for (const Holder& holder : after.holders) {
-    if (!lists(before, holder)) {
+    if (!lists_hold(before, holder)) {
       lines.push_back(line_of(holder.ticket ? "handed-over" : "granted", lock, holder));
     }
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/fields.hpp"
+#include "protocol/record/longer_terms.hpp"
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
@@ -67,10 +68,6 @@ bool is_of(std::string_view line, std::string_view lock) {
 // A lock name never contains this character.
 std::string outcome_name(std::string_view lock) { return std::string(lock) + '#'; }
 
-bool lists(const Record& record, const Holder& holder) {
-  return record.find(GrantId{holder.token, holder.op}) != nullptr;
-}
-
 }  // namespace
 
 void HoldFile::note(const std::string& lock, const Record& before, const Record& after,
@@ -78,7 +75,7 @@ void HoldFile::note(const std::string& lock, const Record& before, const Record&
   constexpr std::size_t kNotedMax = 8'192;  // about 2 MB
   constexpr std::chrono::seconds kKeptFor{1};
   for (const Holder& holder : before.holders) {
-    if (!lists(after, holder)) {
+    if (!lists_hold(after, holder)) {
       auto& of_lock = noted_[lock];
       const auto granted = std::find_if(of_lock.rbegin(), of_lock.rend(), [&](const Noted& one) {
         return one.hold.token == holder.token && one.hold.who == holder.who && !one.hold.to;
@@ -96,7 +93,7 @@ void HoldFile::note(const std::string& lock, const Record& before, const Record&
     }
   }
   for (const Holder& holder : after.holders) {
-    if (!lists(before, holder)) {
+    if (!lists_hold(before, holder)) {
       add(noted_[lock], holder).hold.from = now;
     }
   }

@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/record/longer_terms.hpp"
 #include "protocol/record/record.hpp"
 #include "protocol/wire/beat_origins.hpp"
 #include "protocol/wire/durable_text.hpp"
@@ -153,7 +154,7 @@ class RecordWriting {
     std::set<std::string> noted;  // etcd takes a key once in a transaction
     for (const Holder& holder : before_.holders) {
       const std::string key = place_.keys.past(holder.token);
-      const bool stays = after_.find(GrantId{holder.token, holder.op}) != nullptr;
+      const bool stays = lists_hold(after_, holder);
       const HoldState ended = how_ended(holder, after_);
       auto outcome = stored_outcome(holder, after_);
       const bool again = ended == HoldState::released && !outcome &&
