@@ -45,6 +45,7 @@ class OwnerRelease : public LockOperation {
               .silence = tolerated_silence(lease),
               .awaits_slow_servers = std::min<Nanoseconds>(lease / 2, kSlowLoginLimit)},
              [this, released = std::move(released)](bool confirmed) {
+               remember_seen();  // This drops the owner's observation of its own hold.
                if (!confirmed || error()) {
                  released(std::unexpected(failure()));
                } else if (lock_.saved.place) {

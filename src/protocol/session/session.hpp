@@ -168,6 +168,10 @@ class Session {
   // Notes in the record when this holder started, as store() does a value.
   [[nodiscard]] SessionOutput mark_start(Instant now);
 
+  // Raises the lease and the stop timeout to those of the setup, as store() does a value. The
+  // longer lease counts from Stored on.
+  [[nodiscard]] SessionOutput lengthen(Instant now);
+
   // Ends the belief and gives up whatever is or may be held; ends a wait. Goes on trying until
   // Released.
   [[nodiscard]] SessionOutput release(Instant now);
@@ -317,6 +321,7 @@ class Session {
   struct Storing {
     HolderChange change;
     OpId op;
+    bool lengthens = false;
   };
   using GrantChange =
       std::function<Change(const Record&, const AcquireSpec&, const std::vector<Ticket>& waiting)>;
@@ -379,7 +384,7 @@ class Session {
   [[nodiscard]] bool is_undisturbed() const;
   [[nodiscard]] bool is_of_another(const State& state) const;
   void on_repaired(SessionOutput& output, std::size_t server, const Answer& answer);
-  SessionOutput start_storing(HolderChange change, Instant now);
+  SessionOutput start_storing(HolderChange change, Instant now, bool lengthens = false);
   void start_confirm(SessionOutput& output, Instant now);
   void on_confirmed(SessionOutput& output, const Chosen& chosen, Instant now);
   [[nodiscard]] ReleaseEvidence* release_evidence();

@@ -5,6 +5,7 @@
 #include "base/invariant.hpp"
 #include "protocol/record/agreement.hpp"
 #include "protocol/record/job_client.hpp"
+#include "protocol/record/longer_terms.hpp"
 #include "protocol/record/ticket_lists.hpp"
 #include "protocol/session/session.hpp"
 
@@ -156,6 +157,9 @@ void Session::start_confirm(SessionOutput& output, Instant now) {
   sticky_.reset();
   plain_sticky_.reset();
   output.save = true;
+  if (storing_ && storing_->lengthens) {  // Observers may already be timing an earlier attempt.
+    storing_->op = lengthening_op(draw_op());
+  }
   const auto change = [client = setup_.claim.client, token = token_, storing = storing_](
                           const Record& base, const auto&) {
     return storing ? storing->change(base, client, token, storing->op)
@@ -182,12 +186,21 @@ SessionOutput Session::mark_fenced(FencingToken departed, Instant now) {
       now);
 }
 
-SessionOutput Session::start_storing(HolderChange change, Instant now) {
+SessionOutput Session::lengthen(Instant now) {
+  return start_storing(
+      [asked = setup_.terms](const Record& base, const ClientId& client, FencingToken token,
+                             const OpId& op) {
+        return dexlock::lengthen(base, client, token, asked, op);
+      },
+      now, /*lengthens=*/true);
+}
+
+SessionOutput Session::start_storing(HolderChange change, Instant now, bool lengthens) {
   SessionOutput output;
   if (lapse(output, now) || !belief()) {
     return output;
   }
-  storing_ = Storing{std::move(change), draw_op()};
+  storing_ = Storing{std::move(change), draw_op(), lengthens};
   if (proposer_.idle() && !pause_until_) {
     start_confirm(output, now);
   }
@@ -200,6 +213,11 @@ void Session::on_confirmed(SessionOutput& output, const Chosen& chosen, Instant 
   record_ = chosen.value;
   sticky_ = chosen.sticky;
   if (storing_ && storing_->op == chosen.value->op) {
+    if (storing_->lengthens) {  // As with a grant, no client saw this entry before it was sent.
+      Belief longer(belief()->start(), record_->find(token_)->terms.lease);
+      longer.confirmed(chosen.sent);
+      renewals_.begin(longer, longer.lease());
+    }
     storing_.reset();
     output.events.emplace_back(Stored{});
   }

@@ -7,6 +7,7 @@
 
 #include "client/backends/cas/rules/recovery.hpp"
 #include "protocol/record/job_client.hpp"
+#include "protocol/record/longer_terms.hpp"
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
@@ -74,8 +75,9 @@ bool hands_to_absent_waiter(const StoredLock& lock, const Record& next) {
 // A lost record may have promised the same ballot, and its proposer still builds on that record.
 bool descends_from(const Record& base, const Record& next) {
   return next.count >= base.count && std::ranges::all_of(next.holders, [&](const Holder& holder) {
+           const Holder* before = base.find(holder.token);
            return count_of(holder.token) > base.count ||
-                  base.find(GrantId{holder.token, holder.op}) != nullptr;
+                  (before != nullptr && continues_grant(*before, holder));
          });
 }
 
@@ -120,7 +122,8 @@ std::chrono::milliseconds asked_span(const StoredLock& lock, const Request& requ
     span = span_of(post->ticket.terms);
   } else if (const auto* accept = std::get_if<Accept>(&request)) {
     for (const Holder& holder : accept->value->holders) {
-      if (!holder.ticket && lock.durable.value->find(holder.token) == nullptr) {
+      // Longer terms come with a new operation ID, and are checked like a new grant.
+      if (!holder.ticket && lock.durable.value->find(GrantId{holder.token, holder.op}) == nullptr) {
         span = std::max(span, span_of(holder.terms));
       }
     }
