@@ -40,6 +40,14 @@ monitor_of() {
   [[ $output == *"s1: held, last token 2"* ]]
 }
 
+@test "a longer T2 applies to the lock that is held" {
+  wait_for 180 call alpha dex-lock web 40 5 3 0
+  wait_for 180 call alpha dex-lock web 40 77 3
+  DEXLOCK_CONF=$HOSTS/alpha/dex-lock/conf run -0 on_host alpha "$DEXLOCK_BIN/dex-lock" show --json web
+  [[ ${output// /} == *'"stop_timeout_ms":77000'* ]]
+  htsp_is "* 1 # -invalid-" htsp alpha web
+}
+
 @test "each renewal raises seq" {
   wait_for 180 call alpha dex-lock web 40 5 3
   read -r _ _ first _ <<<"$(htsp alpha web)"

@@ -88,6 +88,22 @@ status_is() { # NAME PATTERN
   on alpha dex-lock web 600 300 60
 }
 
+@test "a monitor whose longer stop timeout is refused gets the reason, and keeps the lock while its package stops" {
+  add_node alpha
+  touch "$GATEWAYS"/s{1,2}/old
+  on alpha dex-lock web 600 5 60 0
+  for seconds in 400 800; do
+    printf '#!/bin/sh\nexec /bin/date -d "%s seconds" "$@"\n' "$seconds" >alpha/tools/date
+    chmod +x alpha/tools/date
+    run -1 on alpha dex-lock web 600 50 60
+    [[ $output == *'cannot raise'* ]]
+  done
+  rm "$GATEWAYS"/s{1,2}/old
+  on alpha dex-lock web 600 50 60
+  status_is alpha 'alpha 1 *'
+  has_times web 600 50
+}
+
 @test "the node with the lower priority number comes first, and a delay does not shorten the lease" {
   add_node alpha
   add_node beta

@@ -33,6 +33,16 @@ damage_only_lock() { postgresql sql "$SERVER" -c "UPDATE dex_lock SET value = 'n
 @test "get-lock and release-lock" { check_one_shot_commands; }
 @test "status, list, show, history and doctor" { check_inspection; }
 @test "the shell client changes its gateway" { check_shell_client; }
+@test "longer times above max_timeout are refused, and the hold continues" {
+  direct_gateways
+  for name in env client; do
+    token=$("$name" get-lock --owner script --print-token "$name" 200)
+    run -1 "$name" get-lock --owner script "$name" 100 150
+    [[ $output == *'cannot raise TIMEOUT and TIMEOUT2'*'but max_timeout is 300s'* ]]
+    [ "$("$name" get-lock --owner script --print-token "$name" 200 100)" = "$token" ]
+    has_times "$name" 200 100
+  done
+}
 @test "break" { check_break; }
 @test "prune keeps tokens increasing" { check_prune; }
 @test "migrate moves locks in both directions" { check_migrate; }

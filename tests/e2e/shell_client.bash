@@ -79,7 +79,25 @@ check_transfer() {
   is_free
 }
 
+has_times() { # NAME TIMEOUT TIMEOUT2
+  dex-lock show --json "$1" | tr -d ' \n' | grep -q "\"timeout_ms\":${2}000,\"stop_timeout_ms\":${3}000"
+}
+
+check_longer_times() {
+  local name token
+  for name in env client; do
+    token=$("$name" get-lock --owner script --print-token "$name" 100 10)
+    [ "$("$name" get-lock --owner script --print-token "$name" 200 5)" = "$token" ]
+    has_times "$name" 200 10
+    [ "$("$name" get-lock --owner script --print-token "$name" 50 30)" = "$token" ]
+    has_times "$name" 200 30
+    "$name" release-lock --owner script "$name"
+    [ "$(dex-lock history --json "$name" | grep -o '"token"' | wc -l)" -eq 1 ]
+  done
+}
+
 check_shell_client() {
   direct_gateways
+  check_longer_times
   CLIENT_TIMEOUT=300 check_transfer touch "$GATEWAYS/s1/down"
 }

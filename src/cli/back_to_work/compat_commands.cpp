@@ -152,9 +152,14 @@ int lock(Call& call) {
   if (!outcome) {
     return refused(call, outcome.error());
   }
-  note(call, outcome->held ? "held with token " + std::to_string(outcome->token) + ", " +
-                                 duration_text(outcome->left) + " left"
-                           : outcome->reason);
+  // A failed call leaves the lock held only if its longer times were not stored.
+  if (!outcome->held && may_have_held && holds_now(call.options)) {
+    complain(outcome->reason);
+  } else {
+    note(call, outcome->held ? "held with token " + std::to_string(outcome->token) + ", " +
+                                   duration_text(outcome->left) + " left"
+                             : outcome->reason);
+  }
   // The clock is read again as the last act: `temp` may be on a disk that hangs.
   const bool holds = outcome->held && holds_now(call.options);
   return static_cast<int>(holds ? ExitStatus::ok : ExitStatus::not_held);

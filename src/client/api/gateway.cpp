@@ -81,6 +81,7 @@ Result<void> answer_shell_client(std::string_view text, const std::optional<Keep
   CallEngine engine(context, call.name, {.keeper = keeper, .remarks = &about_servers});
   TRY_ASSIGN(const auto reply, run_gateway_call(engine.handle(), call, about_servers));
   remarks.warnings = about_servers.warnings;
+  std::erase(remarks.warnings, reply.reason);
   if (!reply.reason.empty()) {
     remarks.notes.push_back(reply.reason);
   }

@@ -125,14 +125,21 @@ Result<GatewayRequest> parse_gateway_request(std::string_view text) {
 
 // The first line break ends whatever a login script has printed.
 std::string gateway_reply_text(const GatewayReply& reply) {
-  constexpr std::array kVerdicts{"done", "held", "busy", "lost"};
+  constexpr std::array kVerdicts{"done", "held", "busy", "lost", "unraised"};
   const auto word = [](const std::string& who) { return who.empty() ? "-" : escape_text(who); };
-  const std::string holder =
+  std::string details =
       reply.holder_token == 0
           ? ""
           : fmt::format("dex-lock-holder {} {} {} {}\n", reply.holder_token, reply.heartbeat,
                         word(reply.holder), word(reply.departed));
-  return fmt::format("\n{}{} {} {} {} {} {} end\n", holder, kGatewayProtocol,
+  if (reply.stop_timeout) {
+    details += fmt::format("dex-lock-stop {}\n",
+                           std::chrono::floor<std::chrono::seconds>(*reply.stop_timeout).count());
+  }
+  if (reply.is_warning) {
+    details += "dex-lock-warn\n";
+  }
+  return fmt::format("\n{}{} {} {} {} {} {} end\n", details, kGatewayProtocol,
                      kVerdicts.at(static_cast<std::size_t>(reply.kind)), reply.group,
                      reply.hold.empty() ? "-" : reply.hold, reply.token.value,
                      std::chrono::floor<std::chrono::seconds>(reply.lease).count());

@@ -20,7 +20,8 @@ struct Interruption {
 [[nodiscard]] Result<GetOutcome> get_lock_unless(const Interruption& interruption,
                                                  const OneShotOptions& options, Remarks& remarks);
 
-// Works like get_lock(), but `options.patience` grows while the servers are slow.
+// Works like get_lock(), but `options.patience` grows while the servers are slow. A call whose
+// longer times are refused still renews the lease.
 [[nodiscard]] Result<GetOutcome> get_lock_patiently(const OneShotOptions& options,
                                                     Remarks& remarks);
 

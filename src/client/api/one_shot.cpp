@@ -76,7 +76,7 @@ bool may_have_work(const OwnerState& state) {
 }
 
 Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotOptions& options,
-                                Remarks& remarks, bool patience_grows) {
+                                Remarks& remarks, bool is_monitor) {
   TRY_ASSIGN(auto call, prepare_owner_call(options, get_lock_limit(options)));
   const bool is_watched = interruption.start_watching && !may_have_work(call.lock.state);
   if (is_watched) {
@@ -84,7 +84,7 @@ Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotO
   }
   CallEngine own = engine_for(call, options.keeper, remarks);
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {
-    return start_get_lock(engine, call.lock, options, remarks, std::move(done), patience_grows);
+    return start_get_lock(engine, call.lock, options, remarks, std::move(done), is_monitor);
   });
   if (is_watched && outcome && outcome->held && interruption.has_happened()) {
     TRY(own.run<void>([&](Engine& engine, auto done) {

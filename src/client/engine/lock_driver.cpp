@@ -7,6 +7,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/lease/timing.hpp"
+#include "protocol/paxos/choose.hpp"
 
 namespace dexlock {
 namespace {
@@ -184,6 +185,19 @@ void LockDriver::recall(std::size_t server) {
   }
 }
 
+// The replies arrived before now, so this observation begins later than it could.
+void LockDriver::observe_own_hold() {
+  const Instant now = now_();
+  for (std::size_t server = 0; server < session_.states().size(); ++server) {
+    const auto& state = session_.states()[server];
+    if (const Holder* mine = state ? record_of(*state).find(client_) : nullptr) {
+      const std::uint32_t beat =
+          state->beats.contains(mine->token) ? state->beats.at(mine->token) : 0;
+      session_.recall({mine->token, mine->op}, server, {beat, state->boot, now});
+    }
+  }
+}
+
 bool LockDriver::awaits_witness(const Record& record) const {
   std::vector<std::string> greeted;
   std::vector<std::size_t> awaited;
@@ -257,6 +271,13 @@ SeenLock LockDriver::seen() const {
                          [&](const auto& sight) {
                            return session_.observers().contains(sight.grant) && is_silent(sight);
                          });
+  }
+  // Servers that have not replied yet would otherwise keep the observation of a former holder.
+  const State* chosen = seen.sights.empty() ? nullptr : surely_chosen(session_.states());
+  if (chosen != nullptr && record_of(*chosen).is_free() && record_of(*chosen).last) {
+    std::erase_if(seen.sights, [&](const SeenLock::Sight& sight) {
+      return sight.grant.token == record_of(*chosen).last->token;
+    });
   }
   seen.first_use = seen.sights.empty() && seen.tickets.empty() &&
                    std::ranges::none_of(session_.states(), shows_second_grant);

@@ -52,6 +52,7 @@ class LockDriver final : private GroupFollower {
   }
   void answer(std::string text) { carry_out(session_.answer(std::move(text), input_time())); }
   void mark_start() { carry_out(session_.mark_start(input_time())); }
+  void lengthen() { carry_out(session_.lengthen(input_time())); }
   void set_waiting_max(std::optional<std::size_t> limit) { session_.set_waiting_max(limit); }
   void set_outcome(JobOutcome outcome) { session_.set_outcome(std::move(outcome)); }
   void release();
@@ -64,6 +65,10 @@ class LockDriver final : private GroupFollower {
 
   // To be called when a server has greeted: only now is it known which one it is.
   void recall(std::size_t server);
+
+  // Adds this client's own hold to seen(). If the client crashes, the next one on this host then
+  // does not have to begin its observation from scratch.
+  void observe_own_hold();
 
   // By what was seen earlier a holder is dead, if servers agree that have not greeted yet.
   [[nodiscard]] bool awaits_witness(const Record& record) const;

@@ -9,6 +9,7 @@
 #include "client/ops/owner_operations.hpp"
 #include "client/ops/record_description.hpp"
 #include "protocol/record/key_file_name.hpp"
+#include "protocol/record/longer_terms.hpp"
 
 namespace dexlock {
 namespace {
@@ -38,9 +39,9 @@ class GatewayOperation final : public LockOperation {
       case GatewayCall::Kind::restart:
         return acquire();
       case GatewayCall::Kind::renew:
-        return renew();
+        return with_asked_terms(renew());
       case GatewayCall::Kind::transfer:
-        return transfer();
+        return with_asked_terms(transfer());
       case GatewayCall::Kind::check:
         return check();
       case GatewayCall::Kind::release:
@@ -67,6 +68,7 @@ class GatewayOperation final : public LockOperation {
       TRY(state_of(hold).save({.client = hold.client(), .group = group_}));
     }
     OwnedLock lock = owned(hold);
+    lock.is_new = call_.kind == GatewayCall::Kind::restart;
     TRY_ASSIGN(auto outcome, try_once(lock, call_.delay));
     const auto is_own = [this](const Holder& rival) {
       return is_abandoned(rival.client, call_.abandoned);
@@ -78,7 +80,8 @@ class GatewayOperation final : public LockOperation {
     GatewayReply reply{.kind = GatewayReply::Kind::busy,
                        .group = group_,
                        .hold = hold.id,
-                       .reason = outcome.reason};
+                       .reason = outcome.reason,
+                       .is_warning = lock.has_dead_rival};
     if (outcome.held) {
       TRY_ASSIGN(reply, confirmed(hold, saved_of(hold).value_or(Saved{})));
     }
@@ -97,6 +100,7 @@ class GatewayOperation final : public LockOperation {
     options.step = call_.step;
     options.delay = delay;
     options.patience = time_left();
+    lock.has_dead_rival = false;
     return handle_.run<GetOutcome>([&](Engine& on, auto done) {
       return start_get_lock(on, lock, options, remarks_, std::move(done));
     });
@@ -108,12 +112,7 @@ class GatewayOperation final : public LockOperation {
       return fail(Errc::outcome_unknown, "this gateway no longer has the state of the hold");
     }
     const OwnerState state = state_of(call_.hold);
-    const auto begin = [&] {
-      LockDriver& started =
-          drive({.client = saved->client}, {.lease = call_.timeout}, call_.step, call_.who, state);
-      started.resume(*saved);
-      started.renew();
-    };
+    const auto begin = [&] { resume(*saved, state).renew(); };
     // After a reset or on a silent connection, a second heartbeat spares the client a transfer.
     const auto ended = await(begin, [this, has_repeated = false](const Event& event) mutable {
       if (std::holds_alternative<NoQuorum>(event) && !std::exchange(has_repeated, true)) {
@@ -122,9 +121,70 @@ class GatewayOperation final : public LockOperation {
       return std::holds_alternative<Renewed>(event) || std::holds_alternative<Lost>(event);
     });
     const Saved renewed = ended ? driver()->session().saved() : Saved{};
-    drop_driver();
+    end_driving();
     TRY(ended);
     return confirmed(call_.hold, renewed);
+  }
+
+  // This call has already confirmed the hold, so a failure here only leaves it with its old times.
+  Result<GatewayReply> with_asked_terms(Result<GatewayReply> kept) {
+    if (!kept || kept->kind != GatewayReply::Kind::held ||
+        is_as_long(terms_in_force(confirmed_), asked_terms())) {
+      return kept;
+    }
+    const auto longer = lengthen();
+    if (longer) {
+      return confirmed(call_.hold, *longer);
+    }
+    if (longer.error().code == Errc::lease_lost) {
+      return GatewayReply{
+          .kind = GatewayReply::Kind::lost, .group = group_, .reason = longer.error().text};
+    }
+    kept->kind = GatewayReply::Kind::unraised;
+    kept->reason = not_lengthened_text(confirmed_, asked_terms(), longer.error().text);
+    return kept;
+  }
+
+  Result<Saved> lengthen() {
+    const Terms longer = longer_terms(terms_in_force(confirmed_), asked_terms());
+    TRY(check_max_timeout(cluster().config(), longer.lease + longer.stop));
+    const OwnerState state = state_of(call_.hold);
+    std::optional<Result<Saved>> result;
+    const auto ends = [&](const Event& event) {
+      if (std::holds_alternative<Stored>(event)) {  // A heartbeat follows.
+        result = driver()->session().saved();
+        return false;
+      }
+      if (std::holds_alternative<NotStored>(event)) {
+        result = fail(Errc::bad_config, kNoRoomForTerms);
+      } else if (const auto* lost = std::get_if<Lost>(&event)) {
+        result = fail(Errc::lease_lost, lost->why);
+      }
+      return result.has_value();
+    };
+    const auto ended = await([&] { resume(confirmed_, state).lengthen(); }, ends);
+    end_driving();
+    return result ? *result : std::unexpected(ended.error());
+  }
+
+  [[nodiscard]] Terms asked_terms() const {
+    return {.lease = call_.timeout, .stop = call_.stop_timeout};
+  }
+
+  LockDriver& resume(const Saved& saved, const OwnerState& state) {
+    LockDriver& started =
+        drive({.client = saved.client}, asked_terms(), call_.step, call_.who, state);
+    started.resume(saved);
+    return started;
+  }
+
+  // If the shell client crashes, the next one that uses this gateway continues the observation.
+  void end_driving() {
+    if (driver() != nullptr) {
+      driver()->observe_own_hold();
+      remember_seen();
+    }
+    drop_driver();
   }
 
   Result<GatewayReply> transfer() {
@@ -184,10 +244,11 @@ class GatewayOperation final : public LockOperation {
     return {};
   }
 
-  [[nodiscard]] Result<GatewayReply> confirmed(const RemoteHold& hold, const Saved& saved) const {
+  [[nodiscard]] Result<GatewayReply> confirmed(const RemoteHold& hold, const Saved& saved) {
     if (saved.token.value == 0 || saved.start.boot < began_.boot) {
       return fail(Errc::outcome_unknown, "the lock servers did not confirm the lease");
     }
+    confirmed_ = saved;
     return GatewayReply{.kind = GatewayReply::Kind::held,
                         .group = group_,
                         .hold = hold.id,
@@ -195,7 +256,8 @@ class GatewayOperation final : public LockOperation {
                         .lease = std::chrono::floor<std::chrono::milliseconds>(saved.lease),
                         .holder = call_.who,
                         .holder_token = saved.token.value,
-                        .heartbeat = saved.beat};
+                        .heartbeat = saved.beat,
+                        .stop_timeout = terms_in_force(saved).stop};
   }
 
   Result<AmendOutcome> amend(const Alter& alter) {
@@ -211,7 +273,7 @@ class GatewayOperation final : public LockOperation {
                                }
                                return true;
                              });
-    drop_driver();
+    end_driving();
     TRY(ended);
     return outcome;
   }
@@ -242,9 +304,10 @@ class GatewayOperation final : public LockOperation {
   }
 
   // A holder's lease is running out. A transfer hurries only until it has found the group, because
-  // replacing a connection would discard the reply to a slow write.
+  // replacing a connection would discard the reply to a slow write. The same goes for the write of
+  // longer times, which follows a confirmation.
   [[nodiscard]] bool should_hurry() const {
-    return call_.kind == GatewayCall::Kind::renew ||
+    return (call_.kind == GatewayCall::Kind::renew && confirmed_.token.value == 0) ||
            (call_.kind == GatewayCall::Kind::transfer && group_.empty());
   }
 
@@ -274,6 +337,7 @@ class GatewayOperation final : public LockOperation {
   Remarks& remarks_;
   const Instant began_;
   std::string group_;
+  Saved confirmed_;  // This is the state of the hold that the reply reports.
 };
 
 }  // namespace

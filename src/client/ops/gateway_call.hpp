@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "client/engine/engine_handle.hpp"
@@ -43,7 +44,8 @@ struct GatewayCall {
 };
 
 struct GatewayReply {
-  enum class Kind { done, held, busy, lost };
+  // `unraised` is `held`, except that the hold has shorter times than the call asked for.
+  enum class Kind { done, held, busy, lost, unraised };
 
   Kind kind = Kind::done;
   std::string group{};
@@ -56,6 +58,8 @@ struct GatewayReply {
   std::uint64_t holder_token = 0;
   std::uint32_t heartbeat = 0;
   std::string departed{};
+  std::optional<std::chrono::milliseconds> stop_timeout{};  // It comes with the lease.
+  bool is_warning = false;  // The client should print the reason even if it is not verbose.
 };
 
 // After an error, the outcome is unknown, as it is when the reply is lost.

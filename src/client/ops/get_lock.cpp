@@ -1,5 +1,8 @@
 // One get-lock call: it renews the owner's lease, or tries once to acquire the lock.
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/try.hpp"
@@ -8,11 +11,13 @@
 #include "client/ops/assumed_delay.hpp"
 #include "client/ops/lock_operation.hpp"
 #include "client/ops/owner_operations.hpp"
+#include "client/ops/quiet_holders.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/stored_value.hpp"
 #include "os/duration_text.hpp"
 #include "protocol/lease/timing.hpp"
 #include "protocol/record/change.hpp"
+#include "protocol/record/longer_terms.hpp"
 
 namespace dexlock {
 namespace {
@@ -23,6 +28,7 @@ constexpr milliseconds kAnswerTime{20};  // from the end of a call's patience to
 constexpr milliseconds kWitnessLimit{1'000};   // A slower server has this long to connect.
 constexpr milliseconds kTakeoverLimit{2'000};  // The eviction then has this long.
 constexpr milliseconds kNoteTime{250};         // Saving the cause of a failure may take this long.
+constexpr milliseconds kQuietLimit{1'000};  // The servers have this long to report a dead holder.
 
 milliseconds in_ms(Nanoseconds span) { return std::chrono::duration_cast<milliseconds>(span); }
 
@@ -62,25 +68,37 @@ std::string busy_text(const Busy& busy, const Sharing& asked) {
   return text;
 }
 
+std::string dead_holder_text(const Record& record, const Sharing& asked, Nanoseconds takeover) {
+  return fmt::format(
+      "not acquired: the lock is {} | the holder has stopped renewing it, but get-lock has to "
+      "observe that for another {} before it may take over | call get-lock again after that time, "
+      "or use dex-lock run --try, which waits for it",
+      held_text(record, asked),
+      duration_text(std::chrono::floor<std::chrono::seconds>(takeover) + std::chrono::seconds(1)));
+}
+
 class GetLock final : public LockOperation {
  public:
   GetLock(Engine& engine, OwnedLock& lock, const OneShotOptions& options, Remarks& remarks,
-          Completion<GetOutcome> done, bool patience_grows)
+          Completion<GetOutcome> done, bool is_monitor)
       : LockOperation(engine, lock.name),
         lock_(lock),
         options_(options),
         remarks_(remarks),
         done_(std::move(done)),
-        is_strict_(options.patience && !patience_grows) {}
+        is_monitor_(is_monitor),
+        is_strict_(options.patience && !is_monitor) {}
 
   void start() {
     lock_.load(runtime());
+    lock_.is_new = lock_.is_new || !lock_.state.is_known();
     if (auto early = outcome_without_servers()) {
       later([this, early = std::move(*early)] { complete(done_, early); });
       return;
     }
     const Instant began = now();
     renews_ = lock_.is_held_at(began);
+    needs_longer_ = renews_ && !is_as_long(terms_in_force(lock_.saved), asked_terms());
     limit_ = limit(began);
     cluster().servers().expect_lease(name(), options_.timeout);
     if (!is_strict_) {
@@ -134,7 +152,7 @@ class GetLock final : public LockOperation {
   // If the lock was lost within this call, because the process was paused, others need not wait.
   void release_if_lost() {
     if (!lapsed_ || renews_ || driver() == nullptr) {
-      finish();
+      should_check_holder() ? check_holder() : finish();
       return;
     }
 
@@ -142,12 +160,56 @@ class GetLock final : public LockOperation {
                      [this](bool) { finish(); });
   }
 
+  // A loop takes over from a dead holder by itself, so its calls do not ask the servers each time.
+  // The holder of a lock that this host has just observed is therefore not checked.
+  [[nodiscard]] bool should_check_holder() const {
+    if (is_monitor_ || !was_refused_ || !busy_ || !busy_->takeover || error()) {
+      return false;
+    }
+    return lock_.is_new || !last_observed_ ||
+           std::ranges::any_of(busy_->record.holders, [this](const Holder& holder) {
+             return elapsed_for_observer(*last_observed_, now()) >=
+                    holder.terms.lease + holder.terms.stop;
+           });
+  }
+
+  // The call cannot wait for the takeover, because its caller may have other leases to renew.
+  void check_holder() {
+    const auto on_report = [this](bool is_dead) {
+      if (is_dead) {
+        reason_ = dead_holder_text(busy_->record, options_.sharing, *busy_->takeover);
+        is_news_ = lock_.has_dead_rival = true;
+      }
+      end_step();
+    };
+    const auto begin = [this, on_report] {
+      quiet_ = std::make_unique<QuietHolders>(cluster(), name(), busy_->record, on_report);
+    };
+    const milliseconds left =
+        limit_.least + options_.delay - in_ms(runtime().steady_now() - started_at());
+    run_step({.limit = own_limit(is_strict_ ? std::clamp(left, milliseconds(1), kQuietLimit)
+                                            : kQuietLimit),
+              .begin = begin},
+             [this](bool) {
+               quiet_.reset();
+               finish();
+             });
+  }
+
   void finish() {
+    if (fresh_ && driver() != nullptr) {
+      driver()->observe_own_hold();
+    }
     remember_seen();
     if (delay_ && (fresh_ || (!reason_.empty() && !lapsed_))) {
       delay_->note_answer();
     } else if (delay_ && !renews_ && !error()) {
       delay_->note_no_answer(options_.timeout);
+    }
+    if (needs_longer_ && reason_.empty() && !error()) {
+      reason_ = not_lengthened_text(lock_.saved, asked_terms(),
+                                    refusal_.empty() ? failure().text : refusal_);
+      is_news_ = true;
     }
     if (is_news_) {
       remarks_.warnings.push_back(reason_);
@@ -262,7 +324,7 @@ class GetLock final : public LockOperation {
     if (lock_.saved.group != group) {  // what is saved means nothing to these servers
       lock_.saved = Saved{.client = runtime().new_client_id()};
       lock_.saved.group = group;
-      renews_ = false;
+      renews_ = needs_longer_ = false;
     }
     if (renews_ && holds_otherwise()) {
       return;
@@ -274,12 +336,42 @@ class GetLock final : public LockOperation {
         drive(claim, terms, options_.step, lock_.who, lock_.state, options_.reservation_key);
     started.resume(lock_.saved);
     asked_at_ = runtime().steady_now();
-    if (renews_ && started.session().holds(now())) {
+    note_last_observation();
+    if (needs_longer_ && !is_monitor_) {
+      lengthen();
+    } else if (needs_longer_ || (renews_ && started.session().holds(now()))) {
       started.renew();
     } else if (options_.delay.count() > 0) {
       started.view();
     } else {
       try_to_acquire();
+    }
+  }
+
+  [[nodiscard]] Terms asked_terms() const {
+    return {.lease = options_.timeout, .stop = options_.stop_timeout};
+  }
+
+  // A script's call does not renew the lease unless this succeeds. A loop whose times are always
+  // refused would otherwise keep the lock without ever working.
+  void lengthen() {
+    is_lengthening_ = true;
+    const Terms longer = longer_terms(terms_in_force(lock_.saved), asked_terms());
+    if (const auto allowed = check_max_timeout(cluster().config(), longer.lease + longer.stop)) {
+      driver()->lengthen();
+    } else {
+      refusal_ = allowed.error().text;
+      end_step();
+    }
+  }
+
+  void note_last_observation() {
+    for (const auto& [grant, observer] : driver()->session().observers()) {
+      for (const auto& sighting : observer.sightings()) {
+        if (sighting && (!last_observed_ || last_observed_->boot < sighting->since.boot)) {
+          last_observed_ = sighting->since;
+        }
+      }
     }
   }
 
@@ -312,16 +404,24 @@ class GetLock final : public LockOperation {
     if (std::holds_alternative<Granted>(event) || std::holds_alternative<Renewed>(event)) {
       fresh_ = true;
       reason_.clear();
-      std::holds_alternative<Granted>(event) ? renew_if_due() : end_step();
+      std::holds_alternative<Granted>(event) ? renew_if_due() : on_renewed();
+    } else if (std::holds_alternative<Stored>(event)) {  // A heartbeat follows.
+      fresh_ = true;
+      needs_longer_ = false;
+    } else if (std::holds_alternative<NotStored>(event)) {
+      refusal_ = kNoRoomForTerms;
+      end_step();
     } else if (std::holds_alternative<Viewed>(event)) {
       on_viewed();
     } else if (const auto* busy = std::get_if<Busy>(&event)) {
       was_refused_ = true;
+      busy_ = *busy;
       lock_.rivals = busy->record.holders;
       reason_ = busy_text(*busy, options_.sharing);
       end_unless_dead(busy->record);
     } else if (const auto* closed = std::get_if<Closed>(&event)) {
       was_refused_ = true;
+      busy_.reset();
       reason_ = closed_text(*closed);
       is_news_ = !may_open(*closed);
       if (closed->declined == Declined::set_back) {
@@ -341,6 +441,14 @@ class GetLock final : public LockOperation {
       fail_step(cloned_client_error());
     } else if (std::holds_alternative<NoQuorum>(event)) {
       on_no_quorum();
+    }
+  }
+
+  void on_renewed() {
+    if (!needs_longer_) {
+      end_step();
+    } else if (!is_lengthening_) {
+      lengthen();
     }
   }
 
@@ -460,6 +568,7 @@ class GetLock final : public LockOperation {
   const OneShotOptions& options_;
   Remarks& remarks_;
   Completion<GetOutcome> done_;
+  const bool is_monitor_;
   const bool is_strict_;
   TimeLimit limit_;
   SteadyTime asked_at_;
@@ -475,6 +584,12 @@ class GetLock final : public LockOperation {
   bool is_news_ = false;                // `reason_` is more than that somebody else is at work
   std::optional<Record> held_by_dead_;  // It is set while the call waits for slower servers.
   bool asked_again_ = false;
+  bool needs_longer_ = false;  // The hold has shorter times than the caller asks for.
+  bool is_lengthening_ = false;
+  std::string refusal_;  // This says why the longer times cannot be stored.
+  std::optional<Busy> busy_;
+  std::optional<Instant> last_observed_;  // An earlier call on this host saw a holder change then.
+  std::unique_ptr<QuietHolders> quiet_;
 };
 
 }  // namespace
@@ -486,13 +601,29 @@ Saved given_up(Saved saved) {
   return saved;
 }
 
+Terms terms_in_force(const Saved& saved) {
+  const Holder* holder = saved.record ? saved.record->find(saved.token) : nullptr;
+  return {.lease = in_ms(saved.lease),
+          .stop = holder != nullptr ? holder->terms.stop : milliseconds()};
+}
+
+std::string not_lengthened_text(const Saved& saved, const Terms& asked, const std::string& cause) {
+  const Terms held = terms_in_force(saved);
+  const Terms longer = longer_terms(held, asked);
+  return fmt::format(
+      "cannot raise TIMEOUT and TIMEOUT2 from {} and {} to {} and {}: {} | stop the work, or call "
+      "again with the earlier times, which still apply",
+      duration_text(held.lease), duration_text(held.stop), duration_text(longer.lease),
+      duration_text(longer.stop), cause);
+}
+
 milliseconds get_lock_limit(const OneShotOptions& options) {
   return options.patience.value_or(std::max(3 * options.step, kShortestCall));
 }
 
 OperationHandle start_get_lock(Engine& engine, OwnedLock& lock, const OneShotOptions& options,
-                               Remarks& remarks, Completion<GetOutcome> done, bool patience_grows) {
-  return start_operation<GetLock>(engine, lock, options, remarks, std::move(done), patience_grows);
+                               Remarks& remarks, Completion<GetOutcome> done, bool is_monitor) {
+  return start_operation<GetLock>(engine, lock, options, remarks, std::move(done), is_monitor);
 }
 
 }  // namespace dexlock

@@ -35,6 +35,8 @@ struct OwnedLock {
   OwnerState state;
   Saved saved{};                 // The operation loads this.
   std::vector<Holder> rivals{};  // get-lock sets this if it finds the lock held.
+  bool is_new = false;           // The owner has not called before, although it has a state file.
+  bool has_dead_rival = false;   // get-lock sets this if it has warned of a dead holder.
 
   void load(Runtime& runtime) {
     auto found = state.load();
@@ -48,14 +50,23 @@ struct OwnedLock {
 // Returns the state of an owner that holds nothing, whatever the lock servers still list.
 [[nodiscard]] Saved given_up(Saved saved);
 
+// Returns the lease and the stop timeout that an owner with a hold may rely on.
+[[nodiscard]] Terms terms_in_force(const Saved& saved);
+// Returns the error for a hold whose times could not be raised to `asked`, because of `cause`.
+[[nodiscard]] std::string not_lengthened_text(const Saved& saved, const Terms& asked,
+                                              const std::string& cause);
+inline constexpr const char* kNoRoomForTerms =
+    "the lock's record is full, or a newer version of dex-lock has written it";
+
 // Returns how long a get-lock call may take.
 [[nodiscard]] std::chrono::milliseconds get_lock_limit(const OneShotOptions& options);
 
-// With `patience_grows`, even a patience that the caller has chosen grows on slow servers.
+// `is_monitor` is for back-to-work. Even the patience that it has chosen grows on slow servers. If
+// its longer times are refused, the call still renews the lease, because the monitor keeps calling
+// while it stops the package, and then releases the lock.
 [[nodiscard]] OperationHandle start_get_lock(Engine& engine, OwnedLock& lock,
                                              const OneShotOptions& options, Remarks& remarks,
-                                             Completion<GetOutcome> done,
-                                             bool patience_grows = false);
+                                             Completion<GetOutcome> done, bool is_monitor = false);
 [[nodiscard]] OperationHandle start_release_lock(Engine& engine, OwnedLock& lock, Remarks& remarks,
                                                  Completion<void> done);
 // `to` names a waiter. Without it, the lock goes to the next one.

@@ -70,6 +70,20 @@ TEST_F(Gateways, ATransferKeepsTheTermsAndNeverTakesAFreeLock) {
   EXPECT_EQ(call(first, holder, Call::transfer), Said::lost);
 }
 
+TEST_F(Gateways, ARenewalAndATransferRaiseTheTimes) {
+  ASSERT_EQ(call(first, holder, Call::restart), Said::held);
+  const FencingToken before = holder.token;
+  holder.timeout = 60s;
+  ASSERT_EQ(call(first, holder, Call::renew), Said::held);
+  EXPECT_EQ(holder.token, before);
+  EXPECT_FALSE(rival_wins_within(55s));
+  holder.timeout = 10s;
+  holder.stop_timeout = 40s;
+  ASSERT_EQ(call(second, holder, Call::transfer), Said::held);
+  EXPECT_FALSE(rival_wins_within(99s));
+  EXPECT_TRUE(rival_wins_within(5s));
+}
+
 class GatewaysOfADatabase : public Gateways {
  protected:
   void SetUp() override { route_cas_links(sim, database); }
@@ -82,6 +96,14 @@ TEST_F(GatewaysOfADatabase, ATransferWaitsForASlowWrite) {
   ASSERT_EQ(call(gateway, holder, Call::restart), Said::held);
   database.write_delay = 3900ms;  // A call to the database may take four seconds.
   EXPECT_EQ(call(gateway, holder, Call::transfer), Said::held);
+}
+
+TEST_F(GatewaysOfADatabase, AHoldContinuesIfItsLongerTimesAreRefused) {
+  ASSERT_EQ(call(gateway, holder, Call::restart), Said::held);
+  holder.timeout = 2h;
+  EXPECT_EQ(call(gateway, holder, Call::renew), Said::unraised);
+  holder.timeout = 30s;
+  EXPECT_EQ(call(gateway, holder, Call::renew), Said::held);
 }
 
 std::string attempt(char number) { return std::string(23, 'a') + number; }

@@ -2,6 +2,7 @@
 #include "client/admin/admin.hpp"
 #include "client/ops/owner_operations.hpp"
 #include "engine_fixture.hpp"
+#include "sim/cas/simulated_cas_store.hpp"
 
 namespace dexlock::sim::get_lock_test {
 namespace {
@@ -210,11 +211,108 @@ TEST_F(GetLockRules, AHolderThatRenewsKeepsTheLockFromAWaiterWithASmallerTimeout
   EXPECT_THAT(time_to_get(other, terms(100ms, 0s, 10s)), IsBetween(3s, 3500ms));
 }
 
-TEST_F(GetLockRules, ARenewalWithALargerTimeoutDoesNotMakeTheLeaseLonger) {
+TEST_F(GetLockRules, LongerTimesApplyToAWaiterThatHasObservedTheShorterOnes) {
   ASSERT_TRUE(holds(me, terms(5s)));
-  EXPECT_THAT(get(me, terms(60s, 30s)).value().left, IsBetween(4s, 5s));
-  EXPECT_THAT(time_to_get(other), IsBetween(5s, 5500ms));
+  ASSERT_FALSE(holds(other));
+  advance(4s);
+  const GetOutcome raised = get(me, terms(60s, 30s)).value();
+  EXPECT_THAT(raised.left, IsBetween(59s, 60s));
+  EXPECT_EQ(raised.token, 1U);
+  EXPECT_THAT(time_to_get(other), IsBetween(90s, 91s));
   EXPECT_FALSE(holds(me, terms(60s)));
+}
+
+TEST_F(GetLockRules, ACallMayRaiseOneTimeAndLowerTheOther) {
+  ASSERT_TRUE(holds(me, terms(20s, 5s)));
+  EXPECT_THAT(get(me, terms(10s, 15s)).value().left, IsBetween(19s, 20s));
+  EXPECT_THAT(time_to_get(other), IsBetween(35s, 36s));
+}
+
+TEST_F(GetLockRules, LongerTimesWithAnUnknownOutcomeDoNotCount) {
+  ASSERT_TRUE(holds(me, terms(30s)));
+  hang(2);
+  const GetOutcome unknown = get(me, terms(1h)).value();
+  EXPECT_FALSE(unknown.held);
+  EXPECT_THAT(remarks.warnings, testing::Contains(HasSubstr("cannot raise TIMEOUT")));
+  EXPECT_THAT(unknown.reason, HasSubstr("too few lock servers"));
+  EXPECT_EQ(me.lock().state.load()->lease, 30s);
+  hang(0);
+  EXPECT_EQ(get(me, terms(1h)).value().token, 1U);
+}
+
+TEST_F(GetLockRules, LongerTimesDoNotBringBackALockThatWasBroken) {
+  ASSERT_TRUE(holds(me));
+  ASSERT_TRUE(amend("job", BreakHolder{FencingToken{1}}));
+  EXPECT_THAT(get(me, terms(1h)).value().reason, HasSubstr("lost: the lock was taken away"));
+}
+
+class GetLockOnADatabase : public GetLockRules {
+ protected:
+  void SetUp() override { route_cas_links(sim, database); }
+
+  CasServer database{sim};
+  Script script{sim.add_host({"postgresql://app@db/app?max_timeout=60s"})};
+  Script rival{sim.add_host({"postgresql://app@db/app?max_timeout=60s"})};
+};
+
+TEST_F(GetLockOnADatabase, LongerTimesSurviveTheDeletionOfTheLock) {
+  ASSERT_TRUE(holds(script, terms(5s)));
+  ASSERT_TRUE(holds(script, terms(40s, 10s)));
+  database.delete_lock("job");
+  EXPECT_THAT(time_to_get(rival), IsBetween(50s, 52s));
+}
+
+TEST_F(GetLockOnADatabase, ALoopWhoseTimesExceedMaxTimeoutDoesNotKeepTheLock) {
+  ASSERT_TRUE(holds(script, terms(10s)));
+  for (int call = 0; call < 9; ++call, advance(1s)) {
+    EXPECT_THAT(get(script, terms(10s, 1h)).value().reason, HasSubstr("max_timeout is 60s"));
+    ASSERT_FALSE(holds(rival));
+  }
+  EXPECT_THAT(time_to_get(rival), IsBetween(0s, 2s));
+}
+
+TEST_F(GetLockOnADatabase, AMonitorWhoseTimesExceedMaxTimeoutKeepsTheLockWhileItStops) {
+  ASSERT_TRUE(holds(script, terms(10s)));
+  const OneShotOptions options = terms(10s, 1h);
+  for (int call = 0; call < 30; ++call, advance(1s)) {
+    OwnedLock lock = script.lock();
+    const auto outcome = command<GetOutcome>(script.host, [&](Engine& engine, auto done) {
+      return start_get_lock(engine, lock, options, remarks, std::move(done), true);
+    });
+    EXPECT_THAT(outcome.value().reason, HasSubstr("max_timeout is 60s"));
+    ASSERT_FALSE(outcome->held || holds(rival));
+  }
+}
+
+TEST_F(GetLockRules, TheNextOwnerOnTheHostOfACrashedOneTakesOverInOneCall) {
+  ASSERT_TRUE(holds(me, terms(10s, 5s)));
+  advance(1s);
+  ASSERT_TRUE(holds(me, terms(10s, 5s)));
+  advance(14s);
+  EXPECT_FALSE(holds({me.host, "early"}));
+  advance(2s);
+  EXPECT_TRUE(holds({me.host, "next"}));
+  EXPECT_THAT(remarks.warnings, testing::IsEmpty());
+}
+
+TEST_F(GetLockRules, AReleasedHoldLeavesNoObservation) {
+  ASSERT_TRUE(holds(me));
+  servers[2]->stop();
+  ASSERT_TRUE(release(me));
+  EXPECT_THAT(me.host.context().memory.seen("job")->sights, testing::IsEmpty());
+}
+
+TEST_F(GetLockRules, AnotherHostSaysOnceWhyItDoesNotTakeOverYet) {
+  ASSERT_TRUE(holds(me, terms(10s)));
+  ASSERT_FALSE(holds(other));
+  advance(1s);
+  ASSERT_TRUE(holds(me, terms(10s)));
+  EXPECT_THAT(remarks.warnings, testing::IsEmpty());
+  advance(1h);
+  EXPECT_FALSE(holds(other));
+  EXPECT_THAT(command_took, IsBetween(0s, 100ms));
+  EXPECT_THAT(time_to_get(other), IsBetween(10s, 10500ms));
+  EXPECT_THAT(remarks.warnings, testing::ElementsAre(HasSubstr("observe that for another 11 s")));
 }
 
 TEST_F(GetLockRules, ARenewalWithASmallerTimeoutDoesNotMakeTheLeaseShorter) {
