@@ -240,6 +240,11 @@ class Supervisor {
       package_.request_lock_again();
     }
     say(options_.settings.name + ": reloaded the settings");
+    if (has_new_lease && package_.token() != 0) {
+      say(options_.settings.name +
+          ": warning: the held lock keeps its previous timeout and stop_timeout; stop and start "
+          "the package to apply the new ones");
+    }
   }
 
   // A software upgrade or an operator can enable a socket or add a unit at any time.

@@ -238,6 +238,8 @@ two_hosts() {
   on b dex-lock failover reload web
   eventually grep -q 'reloaded the settings' web-a.err
   eventually grep -q 'reloaded the settings' web-b.err
+  eventually grep -q 'the held lock keeps its previous timeout' web-a.err
+  not grep -q 'the held lock keeps' web-b.err
   # This stop would outlast the lease. The guard must kill the package by the old deadline.
   echo '[ -e "$PLACE/hung" ] || { : >"$PLACE/hung"; sleep 200; }' >stop-of-web-on-a
   freeze_store "$PLACE/store"
