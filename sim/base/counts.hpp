@@ -118,6 +118,8 @@ enum class Seen : std::size_t {
   cas_deletions,
   cas_failovers,
   cas_restores,
+  terms_raised,
+  terms_not_raised,
   gateway_calls,
   gateway_renewals,
   hold_transfers,
@@ -233,6 +235,8 @@ inline constexpr std::array<const char*, static_cast<std::size_t>(Seen::count)> 
     "cas-deletions",
     "cas-failovers",
     "cas-restores",
+    "terms-raised",
+    "terms-not-raised",
     "gateway-calls",
     "gateway-renewals",
     "hold-transfers"};

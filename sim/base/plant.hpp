@@ -43,6 +43,7 @@ enum class Plant : std::uint32_t {
   stale_reply_counted,
   lease_from_reply,
   confirm_counts_as_renewal,
+  longer_terms_keep_op,
   observed_from_sending,
   // what a driver does wrong
   belief_until_released,
@@ -142,6 +143,7 @@ enum class Plant : std::uint32_t {
   transfer_acquires,
   hold_id_reused,
   later_holds_abandoned,
+  unraised_terms_trusted,
   old_generation_trusted,
   // what is done wrong when a group is formed
   group_activated_unseen,

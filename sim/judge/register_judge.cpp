@@ -4,14 +4,17 @@
 #include <bit>
 #include <iterator>
 
+#include "protocol/record/longer_terms.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock::sim {
 namespace {
 
-bool same_grant(const Holder& a, const Holder& b) {
-  return a.client == b.client && a.op == b.op && a.ticket == b.ticket;
+// Only a holder that raises its timeouts may change its operation ID. Neither time may decrease.
+bool same_grant(const Holder& earlier, const Holder& later) {
+  return earlier.client == later.client && continues_grant(earlier, later) &&
+         later.ticket == (earlier.op == later.op ? earlier.ticket : std::nullopt);
 }
 
 }  // namespace
@@ -134,7 +137,8 @@ void RegisterJudge::on_chosen(const Ballot& ballot, Vote& vote, Nanoseconds now)
     if (fresh && ballot.fast != 0) {
       fast_since_.emplace(holder.token, now);
     }
-    if (!fresh && !same_grant(known->second, holder)) {
+    // Values may become known as chosen out of order. check_descent() checks the direction.
+    if (!fresh && !same_grant(known->second, holder) && !same_grant(holder, known->second)) {
       // A recovery can revive an overruled grant. on_granted() checks that no client uses it.
       const bool is_carried_over = holder.token < make_token(Epoch{ballot.epoch}, 0);
       findings_.add(now, is_carried_over ? "chain" : "tokens",

@@ -11,6 +11,7 @@
 #include "os/alive.hpp"
 #include "protocol/record/change.hpp"
 #include "protocol/record/handover_boots.hpp"
+#include "protocol/record/longer_terms.hpp"
 #include "sim/runtime/process.hpp"
 #include "sim/runtime/server.hpp"
 #include "sim/runtime/simulation.hpp"
@@ -43,10 +44,17 @@ class PlantedLink final : public ForwardingLink {
       if (acknowledges_itself(*beat, handler)) {
         return;
       }
+      if (std::exchange(loses_heartbeat_, false)) {
+        process_.post(alive_.only([handler = std::move(handler)] {
+          handler(Fault{FaultKind::refused, "the heartbeat was lost"});
+        }));
+        return;
+      }
       repeat_number(*beat);
     } else if (auto* accept = std::get_if<Accept>(&request)) {
       spoil(*accept);
       spoil_extensions(*accept);
+      keep_operation_id(name, *accept);
       use_heirs_ballot(where, name, *accept);
       use_saved_promise(where, name, *accept);
     } else if (const auto* prepare = std::get_if<Prepare>(&request)) {
@@ -143,6 +151,21 @@ class PlantedLink final : public ForwardingLink {
       value.last_run->last_success = outcome.started + outcome.duration;
     } else if (sim_.planted(Plant::latest_stops_holder) && value.newer) {
       value.newer->token = latest_token(value, Epoch{1});
+    }
+  }
+
+  // The heartbeat after this write would hide the bug, so it fails, as any heartbeat may.
+  void keep_operation_id(const std::string& name, Accept& accept) {
+    if (!sim_.planted(Plant::longer_terms_keep_op)) {
+      return;
+    }
+    const Record& chosen = sim_.checkers.lock(name).newest();
+    for (Holder& holder : accept.value.edit().holders) {
+      const Holder* before = chosen.find(holder.token);
+      if (before != nullptr && before->op != holder.op && continues_grant(*before, holder)) {
+        holder.op = before->op;
+        loses_heartbeat_ = true;
+      }
     }
   }
 
@@ -339,6 +362,7 @@ class PlantedLink final : public ForwardingLink {
   Ballot beating_at_;
   Ballot prepared_;
   bool has_grown_ = false;
+  bool loses_heartbeat_ = false;
   Alive alive_;
 };
 

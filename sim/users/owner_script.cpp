@@ -5,6 +5,8 @@
 
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
+#include "protocol/record/longer_terms.hpp"
+#include "sim/users/varied_terms.hpp"
 
 namespace dexlock::sim {
 
@@ -18,6 +20,8 @@ OwnerScript::OwnerScript(Host& host, const std::string& name, const std::string&
   options_.sharing = sharing_;
   options_.step = std::chrono::floor<std::chrono::milliseconds>(
       between(sim_.random, terms_.lease / 12, terms_.lease / 3));
+  varies_terms_ = varies_terms(sim_);
+  options_.step /= varies_terms_ ? 2 : 1;
   options_.delay = chance(100'000) ? options_.step / 2 : std::chrono::milliseconds(0);
   began_ = host_.now().boot;
   next_call_ = within(sim_.scenario.think_max);
@@ -48,10 +52,30 @@ void OwnerScript::on_own_timer() {
   if (command_ != Command::get) {
     end_work();
   }
+  choose_terms();
   sim_.counts.add(Seen::calls);
   adopt(host_.spawn());
   note(state_text());
   process_->run([this, &process = *process_] { run_command(process); });
+}
+
+void OwnerScript::choose_terms() {
+  if (varies_terms_) {
+    const Terms terms = draw_terms(sim_, terms_, work_.on);
+    options_.timeout = terms.lease;
+    options_.stop_timeout = terms.stop;
+  }
+}
+
+// The work of a script does not use its stop timeout, so only the record can show that it is short.
+void OwnerScript::check_terms(const GetOutcome& outcome) {
+  const Holder* holder =
+      sim_.checkers.lock(options_.name).newest().find(FencingToken{outcome.token});
+  if (holder != nullptr && holder->client.text != kStandInClient &&
+      !is_as_long(holder->terms, {.lease = options_.timeout, .stop = options_.stop_timeout})) {
+    sim_.findings.add(sim_.now(), "holds",
+                      name_ + " holds the lock with shorter timeouts than it asked for");
+  }
 }
 
 void OwnerScript::damage_files(const OwnerState& state) {
@@ -122,6 +146,11 @@ void OwnerScript::run_command(Process& process) {
 }
 
 void OwnerScript::on_got(const Result<GetOutcome>& outcome, const OwnedLock& lock) {
+  const bool raises =
+      work_.on && !is_as_long(terms_in_force(lock.saved),
+                              {.lease = options_.timeout, .stop = options_.stop_timeout});
+  sim_.counts.add(outcome && outcome->held ? Seen::terms_raised : Seen::terms_not_raised,
+                  raises ? 1 : 0);
   if (!outcome || !outcome->held) {
     outcome ? note("does not hold the lock: " + outcome->reason) : check_error(outcome.error());
     sim_.counts.add(Seen::losses, work_.on ? 1 : 0);
@@ -135,11 +164,15 @@ void OwnerScript::on_got(const Result<GetOutcome>& outcome, const OwnedLock& loc
     check_grant(lock.name, token_);
     hold_until_ = within(sim_.healed ? options_.step : sim_.scenario.hold_max);
   }
+  check_terms(*outcome);
   served_ = served_ || sim_.healed;
   work_.start = host_.now();
   work_.limit = outcome->left;
   begin_work({{lock.name, token_}});
-  end_call(std::clamp<Nanoseconds>(hold_until_ - sim_.now(), kAtOnce, options_.step));
+  // A script raises its timeout before a long step, which may even outlast the new one.
+  end_call(raises && sim_.fault(500'000)
+               ? within(2 * outcome->left) - sim_.now()
+               : std::clamp<Nanoseconds>(hold_until_ - sim_.now(), kAtOnce, options_.step));
 }
 
 void OwnerScript::on_released(const OwnedLock& lock) {

@@ -1,6 +1,6 @@
 // A script that calls get-lock in a loop, and finally release-lock, handover or init-lock. Each
 // call is a process with an engine of its own. The script works from a successful call until a call
-// fails or the reported time has passed.
+// fails or the reported time has passed. Some scripts ask for other timeouts in each call.
 //
 // Threads: none.
 #pragma once
@@ -28,6 +28,8 @@ class OwnerScript final : public User {
   Tokens believed() const override;
   std::string state_text() const override;
 
+  void choose_terms();
+  void check_terms(const GetOutcome& outcome);
   void damage_files(const OwnerState& state);
   void run_command(Process& process);
   void on_got(const Result<GetOutcome>& outcome, const OwnedLock& lock);
@@ -43,6 +45,7 @@ class OwnerScript final : public User {
   std::uint64_t token_ = 0;
   std::optional<Saved> loaded_;  // This is the state that the running call has started with.
   bool served_ = false;
+  bool varies_terms_ = false;
 };
 
 }  // namespace dexlock::sim

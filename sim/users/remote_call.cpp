@@ -1,5 +1,6 @@
 #include "sim/users/remote_call.hpp"
 
+#include <algorithm>
 #include <memory>
 
 #include "sim/runtime/process.hpp"
@@ -40,9 +41,15 @@ void disturb_gateway(Simulation& sim, std::uint32_t risk, const std::weak_ptr<Pr
 }
 
 Result<GatewayReply> act_as_gateway(Process& process, GatewayCall call) {
-  if (process.sim().fault(process.sim().scenario.gateway_fault)) {  // Version 0.4.0 ignores these.
+  const bool is_old = process.sim().fault(process.sim().scenario.gateway_fault) ||
+                      process.sim().planted(Plant::unraised_terms_trusted);
+  if (is_old) {  // Version 0.4.0 ignores these, and also the times of a hold that continues.
     call.new_hold.clear();
     call.abandoned.clear();
+    if (call.kind == GatewayCall::Kind::renew || call.kind == GatewayCall::Kind::transfer) {
+      call.timeout = std::min(call.timeout, process.sim().scenario.lease / 2);
+      call.stop_timeout = {};
+    }
   }
   Remarks remarks;
   DrivenEngine engine(process, process.host().context(), Process::call_options());
@@ -51,6 +58,9 @@ Result<GatewayReply> act_as_gateway(Process& process, GatewayCall call) {
       reply->kind == GatewayReply::Kind::lost) {
     call.kind = GatewayCall::Kind::restart;
     return run_gateway_call(engine, call, remarks);
+  }
+  if (is_old && reply) {
+    reply->stop_timeout.reset();
   }
   return reply;
 }

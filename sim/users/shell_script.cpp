@@ -8,6 +8,7 @@
 
 #include "protocol/lease/timing.hpp"
 #include "sim/users/remote_call.hpp"
+#include "sim/users/varied_terms.hpp"
 
 namespace dexlock::sim {
 
@@ -17,6 +18,8 @@ ShellScript::ShellScript(Host& host, std::vector<Host*> gateways)
   sharing_ = {};
   step_ = std::chrono::floor<std::chrono::milliseconds>(
       between(sim_.random, terms_.lease / 12, terms_.lease / 4));
+  varies_terms_ = varies_terms(sim_);
+  step_ /= varies_terms_ ? 2 : 1;
   next_call_ = within(sim_.scenario.think_max);
 }
 
@@ -38,6 +41,7 @@ void ShellScript::on_own_timer() {
     note("has its clock set back");
     file_.since = host_.now();
   }
+  asked_ = varies_terms_ ? draw_terms(sim_, terms_, work_.on) : terms_;
   adopt(host_.spawn());
   process_->run([this, &process = *process_] {
     const bool has_succeeded = releases_  ? release(process)
@@ -76,9 +80,10 @@ bool ShellScript::acquire(Process& process) {
     GatewayCall request = request_for(kind);
     request.new_hold = file_.series + std::to_string(++file_.attempt);
     const std::string abandoned = std::exchange(file_.abandoned, request.new_hold);
-    if (const auto reply = call(process, request, terms_.lease - 2 * step_)) {
+    if (const auto reply = call(process, request, asked_.lease - 2 * step_)) {
       file_ = {.next = Kind::acquire,
                .hold = {reply->hold},
+               .stop = asked_.stop,
                .series = file_.series,
                .attempt = file_.attempt,
                .abandoned = abandoned};
@@ -95,9 +100,9 @@ bool ShellScript::renew(Process& process) {
     const Kind kind = std::exchange(file_.next, Kind::transfer);
     file_.hold.generation += kind == Kind::transfer ? 1 : 0;
     const auto reply = call(process, request_for(kind), (lease_left() - step_ / 2) / 2);
-    if (reply && reply->kind == GatewayReply::Kind::held && lease_left().count() > 0) {
+    if (reply && reply->kind != GatewayReply::Kind::lost && lease_left().count() > 0) {
       sim_.counts.add(kind == Kind::transfer ? Seen::hold_transfers : Seen::gateway_renewals);
-      return report_held(*reply);
+      return is_raised(*reply) && report_held(*reply);
     }
     if (reply) {
       break;
@@ -130,6 +135,23 @@ bool ShellScript::release(Process& process) {
   return false;
 }
 
+// If the times are too short, the hold continues with its earlier deadline.
+bool ShellScript::is_raised(const GatewayReply& reply) {
+  const bool raises = file_.lease < asked_.lease || file_.stop < asked_.stop;
+  file_.stop =
+      reply.stop_timeout.value_or(std::chrono::ceil<std::chrono::milliseconds>(file_.stop));
+  const bool is_long_enough = reply.kind == GatewayReply::Kind::held &&
+                              ((reply.lease >= asked_.lease && file_.stop >= asked_.stop) ||
+                               sim_.planted(Plant::unraised_terms_trusted));
+  sim_.counts.add(is_long_enough ? Seen::terms_raised : Seen::terms_not_raised, raises ? 1 : 0);
+  if (!is_long_enough) {
+    note("cannot raise its timeouts");
+    file_.token = reply.token;
+    file_.next = Kind::renew;
+  }
+  return is_long_enough;
+}
+
 bool ShellScript::report_held(const GatewayReply& reply) {
   const FencingToken before = std::exchange(file_.token, reply.token);
   file_.lease = reply.lease;
@@ -149,7 +171,8 @@ bool ShellScript::report_held(const GatewayReply& reply) {
   }
   served_ = served_ || sim_.healed;
   work_.start = file_.since;
-  work_.limit = file_.lease + terms_.stop;
+  work_.limit = std::max<Nanoseconds>(file_.lease, asked_.lease) +
+                std::max<Nanoseconds>(file_.stop, asked_.stop);
   // The record carries the gateway's drift limit, so a client with a worse clock needs a margin.
   work_.limit -= host_.drift_ppm() > kDriftPpm ? work_.limit / 100 : Nanoseconds(0);
   begin_work({{kLockName, reply.token.value}});
@@ -159,8 +182,8 @@ bool ShellScript::report_held(const GatewayReply& reply) {
 GatewayCall ShellScript::request_for(Kind kind) const {
   return {.kind = kind,
           .name = kLockName,
-          .timeout = terms_.lease,
-          .stop_timeout = terms_.stop,
+          .timeout = asked_.lease,
+          .stop_timeout = asked_.stop,
           .step = step_,
           .who = name_,
           .hold = file_.hold.id.empty() ? RemoteHold{file_.abandoned} : file_.hold,

@@ -27,6 +27,7 @@ class ShellScript final : public User {
     RemoteHold hold;
     FencingToken token;
     Nanoseconds lease{};
+    Nanoseconds stop{};
     Instant since;
     std::string series;
     std::uint32_t attempt = 1'000'000;
@@ -44,6 +45,7 @@ class ShellScript final : public User {
   bool acquire(Process& process);
   bool renew(Process& process);
   bool release(Process& process);
+  bool is_raised(const GatewayReply& reply);
   bool report_held(const GatewayReply& reply);
 
   // Calls the first gateway. If that fails, the next one becomes the first.
@@ -57,6 +59,8 @@ class ShellScript final : public User {
 
   std::vector<Host*> gateways_;
   std::chrono::milliseconds step_{};
+  bool varies_terms_ = false;
+  Terms asked_;
   StateFile file_;
   FencingToken reported_;
   Instant sent_;

@@ -309,6 +309,11 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::number_from_old_file:
       need_one_shot_calls(scenario);
       break;
+    case Plant::longer_terms_keep_op:
+      without_faults(scenario);
+      need_one_shot_calls(scenario);
+      scenario.stop = milliseconds(0);
+      break;
     case Plant::torn_file_believed:
       need_paused_scripts(scenario);
       scenario.tear_file = 300'000;
@@ -487,6 +492,7 @@ void prepare_for(Plant plant, Scenario& scenario) {
     case Plant::transfer_acquires:
     case Plant::hold_id_reused:
     case Plant::later_holds_abandoned:
+    case Plant::unraised_terms_trusted:
     case Plant::old_generation_trusted:
     case Plant::group_activated_unseen:
     case Plant::vote_while_proposed:

@@ -138,7 +138,8 @@ INSTANTIATE_TEST_SUITE_P(
         Expected{"reservation-key-unchecked", "reservations"},
         Expected{"outcome-forgotten", "outcomes"}, Expected{"failed-run-succeeds", "outcomes"},
         Expected{"outcome-on-saved-promise", "ballots"}, Expected{"remount-unnoticed", "holds"},
-        Expected{"latest-stops-holder", "replace"}));
+        Expected{"latest-stops-holder", "replace"}, Expected{"longer-terms-keep-op", "holds"},
+        Expected{"unraised-terms-trusted", "holds"}));
 
 class PlantedInTheRegister : public testing::TestWithParam<const char*> {};
 
