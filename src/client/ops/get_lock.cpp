@@ -418,6 +418,9 @@ class GetLock final : public LockOperation {
       busy_ = *busy;
       lock_.rivals = busy->record.holders;
       reason_ = busy_text(*busy, options_.sharing);
+      is_news_ = std::ranges::any_of(busy->record.reservations, [this](const Reservation& one) {
+        return one.is_overdue(wall_time_of(runtime()));
+      });
       end_unless_dead(busy->record);
     } else if (const auto* closed = std::get_if<Closed>(&event)) {
       was_refused_ = true;

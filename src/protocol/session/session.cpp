@@ -139,7 +139,7 @@ SessionOutput Session::follow(std::size_t servers, Epoch epoch, Instant now) {
   setup_.servers = servers;
   setup_.epoch = epoch;
   proposer_.follow(servers, epoch);
-  view_ = LockView(servers, epoch, setup_.claim.client, setup_.drift_ppm);
+  view_ = view_.for_members(servers, epoch);
   renewals_.follow(servers);
   undisturbed_ = {};
   look_.reset();

@@ -255,8 +255,10 @@ class Session {
   [[nodiscard]] std::size_t rank() const {
     return has_reservation() ? 0 : place_.rank(view_.record());
   }
-  [[nodiscard]] std::vector<TicketSighting> tickets_seen() const { return place_.sightings(); }
-  void recall(const TicketSighting& sighting) { place_.recall(sighting); }
+  // These two include the sightings of renewed reservations.
+  [[nodiscard]] std::vector<TicketSighting> tickets_seen() const;
+  void recall(const TicketSighting& sighting);
+  [[nodiscard]] const ReservationWatch& reservation_watch() const { return view_.reservations(); }
 
   // True if by the newest record that it knows nobody is in the way, or only the dead.
   [[nodiscard]] bool may_be_had(Instant now) const;
@@ -360,6 +362,7 @@ class Session {
   void hasten(Instant now);
   [[nodiscard]] bool is_blocked_by(const Record& record) const;
   [[nodiscard]] bool has_reservation() const;
+  [[nodiscard]] Record without_lapsed(Record record) const;
 
   // session_queue.cpp: waiting in line, inheriting the lock, passing it on
   void post(SessionOutput& output, const std::optional<Post>& post);

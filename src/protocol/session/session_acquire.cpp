@@ -15,6 +15,21 @@ constexpr Nanoseconds kShortestPoll = std::chrono::milliseconds(1);
 // So often in a row a session tries to decide a fast ballot without a winner.
 constexpr std::uint32_t kUndecidedMax = 6;
 
+// Applies `grant` without the reservations that have lapsed by `now`. It runs on the record that a
+// majority has promised, so a renewal that was chosen in the meantime keeps its reservation.
+template <class Grant>
+auto after_lapsed_reservations(Grant grant, ReservationWatch watch, Instant now) {
+  return [grant = std::move(grant), watch = std::move(watch), now](
+             const Record& base, const AcquireSpec& spec, const std::vector<Ticket>& waiting) {
+    const Record rest = watch.without_lapsed(base, spec.reservation_key, spec.now, now);
+    Change change = grant(rest, spec, waiting);
+    if (change.next == rest) {
+      change.next = base;  // A record that is only written back must stay as it is.
+    }
+    return change;
+  };
+}
+
 }  // namespace
 
 SessionOutput Session::acquire(Patience patience, Instant now, bool all_up) {
@@ -55,6 +70,9 @@ Operation Session::granting(GrantChange grant, Instant now) {
       elapsed_for_holder(*acquiring.sent, now) > Nanoseconds(setup_.terms.lease) / 2) {
     acquiring.op = draw_op();
     acquiring.sent.reset();
+  }
+  if (!view_.reservations().empty()) {
+    grant = after_lapsed_reservations(std::move(grant), view_.reservations(), now);
   }
   AcquireSpec spec{.claim = setup_.claim,
                    .op = acquiring.op,
@@ -240,7 +258,7 @@ void Session::report_busy(SessionOutput& output, const Record& record, Instant n
   conflicts_ = 1;
   std::get<Acquiring>(task_).tries_fast = false;
   const auto takeover = view_.takeover_wait(record, delay_of_rank(), now);
-  Busy busy{record, is_kept_out(record) ? std::nullopt : takeover};
+  Busy busy{without_lapsed(record), is_kept_out(record) ? std::nullopt : takeover};
   drop_expired_reservations(busy.record, wall_time_);
   output.events.emplace_back(std::move(busy));
   auto& acquiring = std::get<Acquiring>(task_);
@@ -355,11 +373,31 @@ bool Session::may_be_had(Instant now) const {
 
 bool Session::is_blocked_by(const Record& record) const {
   return !compatible(record, setup_.claim) ||
-         is_reserved_against(record, setup_.claim, setup_.reservation_key, wall_time_);
+         (!record.reservations.empty() && is_reserved_against(without_lapsed(record), setup_.claim,
+                                                              setup_.reservation_key, wall_time_));
 }
 
 bool Session::is_kept_out(const Record& record) const {
-  return dexlock::is_kept_out(record, setup_.claim, setup_.reservation_key, wall_time_);
+  return dexlock::is_kept_out(without_lapsed({.reservations = record.reservations}), setup_.claim,
+                              setup_.reservation_key, wall_time_);
+}
+
+Record Session::without_lapsed(Record record) const {
+  const ReservationWatch& watch = view_.reservations();
+  return watch.without_lapsed(std::move(record), setup_.reservation_key, wall_time_,
+                              watch.last_sight());
+}
+
+std::vector<TicketSighting> Session::tickets_seen() const {
+  std::vector<TicketSighting> seen = place_.sightings();
+  view_.reservations().append_sightings(seen);
+  return seen;
+}
+
+void Session::recall(const TicketSighting& sighting) {
+  if (!view_.recall(sighting)) {
+    place_.recall(sighting);
+  }
 }
 
 bool Session::has_reservation() const {
