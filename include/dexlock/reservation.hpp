@@ -58,7 +58,8 @@ DEXLOCK_API [[nodiscard]] Result<bool> unreserve_lock(const std::string& name,
 DEXLOCK_API [[nodiscard]] Result<std::vector<LockReservation>> unreserve_all(
     const std::string& name);
 
-// Returns the reservations that have not expired by this host's clock. Errors: as read_value().
+// Returns the reservations that have not expired by this host's clock. One that was made with
+// `reserve --renewed` is listed until it is ended or taken over. Errors: as read_value().
 DEXLOCK_API [[nodiscard]] Result<std::vector<LockReservation>> list_reservations(
     const std::string& name, std::chrono::milliseconds limit = std::chrono::seconds(10));
 

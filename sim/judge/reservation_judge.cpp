@@ -15,14 +15,30 @@ void ReservationJudge::on_reserving(const std::string& key) {
 }
 
 void ReservationJudge::on_reserved(const std::string& key, WallTime until, Nanoseconds now) {
+  if (Confirmed* confirmed = confirm(key, now)) {
+    confirmed->until = std::max(confirmed->until, until);
+  }
+}
+
+void ReservationJudge::on_renewed(const std::string& key, Nanoseconds until, Nanoseconds now) {
+  if (Confirmed* confirmed = confirm(key, now)) {
+    confirmed->renewed_until = std::max(confirmed->renewed_until, until);
+  }
+}
+
+ReservationJudge::Confirmed* ReservationJudge::confirm(const std::string& key, Nanoseconds now) {
   if (!undisturbed_.contains(key)) {
-    return;
+    return nullptr;
   }
   Confirmed& confirmed = confirmed_[key];
-  if (has_passed(confirmed.until, now)) {
+  if (may_have_ended(confirmed, now)) {
     confirmed.since = now;
   }
-  confirmed.until = std::max(confirmed.until, until);
+  return &confirmed;
+}
+
+bool ReservationJudge::may_have_ended(const Confirmed& confirmed, Nanoseconds now) const {
+  return now >= confirmed.renewed_until && has_passed(confirmed.until, now);
 }
 
 void ReservationJudge::on_force_begins() {
@@ -72,13 +88,14 @@ void ReservationJudge::check_permits(const Record& value, Nanoseconds now) {
 
 void ReservationJudge::check_calls(const Record& present, Nanoseconds now) {
   for (const auto& [key, confirmed] : confirmed_) {
-    if (has_passed(confirmed.until, now)) {
+    if (may_have_ended(confirmed, now)) {
       continue;
     }
     const auto stored = std::ranges::find(present.reservations, key, &Reservation::key);
     if (stored == present.reservations.end()) {
       report("the reservation of " + key + " has ended too early", present, now);
-    } else if (stored->until.value_or(WallTime::max()) < confirmed.until) {
+    } else if (!has_passed(confirmed.until, now) &&
+               stored->until.value_or(WallTime::max()) < confirmed.until) {
       report("the reservation of " + key + " is shorter than confirmed", present, now);
     }
   }
@@ -93,7 +110,7 @@ bool ReservationJudge::is_reserved_since(const std::string& key, Nanoseconds sin
                                          Nanoseconds now) const {
   const auto found = confirmed_.find(key);
   return found != confirmed_.end() && found->second.since <= since &&
-         !has_passed(found->second.until, now);
+         !may_have_ended(found->second, now);
 }
 
 std::string ReservationJudge::key_of(const Holder& holder) const {

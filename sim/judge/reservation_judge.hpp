@@ -29,6 +29,8 @@ class ReservationJudge {
   void on_reserving(const std::string& key);
   // The reservation must last until `until`, which is WallTime::max() if it has no end.
   void on_reserved(const std::string& key, WallTime until, Nanoseconds now);
+  // A renewed reservation must last until the true time `until`, whatever any wall clock shows.
+  void on_renewed(const std::string& key, Nanoseconds until, Nanoseconds now);
   void on_unreserving(const std::string& key) { confirmed_.erase(key); }
   void on_unreserved(const std::string& key) { ended_.insert(key); }
   // An operator ends all reservations at some point between these two calls.
@@ -48,8 +50,12 @@ class ReservationJudge {
   struct Confirmed {
     Nanoseconds since{};
     WallTime until{};
+    Nanoseconds renewed_until{};
   };
 
+  // Returns null if an operator may have ended the reservation since the call began.
+  [[nodiscard]] Confirmed* confirm(const std::string& key, Nanoseconds now);
+  [[nodiscard]] bool may_have_ended(const Confirmed& confirmed, Nanoseconds now) const;
   [[nodiscard]] std::string key_of(const Holder& holder) const;
   [[nodiscard]] bool has_passed(WallTime time, Nanoseconds now) const;
   void check_permits(const Record& value, Nanoseconds now);

@@ -137,11 +137,17 @@ void PipelineRunner::start_reserve() {
                          .any = {names_.begin() + 1, names_.end()}};
   limit_wait(options);
   WallTime least_end = WallTime::max();
+  std::optional<Nanoseconds> renewed_until;
   if (!(sim_.healed && pipeline_->awaited > 0) && chance(700'000)) {
-    const Nanoseconds longest = sim_.scenario.lease * (sim_.healed ? 2 : 4);
+    const bool renews = chance(500'000);
+    const Nanoseconds longest = sim_.scenario.lease * (sim_.healed || renews ? 2 : 4);
     const auto duration = std::chrono::ceil<WallTime>(between(sim_.random, kAtOnce, longest));
     options.duration = duration;
     least_end = std::chrono::floor<WallTime>(host_.wall_now().time_since_epoch()) + duration;
+    if (renews) {
+      renewed_until = sim_.now() + duration;
+      pipeline_->has_renewed = true;
+    }
   } else {
     pipeline_->may_be_endless = true;
   }
@@ -152,16 +158,18 @@ void PipelineRunner::start_reserve() {
   process_->at_end.emplace_back([stop = cancellation_]() mutable { stop.request_stop(); });
   process_->lease_source().start_reserve(
       std::move(options), cancellation_.get_token(),
-      while_current([this, least_end, due](const Result<LockReservation>& result) {
+      while_current([this, least_end, renewed_until, due](const Result<LockReservation>& result) {
         if (sim_.now() > due) {
           sim_.findings.add(sim_.now(), "reservations", name_ + " has waited despite --try");
         }
-        on_reserved(result, least_end);
+        on_reserved(result, least_end, renewed_until);
         end_step();
-      }));
+      }),
+      {.renewed = renewed_until.has_value()});
 }
 
-void PipelineRunner::on_reserved(const Result<LockReservation>& result, WallTime least_end) {
+void PipelineRunner::on_reserved(const Result<LockReservation>& result, WallTime least_end,
+                                 std::optional<Nanoseconds> renewed_until) {
   if (!result) {
     check_error(result.error());
     return;
@@ -172,7 +180,17 @@ void PipelineRunner::on_reserved(const Result<LockReservation>& result, WallTime
   const WallTime reported =
       until ? std::chrono::floor<WallTime>(until->time_since_epoch()) : WallTime::max();
   LockCheckers& lock = sim_.checkers.lock(result->name);
-  lock.reservations.on_reserved(pipeline_->key, std::max(least_end, reported), sim_.now());
+  if (reported < least_end) {
+    sim_.findings.add(sim_.now(), "reservations", name_ + " has stored too early an end time");
+  }
+  if (renewed_until) {
+    lock.reservations.on_renewed(pipeline_->key, *renewed_until, sim_.now());
+  }
+  if (!until || !pipeline_->has_renewed) {
+    lock.reservations.on_reserved(pipeline_->key, reported, sim_.now());
+  } else if (!renewed_until) {
+    lock.reservations.on_reserved(pipeline_->key, least_end, sim_.now());
+  }
   lock.check_present_record();
   pipeline_->reserved = result->name;
   if (sim_.healed) {

@@ -1,6 +1,6 @@
-// A host that runs the steps of a pipeline: it reserves a lock, extends the reservation, runs jobs
-// under the key, and unreserves the lock. Each step is a new process, and any runner of the
-// pipeline may get the next one.
+// A host that runs the steps of a pipeline: it reserves a lock, extends or renews the reservation,
+// runs jobs under the key, and unreserves the lock. Each step is a new process, and any runner of
+// the pipeline may get the next one.
 //
 // Threads: none.
 #pragma once
@@ -27,6 +27,7 @@ struct Pipeline {
   std::string reserved{};       // This is the lock that `reserve` has last reported.
   bool is_changing = false;     // A runner is reserving or unreserving.
   bool may_be_endless = false;  // The key may have a reservation without an end.
+  bool has_renewed = false;     // The stored end time may then be later than the real end.
   Stage stage = Stage::reserve;
   std::size_t awaited = 0;  // The last reservation stays until this many other users are served.
   std::optional<Nanoseconds> try_limit{};  // A `reserve --try` must finish within this time.
@@ -59,7 +60,9 @@ class PipelineRunner final : public RunUser {
   void limit_wait(Options& options);
 
   void start_reserve();
-  void on_reserved(const Result<LockReservation>& result, WallTime least_end);
+  // `renewed_until` is the true time for which a renewed reservation is promised.
+  void on_reserved(const Result<LockReservation>& result, WallTime least_end,
+                   std::optional<Nanoseconds> renewed_until);
   void unreserve(Process& process);
   void start_job();
   void on_wanted(Nanoseconds asked_at);

@@ -45,6 +45,7 @@ constexpr const char* kReserveNotes = R"notes(examples:
 
 struct ReserveArguments {
   ReserveOptions options;
+  ReserveRules rules;
   std::vector<std::string> names;
   bool any = false;
   bool quiet = false;
@@ -73,6 +74,18 @@ bool read_reserve_times(const CLI::Option& length, const CLI::Option& wait,
          read_duration(wait.as<std::string>(), kStopLimits, "--wait", options.wait.emplace());
 }
 
+void add_reserve_rules(CLI::App& app, ReserveRules& rules) {
+  app.add_flag(
+         "--renewed", rules.renewed,
+         "you will repeat this command within --for, so no wall clock may end the reservation")
+      ->needs("--for");
+  app.add_option("--unless-stamped", rules.rival_stamp,
+                 "fail if the last word of the stored note starts with this, and is not yours")
+      ->type_name("PREFIX")
+      ->needs("--note")
+      ->excludes("--any", "--renewed");
+}
+
 // Returns an exit status, or nothing if the command can continue.
 std::optional<int> read_reserve_arguments(std::span<const std::string> words,
                                           ReserveArguments& arguments) {
@@ -96,6 +109,7 @@ std::optional<int> read_reserve_arguments(std::span<const std::string> words,
                    ->type_name("SECONDS");
   app.add_flag("--try", options.try_once, "exit instead of waiting if the lock is held or reserved")
       ->excludes(wait);
+  add_reserve_rules(app, arguments.rules);
   app.add_option("-E,--conflict-exit-code", arguments.busy_status,
                  "exit status if the lock is busy")
       ->check(CLI::Range(0, 255))
@@ -124,6 +138,9 @@ std::optional<int> read_reserve_arguments(std::span<const std::string> words,
   const auto shares = sharing.read();
   if (!shares || !read_reserve_times(*length, *wait, options)) {
     return static_cast<int>(ExitStatus::usage);
+  }
+  if (arguments.rules.renewed && options.duration > kRenewedLengthMax) {
+    return usage_error("reserve: --renewed allows at most --for 1d; use a shorter time");
   }
   options.sharing = *shares;
   options.name = arguments.names.front();
@@ -158,7 +175,8 @@ ReserveResult wait_for_reservation(const ReserveArguments& arguments) {
   AwaitedResult<LockReservation> result;
   async_reserve(
       std::move(options), [](const std::function<void()>& call) { call(); },
-      [&result](Result<LockReservation> made) { result.set(std::move(made)); }, stop.get_token());
+      [&result](Result<LockReservation> made) { result.set(std::move(made)); }, stop.get_token(),
+      arguments.rules);
   const auto signal = display.wait_for(result.fd(), signals, stop);
   auto reservation = result.take();
   wait_for_withdrawal(signals, arguments.quiet);

@@ -38,6 +38,18 @@ teardown() {
   dex-lock unreserve never-used --as ci-7
 }
 
+@test "an overdue renewed reservation stays until it has been watched, which get-lock does across calls" {
+  run -64 dex-lock reserve staging --as ci --renewed
+  run -64 dex-lock reserve staging --as ci --renewed --for 2d
+  until=$(on_host a dex-lock reserve staging --as ci --renewed --for 2s --json | grep -o '"until_ms":[0-9]*')
+  eventually sh -c "[ \$(date +%s%3N) -gt ${until#*:} ]"
+  on_host b dex-lock prune --idle 1s --yes
+  on_host b dex-lock show --json staging | grep -qF "$until"
+  run -1 on_host c get-lock --owner me staging
+  [[ $output == *'takes over after 2 s without a renewal'* ]]
+  eventually on_host c get-lock --owner me staging
+}
+
 @test "reserve waits in the queue, and the key's owner goes ahead of the remaining waiters" {
   get-lock --owner me staging 600
   beside first dex-lock run --verbose staging -- sh -c 'echo first >>order'

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/ops/reserve_rules.hpp"
 #include "client/ops/time_limit.hpp"
 #include "dexlock/lease.hpp"
 #include "dexlock/outcome.hpp"
@@ -36,7 +37,8 @@ void async_answer_wanted(Lease& lease, std::string text, TimeLimit limit, Execut
                          ResultHandler done);
 
 void async_reserve(ReserveOptions options, Executor executor,
-                   std::function<void(Result<LockReservation>)> done, std::stop_token stop);
+                   std::function<void(Result<LockReservation>)> done, std::stop_token stop,
+                   ReserveRules rules = {});
 // A stopped wait also ends with outcome_unknown. This returns true only after an unconfirmed write.
 [[nodiscard]] bool may_have_reserved(const Error& error);
 // Without a key, this ends all reservations. It reports those that it has ended.

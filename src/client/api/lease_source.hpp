@@ -11,6 +11,7 @@
 
 #include "client/engine/engine_handle.hpp"
 #include "client/ops/lock_request.hpp"
+#include "client/ops/reserve_rules.hpp"
 #include "client/ops/several_locks.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/reservation.hpp"
@@ -34,8 +35,8 @@ struct LeaseSource {
   void start_acquire_any(LeaseOptions options, std::vector<std::string> names, std::stop_token stop,
                          Completion<LeasePointer> done) const;
 
-  void start_reserve(ReserveOptions options, std::stop_token stop,
-                     Completion<LockReservation> done) const;
+  void start_reserve(ReserveOptions options, std::stop_token stop, Completion<LockReservation> done,
+                     ReserveRules rules = {}) const;
 
   // Each client has its own order, so that clients which start together ask for different locks.
   [[nodiscard]] std::vector<std::string> shuffled(std::vector<std::string> names) const;

@@ -12,9 +12,9 @@
 #include "client/config/client_context.hpp"
 #include "client/config/cluster_switch.hpp"
 #include "client/ops/record_description.hpp"
-#include "client/ops/reservation_ops.hpp"
 #include "client/ops/stored_value.hpp"
 #include "client/runtime/system_runtime.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock {
 namespace {

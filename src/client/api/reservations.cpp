@@ -54,11 +54,12 @@ Result<Reservations> end_reservations(const std::string& name,
 }  // namespace
 
 void LeaseSource::start_reserve(ReserveOptions options, std::stop_token stop,
-                                Completion<LockReservation> done) const {
+                                Completion<LockReservation> done, ReserveRules rules) const {
   const auto names = shuffled(names_to_reserve(options));
   const AcquireOne acquire = acquirer(names, reserve_id_suffix(options));
-  const ReserveRequest request{std::move(options), names, with_command(context->who, "reserve"),
-                               acquire, std::move(stop)};
+  const ReserveRequest request{
+      std::move(options), names,           with_command(context->who, "reserve"), acquire,
+      std::move(stop),    std::move(rules)};
   const auto start = [request](Engine& on, Completion<LockReservation> finished) {
     return dexlock::start_reserve(on, request, std::move(finished));
   };
@@ -73,10 +74,11 @@ Result<LockReservation> reserve_lock(ReserveOptions options, std::stop_token sto
 }
 
 void async_reserve(ReserveOptions options, Executor executor,
-                   std::function<void(Result<LockReservation>)> done, std::stop_token stop) {
+                   std::function<void(Result<LockReservation>)> done, std::stop_token stop,
+                   ReserveRules rules) {
   auto report = through<LockReservation>(std::move(executor), std::move(done));
   if (const auto source = source_to_reserve(options)) {
-    source->start_reserve(std::move(options), std::move(stop), std::move(report));
+    source->start_reserve(std::move(options), std::move(stop), std::move(report), std::move(rules));
   } else {
     report(std::unexpected(source.error()));
   }

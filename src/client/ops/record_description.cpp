@@ -9,6 +9,7 @@
 #include "base/invariant.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/silence.hpp"
+#include "os/duration_text.hpp"
 #include "os/moment_text.hpp"
 #include "protocol/record/migration.hpp"
 
@@ -65,6 +66,10 @@ std::string reserved_text(const Record& record, const std::optional<Sharing>& as
   std::string text;
   for (std::size_t at = 0; at < std::min(all.size(), kShownMax); ++at) {
     text += "; " + reservation_text(reservation_of("", all[at]));
+    if (const auto& renewal = all[at].renewal) {
+      text += " (its owner renews it; a waiting client takes over after " +
+              duration_text(renewal->length) + " without a renewal)";
+    }
   }
   if (all.size() > kShownMax) {
     text += fmt::format("; {} more reserved", all.size() - kShownMax);

@@ -8,13 +8,14 @@
 #include <string_view>
 #include <utility>
 
-#include "base/digest.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/pool_read.hpp"
 #include "client/ops/record_description.hpp"
 #include "client/ops/several_locks.hpp"
 #include "os/alive.hpp"
+#include "os/duration_text.hpp"
+#include "protocol/lease/reservation_watch.hpp"
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/reservation.hpp"
 
@@ -26,18 +27,9 @@ using std::chrono::milliseconds;
 // A client that dies between the grant and the release blocks the lock for this long.
 constexpr milliseconds kReserveLease{10'000};
 constexpr milliseconds kReserveRetry{100};
+constexpr milliseconds kReserveWatchPoll{1'000};
 constexpr std::string_view kReserveCommand = "reserve";
 constexpr std::string_view kPoolCommand = "reserve --any ";
-// The IDs of other clients are hexadecimal.
-constexpr std::string_view kReserveIdMark = "z";
-constexpr std::size_t kReserveIdHashBytes = 7;
-
-// The order differs for a pool, because only calls for a pool yield to each other.
-std::string reserve_suffix_for(const std::string& key, bool is_pool) {
-  const std::string mark(kReserveIdMark);
-  const std::string hash = sha256_hex(key).substr(0, kReserveIdHashBytes);
-  return is_pool ? mark + hash : hash + mark;
-}
 
 milliseconds reserve_lease(const Cluster& cluster) {
   return brief_lease_for(cluster, kReserveLease);
@@ -79,6 +71,18 @@ bool is_undecided_by_reserve(const Record& record) {
   return record.gate.state == GateState::open &&
          (record.is_free() ? record.reservations.empty()
                            : std::ranges::any_of(record.holders, is_reserving));
+}
+
+std::string_view stamp_in(std::string_view note) { return note.substr(note.rfind(' ') + 1); }
+
+// Returns the key's reservation if it has a rival's stamp, whatever its end time is.
+const Reservation* stamped_by_rival(const Record& record, const Reservation& wanted,
+                                    const std::string& prefix) {
+  const auto stored = std::ranges::find(record.reservations, wanted.key, &Reservation::key);
+  const bool is_rival = !prefix.empty() && stored != record.reservations.end() &&
+                        stamp_in(stored->note).starts_with(prefix) &&
+                        stamp_in(stored->note) != stamp_in(wanted.note);
+  return is_rival ? &*stored : nullptr;
 }
 
 class Reserve final : public AsyncOperation {
@@ -150,7 +154,15 @@ class Reserve final : public AsyncOperation {
       return find_reservation(record, options_.key, wall_time_of(runtime_)) != nullptr;
     });
     const auto refusal = std::exchange(refusal_, std::nullopt);
-    if (own != records.end()) {
+    for (const Record& record : records) {
+      watch_.saw(record, runtime_.now());
+    }
+    if (yields_to_stamp(records.front())) {
+      return;
+    }
+    if (runtime_.steady_now() < room_at_) {
+      retry_.set_after(kReserveWatchPoll);
+    } else if (own != records.end()) {
       write(request_.names[static_cast<std::size_t>(own - records.begin())], std::nullopt);
     } else if (const auto rival = rival_lock(records)) {
       // Of two calls that both have a lease, the one with the higher name gives it back.
@@ -167,6 +179,42 @@ class Reserve final : public AsyncOperation {
     } else {
       finish(std::unexpected(*refusal));
     }
+  }
+
+  // This host's clock may be wrong, so a rival's reservation that seems to have expired must also
+  // stay unchanged for its whole length. The caller's limit applies to that wait.
+  [[nodiscard]] bool yields_to_stamp(const Record& record) {
+    const Reservation* rival = stamped_by_rival(record, wanted_now(), request_.rules.rival_stamp);
+    if (rival == nullptr) {
+      return false;
+    }
+    if (*rival != stamped_) {
+      stamped_ = *rival;
+      stamped_since_ = runtime_.now();
+    }
+    const bool seems_over = rival->has_expired(wall_time_of(runtime_));
+    const milliseconds length = rival->until.value_or(rival->since) - rival->since;
+    const Nanoseconds watched = elapsed_for_observer(stamped_since_, runtime_.now());
+    has_outlasted_stamp_ =
+        seems_over && watched >= as_fast_clock_shows(length, runtime_.drift_ppm());
+    if (has_outlasted_stamp_) {
+      return false;
+    }
+    std::string why = "another client with this key was first: the lock is " +
+                      reservation_text(reservation_of("", *rival));
+    if (seems_over) {
+      why += " | this host's clock says that it has expired, but may be wrong; wait for " +
+             duration_text(length) + ", or end it with dex-lock unreserve";
+    }
+    if (!seems_over || options_.try_once || wait_left() == milliseconds(0)) {
+      finish(fail(Errc::held_by_other, why));
+      return true;
+    }
+    if (options_.on_wait) {
+      options_.on_wait({.why = why, .name = request_.names.front(), .reserved = true});
+    }
+    release_then([this] { retry_.set_after(kReserveWatchPoll); });
+    return true;
   }
 
   void acquire() {
@@ -208,21 +256,35 @@ class Reserve final : public AsyncOperation {
     write(lease_->tokens().begin()->first, FencingToken{lease_->token()});
   }
 
-  void write(const std::string& name, std::optional<FencingToken> token) {
+  [[nodiscard]] Reservation wanted_now() const {
     const Claim claim = claim_of({}, options_.sharing);
     const WallTime now = wall_time_of(runtime_);
-    const Reservation wanted{
-        .key = options_.key,
-        .mode = claim.mode,
-        .weight = claim.weight,
-        .capacity = claim.capacity,
-        .since = now,
-        .until = options_.duration ? std::optional(std::min(now + *options_.duration, kWallTimeMax))
-                                   : std::nullopt,
-        .who = request_.who,
-        .note = options_.note};
-    const auto change = [wanted, token](const Record& base, const ReleaseSpec& spec) {
-      return reserve(base, wanted, token, spec);
+    Reservation wanted{.key = options_.key,
+                       .mode = claim.mode,
+                       .weight = claim.weight,
+                       .capacity = claim.capacity,
+                       .since = now,
+                       .who = request_.who,
+                       .note = options_.note};
+    if (options_.duration) {
+      wanted.until = std::min(now + *options_.duration, kWallTimeMax);
+      if (request_.rules.renewed) {
+        wanted.renewal = ReservationRenewal{.length = *options_.duration};
+      }
+    }
+    return wanted;
+  }
+
+  // After not_held, the call reads the lock again, and so finds a rival's stamp.
+  void write(const std::string& name, std::optional<FencingToken> token) {
+    const auto change = [wanted = wanted_now(), token, prefix = request_.rules.rival_stamp,
+                         outlasted = has_outlasted_stamp_ ? stamped_ : std::nullopt, watch = watch_,
+                         now = runtime_.now()](const Record& base, const ReleaseSpec& spec) {
+      const Reservation* rival = stamped_by_rival(base, wanted, prefix);
+      return rival != nullptr && *rival != outlasted
+                 ? Change::decline(Declined::not_held)
+                 : reserve(watch.without_lapsed(base, wanted.key, spec.now, now), wanted, token,
+                           spec);
     };
     step_ = start_amend(
         engine_, name, Alter{.change = change},
@@ -239,11 +301,29 @@ class Reserve final : public AsyncOperation {
     } else if (const auto& declined = std::get<NotAmended>(*outcome);
                declined.declined == Declined::not_held) {
       release_then([this] { search(); });  // The lease was lost, or the reservation has ended.
+    } else if (declined.declined == Declined::no_room && awaits_room(declined.record)) {
+      release_then([this] { search(); });
     } else {
       finish(std::unexpected(declined.declined == Declined::held
                                  ? other_claim_error(name, declined.record)
                                  : reservation_refusal(name, declined)));
     }
+  }
+
+  // Dead runners' reservations can fill the record of a large semaphore without keeping any client
+  // out, so that no waiter has watched them. A call does so once, despite its limit.
+  [[nodiscard]] bool awaits_room(const Record& record) {
+    if (room_at_ != SteadyTime::min()) {
+      return false;
+    }
+    watch_.saw(record, runtime_.now());
+    for (const Reservation& one : record.reservations) {
+      if (one.renewal && one.is_overdue(wall_time_of(runtime_))) {
+        room_at_ = std::max(room_at_, runtime_.steady_now() + kReserveWatchPoll +
+                                          watch_.time_left(*one.renewal, runtime_.now()));
+      }
+    }
+    return room_at_ != SteadyTime::min();
   }
 
   void fail_or_retry(const Error& why) {
@@ -290,6 +370,11 @@ class Reserve final : public AsyncOperation {
   SteadyTime retries_end_ = SteadyTime::max();
   // This has the time at which each lease of a call with the same key was first seen.
   std::map<std::pair<std::string, FencingToken>, SteadyTime> rivals_;
+  ReservationWatch watch_{runtime_.drift_ppm()};
+  SteadyTime room_at_ = SteadyTime::min();  // By then, overdue reservations will have lapsed.
+  std::optional<Reservation> stamped_;      // This is the latest one with a rival's stamp.
+  Instant stamped_since_;
+  bool has_outlasted_stamp_ = false;
   OperationHandle step_;
   LeasePointer lease_;
   bool may_exist_ = false;  // A write has had an unknown outcome.
@@ -339,12 +424,6 @@ class Unreserve {
 
 std::string reserve_id_suffix(const ReserveOptions& options) {
   return reserve_suffix_for(options.key, !options.any.empty());
-}
-
-bool is_reserving_as(const ClientId& client, const std::string& key) {
-  const std::string_view id(client.text);
-  return id.ends_with(reserve_suffix_for(key, false)) ||
-         id.ends_with(reserve_suffix_for(key, true));
 }
 
 OperationHandle start_reserve(Engine& engine, ReserveRequest request,

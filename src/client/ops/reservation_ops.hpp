@@ -11,6 +11,7 @@
 
 #include "client/engine/engine.hpp"
 #include "client/ops/async_lease.hpp"
+#include "client/ops/reserve_rules.hpp"
 #include "dexlock/reservation.hpp"
 
 namespace dexlock {
@@ -22,8 +23,6 @@ inline constexpr const char* kMayHaveReserved =
 
 // Calls recognize each other's leases by this suffix of the client ID. It also identifies the key.
 [[nodiscard]] std::string reserve_id_suffix(const ReserveOptions& options);
-// Returns true if the client is a `reserve` with this key. Version 0.3.0 is not recognized.
-[[nodiscard]] bool is_reserving_as(const ClientId& client, const std::string& key);
 
 struct ReserveRequest {
   ReserveOptions options;          // They have been validated.
@@ -31,6 +30,7 @@ struct ReserveRequest {
   std::string who;
   AcquireOne acquire;    // It adds reserve_id_suffix() to its client IDs.
   std::stop_token stop;  // To cancel the operation, use this and wait for the completion.
+  ReserveRules rules{};
 };
 
 [[nodiscard]] OperationHandle start_reserve(Engine& engine, ReserveRequest request,

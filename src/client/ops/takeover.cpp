@@ -5,6 +5,7 @@
 
 #include "client/ops/lost_writes.hpp"
 #include "protocol/lease/timing.hpp"
+#include "protocol/record/reservation.hpp"
 
 namespace dexlock {
 namespace {
@@ -32,6 +33,10 @@ void Takeover::on_busy(const Record& record, const std::string& why) {
   if (request_.job.waiting_max) {
     blocking_ = record;
   }
+  if (awaits_overdue(record)) {
+    release_dead_on_this_host(record, [] {});
+    return;
+  }
   restore_limits(record);
   extend_short_wait(record);
   release_dead_on_this_host(record, [this, why, record] {
@@ -42,6 +47,9 @@ void Takeover::on_busy(const Record& record, const std::string& why) {
 }
 
 void Takeover::on_queue_full() {
+  if (!awaited_marks_.empty()) {
+    return;  // The request joins the queue again, this time without a limit.
+  }
   if (only_holders_block(blocking_) && holder_tokens(blocking_) != checked_for_queue_) {
     checked_for_queue_ = holder_tokens(blocking_);
     queue_ = Queue::leaving;
@@ -76,9 +84,91 @@ void Takeover::close() {
 }
 
 bool Takeover::ends_single_try(const Record& record) const {
-  return try_waits_ && (is_limited_failover_wait(request_.cluster.config(), record) ||
-                        request_.session().is_kept_out(record) ||
-                        show_life(record, states_when_quiet_, request_.session().states()));
+  return try_waits_ && awaited_marks_.empty() &&
+         (is_limited_failover_wait(request_.cluster.config(), record) ||
+          request_.session().is_kept_out(record) ||
+          show_life(record, states_when_quiet_, request_.session().states()));
+}
+
+bool Takeover::awaits_overdue(const Record& record) {
+  const bool is_awaiting = !awaited_marks_.empty();
+  if (is_awaiting && record.find(request_.driver->client()) != nullptr) {
+    return true;
+  }
+  std::vector<std::string> marks;
+  Nanoseconds longest{};
+  for (const Reservation& one : record.reservations) {
+    if (one.renewal && one.key != request_.options.reservation_key &&
+        (is_awaiting ? std::ranges::count(awaited_marks_, one.renewal->mark) > 0
+                     : one.is_overdue(wall_time_of(request_.runtime)))) {
+      marks.push_back(one.renewal->mark);
+      longest = std::max(longest, request_.session().reservation_watch().time_left(
+                                      *one.renewal, request_.runtime.now()));
+    }
+  }
+  const auto needed = std::chrono::ceil<std::chrono::milliseconds>(longest) + kEvictionMargin;
+  if (marks.empty() || !is_free_without(marks, record) ||
+      (!is_awaiting && !may_start_to_await(needed))) {
+    if (is_awaiting) {
+      stop_awaiting(record);
+    }
+    return false;
+  }
+  if (request_.options.wait) {
+    wait_.set_limit(std::max(wait_.time_left(), needed));
+  }
+  if (!is_awaiting) {
+    start_to_await(record, std::move(marks));
+  }
+  return true;
+}
+
+// To a fast clock, every renewal is overdue. The caller's limit must still take effect in the end.
+bool Takeover::may_start_to_await(Nanoseconds needed) const {
+  if (request_.options.try_once || request_.job.waiting_max) {
+    return !has_awaited_;
+  }
+  const auto left = wait_.time_left();
+  return request_.options.wait && left < needed && (!has_awaited_ || left.count() > 0);
+}
+
+// A holder that has sent no heartbeat yet may have died together with the reservation's owner.
+bool Takeover::is_free_without(const std::vector<std::string>& marks, Record record) const {
+  std::erase_if(record.reservations, [&](const Reservation& one) {
+    return one.renewal && std::ranges::count(marks, one.renewal->mark) > 0;
+  });
+  if (record.gate.state != GateState::open || request_.session().is_kept_out(record)) {
+    return false;
+  }
+  return awaited_marks_.empty() || compatible(record, request_.prepared.setup.claim) ||
+         !show_life(record, states_when_quiet_, request_.session().states());
+}
+
+void Takeover::start_to_await(const Record& record, std::vector<std::string> marks) {
+  awaited_marks_ = std::move(marks);
+  has_awaited_ = true;
+  latest_when_overdue_ = latest_token(record, request_.cluster.group()->epoch);
+  states_when_quiet_ = request_.session().states();
+  presumed_dead_.clear();
+  server_check_.reset();
+  request_.driver->set_waiting_max(std::nullopt);
+  if (request_.options.try_once && !std::exchange(try_waits_, true)) {
+    request_.driver->acquire(Patience::wait);
+  }
+}
+
+// A holder that has been silent all this time may have a lease that is longer than the reservation.
+void Takeover::stop_awaiting(const Record& record) {
+  awaited_marks_.clear();
+  request_.driver->set_waiting_max(request_.job.waiting_max);
+  if (request_.options.wait) {
+    wait_.set_limit(wait_.time_left());
+  }
+  if (only_holders_block(record) && record.holders.front().token <= latest_when_overdue_ &&
+      !is_limited_failover_wait(request_.cluster.config(), record) &&
+      !show_life(record, states_when_quiet_, request_.session().states())) {
+    suspend_limits(record);
+  }
 }
 
 void Takeover::release_dead_on_this_host(const Record& record, std::function<void()> if_none) {

@@ -4,9 +4,11 @@
 // evicted only after the session has watched it for a whole lease. A client that gives up sooner
 // and keeps no state between runs, as in a container, would never get that far. The limits of the
 // request (`try_once`, `wait` and `waiting_max`) are therefore suspended while the lock servers
-// report that the holder has stopped sending heartbeats.
+// report that the holder has stopped sending heartbeats. They are also suspended while a renewed
+// reservation is overdue by this host's clock, until it is renewed or has lapsed.
 //
-// Invariants:  the servers' report only decides whether to wait. It is never a reason to evict.
+// Invariants:  the servers' report and the wall clock only decide whether to wait. They are never a
+//              reason to evict.
 // Threads:     the event loop's.
 #pragma once
 
@@ -37,6 +39,12 @@ class Takeover {
   [[nodiscard]] bool ends_single_try(const Record& record) const;
 
  private:
+  // Returns true if the limits are suspended because of an overdue reservation.
+  [[nodiscard]] bool awaits_overdue(const Record& record);
+  [[nodiscard]] bool may_start_to_await(Nanoseconds needed) const;
+  [[nodiscard]] bool is_free_without(const std::vector<std::string>& marks, Record record) const;
+  void start_to_await(const Record& record, std::vector<std::string> marks);
+  void stop_awaiting(const Record& record);
   void release_dead_on_this_host(const Record& record, std::function<void()> if_none);
   void ask_servers_if_dead(const Record& record, std::function<void(bool)> answer);
   void extend_single_try(const Record& record, const std::string& why);
@@ -54,6 +62,9 @@ class Takeover {
   std::unique_ptr<QuietHolders> server_check_;
   std::vector<FencingToken> presumed_dead_;  // The limits are suspended while these hold the lock.
   std::vector<std::optional<State>> states_when_quiet_;  // A later heartbeat is a sign of life.
+  std::vector<std::string> awaited_marks_;  // These are the renewals of overdue reservations.
+  FencingToken latest_when_overdue_;        // A holder with a higher token has come since.
+  bool has_awaited_ = false;
   bool try_waits_ = false;
   bool checked_for_wait_ = false;
   enum class Queue { open, leaving, checking };

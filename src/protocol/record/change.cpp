@@ -144,7 +144,7 @@ Change Change::write_if_room(Record record) {
 Change passed_on(Record next, const ReleaseSpec& spec) {
   Change change;
   next.op = spec.op;
-  drop_expired_reservations(next, spec.now);
+  drop_expired_reservations(next, spec.now, spec.client);
   if (next.gate.state == GateState::open) {
     const auto waiting = without_done_jobs(admissible(next, spec.waiting, spec.now), next.done);
     change.heir = grant_to(next, heirs(next, waiting), spec.epoch, spec.holders_max);
@@ -180,7 +180,7 @@ Change acquire(const Record& base, const AcquireSpec& spec) {
   Record next = base;
   remove_holders(next, EndKind::released, spec.keep_unfenced,
                  [&](const Holder& holder) { return holder.client == spec.claim.client; });
-  drop_expired_reservations(next, spec.now);
+  drop_expired_reservations(next, spec.now, spec.claim);
   if (const auto why = refusal(next, spec)) {
     return Change::decline(*why);
   }
@@ -296,7 +296,7 @@ Change acquire_in_turn(const Record& base, const AcquireSpec& spec,
   next.op = spec.op;  // first of all: an absent record has no text to which a holder could be added
   remove_holders(next, EndKind::released, spec.keep_unfenced,
                  [&](const Holder& holder) { return holder.client == spec.claim.client; });
-  drop_expired_reservations(next, spec.now);
+  drop_expired_reservations(next, spec.now, spec.claim);
   Change change;
   change.heir = grant_to(next, heirs(next, seniors), spec.epoch, spec.holders_max);
   const bool handed_over = next.count > base.count;

@@ -73,6 +73,15 @@ struct Plea {
   friend bool operator==(const Plea&, const Plea&) = default;
 };
 
+// The owner keeps extending this reservation, so no wall clock can end it. It ends when another
+// client has seen `mark` for `length`. See protocol/lease/reservation_watch.hpp.
+struct ReservationRenewal {
+  std::chrono::milliseconds length{};
+  WallTime fixed_end{};  // A fixed duration under the same key lasts until then.
+  std::string mark;      // Each renewal changes it, and no value ever comes back.
+  friend bool operator==(const ReservationRenewal&, const ReservationRenewal&) = default;
+};
+
 // Only clients with the key are granted the lock, or the reserved permits. See reservation.hpp.
 struct Reservation {
   std::string key;
@@ -83,9 +92,12 @@ struct Reservation {
   std::optional<WallTime> until;
   std::string who;
   std::string note;
+  std::optional<ReservationRenewal> renewal{};  // It requires `until`.
   friend bool operator==(const Reservation&, const Reservation&) = default;
 
-  [[nodiscard]] bool has_expired(WallTime now) const { return until && *until <= now; }
+  [[nodiscard]] bool has_expired(WallTime now) const { return !renewal && until && *until <= now; }
+  // Returns true if either the renewals have stopped, or the clocks disagree.
+  [[nodiscard]] bool is_overdue(WallTime now) const { return renewal && until <= now; }
 };
 
 struct Record {

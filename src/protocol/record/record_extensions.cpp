@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::string_view kLastRunField = "run=";
 constexpr std::string_view kReservationsField = "res=";
+constexpr std::string_view kRenewalWord = " renewed/";
 constexpr std::size_t kGrantBytesMax = 768;
 
 // Older versions take this text for a lock that is being migrated to their servers.
@@ -24,6 +25,39 @@ const Gate& reserved_gate() {
       GateState::hold,
       "moving here, from group (none): this lock is reserved; upgrade dex-lock to see by whom"};
   return kGate;
+}
+
+// Versions 0.3.0 to 0.5.0 reject a ninth part, and would keep a separate field after ending its
+// reservation. They preserve the description for exactly as long as it applies.
+std::string stored_description(const Reservation& reservation) {
+  std::string text = reservation.who;
+  if (const auto& renewal = reservation.renewal) {
+    append(text, kRenewalWord, renewal->length.count(), '/', renewal->fixed_end.count(), '/',
+           renewal->mark);
+  }
+  return text;
+}
+
+// Removes the renewal from the end of `who`, if it has a valid one.
+std::optional<ReservationRenewal> take_renewal(std::string& who) {
+  constexpr std::size_t kParts = 3;
+  const auto at = who.rfind(kRenewalWord);
+  const auto parts =
+      at == std::string::npos
+          ? std::nullopt
+          : split_fields(std::string_view(who).substr(at + kRenewalWord.size()), '/', kParts);
+  if (!parts || parts->size() != kParts) {
+    return std::nullopt;
+  }
+  const auto length = parse_ms((*parts)[0]);
+  const auto fixed_end = parse_wall_time((*parts)[1]);
+  std::string mark((*parts)[2]);
+  if (!length || length->count() == 0 || !fixed_end || mark.size() != kRenewalMarkDigits ||
+      !is_id_text(mark)) {
+    return std::nullopt;
+  }
+  who.resize(at);
+  return ReservationRenewal{.length = *length, .fixed_end = *fixed_end, .mark = std::move(mark)};
 }
 
 std::optional<Reservation> parse_reservation(std::string_view text) {
@@ -45,6 +79,7 @@ std::optional<Reservation> parse_reservation(std::string_view text) {
       (!until && part[5] != "-") || !who || !note) {
     return std::nullopt;
   }
+  auto renewal = until ? take_renewal(*who) : std::nullopt;
   return Reservation{.key = std::move(*key),
                      .mode = *mode,
                      .weight = static_cast<std::uint32_t>(*weight),
@@ -52,7 +87,8 @@ std::optional<Reservation> parse_reservation(std::string_view text) {
                      .since = *since,
                      .until = until,
                      .who = std::move(*who),
-                     .note = std::move(*note)};
+                     .note = std::move(*note),
+                     .renewal = std::move(renewal)};
 }
 
 bool read_reservations(std::string_view text, Record& record) {
@@ -107,7 +143,7 @@ void append_extensions(std::string& out, const Record& record) {
     append(out, ',', Escaped{one.key}, ':', kModeWords[one.mode], ':', one.weight, ':',
            one.capacity, ':', one.since.count(), ':');
     append_optional_time(out, one.until);
-    append(out, ':', Escaped{one.who}, ':', Escaped{one.note});
+    append(out, ':', Escaped{stored_description(one)}, ':', Escaped{one.note});
   }
 }
 

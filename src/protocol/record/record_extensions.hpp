@@ -4,11 +4,16 @@
 // Threads: pure functions.
 #pragma once
 
+#include <cstddef>
 #include <string>
 
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
+
+// A renewal is stored at the end of the reservation's description, which must leave room for it.
+inline constexpr std::size_t kRenewedWhoBytesMax = kWhoBytesMax - 48;
+inline constexpr std::size_t kRenewalMarkDigits = 12;
 
 // Returns the gate for the field `g=`. A reserved lock shows a gate that older versions wait for,
 // and that their `unfreeze` refuses to lift. Its real gate is stored with the reservations.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/digest.hpp"
 #include "base/escape.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/record_extensions.hpp"
@@ -43,7 +44,49 @@ std::optional<Declined> why_unchangeable(const Record& record) {
   return std::nullopt;
 }
 
+template <class Predicate>
+void drop_expired_unless(Record& record, WallTime now, Predicate is_spared) {
+  std::erase_if(record.reservations,
+                [&](const Reservation& one) { return one.has_expired(now) && !is_spared(one); });
+  if (record.gate.state == GateState::open) {
+    drop_cancelled_reservations(record);
+  }
+}
+
+// The mark depends on all earlier renewals. If a delayed renewal is applied a second time, after a
+// later one, it therefore does not restore a mark that a client has already been watching.
+std::string next_renewal_mark(const std::string& previous, const OpId& op) {
+  return sha256_hex(previous + '/' + std::string(op.text)).substr(0, kRenewalMarkDigits);
+}
+
+// Returns the renewal that keeps the promises of both reservations.
+std::optional<ReservationRenewal> joint_renewal(const Reservation& old, const Reservation& wanted) {
+  if (!old.until || !wanted.until || (!old.renewal && !wanted.renewal)) {
+    return std::nullopt;
+  }
+  ReservationRenewal joint = old.renewal.value_or(ReservationRenewal{.fixed_end = *old.until});
+  if (wanted.renewal) {
+    joint.length = std::max(joint.length, wanted.renewal->length);
+  } else {
+    joint.fixed_end = std::max(joint.fixed_end, *wanted.until);
+  }
+  return joint;
+}
+
 }  // namespace
+
+std::string reserve_suffix_for(const std::string& key, bool is_pool) {
+  constexpr std::size_t kHashDigits = 7;
+  const std::string mark(kReserveIdMark);
+  const std::string hash = sha256_hex(key).substr(0, kHashDigits);
+  return is_pool ? mark + hash : hash + mark;
+}
+
+bool is_reserving_as(const ClientId& client, const std::string& key) {
+  const std::string_view id(client.text);
+  return id.contains(kReserveIdMark) && (id.ends_with(reserve_suffix_for(key, false)) ||
+                                         id.ends_with(reserve_suffix_for(key, true)));
+}
 
 const Reservation* find_reservation(const Record& record, std::string_view key, WallTime now) {
   const auto found = std::ranges::find(record.reservations, key, &Reservation::key);
@@ -84,11 +127,20 @@ std::vector<Ticket> admissible(const Record& record, std::vector<Ticket> waiting
 }
 
 void drop_expired_reservations(Record& record, WallTime now) {
-  std::erase_if(record.reservations,
-                [now](const Reservation& reservation) { return reservation.has_expired(now); });
-  if (record.gate.state == GateState::open) {
-    drop_cancelled_reservations(record);
-  }
+  drop_expired_unless(record, now, [](const Reservation&) { return false; });
+}
+
+// A reservation with another claim may not fit together with the new holder.
+void drop_expired_reservations(Record& record, WallTime now, const Claim& acquiring) {
+  drop_expired_unless(record, now, [&](const Reservation& one) {
+    return is_reserving_as(acquiring.client, one.key) &&
+           has_claim(one, acquiring.mode, acquiring.weight, acquiring.capacity);
+  });
+}
+
+void drop_expired_reservations(Record& record, WallTime now, const ClientId& releasing) {
+  drop_expired_unless(record, now,
+                      [&](const Reservation& one) { return is_reserving_as(releasing, one.key); });
 }
 
 void mark_with_key(Holder& holder, std::string_view key) {
@@ -111,6 +163,16 @@ Change reserve(const Record& base, Reservation wanted, std::optional<FencingToke
   if (!exists &&
       (holder == nullptr || !has_claim(wanted, holder->mode, holder->weight, base.capacity))) {
     return Change::decline(Declined::not_held);
+  }
+  const bool renews = wanted.renewal.has_value();
+  if (exists) {
+    wanted.renewal = joint_renewal(*old, wanted);
+  }
+  if (wanted.renewal && renews) {
+    wanted.renewal->mark = next_renewal_mark(wanted.renewal->mark, spec.op);
+  }
+  while (wanted.renewal && escaped_size(wanted.who) > kRenewedWhoBytesMax) {
+    wanted.who.pop_back();
   }
   if (exists) {
     wanted.since = old->since;

@@ -23,7 +23,14 @@ LockView::LockView(std::size_t servers, Epoch epoch, ClientId me, std::uint32_t 
       me_(std::move(me)),
       drift_ppm_(drift_ppm),
       states_(servers),
-      earliest_sights_(servers) {}
+      earliest_sights_(servers),
+      reservations_(drift_ppm) {}
+
+LockView LockView::for_members(std::size_t servers, Epoch epoch) const {
+  LockView view(servers, epoch, me_, drift_ppm_);
+  view.reservations_ = reservations_;
+  return view;
+}
 
 void LockView::saw(std::size_t server, const State& state, Instant now) {
   const Record& record = record_of(state);
@@ -63,6 +70,25 @@ void LockView::saw(std::size_t server, const State& state, Instant now) {
     known = state;
   }
   learn_handover_boots();
+  watch_reservations(record, now);
+}
+
+// A renewal that a single server has missed may still be the latest one.
+void LockView::watch_reservations(const Record& shown, Instant now) {
+  reservations_.saw(shown, now);
+  const auto has_answered = [](const auto& state) { return state.has_value(); };
+  if (reservations_.empty() ||
+      std::cmp_less(std::ranges::count_if(states_, has_answered), majority(states_.size()))) {
+    return;
+  }
+  reservations_.forget_if([this](const std::string& mark) {
+    const auto has_mark = [&](const Reservation& one) {
+      return one.renewal && one.renewal->mark == mark;
+    };
+    return std::ranges::none_of(states_, [&](const auto& state) {
+      return state && std::ranges::any_of(record_of(*state).reservations, has_mark);
+    });
+  });
 }
 
 // A proposal that was not chosen may repeat a grant after its claim, and name later boot IDs.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "protocol/lease/observer.hpp"
+#include "protocol/lease/reservation_watch.hpp"
 #include "protocol/paxos/message.hpp"
 
 namespace dexlock {
@@ -21,12 +22,18 @@ class LockView {
   // Watches all holders but `me`. `drift_ppm`: of this machine's clocks.
   LockView(std::size_t servers, Epoch epoch, ClientId me, std::uint32_t drift_ppm);
 
+  // Returns an empty view of other servers. Sightings of reservations stay valid there.
+  [[nodiscard]] LockView for_members(std::size_t servers, Epoch epoch) const;
+
   void saw(std::size_t server, const State& state, Instant now);
   // From now on, every server's state counts as an observation of this grant.
   void observe(const GrantId& grant) { observers_.try_emplace(grant, grant, states_.size()); }
   void recall(const GrantId& victim, std::size_t server, const Sighting& sighting);
   void recall(std::size_t server, const EarliestSight& sight);
+  // Returns false unless this is the sighting of a renewed reservation.
+  bool recall(const TicketSighting& saved) { return reservations_.recall(saved); }
 
+  [[nodiscard]] const ReservationWatch& reservations() const { return reservations_; }
   [[nodiscard]] const std::vector<std::optional<State>>& states() const { return states_; }
   [[nodiscard]] const std::map<GrantId, Observer>& observers() const { return observers_; }
   [[nodiscard]] const std::vector<std::optional<EarliestSight>>& earliest_sights() const {
@@ -53,6 +60,7 @@ class LockView {
 
  private:
   void learn_handover_boots();
+  void watch_reservations(const Record& shown, Instant now);
   [[nodiscard]] bool is_older(const State& state, const State& than) const;
   [[nodiscard]] bool may_be_overruled(std::size_t server, const State& state,
                                       const GrantId& grant) const;
@@ -67,6 +75,7 @@ class LockView {
   std::vector<std::optional<State>> states_;                   // by server
   std::vector<std::optional<EarliestSight>> earliest_sights_;  // as well
   std::map<GrantId, Observer> observers_;
+  ReservationWatch reservations_;
 };
 
 }  // namespace dexlock

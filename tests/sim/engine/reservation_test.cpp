@@ -21,14 +21,21 @@ struct ReserveCall {
 class Reserved : public EngineTest {
  protected:
   // Starts to reserve the lock "a" from a new host.
-  ReserveCall& start_reserve(ReserveOptions options) {
+  ReserveCall& start_reserve(ReserveOptions options, ReserveRules rules = {},
+                             std::chrono::milliseconds wall_offset = {}) {
     options.name = "a";
-    ReserveCall& call = calls_.emplace_back(ReserveCall{new_client()});
+    ReserveCall& call = calls_.emplace_back(ReserveCall{client_with_clock(wall_offset)});
     call.process.at_end.emplace_back([&call] { call.stop.request_stop(); });
     call.process.lease_source().start_reserve(
         std::move(options), call.stop.get_token(),
-        [&call](Result<LockReservation> result) { call.result = std::move(result); });
+        [&call](Result<LockReservation> result) { call.result = std::move(result); },
+        std::move(rules));
     return call;
+  }
+  Process& client_with_clock(std::chrono::milliseconds wall_offset) {
+    Host& host = add_host(servers);
+    host.wall_offset = wall_offset;
+    return start_process(host);
   }
   ReserveCall& finish(ReserveCall& call, Nanoseconds limit = 1min) {
     EXPECT_TRUE(advance_until([&] { return call.result.has_value(); }, limit));
@@ -105,6 +112,143 @@ TEST_F(Reserved, AFastClockEndsTheReservationButNotTheJobUnderIt) {
   EXPECT_FALSE(outsider.took);
   ASSERT_TRUE(job.lease->release(1s));
   EXPECT_TRUE(advance_until([&] { return outsider.lease != nullptr; }, 5s));
+}
+
+class Renewed : public Reserved {
+ protected:
+  void renew(const std::string& key = "key", std::chrono::milliseconds wall_offset = {},
+             Sharing sharing = {}) {
+    const ReserveOptions options{.key = key, .duration = 2min, .sharing = sharing};
+    EXPECT_TRUE(finish(start_reserve(options, {.renewed = true}, wall_offset)).has_succeeded());
+  }
+  // Returns requests with each kind of limit.
+  std::vector<LeaseRequest*> add_limited(std::chrono::milliseconds wall_offset) {
+    return {&request(client_with_clock(wall_offset), {.name = "a", .try_once = true}),
+            &request(client_with_clock(wall_offset), {.name = "a", .wait = 5s}),
+            &request(client_with_clock(wall_offset), {.name = "a"}, {.waiting_max = 0})};
+  }
+  ReserveCall& start_stamped(const std::string& stamp, std::chrono::milliseconds wall_offset,
+                             ReserveOptions options = {.wait = 10s}) {
+    options.key = "key";
+    options.duration = 1min;
+    options.note = "run " + stamp;
+    return start_reserve(std::move(options), {.rival_stamp = "start-"}, wall_offset);
+  }
+};
+
+TEST_F(Renewed, NoClockTakesItWhileItIsRenewed) {
+  renew();
+  const WallTime since = record().reservations.at(0).since;
+  LeaseRequest& patient = request(client_with_clock(24h), {.name = "a"});
+  const auto limited = add_limited(150s);
+  ReserveCall& rival = start_reserve({.key = "rival", .try_once = true}, {}, 150s);
+  advance(20s);
+  renew();
+  advance(2s);
+  for (const LeaseRequest* one : limited) {
+    EXPECT_THAT(one->error, testing::AnyOf(Errc::held_by_other, Errc::line_full));
+  }
+  EXPECT_EQ(rival.error(), Errc::held_by_other);
+  for (int round = 0; round < 3; ++round) {
+    advance(100s);
+    renew("key", -1h);  // The stored end time no longer changes.
+  }
+  EXPECT_FALSE(patient.took);
+  EXPECT_EQ(record().reservations.at(0).since, since);
+}
+
+TEST_F(Renewed, AWaiterTakesOverFromADeadRunnerWhateverTheClocksShow) {
+  for (const auto& [owner, waiter] :
+       {std::pair(0h, 0h), {5h, 0h}, {-5h, 0h}, {0h, -5h}, {0h, 5h}}) {
+    renew("key", owner);
+    LeaseRequest& job = hold({.name = "a", .timeout = 2min, .reservation_key = "key"});
+    LeaseRequest& next = request(client_with_clock(waiter), {.name = "a"});
+    job.process.kill();
+    ASSERT_TRUE(await(next).lease);
+    EXPECT_THAT(next.took.value_or(0s), IsBetween(2min, 125s));
+    ASSERT_TRUE(next.lease->release(1s));
+  }
+}
+
+TEST_F(Renewed, ALimitDoesNotKeepAClientFromTakingOver) {
+  const LeaseOptions single{.name = "a", .try_once = true};
+  const LeaseOptions brief{.name = "a", .wait = 5s};
+  for (const auto& [options, job] : {std::pair(single, JobOptions{}),
+                                     {brief, JobOptions{}},
+                                     {LeaseOptions{.name = "a"}, JobOptions{.waiting_max = 0}}}) {
+    renew();
+    hold(with_key).process.kill();
+    advance(1min);
+    EXPECT_FALSE(attempt(options, job).lease);
+    advance(1min);
+    LeaseRequest& next = hold(options, job);
+    EXPECT_THAT(next.took.value_or(0s), IsBetween(2min, 122s));
+    ASSERT_TRUE(next.lease && next.lease->release(1s));
+  }
+}
+
+TEST_F(Renewed, AShortWaitAlsoOutlastsTheLongLeaseOfTheDeadRunner) {
+  renew();
+  hold({.name = "a", .timeout = 4min, .reservation_key = "key"}).process.kill();
+  advance(2min);
+  EXPECT_THAT(hold({.name = "a", .wait = 5s}).took.value_or(0s), IsBetween(4min, 245s));
+}
+
+TEST_F(Renewed, AFastClockTakesOnlyThePermitOfTheDeadRunner) {
+  const Sharing permit{Sharing::Mode::permits, 1, 2};
+  renew("dead", {}, permit);
+  renew("alive", {}, permit);
+  LeaseRequest& next =
+      request(client_with_clock(1h), {.name = "a", .sharing = permit, .try_once = true});
+  for (int round = 0; round < 7; ++round) {
+    advance(20s);
+    renew("alive", {}, permit);
+  }
+  EXPECT_TRUE(next.lease) << next.why;
+  EXPECT_THAT(record().reservations,
+              testing::ElementsAre(testing::Field(&Reservation::key, "alive")));
+}
+
+TEST_F(Renewed, DeadRunnersDoNotFillTheRecordOfALargeSemaphore) {
+  const Sharing permit{Sharing::Mode::permits, 1, 100};
+  for (std::size_t dead = 0; dead < kReservationsMax; ++dead) {
+    renew(std::to_string(dead), {}, permit);
+  }
+  advance(2min);
+  EXPECT_TRUE(finish(start_reserve({.key = "next", .sharing = permit}), 125s).has_succeeded());
+}
+
+TEST_F(Renewed, AFixedExtensionOutlastsTheRenewals) {
+  renew();
+  reserve({.key = "key", .duration = 4min});
+  renew();
+  EXPECT_THAT(hold({.name = "a"}).took.value_or(0s), IsBetween(239s, 242s));
+}
+
+TEST_F(Renewed, OnlyOneOfTwoRacingStartsWinsWhateverTheirClocksShow) {
+  for (const Sharing sharing : {Sharing{}, Sharing{Sharing::Mode::permits, 1, 2}}) {
+    for (const auto offset : {0h, 24h, -24h}) {
+      for (const auto head_start : {0ms, 2ms, 5ms, 20ms, 1000ms}) {
+        ReserveCall& first = start_stamped("start-1", {}, {.sharing = sharing, .wait = 10s});
+        advance(head_start);
+        ReserveCall& second = start_stamped("start-2", offset, {.sharing = sharing, .wait = 10s});
+        EXPECT_NE(finish(first).has_succeeded(), finish(second).has_succeeded());
+        EXPECT_EQ(record().reservations.at(0).note,
+                  first.has_succeeded() ? "run start-1" : "run start-2");
+        unreserve("key");
+      }
+    }
+  }
+}
+
+TEST_F(Renewed, AStampYieldsOnlyToItsOwnerOrAfterItsWholeLength) {
+  EXPECT_TRUE(finish(start_stamped("earlier-1", {})).has_succeeded());
+  EXPECT_TRUE(finish(start_stamped("start-1", {})).has_succeeded());
+  EXPECT_TRUE(finish(start_stamped("start-1", {})).has_succeeded());
+  ReserveCall& second = start_stamped("start-2", 1h, {});
+  advance(59s);
+  EXPECT_FALSE(second.result);
+  EXPECT_TRUE(finish(second, 5s).has_succeeded());
 }
 
 TEST_F(Reserved, TheKeyGoesAheadOfAHundredWaiters) {

@@ -11,6 +11,7 @@
 #include "protocol/paxos/token_floor.hpp"
 #include "protocol/record/agreement.hpp"
 #include "protocol/record/migration.hpp"
+#include "protocol/record/record_fields.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock::reservation_test {
@@ -60,6 +61,60 @@ Record staging() {
 
 Reservation slot(const std::string& key, std::uint32_t weight, std::uint32_t capacity) {
   return {.key = key, .mode = Mode::semaphore, .weight = weight, .capacity = capacity};
+}
+
+Record renewed_staging() {
+  return with_reservation({}, {.key = "ci",
+                               .since = kNoon,
+                               .until = kNoon + 2min,
+                               .who = "ann@ci",
+                               .renewal = ReservationRenewal{.length = 2min}});
+}
+
+Record renewed_by(const Record& base, const std::string& op) {
+  Reservation wanted = base.reservations.at(0);
+  wanted.renewal = ReservationRenewal{.length = 2min};
+  return reserve(base, wanted, std::nullopt, {.op = OpId{op}, .now = kNoon}).next.value();
+}
+
+TEST(RenewedReservation, KeepsTheEightPartsAndTheEndTimeThatReleasedVersionsRead) {
+  const Record record = renewed_staging();
+  const std::string text = record_text(record);
+  EXPECT_TRUE(
+      text.ends_with(";res=open,ci:x:1:1:1800000000000:1800000120000:ann@ci%20renewed/120000/0/" +
+                     record.reservations.at(0).renewal.value().mark + ":"))
+      << text;
+  EXPECT_EQ(parse_record(text), record);
+}
+
+TEST(RenewedReservation, FitsWithTheLongestDescription) {
+  const Record record =
+      with_reservation({}, {.key = "ci",
+                            .until = kWallTimeMax,
+                            .who = std::string(kWhoBytesMax, 'a'),
+                            .renewal = ReservationRenewal{24h, kWallTimeMax, ""}});
+  EXPECT_EQ(parse_record(record_text(record)), record);
+}
+
+TEST(RenewedReservation, IsNotDroppedByAnyClock) {
+  const Record record = renewed_staging();
+  const WallTime late = kNoon + 24h;
+  EXPECT_FALSE(acquire(record, asking({ClientId{"other"}}, "", late)).next);
+  ReleaseSpec spec = leaving("job", {ticket_for({ClientId{"other"}})});
+  spec.now = late;
+  const Record held = acquire(record, asking({ClientId{"job"}}, "ci", late)).next.value();
+  const Record released = release(held, spec).next.value();
+  EXPECT_TRUE(released.is_free());
+  EXPECT_EQ(released.reservations, record.reservations);
+  EXPECT_FALSE(arrive(record, {.from = "a", .to = "b"}, OpId{"move"}, late).next);
+  EXPECT_FALSE(is_disposable(record));
+  EXPECT_EQ(with_state_of({}, record).reservations, record.reservations);
+}
+
+TEST(RenewedReservation, ARepeatedRenewalDoesNotRestoreAnEarlierMark) {
+  const Record first = renewed_by(renewed_staging(), "slow");
+  const Record again = renewed_by(renewed_by(first, "next"), "slow");
+  EXPECT_NE(again.reservations.at(0).renewal, first.reservations.at(0).renewal);
 }
 
 TEST(Reservation, AdmitsOnlyItsKeyUntilItExpires) {
