@@ -5,17 +5,18 @@ branding:
   color: blue
 inputs:
   lock:
-    description: The name of the lock.
-    required: true
+    description: The name of the lock. Every mode except "install" requires it.
   mode:
     description: >-
       With "job", the reservation ends with this job. To keep it for the whole run, use "start" in the first job,
-      "continue" in later jobs, and "end" in a last job that always runs.
+      "continue" in later jobs, and "end" in a last job that always runs. With "install", the action only puts the
+      program from "archive" on PATH.
     default: job
   for:
     description: >-
       The time after which the reservation expires, such as 2h. The modes "start" and "continue" require it. Without
-      it, the reservation is renewed while the job runs, and expires within three minutes if the runner dies.
+      it, the reservation is renewed while the job runs, and a waiting job gets the lock within three minutes if
+      the runner dies.
       Set it in container jobs on self-hosted runners, where renewals continue for as long as the container runs.
   id:
     description: >-

@@ -55,6 +55,9 @@ function isContested(reservation) {
  * @param {string} text The note.
  */
 async function contest({lock, key, of = "", env}, text) {
+  const view = await show(lock, env);
+  // The request would replace a reservation that has expired by this runner's clock, which may be wrong.
+  if (view && isReliable(view) && !reservationIn(view, key)) return;
   await dexLock(["reserve"], lock, {options: {as: key, for: "1s", of, wait: "10", note: stamped(text, CONTESTED)}, env});
 }
 
@@ -65,44 +68,64 @@ function milliseconds(duration) {
 }
 
 /**
+ * Returns the key's reservation, unless it has expired by this runner's clock or cannot be read.
+ * @param {import("./claim.cjs").Claim} claim
+ */
+async function read({lock, key}) {
+  const view = await show(lock);
+  return view && isReliable(view) ? reservationIn(view, key) : undefined;
+}
+
+/**
+ * Returns true if this job was the first to make `made`, with a program that cannot check the stamp itself.
+ * @param {import("./claim.cjs").Claim} claim
+ * @param {Reservation} made
+ * @param {{length: number, began: number, existing?: Reservation}} attempt
+ */
+async function seemsFirst(claim, made, {length, began, existing}) {
+  // Only a new reservation has exactly the requested length, unless two jobs have drawn the same one.
+  if (made.until_ms - made.since_ms === length) return true;
+  // An earlier attempt has left the reservation behind, and the last job to stamp it takes it over. A job that was
+  // too slow must not, because another may already have checked its own stamp.
+  if (made.since_ms !== existing?.since_ms || performance.now() - began >= TAKEOVER_MS) return false;
+  await sleep(TAKEOVER_MS);
+  return stampOf(await read(claim)) === ownStamp();
+}
+
+/**
  * Waits until this job is the only one of its attempt that has started a deployment with the key, and returns the
  * reservation, which may be short. Returns null if the time in the input "wait" has passed.
  * @param {import("./claim.cjs").Claim} claim
  * @param {string} text The note.
- * @param {(options: Record<string, string>) => Promise<Reservation>} request Runs `reserve`.
+ * @param {(options: Record<string, string>) => Promise<?Reservation>} request Runs `reserve`.
  * @param {(changes: {contests?: string}) => void} update Saves changes to the claim.
  */
 async function takeTurn(claim, text, request, update) {
-  const {lock, key} = claim;
   const stamp = ownStamp();
   const deadline = input("wait") ? performance.now() + milliseconds(input("wait")) : Infinity;
-  const read = async () => {
-    const view = await show(lock);
-    return view && isReliable(view) ? reservationIn(view, key) : undefined;
-  };
   for (let round = 0; ; round++) {
     const began = performance.now();
-    const existing = await read();
+    const existing = await read(claim);
     // An earlier step of this job has started the deployment.
     if (round === 0 && existing && stampOf(existing) === stamp) return existing;
     if (!stampOf(existing)) {
-      // Only a new reservation has exactly the requested length. The length is random, so that clocks may differ.
-      // Milliseconds cannot vary too, because `reserve` rounds up to whole seconds.
+      // `reserve` rounds up to whole seconds.
       const length = 1000 * randomInt(31, 60);
       const wait = round && input("wait") ? `${Math.max(0, Math.round(deadline - began))}ms` : input("wait");
-      const made = await request({for: `${length}ms`, wait, note: stamped(text, stamp)});
-      if (made.until_ms - made.since_ms === length) return made;
-      // An earlier attempt has left the reservation behind, and the last job to stamp it takes it over. A job that was
-      // too slow must not, because another may already have checked its own stamp.
-      if (made.since_ms === existing?.since_ms && performance.now() - began < TAKEOVER_MS) {
-        await sleep(TAKEOVER_MS);
-        if (stampOf(await read()) === stamp) return made;
+      const options = {wait, note: stamped(text, stamp)};
+      const made = await request(claim.trustsClocks ? {...options, for: `${length}ms`}
+        : {...options, "for": input("for"), "unless-stamped": `${ATTEMPT}-`});
+      if (made && (!claim.trustsClocks || await seemsFirst(claim, made, {length, began, existing}))) return made;
+      // Before the deadline, only another job's stamp makes the request fail.
+      if (!made && performance.now() >= deadline && !stampOf(await read(claim))) {
+        update({contests: undefined});
+        return null;
       }
     }
     if (round === 0) {
       update({contests: text});
-      annotate("warning", `another job of this run has started a deployment with ${lock}, so this job waits for its ` +
-        'end; give each deployment its own "id", or use the mode "continue" if both jobs belong to one deployment');
+      annotate("warning", `another job of this run has started a deployment with ${claim.lock}, so this job waits for ` +
+        'its end; give each deployment its own "id", or use the mode "continue" if both jobs belong to one deployment');
     }
     if (performance.now() >= deadline) {
       await contest(claim, text);

@@ -11,7 +11,7 @@ const {installWrapper} = require("./early_end.cjs");
 const {finish} = require("./finish.cjs");
 const {install} = require("./install.cjs");
 const {exportKey, jobKey, runAddress, runKey} = require("./keys.cjs");
-const {dexLock, isLocal, isReliable, reservationIn, show} = require("./program.cjs");
+const {dexLock, isLocal, isReliable, reservationIn, show, trustsClocks} = require("./program.cjs");
 const {annotate, input, log, privateDirectory, publish, runStep} = require("./runner.cjs");
 const {RENEWED_FOR_MS} = require("./timing.cjs");
 
@@ -22,9 +22,13 @@ const ADDRESS_LIMIT = 190;
 function checkedInputs() {
   const lock = input("lock");
   const mode = input("mode") || "job";
+  if (mode === "install") {
+    if (lock) throw new Error('the mode "install" takes no lock; remove the input "lock", or use another mode');
+    return {lock, mode};
+  }
   if (!lock) throw new Error('the input "lock" is empty; set it to the name of a lock');
   if (!["job", "start", "continue", "end"].includes(mode)) {
-    throw new Error(`the mode "${mode}" is unknown; use job, start, continue or end`);
+    throw new Error(`the mode "${mode}" is unknown; use job, start, continue, end or install`);
   }
   if (["start", "continue"].includes(mode) && !input("for")) {
     throw new Error(`the mode "${mode}" needs the input "for", because nothing renews a reservation between jobs; ` +
@@ -80,14 +84,18 @@ async function reserve(claim, mode, existing) {
   update({});
   publish("GITHUB_STATE", `claim=${directory}`);
 
-  /** @returns {Promise<import("./program.cjs").Reservation>} */
+  const command = ["reserve", "--json", ...(renews && !claim.trustsClocks ? ["--renewed"] : [])];
+  /** @returns {Promise<?import("./program.cjs").Reservation>} Null means that the lock is busy. */
   const request = async (/** @type {Record<string, string>} */ options) => {
     const settings = {options: {as: key, of, ...options}, onStart: (/** @type {number} */ pid) => update({pid})};
-    const {status, stdout} = await dexLock(["reserve", "--json"], lock, settings);
-    if (status === BUSY_STATUS) throw busy(lock);
+    const {status, stdout} = await dexLock(command, lock, settings);
+    if (status === BUSY_STATUS) return null;
     if (status === 0) return JSON.parse(stdout).reservation;
     throw new Error(`cannot reserve ${lock}; correct the problem that dex-lock has printed in this step's log`);
   };
+  if (claim.trustsClocks && (renews || mode === "start")) {
+    log("this version of dex-lock lets a runner with a wrong clock take the reservation; use 0.6.0 or later everywhere");
+  }
   const text = input("note") || runAddress().slice(-ADDRESS_LIMIT);
   const options = {for: input("for") || `${RENEWED_FOR_MS}ms`, wait: input("wait"), note: text};
   if (mode === "start") {
@@ -98,6 +106,7 @@ async function reserve(claim, mode, existing) {
     Object.assign(options, {wait: "0", note: stamped(text, stampOf(existing) ?? ownStamp())});
   }
   const reservation = await request(options);
+  if (!reservation) throw busy(lock);
   const {since_ms: since, until_ms: until} = reservation;
   update({since, until, group: claim.group ?? (await show(lock))?.group});
   if (mode !== "job" && since !== existing?.since_ms) throw nothingToContinue(lock);
@@ -139,11 +148,12 @@ async function end(lock) {
 
 runStep(async () => {
   const {lock, mode} = checkedInputs();
-  if (input("archive") || input("sha256")) {
+  if (mode === "install" || input("archive") || input("sha256")) {
     await install(input("archive"), input("sha256"));
     // The new program is ahead of the existing wrappers on PATH.
     for (const directory of earlierClaims().filter((earlier) => load(earlier).renews)) installWrapper(directory);
   }
+  if (mode === "install") return;
   if (mode === "end") return end(lock);
   const view = await show(lock);
   if (!view) throw new Error("cannot read the lock; correct the problem that dex-lock has printed in this step's log");
@@ -159,6 +169,6 @@ runStep(async () => {
   // If an earlier step of this job has made the reservation, its post step runs last and releases it.
   const releases = mode === "job" && !existing;
   const claim = {lock, key, releases, env: process.env, group: view.group, of: input("of"), renews: !input("for")};
-  await reserve({...claim, unread: !isReliable(view)}, mode, existing);
+  await reserve({...claim, unread: !isReliable(view), trustsClocks: trustsClocks()}, mode, existing);
   exportKey(key);
 });

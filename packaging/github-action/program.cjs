@@ -1,7 +1,7 @@
 // Runs dex-lock without a shell, and copies its messages to the job's log as they arrive.
 "use strict";
 
-const {spawn} = require("node:child_process");
+const {spawn, spawnSync} = require("node:child_process");
 const readline = require("node:readline");
 const {log} = require("./runner.cjs");
 
@@ -13,6 +13,11 @@ const STOP_LIMIT_MS = 7000;
  * @typedef {{group: ?string, majority: boolean, needed: number, lock: ?{reservations: Reservation[]},
  *            servers: {name: string, trouble: ?string, lock: ?object}[]}} View
  */
+
+/** Returns true if the program lacks `reserve --renewed` and `--unless-stamped`, as versions up to 0.5.0 do. */
+function trustsClocks() {
+  return /^dex-lock 0\.[0-5]\./.test(spawnSync("dex-lock", ["--version"], {encoding: "utf8"}).stdout ?? "");
+}
 
 /**
  * Leaves out options that are empty. Throws if the step is canceled, but only after the program has exited.
@@ -99,4 +104,4 @@ async function isIntact({lock, key, env, group, since}, limit) {
   return !reservation && group && view.group !== group ? null : reservation?.since_ms === since;
 }
 
-module.exports = {dexLock, isIntact, isLocal, isReliable, reservationIn, show};
+module.exports = {dexLock, isIntact, isLocal, isReliable, reservationIn, show, trustsClocks};

@@ -24,11 +24,21 @@
     dex_lock_rest=${dex_lock_rest#*"\"$1\":"}
     echo "${dex_lock_rest%%[!0-9]*}"
   }
+  # Prints the stamp at the end of the note of the key's reservation, or nothing.
+  dex_lock_find_stamp() {
+    dex_lock_has "$DEXLOCK_AS" || return 0
+    dex_lock_rest=${dex_lock_view#*"\"key\":\"$DEXLOCK_AS\""}
+    printf '%s\n' "${dex_lock_rest%%\",\"mode\":*}" | sed -n 's/.* \(start-[0-9]*\)$/\1/p'
+  }
+  # The note names the job that has started the deployment, so that only a retry of that job can start again.
+  dex_lock_own_stamp() { echo "start-$(printf %s "$DEXLOCK_AS ${CI_JOB_NAME-}" | cksum | cut -d ' ' -f 1)"; }
+  # Prints seconds on a clock that is never set, if the system has one.
+  dex_lock_clock() { cut -d . -f 1 /proc/uptime 2>/dev/null || date +%s; }
   # GitLab ends after_script after five minutes.
   dex_lock_release() {
-    dex_lock_deadline=$(($(date +%s) + 240 / dex_lock_speed))
+    dex_lock_deadline=$(($(dex_lock_clock) + 240 / dex_lock_speed))
     until dex-lock unreserve -- "$LOCK_NAME"; do
-      [ "$(date +%s)" -lt "$dex_lock_deadline" ] ||
+      [ "$(dex_lock_clock)" -lt "$dex_lock_deadline" ] ||
         dex_lock_fail "the release failed; wait until the reservation expires, or run: dex-lock unreserve $LOCK_NAME --as $DEXLOCK_AS"
       sleep 2
     done
@@ -68,19 +78,20 @@
       # Define how the reservation is made and renewed.
       dex_lock_reserve() { dex-lock reserve --json ${LOCK_OF:+"--of=$LOCK_OF"} "$@" -- "$LOCK_NAME"; }
       dex_lock_short=$((120 / dex_lock_speed))
+      # Versions up to 0.5.0 lack the options that protect a reservation from wrong clocks.
+      case $(dex-lock --version) in 'dex-lock 0.'[0-5].*) dex_lock_is_safe= ;; *) dex_lock_is_safe=1 ;; esac
       # A server can accept the connection and still fail to read the lock. The wrapper has a copy of this check.
       dex_lock_is_reliable() {
         dex_lock_is_reachable || return
         dex_lock_rest=${dex_lock_view#*\"needed\":}
         [ "$(printf %s "$dex_lock_view" | grep -o '"trouble":null,"lock":{' | wc -l)" -ge "${dex_lock_rest%%[!0-9]*}" ]
       }
-      # Prints the stamp at the end of the note of the key's reservation, or nothing.
-      dex_lock_find_stamp() {
-        dex_lock_has "$DEXLOCK_AS" || return 0
-        dex_lock_rest=${dex_lock_view#*"\"key\":\"$DEXLOCK_AS\""}
-        printf '%s\n' "${dex_lock_rest%%\",\"mode\":*}" | sed -n 's/.* \(start-[0-9]*\)$/\1/p'
+      dex_lock_second_start() {
+        dex_lock_fail "another job of this pipeline has started a deployment with the lock; give each deployment its" \
+          "own LOCK_ID, or set LOCK_MODE to continue if both jobs belong to one deployment"
       }
-      # Makes a short reservation, and fails unless it is new. Only a new reservation has exactly the requested length.
+      # An older program cannot check the stamp itself. This makes a short reservation, and fails unless it is new.
+      # Only a new reservation has exactly the requested length.
       dex_lock_try_start() {
         # The program rounds a length up to whole seconds.
         dex_lock_length=$(((31 + CI_JOB_ID % 29) / dex_lock_speed * 1000))
@@ -93,8 +104,8 @@
       }
       # After a lost reply, the short reservation is this job's own, and expires. Another job would stamp it instead.
       dex_lock_await_expiry() {
-        dex_lock_deadline=$(($(date +%s) + 60 / dex_lock_speed + 5))
-        while [ "$(date +%s)" -lt "$dex_lock_deadline" ]; do
+        dex_lock_deadline=$(($(dex_lock_clock) + 60 / dex_lock_speed + 5))
+        while [ "$(dex_lock_clock)" -lt "$dex_lock_deadline" ]; do
           if dex_lock_read && dex_lock_is_reliable; then
             dex_lock_has "$DEXLOCK_AS" || return 0
             [ -z "$(dex_lock_find_stamp)" ] || return 1
@@ -111,7 +122,7 @@
           return 2
         }
         [ "$(dex_lock_field since_ms "$dex_lock_view")" = "$dex_lock_since" ] || return 1
-        dex_lock_made=$(dex_lock_reserve --for="$dex_lock_short" --wait=10) || return 2
+        dex_lock_made=$(dex_lock_reserve --for="$dex_lock_short" --wait=10 ${dex_lock_is_safe:+--renewed}) || return 2
         [ "$(dex_lock_field since_ms "$dex_lock_made")" != "$dex_lock_since" ] || return 0
         # The reservation has ended since the check, and the request has made a new one.
         dex-lock unreserve -- "$LOCK_NAME"
@@ -124,7 +135,7 @@
         dex_lock_parent=/proc/$PPID
         [ -d "$dex_lock_parent" ] || dex_lock_parent=/
         while sleep 1 && kill -0 $$ && [ -d "$dex_lock_parent" ] && [ ! -e "$dex_lock_files/ended" ]; do
-          dex_lock_now=$(date +%s) dex_lock_is_last=
+          dex_lock_now=$(dex_lock_clock) dex_lock_is_last=
           [ ! -e "$dex_lock_files/finished" ] || dex_lock_is_last=1
           [ -n "$dex_lock_is_last" ] || [ $((dex_lock_now - dex_lock_renewed)) -ge $((dex_lock_short / 6)) ] || continue
           dex_lock_renew
@@ -132,7 +143,7 @@
             0) dex_lock_renewed=$dex_lock_now
               dex_lock_store until $((dex_lock_now + dex_lock_short))
               [ -z "$dex_lock_is_last" ] || return 0 ;;
-            1) [ "$(date +%s)" -lt $((dex_lock_renewed + dex_lock_short)) ] && return 1 || return 2 ;;
+            1) [ "$(dex_lock_clock)" -lt $((dex_lock_renewed + dex_lock_short)) ] && return 1 || return 2 ;;
             *) [ $((dex_lock_now - dex_lock_renewed)) -lt "$dex_lock_short" ] || return 2 ;;
           esac
         done
@@ -141,7 +152,7 @@
       # The renewer is not a child of the job's shell, because a plain "wait" in the script would wait for it. The runner
       # would also wait for it if it kept the job's output open.
       dex_lock_start_renewer() {
-        dex_lock_renewed=$(date +%s)
+        dex_lock_renewed=$(dex_lock_clock)
         rm -f "$dex_lock_files/result" "$dex_lock_files/finished"
         dex_lock_store until $((dex_lock_renewed + dex_lock_short)) || exit
         dex_lock_pid=$( (
@@ -153,10 +164,10 @@
       }
       # This runs when the job's shell exits, because after_script cannot fail a job.
       dex_lock_check() {
-        dex_lock_finished=$(date +%s)
+        dex_lock_finished=$(dex_lock_clock)
         touch "$dex_lock_files/finished"
         while [ ! -e "$dex_lock_files/result" ] && kill -0 "$dex_lock_pid" 2>/dev/null &&
-          [ "$(date +%s)" -le "$(cat "$dex_lock_files/until")" ]; do
+          [ "$(dex_lock_clock)" -le "$(cat "$dex_lock_files/until")" ]; do
           sleep 1
         done
         [ ! -e "$dex_lock_files/ended" ] || return 0
@@ -215,18 +226,21 @@
         touch "$dex_lock_files/requested" || exit
         dex_lock_is_reliable || touch "$dex_lock_files/unread"
         dex_lock_note=${LOCK_NOTE:-$(printf %.190s "$CI_JOB_URL")}
-        dex_lock_stamp=
-        if [ "$dex_lock_mode" = start ]; then
-          # The note names the job that has started the deployment, so that only a retry of that job can start again.
-          dex_lock_stamp=start-$(printf %s "$DEXLOCK_AS ${CI_JOB_NAME-}" | cksum | cut -d ' ' -f 1)
-          case ${dex_lock_view%%\"servers\":*} in *"\"key\":\"$DEXLOCK_AS\""*" $dex_lock_stamp\""*) ;; *)
-            dex_lock_try_start || { dex_lock_await_expiry && dex_lock_try_start; } ||
-              dex_lock_fail "another job of this pipeline has started a deployment with the lock; give each deployment" \
-                "its own LOCK_ID, or set LOCK_MODE to continue if both jobs belong to one deployment" ;;
-          esac
+        dex_lock_stamp= dex_lock_rule=
+        if [ "$dex_lock_mode" = start ] && [ -n "$dex_lock_is_safe" ]; then
+          dex_lock_stamp=$(dex_lock_own_stamp) dex_lock_rule=--unless-stamped=start-
+        elif [ "$dex_lock_mode" = start ]; then
+          dex_lock_stamp=$(dex_lock_own_stamp)
+          [ "$(dex_lock_find_stamp)" = "$dex_lock_stamp" ] || dex_lock_try_start ||
+            { dex_lock_await_expiry && dex_lock_try_start; } || dex_lock_second_start
           touch "$dex_lock_files/started"
         elif [ "$dex_lock_mode" = continue ]; then
           dex_lock_stamp=$(dex_lock_find_stamp)
+        elif [ -z "${LOCK_FOR-}" ]; then
+          dex_lock_rule=${dex_lock_is_safe:+--renewed}
+        fi
+        if [ -z "$dex_lock_is_safe" ] && { [ -z "${LOCK_FOR-}" ] || [ "$dex_lock_mode" = start ]; }; then
+          echo "dex-lock: this version lets a runner with a wrong clock take the reservation; use 0.6.0 or later everywhere"
         fi
         if [ -n "$dex_lock_stamp" ]; then
           # A note has at most 200 bytes, of which the stamp needs 19. Each byte that is escaped counts as three.
@@ -236,8 +250,13 @@
           dex_lock_note="$dex_lock_note $dex_lock_stamp"
         fi
         dex_lock_made=$(dex_lock_reserve --for="${LOCK_FOR:-$dex_lock_short}" --note="$dex_lock_note" \
-          ${dex_lock_wait:+"--wait=$dex_lock_wait"}) || exit
-        touch "$dex_lock_files/reserved"
+          ${dex_lock_rule:+"$dex_lock_rule"} ${dex_lock_wait:+"--wait=$dex_lock_wait"}) || {
+          dex_lock_status=$?
+          [ "$dex_lock_mode" = start ] && dex_lock_read || exit "$dex_lock_status"
+          case $(dex_lock_find_stamp) in '' | "$dex_lock_stamp") exit "$dex_lock_status" ;; esac
+          dex_lock_second_start
+        }
+        touch "$dex_lock_files/reserved" "$dex_lock_files/started"
         echo "dex-lock: $LOCK_NAME is reserved as $DEXLOCK_AS"
         if [ -z "${LOCK_FOR-}" ]; then
           dex_lock_since=$(dex_lock_field since_ms "$dex_lock_made")
@@ -256,7 +275,11 @@
           "used the lock; check dex-lock history${LOCK_FOR:+, and make LOCK_FOR longer than the job}" >&2
       fi
       if [ "$dex_lock_mode" = start ] && [ ! -e "$dex_lock_files/started" ]; then
-        : # A reservation with this key belongs to another deployment, or expires within a minute.
+        # A reservation with this key may belong to another deployment.
+        if [ "$CI_JOB_STATUS" = canceled ] && [ -e "$dex_lock_files/requested" ] && dex_lock_read &&
+          [ "$(dex_lock_find_stamp)" = "$(dex_lock_own_stamp)" ]; then
+          dex_lock_release
+        fi
       elif [ "$dex_lock_mode" = job ] && [ -e "$dex_lock_files/unread" ] && [ ! -e "$dex_lock_files/reserved" ]; then
         # The job has never been able to read the lock, so one attempt is enough.
         dex-lock unreserve -- "$LOCK_NAME" || :

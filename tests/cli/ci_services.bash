@@ -40,6 +40,27 @@ has_passed() { # MILLISECONDS_SINCE_1970
   (($(date +%s%3N) > $1))
 }
 
+# Creates the program `ahead SECONDS COMMAND...`, which runs COMMAND with a dex-lock whose wall clock is fast.
+# shellcheck disable=SC2016
+write_ahead() {
+  command -v faketime >/dev/null || skip "faketime is not installed"
+  mkdir ahead
+  cat >ahead/dex-lock <<END
+#!/bin/sh
+exec '$TOP/tests/cli/at-time' "\$(date -d "+\$AHEAD seconds" '+%F %T')" '$DEXLOCK_BIN/dex-lock' "\$@"
+END
+  chmod +x ahead/dex-lock
+  write_script ahead <<<'export AHEAD=$1 PATH=$PLACE/ahead:$PATH; shift; exec "$@"'
+}
+
+# Makes dex-lock look like version 0.5.0, which refuses the newer options of `reserve`.
+imitate_released_program() {
+  write_script dex-lock <<'END'
+case $* in --version) exec echo 'dex-lock 0.5.0' ;; *--renewed* | *--unless-stamped*) exit 64 ;; esac
+exec "$DEXLOCK_BIN/dex-lock" "$@"
+END
+}
+
 # Creates release.tar.gz with the layout of packaging/release, serves it at $url, and sets $checksum.
 # Its program appends each command to the file `calls`.
 serve_archive() {

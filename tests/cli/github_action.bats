@@ -176,6 +176,19 @@ teardown() {
   [ "$(grep -E 'reserve|run' calls | xargs)" = 'reserve run unreserve' ]
 }
 
+@test "the mode install provides the program, and needs no lock server" {
+  serve_archive
+  run -1 step one main mode=install lock=
+  [[ $output == *'set both "archive" and "sha256"'* ]]
+  run -1 step one main mode=install "archive=$url" "sha256=$checksum"
+  [[ $output == *'takes no lock'* ]]
+  stop_server
+  step one main mode=install lock= "archive=$url" "sha256=$checksum"
+  step one run dex-lock --help
+  step one post
+  [ "$(xargs <calls)" = '--version --help' ]
+}
+
 @test "a download uses the proxy, and is repeated after a server error" {
   command -v curl >/dev/null || skip "curl is not installed"
   serve_archive

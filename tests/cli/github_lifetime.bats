@@ -34,6 +34,38 @@ start_renewed_job() {
   [ "$(status_of next)" = 0 ]
 }
 
+@test "a runner with a fast clock is refused while the job runs, and takes over after its death despite wait" {
+  write_ahead
+  start_renewed_job
+  RUN=2 run -1 ahead 150 step two main wait=0
+  [[ $output == *'staging is still in use'* ]]
+  kill -KILL "${PID[runner]}"
+  renewer=$(grep -rho '"pid":[0-9]*' job-one/temp | cut -d: -f2)
+  eventually sh -c "! grep -qs renewer /proc/$renewer/cmdline"
+  RUN=2 ahead 150 step three main wait=0
+}
+
+@test "a second start does not win, even if its clock says that the first has expired" {
+  write_ahead
+  step web main mode=start
+  since=$(reservation since_ms)
+  run -1 ahead 86400 step api main mode=start wait=1
+  [[ $output == *'clock says that it has expired'* ]]
+  ahead 86400 step api post
+  [ "$(reservation since_ms)" = "$since" ]
+}
+
+@test "a released program still renews a reservation and starts a deployment" {
+  imitate_released_program
+  start_renewed_job
+  grep -q 'use 0.6.0 or later' runner.out
+  eventually grep -qsr '"until"' job-one/temp --include renewal.json
+  step one post
+  step web main mode=start
+  run -1 step api main mode=start wait=0
+  [[ $output == *'another job of this run'* ]]
+}
+
 @test "a renewal does not recreate a reservation that ends just before it, and the job fails" {
   start_renewed_job
   write_script dex-lock <<<'[ "$1" != reserve ] || "$DEXLOCK_BIN/dex-lock" unreserve staging --force
@@ -124,8 +156,17 @@ start_renewed_job() {
   is_reserved
 }
 
-# bats test_tags=long
 @test "only one job of a re-run takes over a reservation that was left behind" {
+  step old main mode=start
+  since=$(reservation since_ms)
+  for name in web api; do GITHUB_RUN_ATTEMPT=2 beside "$name" step "$name" main mode=start wait=0; done
+  [ "$({ status_of web && status_of api; } | sort | xargs)" = '0 1' ]
+  [ "$(reservation since_ms)" = "$since" ]
+}
+
+# bats test_tags=long
+@test "that also holds with a released program" {
+  imitate_released_program
   step old main mode=start
   since=$(reservation since_ms)
   for name in web api; do GITHUB_RUN_ATTEMPT=2 beside "$name" step "$name" main mode=start wait=25; done

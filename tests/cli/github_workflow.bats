@@ -16,6 +16,12 @@ setup() {
   recipe_block 'GitHub Actions' 2 >.github/workflows/job.yml
   sed -i 's|s3://.*|${{ vars.DEXLOCK_SERVERS }}|' .github/workflows/job.yml
   { sed '/^jobs:/,$d' .github/workflows/job.yml && recipe_block 'GitHub Actions' 3; } >.github/workflows/run.yml
+  for steps in 1:install 4:container; do
+    {
+      sed '/checkout/q' .github/workflows/job.yml
+      recipe_block 'GitHub Actions' "${steps%:*}" | sed 's/^/      /'
+    } >".github/workflows/${steps#*:}.yml"
+  done
   sed -i 's|OWNER/dex-lock@.*|./action|; /archive:/d; /sha256:/d; s/ubuntu-latest/self-hosted/' .github/workflows/*
   # Unlike the published action, a local copy needs a checkout in every job.
   sed -i '/^  cleanup:/,$ s|steps:|&\n      - uses: actions/checkout@v4|' .github/workflows/run.yml
@@ -68,6 +74,15 @@ END
   [ "$(sort -u "$PLACE/journal" | grep -c ^github-)" = 2 ]
   [ "$(grep -c '^DEXLOCK_AWS_.*role/locks$' "$PLACE/env") $(grep -c '^AWS_.*role/deploy$' "$PLACE/env")" = '3 3' ]
   is_free
+}
+
+@test "act: the action installs the program for a single command" {
+  needs_namespace
+  serve_archive
+  sed -i "s|^\\( *\\)mode: install|&\\n\\1archive: $PWD/release.tar.gz\\n\\1sha256: $checksum|" .github/workflows/install.yml
+  run_workflow install
+  [ "$(xargs <"$PLACE/calls")" = '--version run' ]
+  [ -e "$PLACE/journal" ]
 }
 
 @test "act: the jobs of a run share one key, and the last job releases the lock after a failure" {

@@ -112,7 +112,7 @@ teardown() {
   export LOCK_ARCHIVE=$url LOCK_SHA256=$checksum
   job single.main 2
   job single.after 2
-  [ "$(grep -v show calls | xargs)" = 'reserve run unreserve' ]
+  [ "$(grep -Ev 'show|version' calls | xargs)" = 'reserve run unreserve' ]
 }
 
 @test "without LOCK_FOR, the reservation is renewed, and expires when the job's shell dies" {
@@ -183,8 +183,42 @@ teardown() {
   [[ $output == *'the key is disabled'* ]]
 }
 
-@test "a start whose reply was lost tries once more" {
-  write_script dex-lock <<<'[ "$1" != reserve ] || { rm bin/dex-lock; "$DEXLOCK_BIN/dex-lock" "$@" >/dev/null; sleep 0.1; }
+@test "a runner with a fast clock takes neither a running job's reservation nor a deployment of its pipeline" {
+  write_ahead
+  write_script deploy.sh <<<'touch working; until [ -e finish ]; do sleep 0.1; done'
+  LOCK_FOR='' DEX_LOCK_ACTION_TEST_SPEED=20 beside one job single.main 1
+  eventually test -e working
+  LOCK_WAIT=0 run -124 ahead 150 job single.main 2
+  touch finish
+  [ "$(status_of one)" = 0 ]
+  job single.after 1
+  CI_JOB_NAME=web job deploy.main 3
+  CI_JOB_NAME=api LOCK_WAIT=1 run -124 ahead 86400 job deploy.main 32
+  [[ $output == *'clock says that it has expired'* ]]
+  job test.main 4
+}
+
+@test "a released program still renews a reservation and starts a deployment" {
+  imitate_released_program
+  LOCK_FOR='' run -0 job single.main 1
+  [[ $output == *'use 0.6.0 or later'* ]]
+  job single.after 1
+  CI_JOB_NAME=web job deploy.main 2
+  CI_JOB_NAME=api run -1 job deploy.main 3
+  CI_JOB_NAME=web job deploy.main 4
+}
+
+@test "a start that is canceled before it has seen the reply releases its reservation" {
+  write_script dex-lock <<<'"$DEXLOCK_BIN/dex-lock" "$@" || exit; [ "$1" != reserve ] || exit 143'
+  run -143 job deploy.main 1
+  is_reserved
+  job deploy.after 1 canceled
+  is_free
+}
+
+@test "with a released program, a start whose reply was lost tries once more" {
+  write_script dex-lock <<<'[ "$1" != --version ] || exec echo "dex-lock 0.5.0"
+    [ "$1" != reserve ] || { rm bin/dex-lock; "$DEXLOCK_BIN/dex-lock" "$@" >/dev/null; sleep 0.1; }
     exec "$DEXLOCK_BIN/dex-lock" "$@"'
   DEX_LOCK_ACTION_TEST_SPEED=15 job deploy.main 1
   is_reserved

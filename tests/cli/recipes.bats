@@ -59,6 +59,31 @@ END
   dex-lock run --wait "$PATIENCE" staging -- true
 }
 
+@test "order: an older commit does not deploy after a newer one, even under its own reservation" {
+  install_workflow
+  deploy_run() {
+    export DEXLOCK_AS=run-$1
+    dex-lock reserve staging
+    GITHUB_RUN_NUMBER=$1 run "$2" sh -c "$(recipe_block 'older commit' 1)"
+    dex-lock unreserve staging
+  }
+  deploy_run 8 -0
+  deploy_run 7 -120
+  deploy_run 8 -0
+  [ "$(cut -d ' ' -f 1 journal | xargs)" = 'run-8 run-8' ]
+}
+
+@test "container job: the second step stops a command that the runner's signal has not reached" {
+  install_workflow
+  write_script deploy.sh <<<'trap "touch stopped; exit" TERM; touch working; while :; do sleep 0.1; done'
+  export RUNNER_TEMP=$PLACE
+  beside exec sh -c 'sh -ec "$0"; :' "$(recipe_block 'GitHub Actions' 4 | sed -n 's/^- run: //p')"
+  eventually test -e working
+  within "$PATIENCE" sh -ec "$(recipe_block 'GitHub Actions' 4 | sed -n 's/^    //p')"
+  [ -e stopped ]
+  dex-lock run --try staging -- true
+}
+
 @test "rolling reboot: the page shows the units that are shipped, and the reservation has no end" {
   diff <(recipe_block Reboot 1) "$TOP/examples/systemd/rolling-reboot.service"
   diff <(recipe_block Reboot 2) "$TOP/examples/systemd/rolling-reboot-done.service"

@@ -154,6 +154,21 @@ block_with() {
   [ -z "$output" ]
 }
 
+@test "the migration recipe's advisory lock waits for a killed client's statement, which is rolled back" {
+  local command
+  command=$(grep '^psql .*advisory' "$BATS_TEST_DIRNAME/../../docs/recipes.md")
+  sql -c 'CREATE TABLE steps (name text)'
+  echo "INSERT INTO steps SELECT 'killed' FROM pg_sleep(2);" >migration.sql
+  DATABASE_URL=$URL beside first sh -c "exec $command"
+  is_sleeping() { [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")" = 1 ]; }
+  eventually is_sleeping
+  kill -KILL "${PID[first]}"
+  echo "INSERT INTO steps VALUES ('next');" >migration.sql
+  DATABASE_URL=$URL sh -c "$command"
+  run ! is_sleeping
+  [ "$(sql -c 'SELECT name FROM steps')" = next ]
+}
+
 @test "a client of a blocked table returns its session to the pooler, and continues afterward" {
   start_pooler "$SERVER"
   token_at "$POOLED"
