@@ -78,8 +78,10 @@ END
 
 @test "act: the action installs the program for a single command" {
   needs_namespace
+  cd "$PLACE"
   serve_archive
-  sed -i "s|^\\( *\\)mode: install|&\\n\\1archive: $PWD/release.tar.gz\\n\\1sha256: $checksum|" .github/workflows/install.yml
+  cd repository
+  sed -i "s|^\\( *\\)mode: install|&\\n\\1archive: $PLACE/release.tar.gz\\n\\1sha256: $checksum|" .github/workflows/install.yml
   run_workflow install
   [ "$(xargs <"$PLACE/calls")" = '--version run' ]
   [ -e "$PLACE/journal" ]

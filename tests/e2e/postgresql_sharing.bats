@@ -157,7 +157,7 @@ block_with() {
 @test "the migration recipe's advisory lock waits for a killed client's statement, which is rolled back" {
   local command
   command=$(grep '^psql .*advisory' "$BATS_TEST_DIRNAME/../../docs/recipes.md")
-  sql -c 'CREATE TABLE steps (name text)'
+  sql -c 'SET ROLE app' -c 'CREATE TABLE steps (name text)'
   echo "INSERT INTO steps SELECT 'killed' FROM pg_sleep(2);" >migration.sql
   DATABASE_URL=$URL beside first sh -c "exec $command"
   is_sleeping() { [ "$(sql -c "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'")" = 1 ]; }
