@@ -22,8 +22,11 @@ class ReplyLimits {
   using Duration = SteadyTime::duration;
 
   // A fast server gets `usual`. `call_delay` belongs to the connection, and must outlive this.
-  ReplyLimits(Duration usual, const ReplyDelay& call_delay)
-      : usual_(usual), call_delay_(call_delay) {}
+  // Unless the link `times_its_calls`, a request is one call, and only this limit notices its loss.
+  ReplyLimits(Duration usual, const ReplyDelay& call_delay, bool times_its_calls)
+      : usual_(usual),
+        call_delay_(call_delay),
+        calls_allowed_(times_its_calls ? kCallsPerRequestMax : ReplyDelay::kTolerance) {}
 
   // One fast reply restores the usual limit if it is of the kind that was slow. Likewise, one fast
   // renewal restores the limit for renewals.
@@ -44,7 +47,7 @@ class ReplyLimits {
   }
   [[nodiscard]] Duration jitter() const { return jitter_; }
   [[nodiscard]] Duration limit(Traffic traffic) const {
-    return std::max(delay_of(traffic).limit(usual_), kCallsPerRequestMax * call_delay_.value());
+    return std::max(delay_of(traffic).limit(usual_), calls_allowed_ * call_delay_.value());
   }
   // However slow a server has been, a holder must notice its silence in time to reconnect.
   [[nodiscard]] SteadyTime deadline(const PendingRequest& pending) const {
@@ -79,6 +82,7 @@ class ReplyLimits {
 
   Duration usual_;
   const ReplyDelay& call_delay_;
+  int calls_allowed_;
   std::array<Estimate, 2> estimates_;
   std::optional<Duration> last_vote_;
   Duration jitter_{};

@@ -45,7 +45,8 @@ RequestQueue::RequestQueue(RequestContext& context, QueueOwner& owner, ServerCon
       connection_(connection),
       state_(connection.state()),
       server_(server),
-      limits_(context.request_limit, connection.call_delay()) {
+      limits_(context.request_limit, connection.call_delay(),
+              connection.capabilities().times_its_calls) {
   size_windows();
   for (auto& [key, watch] : context_.watches) {
     watch.is_started.reset(server_);

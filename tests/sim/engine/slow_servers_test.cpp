@@ -1,4 +1,5 @@
 // How the engine treats servers that are slow, and how quickly it still leaves silent ones.
+#include "client/ops/owner_operations.hpp"
 #include "engine_fixture.hpp"
 
 namespace dexlock::sim {
@@ -98,6 +99,40 @@ TEST_F(SlowServers, AWaiterHasTimeToClaimAHandover) {
   ASSERT_TRUE(first.lease->release(1min));
   ASSERT_TRUE(await(second).lease);
   EXPECT_EQ(second.lease->token(), token + 1);  // A missed handover would have used up a token.
+}
+
+// Each unanswered call lets the next one assume slower servers, although they were only unreachable.
+TEST_F(SlowServers, AReleaseAfterAnOutageRepeatsALostRequestWithinHalfAMinute) {
+  sim.scenario.ordered = sim.scenario.text =
+      false;  // A message can get lost on an open connection.
+  Host& host = add_host(servers);
+  OwnedLock lock{.name = "job",
+                 .owner = {},
+                 .who = "script",
+                 .state = OwnerState(host.context().paths.state(), "job", "script")};
+  Remarks remarks;
+  OneShotOptions options;
+  options.name = lock.name;
+  ASSERT_TRUE(command<GetOutcome>(host, [&](Engine& engine, auto done) {
+    return start_get_lock(engine, lock, options, remarks, std::move(done));
+  }));
+  const auto release = [&] {
+    return command<void>(host, [&](Engine& engine, auto done) {
+      return start_release_lock(engine, lock, remarks, std::move(done));
+    });
+  };
+  hang(2);
+  for (int calls = 0; calls < 4; ++calls) {
+    ASSERT_FALSE(release());
+  }
+  ASSERT_EQ(lock.state.assumed_delay(), 10s);
+  hang(0);
+  servers[0]->stop();
+  sim.network.added_round_trip = 1s;
+  sim.after(2s, [&] { cut(host, *servers[1]); });
+  sim.after(4s, [&] { mend(host, *servers[1]); });
+  EXPECT_TRUE(release());
+  EXPECT_THAT(command_took, IsBetween(30s, 40s));
 }
 
 }  // namespace

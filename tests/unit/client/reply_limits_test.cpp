@@ -22,7 +22,7 @@ class ReplyLimitsTest : public ::testing::Test {
 
   SteadyTime now{};
   ReplyDelay call_delay;
-  ReplyLimits limits{5s, call_delay};
+  ReplyLimits limits{5s, call_delay, true};
 };
 
 TEST_F(ReplyLimitsTest, GivesAFastServerTheUsualLimit) {
