@@ -5,11 +5,13 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "client/backends/cas/rules/stored_lock.hpp"
+#include "client/ops/owner_operations.hpp"
 #include "scripted.hpp"
 #include "sim/cas/simulated_cas_store.hpp"
 
@@ -106,6 +108,103 @@ TEST_F(CasWaiters, AShortQueueKeepsItsOrderOnADistantStore) {
     EXPECT_EQ(stored().durable.value->holders.at(0).client, next);
   }
 }
+
+// Each call of a script is a process of its own, so release-lock removes the ticket of another one.
+class CasScript : public CasWaiters {
+ protected:
+  void SetUp() override {
+    CasWaiters::SetUp();
+    request(10min);
+    options.name = "a";
+    options.timeout = 5min;
+    options.step = 1min;
+    for (int calls = 0; calls < 2; ++calls) {
+      EXPECT_TRUE(call<GetOutcome>([&](Engine& engine, OwnedLock& lock, auto done) {
+        return start_get_lock(engine, lock, options, remarks, std::move(done));
+      }));
+    }
+    EXPECT_EQ(queued(), 1U);
+  }
+
+  template <class T>
+  Result<T> call(const auto& start) {
+    OwnedLock lock{.name = "a",
+                   .owner = {},
+                   .who = "script",
+                   .state = OwnerState(host.context().paths.state(), "a", "script")};
+    Process& process = start_process(host);
+    Result<T> result =
+        DrivenEngine(process, host.context(), Process::call_options())
+            .run<T>([&](Engine& engine, auto done) { return start(engine, lock, done); });
+    process.exit();
+    return result;
+  }
+  Result<void> release() {
+    return call<void>([&](Engine& engine, OwnedLock& lock, auto done) {
+      return start_release_lock(engine, lock, remarks, std::move(done));
+    });
+  }
+  std::size_t queued() {
+    return parse_stored_lock(server.read("lock/a").text).value().queue.size();
+  }
+
+  Host& host = sim.add_host({"postgresql://app@db/app?max_timeout=1h"});
+  OneShotOptions options;
+  Remarks remarks;
+};
+
+TEST_F(CasScript, ReleaseLockLeavesTheQueueOfASlowStore) {
+  sim.network.added_round_trip = 1200ms;
+  EXPECT_TRUE(release());
+  EXPECT_EQ(queued(), 0U);
+}
+
+TEST_F(CasScript, ASecondReleaseLockLeavesTheQueueIfTheFirstHasFailed) {
+  server.write_delay = 1h;
+  EXPECT_FALSE(release());
+  server.write_delay = {};
+  EXPECT_TRUE(release());
+  EXPECT_EQ(queued(), 0U);
+}
+
+// The parameters are the round trip in milliseconds, and the number of waiters that give up at once.
+class LeavingCasWaiters : public CasWaiters,
+                          public testing::WithParamInterface<std::pair<int, std::size_t>> {};
+
+TEST_P(LeavingCasWaiters, HaveRemovedTheirTicketsWhenTheyMayExit) {
+  const auto stored = [this] { return parse_stored_lock(server.read("lock/a").text).value(); };
+  for (int started = 0; started < 9; ++started) {
+    request(2min);
+  }
+  std::stop_source stop;
+  const auto exited = std::make_shared<std::size_t>(0);
+  for (std::size_t started = 0; started < GetParam().second; ++started) {
+    Process& process = start_process(sim.add_host({"postgresql://app@db/app?max_timeout=1h"}));
+    const auto& pending = process.lease_source().engine->engine().pending_releases();
+    const auto exit_if_done = [&process, &pending, exited] {
+      if (process.alive() && pending.state() != PendingReleases::State::awaited) {
+        EXPECT_FALSE(pending.has_waiters());
+        ++*exited;
+        process.exit();
+      }
+    };
+    process.lease_source().start_acquire(
+        {.name = "a"}, {}, stop.get_token(),
+        [&process, exit_if_done](auto) { process.after_each_task.emplace_back(exit_if_done); });
+    advance(200ms);
+  }
+  ASSERT_TRUE(advance_until([&] { return stored().queue.size() == 8 + GetParam().second; }));
+  sim.network.added_round_trip = std::chrono::milliseconds(GetParam().first);
+  advance(25s);
+  stop.request_stop();
+  ASSERT_TRUE(advance_until([&] { return *exited == GetParam().second; }, 2min));
+  EXPECT_EQ(stored().queue.size(), 8U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, LeavingCasWaiters,
+                         testing::Values(std::pair(0, 1), std::pair(50, 1), std::pair(400, 1),
+                                         std::pair(2000, 1), std::pair(5, 100), std::pair(50, 60),
+                                         std::pair(300, 30)));
 
 // The parameters are the round trip in milliseconds, and how many of them fit into the timeout.
 class SlowCasWaiters : public CasWaiters,

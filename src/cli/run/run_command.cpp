@@ -228,6 +228,9 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
 // Waits until the connections are closed, then exits without destructors, which would only page in
 // unused memory.
 [[noreturn]] void end_run(int wait_status) {
+  // With --any, the requests for the other locks may still be queued, and a warning needs stderr.
+  static_cast<void>(wait_for_releases(limit_for_exit(kReleaseLimit)));
+  static_cast<void>(give_up_releases());
   leave_streams({STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO});
   static_cast<void>(Lease::wait_for_background(limit_for_exit(kReleaseLimit)));
   ::_exit(end_like(wait_status));

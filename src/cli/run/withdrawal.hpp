@@ -7,8 +7,9 @@
 
 namespace dexlock {
 
-// Waits as long as a release may take, or until a signal arrives. Unless `quiet` is set, it prints
-// a warning if the servers have not confirmed the withdrawal by then.
+// Waits as long as a release may take, or until a signal arrives. It prints a warning if the
+// servers have not confirmed the withdrawal by then. With `quiet`, it warns only of a request that
+// may still be in the queue.
 void wait_for_withdrawal(const CaughtSignals& signals, bool quiet);
 
 }  // namespace dexlock

@@ -99,8 +99,7 @@ std::chrono::milliseconds limit_for_exit(std::chrono::milliseconds usual) {
 
 bool give_up_releases() {
   const bool had_any = wait_for_pending_releases({}) != PendingReleases::State::none;
-  drop_pending_releases();
-  return had_any;
+  return !drop_pending_releases() && had_any;
 }
 
 }  // namespace dexlock

@@ -44,7 +44,8 @@ namespace dexlock {
 [[nodiscard]] bool wait_for_releases(std::chrono::milliseconds limit);
 // Returns the limit for Lease::wait_for_background(). It grows only while a release is pending.
 [[nodiscard]] std::chrono::milliseconds limit_for_exit(std::chrono::milliseconds usual);
-// Stops the releases in the background, before an exit. Returns true if there were any.
+// Stops the releases in the background, before an exit. It warns if a waiter may still be queued.
+// Otherwise it returns true if there were any releases.
 bool give_up_releases();
 
 }  // namespace dexlock

@@ -1,13 +1,16 @@
 #include "client/api/unfinished_engines.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <cstdlib>
 #include <map>
 #include <ranges>
+#include <set>
 #include <vector>
 
 #include "client/api/shared_engine.hpp"
+#include "client/host/warn.hpp"
 #include "os/longest_wait.hpp"
 #include "os/mutex.hpp"
 #include "os/of_this_process.hpp"
@@ -25,6 +28,7 @@ struct UnfinishedEngines {
   Mutex mutex;
   std::condition_variable changed;
   std::map<std::shared_ptr<EngineHandle>, ReleaseState> states GUARDED_BY(mutex);
+  std::set<EngineHandle*> with_waiters GUARDED_BY(mutex);
 
   [[nodiscard]] ReleaseState most_urgent() const REQUIRES(mutex) {
     return states.empty() ? ReleaseState::none : std::ranges::max(states | std::views::values);
@@ -35,7 +39,24 @@ struct UnfinishedEngines {
     const auto engines = states | std::views::keys;
     return {engines.begin(), engines.end()};
   }
+
+  void post_to_those_with_waiters(const Runtime::Task& task) {
+    const MutexLock lock(mutex);
+    for (EngineHandle* handle : with_waiters) {
+      handle->engine().runtime().post(task);
+    }
+  }
 };
+
+// A waiter gets as long as its engine allows for slow servers, unless that engine's loop is stalled.
+void wait_for_releases_at_exit() {
+  const auto has_responded = std::make_shared<std::atomic<bool>>(false);
+  do {
+    of_this_process<UnfinishedEngines>().post_to_those_with_waiters(
+        [has_responded] { *has_responded = true; });
+  } while (wait_for_pending_releases(kReleasesAtExitLimit) == ReleaseState::awaited &&
+           has_responded->exchange(false));
+}
 
 // The program has no object left whose destructor would stop the background thread, and that thread
 // must not be running when libraries such as OpenSSL clean up.
@@ -43,7 +64,7 @@ void finish_releases_at_exit() {
   if (std::ranges::any_of(of_this_process<UnfinishedEngines>().all(), &EngineHandle::in_callback)) {
     return;
   }
-  static_cast<void>(wait_for_pending_releases(kReleasesAtExitLimit));
+  wait_for_releases_at_exit();
   drop_pending_releases();
   static_cast<void>(SharedEngine::wait_for_none(kThreadAtExitLimit));
 }
@@ -59,6 +80,11 @@ void note_pending_releases(const std::shared_ptr<EngineHandle>& engine, ReleaseS
   } else {
     engines.states[engine] = state;
   }
+  if (engine->engine().pending_releases().has_waiters()) {
+    engines.with_waiters.insert(engine.get());
+  } else {
+    engines.with_waiters.erase(engine.get());
+  }
   engines.changed.notify_all();
 }
 
@@ -72,14 +98,22 @@ ReleaseState wait_for_pending_releases(std::chrono::milliseconds limit) {
   return engines.most_urgent();
 }
 
-void drop_pending_releases() {
+bool drop_pending_releases() {
   auto& engines = of_this_process<UnfinishedEngines>();
-  // Without a reference of its own, this thread never has to wait for a stalled event loop.
-  const MutexLock lock(engines.mutex);
-  for (const auto& handle : engines.states | std::views::keys) {
-    Engine& engine = handle->engine();
-    engine.runtime().post([&engine] { engine.pending_releases().clear(); });
+  bool has_waiters = false;
+  {
+    // Without a reference of its own, this thread never has to wait for a stalled event loop.
+    const MutexLock lock(engines.mutex);
+    has_waiters = !engines.with_waiters.empty();
+    for (const auto& handle : engines.states | std::views::keys) {
+      Engine& engine = handle->engine();
+      engine.runtime().post([&engine] { engine.pending_releases().clear(); });
+    }
   }
+  if (has_waiters) {
+    warn_once(kStillQueuedWarning);
+  }
+  return has_waiters;
 }
 
 }  // namespace dexlock

@@ -18,7 +18,8 @@ void note_pending_releases(const std::shared_ptr<EngineHandle>& engine,
 // Waits until every pending release has finished or is overdue. Returns `awaited` after `limit`.
 [[nodiscard]] PendingReleases::State wait_for_pending_releases(std::chrono::milliseconds limit);
 
-// Gives up the pending releases, so that their engines can stop. It does not wait for that.
-void drop_pending_releases();
+// Gives up the pending releases, so that their engines can stop. It does not wait for that. If a
+// waiter may still be queued, it issues a warning and returns true.
+bool drop_pending_releases();
 
 }  // namespace dexlock

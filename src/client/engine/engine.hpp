@@ -92,7 +92,7 @@ class Engine final : private GroupFollower {
   RenewalSchedule renewals_{cluster_};
   Admission admission_{cluster_};
   LocalQueues local_queues_;
-  PendingReleases pending_releases_{cluster_, options_.on_pending_releases};
+  PendingReleases pending_releases_{cluster_, options_.on_pending_releases, options_.on_warning};
   bool opened_ = false;
   bool ready_ = false;
   std::optional<Error> fatal_;

@@ -21,34 +21,44 @@ bool ends_pending_release(const Event& event) {
          std::holds_alternative<AlarmRaised>(event);
 }
 
+// A client that the servers have never let in has no ticket there.
+bool may_stay_queued(const LockDriver& driver) {
+  return driver.session().is_leaving_queue() && driver.has_had_access();
+}
+
 }  // namespace
 
 struct PendingReleases::Entry {
   Entry(PendingReleases& all, Release the_release)
       : release(std::move(the_release)),
+        is_waiter(may_stay_queued(*release.driver)),
         added(all.cluster_.runtime().steady_now()),
         timer(all.cluster_.runtime(), [&all, this] { all.check(*this); }) {}
 
   Release release;
+  bool is_waiter;
   SteadyTime added;
   Timer timer;
   bool is_retrying = false;
   bool has_ended = false;
 };
 
-PendingReleases::PendingReleases(Cluster& cluster, std::function<void(State)> on_change)
-    : cluster_(cluster), on_change_(std::move(on_change)) {}
+PendingReleases::PendingReleases(Cluster& cluster, std::function<void(State)> on_change,
+                                 std::function<void(const std::string&)> on_warning)
+    : cluster_(cluster), on_change_(std::move(on_change)), on_warning_(std::move(on_warning)) {}
 
 PendingReleases::~PendingReleases() = default;
 
 void PendingReleases::add(Release release) {
   if (size_ == kPendingReleasesMax) {
+    warn_of(*release.driver);
     return;
   }
   const std::string name = release.driver->name();
   auto& entries = locks_[name];
   Entry& entry = entries.emplace_back(*this, std::move(release));
   ++size_;
+  waiters_ += entry.is_waiter ? 1U : 0U;
   awaited_ += entry.release.time_left ? 1U : 0U;
   // The timer removes the entry, because the driver may be in the middle of a call.
   const auto end_if = [this, &entry](bool has_ended) {
@@ -73,7 +83,7 @@ void PendingReleases::add(Release release) {
 void PendingReleases::clear() {
   locks_.clear();
   paused_locks_.clear();
-  size_ = retrying_ = awaited_ = 0;
+  size_ = retrying_ = awaited_ = waiters_ = 0;
   publish();
 }
 
@@ -89,6 +99,7 @@ void PendingReleases::check(Entry& entry) {
   const SteadyTime end = entry.added + kPendingReleaseLimit;
   auto& time_left = entry.release.time_left;
   if (entry.has_ended || cluster_.runtime().steady_now() >= end || is_useless(entry)) {
+    warn_of(*entry.release.driver);
     remove(entry);
   } else if (const auto left = time_left ? time_left() : std::chrono::milliseconds(0);
              left.count() > 0) {
@@ -105,6 +116,7 @@ void PendingReleases::remove(const Entry& entry) {
   auto& entries = lock->second;
   const bool was_retrying = entry.is_retrying;
   --size_;
+  waiters_ -= entry.is_waiter ? 1U : 0U;
   retrying_ -= was_retrying ? 1U : 0U;
   awaited_ -= entry.release.time_left ? 1U : 0U;
   entries.erase(std::ranges::find_if(entries, [&](const Entry& one) { return &one == &entry; }));
@@ -134,8 +146,16 @@ void PendingReleases::resume_next() {
 
 void PendingReleases::publish() {
   const State state = awaited_ > 0 ? State::awaited : size_ > 0 ? State::overdue : State::none;
-  if (std::exchange(state_, state) != state && on_change_) {
+  const bool have_waiters_changed = std::exchange(had_waiters_, has_waiters()) != has_waiters();
+  if ((std::exchange(state_, state) != state || have_waiters_changed) && on_change_) {
     on_change_(state);
+  }
+}
+
+// A store that has been replaced has lost the queue too.
+void PendingReleases::warn_of(const LockDriver& dropped) const {
+  if (on_warning_ && may_stay_queued(dropped) && explain_replaced_store(cluster_).empty()) {
+    on_warning_(kStillQueuedWarning);
   }
 }
 

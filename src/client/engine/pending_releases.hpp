@@ -20,6 +20,12 @@ namespace dexlock {
 class Cluster;
 class LockDriver;
 
+// This is the warning for a waiter whose withdrawal is given up.
+inline constexpr const char* kStillQueuedWarning =
+    "warning: the lock servers did not confirm that the request was withdrawn, so it may still be "
+    "in the queue | if the lock is handed to it, this host counts as a crashed holder, and the "
+    "next job may fence it; check the servers with dex-lock status";
+
 class PendingReleases {
  public:
   // A process that is about to exit waits while the state is `awaited`.
@@ -34,8 +40,10 @@ class PendingReleases {
     std::function<std::chrono::milliseconds()> time_left = {};
   };
 
-  // `on_change` may be empty. The destructor does not call it.
-  PendingReleases(Cluster& cluster, std::function<void(State)> on_change);
+  // `on_change` is called when state() or has_waiters() changes, but not by the destructor. Both
+  // functions may be empty.
+  PendingReleases(Cluster& cluster, std::function<void(State)> on_change,
+                  std::function<void(const std::string&)> on_warning);
   PendingReleases(const PendingReleases&) = delete;
   PendingReleases& operator=(const PendingReleases&) = delete;
   ~PendingReleases();
@@ -45,6 +53,8 @@ class PendingReleases {
   void clear();
 
   [[nodiscard]] State state() const { return state_; }
+  // Returns true if one of the releases is that of a waiter whose ticket may still be queued.
+  [[nodiscard]] bool has_waiters() const { return waiters_ > 0; }
 
  private:
   struct Entry;
@@ -54,15 +64,19 @@ class PendingReleases {
   void remove(const Entry& entry);
   void resume_next();
   void publish();
+  void warn_of(const LockDriver& dropped) const;
 
   Cluster& cluster_;
   std::function<void(State)> on_change_;
+  std::function<void(const std::string&)> on_warning_;
   std::map<std::string, std::list<Entry>> locks_;  // Only the first of each list may be retrying.
   std::deque<std::string> paused_locks_;
   std::size_t size_ = 0;
   std::size_t retrying_ = 0;
   std::size_t awaited_ = 0;
+  std::size_t waiters_ = 0;
   State state_ = State::none;
+  bool had_waiters_ = false;  // This was published with state_.
 };
 
 }  // namespace dexlock

@@ -106,7 +106,9 @@ std::optional<Post> PlaceInLine::renew(Instant now) {
   }
   refresh_ = static_cast<std::uint32_t>(number);
   ticket_->refresh = refresh_;
-  if (!saved_) {
+  if (saved_) {
+    saved_->refresh = refresh_;  // Servers ignore a removal that names an earlier refresh.
+  } else {
     ticket_->terms = asker_.terms;
     ticket_->ttl = ticket_life(asker_.terms);
   }
@@ -232,19 +234,15 @@ std::optional<Post> PlaceInLine::come_back(Instant now) {
     return leave();
   }
   take(saved_->number, saved_->refresh);
-  auto post = renew(now);
-  saved_->refresh = refresh_;
-  return post;
+  return renew(now);
 }
 
 std::optional<Post> PlaceInLine::leave() {
-  std::optional<Post> post;
   if (saved_ && saved_->refresh != 0) {
     take(saved_->number, saved_->refresh);
-    post = drop_ticket();
   }
   saved_.reset();
-  return post;
+  return drop_ticket();
 }
 
 void PlaceInLine::saw(std::size_t server, const State& state, const LockView& known, Instant now) {

@@ -81,6 +81,7 @@ class PlaceInLine {
   // Found the lock held. True if the client has a place from then on, if it is back soon enough.
   bool refused(Instant now);
   [[nodiscard]] std::optional<Post> come_back(Instant now);  // requires: saved()
+  // Gives up the place. Returns the removal of the ticket, which an earlier call may have posted.
   [[nodiscard]] std::optional<Post> leave();
 
   // Server `server` shows `state`; `known`: what the servers showed before.

@@ -81,7 +81,8 @@ Saved Session::saved() const {
   Saved saved{.client = setup_.claim.client, .group = setup_.group, .granted_at = granted_at_};
   saved.beat = renewals_.number();
   saved.maybe_listed = listed_ != Listed::no;
-  saved.place = place_.saved();
+  const auto* releasing = std::get_if<Releasing>(&task_);
+  saved.place = releasing != nullptr ? releasing->place : place_.saved();
   if (belief()) {
     saved.token = token_;
     saved.record = record_;
@@ -114,6 +115,11 @@ SessionOutput Session::on_reply(std::size_t server, AttemptId attempt, const Rep
     if (ReleaseEvidence* evidence = release_evidence()) {
       evidence->on_reply(server, attempt, *answer);
     }
+    if (is_leaving_queue() && attempt != kNoAttempt) {
+      std::get<Releasing>(task_).removal->on_answer(server, attempt, answer->state);
+    }
+  } else if (setup_.servers == 1) {
+    may_write_late_ = true;
   }
   if (lapse(output, now) || (answer != nullptr && (heed(output, now) || inherit(output, now)))) {
     return output;
@@ -150,6 +156,10 @@ SessionOutput Session::follow(std::size_t servers, Epoch epoch, Instant now) {
   plain_sticky_.reset();
   SessionOutput output{.save = true};
   post(output, place_.follow(servers, now));
+  if (is_leaving_queue()) {
+    auto& removal = std::get<Releasing>(task_).removal;
+    removal = TicketRemoval(removal->post(), side_attempt_, servers);
+  }
   if (auto* acquiring = std::get_if<Acquiring>(&task_)) {
     acquiring->retries = acquiring->insists = acquiring->tries_fast = false;  // it looks first
     acquiring->free_since.reset();
@@ -295,6 +305,9 @@ void Session::on_chosen(SessionOutput& output, const Chosen& chosen, Instant now
     ReleaseEvidence* const evidence = release_evidence();
     if (const auto wait = evidence != nullptr ? evidence->next_pause(chosen.value) : std::nullopt) {
       pause(*wait, now);
+    } else if (is_leaving_queue() &&
+               !std::get<Releasing>(task_).removal->is_final_at(chosen.ballot)) {
+      back_off(now);
     } else {
       on_released(output, chosen);
     }
@@ -365,9 +378,8 @@ void Session::next_step(SessionOutput& output, Instant now) {
     start_acquire(output, now);
   } else if (acquiring != nullptr || std::holds_alternative<Viewing>(task_)) {
     look(output, now);
-  } else if (const auto* releasing = std::get_if<Releasing>(&task_)) {
-    post(output, releasing->removal);  // It may have been lost together with the last attempt.
-    start_release(output, now);
+  } else if (std::holds_alternative<Releasing>(task_)) {
+    continue_release(output, now);
   } else if (std::holds_alternative<Amending>(task_)) {
     start_amend(output, now);
   } else if (std::holds_alternative<HandingOver>(task_)) {

@@ -27,6 +27,7 @@
 #include "protocol/session/release_evidence.hpp"
 #include "protocol/session/saved.hpp"
 #include "protocol/session/session_setup.hpp"
+#include "protocol/session/ticket_removal.hpp"
 
 namespace dexlock {
 
@@ -275,6 +276,8 @@ class Session {
   void set_attempt_limit(Nanoseconds limit) { setup_.attempt_limit = limit; }
   // Returns true if this client waits for the lock in the queue.
   [[nodiscard]] bool in_line() const;
+  // Returns true if this client has given up, and its ticket may still get it the lock.
+  [[nodiscard]] bool is_leaving_queue() const;
   [[nodiscard]] bool waits_for_fast_quorum() const { return proposer_.waits_for_fast_quorum(); }
   // From the next refresh of its ticket, a waiter on slow servers has longer to claim a handover.
   void set_reply_delay(Nanoseconds delay) {
@@ -305,7 +308,10 @@ class Session {
   struct Releasing {
     OpId handed_over;  // the operation of a hand-over that may have been chosen
     std::optional<ReleaseEvidence> evidence{};  // It exists if the lock was held until the release.
-    std::optional<Post> removal{};              // This withdraws the ticket of a waiter.
+    std::optional<TicketRemoval> removal{};     // This withdraws the ticket of a waiter.
+    std::optional<SavedPlace> place{};          // A later call removes the ticket if this fails.
+    std::optional<std::size_t> slept_at{};      // The waiter was far back, at this position.
+    std::uint32_t checks = 0;  // It has paused this often for the write of another client.
   };
   struct Viewing {};
   struct Amending {
@@ -372,6 +378,10 @@ class Session {
                    Instant now);
   void look_within(Nanoseconds limit, Instant now);
   void sweep_queue(SessionOutput& output);
+  void send_removal(SessionOutput& output, bool awaits_replies, Instant now);
+  void continue_release(SessionOutput& output, Instant now);
+  void on_ticket_withdrawn(SessionOutput& output, Instant now);
+  [[nodiscard]] bool has_left_without_write() const;
   [[nodiscard]] Nanoseconds delay_of_rank() const;
   [[nodiscard]] Nanoseconds turn(Instant now);
   bool inherit(SessionOutput& output, Instant now);
@@ -402,7 +412,6 @@ class Session {
   void skip_done_job(SessionOutput& output, const Record& record, Instant now);
   void give_up(SessionOutput& output, Event why, Instant now);
   [[nodiscard]] bool is_passed_over() const;
-  void on_ticket_withdrawn(SessionOutput& output, Instant now);
 
   // session_amend.cpp: changes made on purpose, by the holder or by others
   void start_hand_over(SessionOutput& output, Instant now);
@@ -434,6 +443,7 @@ class Session {
   Listed listed_ = Listed::no;
   OpId proposed_grant_;
   bool has_sent_fast_ = false;
+  bool may_write_late_ = false;  // A request to the only server has had an unknown outcome.
   // How many grants there were by the last of this client's; nothing: an earlier process had that.
   std::optional<std::uint32_t> last_grant_ = 0;
 

@@ -79,15 +79,6 @@ bool Session::is_passed_over() const {
   });
 }
 
-void Session::on_ticket_withdrawn(SessionOutput& output, Instant now) {
-  if (is_passed_over()) {
-    task_ = Nothing{};
-    output.events.emplace_back(Released{});
-  } else {
-    start_release(output, now);
-  }
-}
-
 SessionOutput Session::finish(std::uint64_t at, Instant now) {
   INVARIANT(!setup_.job.empty());
   done_ = DoneJob{.key = setup_.job, .token = token_, .at = at, .who = setup_.who};

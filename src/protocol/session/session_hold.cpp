@@ -230,13 +230,14 @@ void Session::on_confirmed(SessionOutput& output, const Chosen& chosen, Instant 
 
 SessionOutput Session::release(Instant now) {
   SessionOutput output;
-  if (std::holds_alternative<Releasing>(task_) && look_) {
-    return output;  // The servers are about to confirm the removal of the ticket.
+  if (is_leaving_queue()) {
+    return output;
   }
   const bool was_held = holds(now);
-  // A lock is only handed to the head of the queue. The others need not write to the record, where
+  // A lock is only handed to the head of the queue. The others avoid writing to the record, where
   // thousands that give up together would compete with each other and with the holder.
-  const bool was_listed = listed_ != Listed::no && (!is_far_back() || view_.any_lists_me());
+  const auto slept_at =
+      is_far_back() && !view_.any_lists_me() ? std::optional(rank()) : std::nullopt;
   renewals_.end();  // first of all: from here on nobody may act under the lock
   storing_.reset();
   look_.reset();
@@ -252,22 +253,22 @@ SessionOutput Session::release(Instant now) {
     sticky_.reset();
   }
   conflicts_ = 0;
-  const AttemptId removal_attempt = side_attempt_;
-  const auto removal = place_.drop_ticket();
-  post(output, removal);
-  post(output, place_.leave());
-  if (!was_listed) {
+  const auto place = place_.saved();
+  const auto removal = place_.leave();
+  if (listed_ == Listed::no || (slept_at && !removal)) {
+    post(output, removal);
     task_ = Nothing{};
     output.events.emplace_back(Released{});
     return output;
   }
   if (removal) {
-    std::get<Releasing>(task_).removal = removal;
+    auto& releasing = std::get<Releasing>(task_);
+    releasing.removal.emplace(*removal, side_attempt_, setup_.servers);
+    releasing.place = place;
+    releasing.slept_at = slept_at;
+    send_removal(output, slept_at || is_passed_over(), now);
   }
-  if (removal && is_passed_over()) {
-    look_.emplace(removal_attempt, setup_.servers);
-    attempt_started_ = now.boot;
-  } else {
+  if (!look_) {
     start_release(output, now);
   }
   return output;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/paxos/choose.hpp"
 #include "protocol/record/quorum.hpp"
 #include "protocol/session/session.hpp"
 
@@ -20,6 +21,12 @@ constexpr Nanoseconds kSleepPerPosition = std::chrono::milliseconds(100);
 constexpr Nanoseconds kLongestSleep = std::chrono::seconds(20);
 // Without notifications, each group of this many positions adds one interval between polls.
 constexpr std::size_t kPositionsPerPoll = 4;
+
+// One write makes the removals of all waiters that have left final. A waiter that was far back
+// therefore pauses for up to a round trip for each position before it writes.
+constexpr Nanoseconds kShortestLeavingStep = std::chrono::milliseconds(1);
+constexpr Nanoseconds kLongestLeavingPause = std::chrono::milliseconds(200);
+constexpr std::uint32_t kLeavingPausesMax = 3;
 
 }  // namespace
 
@@ -124,6 +131,61 @@ void Session::sweep_queue(SessionOutput& output) {
       post(output, Post{.ticket = left, .remove = true});
     }
   }
+}
+
+bool Session::is_leaving_queue() const {
+  const auto* releasing = std::get_if<Releasing>(&task_);
+  return setup_.queues && releasing != nullptr && releasing->removal;
+}
+
+// With `awaits_replies`, on_ticket_withdrawn() follows.
+void Session::send_removal(SessionOutput& output, bool awaits_replies, Instant now) {
+  if (awaits_replies) {
+    look_.emplace(side_attempt_, setup_.servers);
+    attempt_started_ = now.boot;
+  }
+  post(output, std::get<Releasing>(task_).removal->post());
+}
+
+// The removal may have been lost together with the last attempt, so each attempt repeats it.
+void Session::continue_release(SessionOutput& output, Instant now) {
+  if (is_leaving_queue()) {
+    send_removal(output, std::get<Releasing>(task_).slept_at.has_value(), now);
+  }
+  if (!look_) {
+    start_release(output, now);
+  }
+}
+
+void Session::on_ticket_withdrawn(SessionOutput& output, Instant now) {
+  if (is_passed_over() || has_left_without_write()) {
+    task_ = Nothing{};
+    output.events.emplace_back(Released{});
+    return;
+  }
+  auto& releasing = std::get<Releasing>(task_);
+  const auto has_writer = [&](const std::optional<State>& state) {
+    return state && releasing.removal->is_overtaken_in(*state);
+  };
+  if (!releasing.slept_at || view_.any_lists_me() || may_write_late_ ||
+      releasing.checks >=
+          (std::ranges::any_of(view_.states(), has_writer) ? kLeavingPausesMax : 1)) {
+    start_release(output, now);
+    return;
+  }
+  ++releasing.checks;
+  const Nanoseconds longest =
+      std::min(kLongestLeavingPause, std::max(round_trip_, kShortestLeavingStep) *
+                                         static_cast<std::int64_t>(*releasing.slept_at));
+  pause(Nanoseconds(random_.below(static_cast<std::uint64_t>(longest.count()) + 1)), now);
+}
+
+// A delayed write to a compare-and-swap store could still add the ticket, until the key changes.
+bool Session::has_left_without_write() const {
+  const auto& releasing = std::get<Releasing>(task_);
+  const State* chosen = surely_chosen(view_.states());
+  return releasing.slept_at && !may_write_late_ && !view_.any_lists_me() && chosen != nullptr &&
+         releasing.removal->is_final_at(chosen->accepted);
 }
 
 Nanoseconds Session::delay_of_rank() const {

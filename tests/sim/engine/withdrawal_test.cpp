@@ -133,5 +133,52 @@ TEST_F(Withdrawal, WaitersForAFinishedJobNeitherGetTheLockNorWriteToIt) {
   EXPECT_EQ(sim.counts.of(Seen::accepts) - accepts, 2 * servers.size());
 }
 
+// Eight waiters fill the head of the queue, so the next one sleeps.
+class SleepingWaiter : public Withdrawal {
+ protected:
+  void SetUp() override {
+    while (ahead.size() < 8) {
+      ahead.push_back(&request(new_client(), options));
+      advance(20ms);
+    }
+    last = &request(new_client(), options);
+    advance(1s);
+  }
+
+  LeaseOptions options{.name = "job"};
+  LeaseRequest& holder = hold(options);
+  std::vector<LeaseRequest*> ahead;
+  LeaseRequest* last = nullptr;
+};
+
+TEST_F(SleepingWaiter, ItsWithdrawalIsPendingUntilAMajorityHasConfirmedIt) {
+  const auto engine = last->process.lease_source().engine;
+  cut_all(last->process, Direction::to_server);
+  last->stop.request_stop();
+  await(*last);
+  EXPECT_EQ(state_of(last->process), ReleaseState::awaited);
+  EXPECT_TRUE(engine->engine().pending_releases().has_waiters());
+  mend_all(last->process, Direction::to_server);
+  EXPECT_TRUE(advance_until([&] { return state_of(last->process) == ReleaseState::none; }, 1min));
+  EXPECT_FALSE(engine->engine().pending_releases().has_waiters());
+  EXPECT_EQ(servers[0]->queues().size(), 8U);
+}
+
+// The waiter does not learn that it has reached the head. The holder sees its ticket in a renewal,
+// and would use that list for a release without a prepare.
+TEST_F(SleepingWaiter, AHolderThatHasSeenItsTicketDoesNotHandItTheLock) {
+  last->process.pause();
+  for (LeaseRequest* waiter : ahead) {
+    waiter->process.kill();
+  }
+  const Nanoseconds before = holder.lease->elapsed();
+  ASSERT_TRUE(advance_until([&] { return holder.lease->elapsed() < before; }));
+  last->stop.request_stop();
+  last->process.resume();
+  await(*last);
+  EXPECT_TRUE(holder.lease->release(1s));
+  EXPECT_TRUE(record().is_free());
+}
+
 }  // namespace
 }  // namespace dexlock::sim::withdrawal_test

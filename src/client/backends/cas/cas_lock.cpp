@@ -102,8 +102,11 @@ void CasLock::spare_slow_store(Request& request) {
     return place_.client.slowness.endangers(terms.lease, known_ ? known_->lock.queue.size() : 0,
                                             place_.runtime.steady_now());
   };
+  // A client that removes an expired ticket sends a copy of it. An owner's later call, such as
+  // release-lock, also has another mailbox, but it sends a proposer ID of its own.
   const auto is_of_another = [&](const QueuedTicket& queued) {
     return queued.ticket.claim.client == post->ticket.claim.client &&
+           queued.ticket.proposer == post->ticket.proposer &&
            queued.mailbox != place_.client.mailbox;
   };
   skips_tickets_ = is_endangered(post->ticket.terms) ||
