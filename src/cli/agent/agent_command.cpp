@@ -75,7 +75,9 @@ class AgentLoop {
       }
       step(until);
     }
-    if (locks_.would_be_crash()) {
+    if (has_forked_) {
+      locks_.abandon_all();
+    } else if (locks_.would_be_crash()) {
       static_cast<void>(program_exits_soon());  // Its children get their new parent first.
       locks_.abandon_unfinished();
     }
@@ -119,8 +121,7 @@ class AgentLoop {
       over_ = input != POLLIN || !input_.read(take_);
     }
     if (waiting[3].revents != 0) {
-      leave_if_forked();
-      read_last_requests();
+      on_program_exit();
       over_ = true;
     }
     output_.write();
@@ -139,8 +140,7 @@ class AgentLoop {
 
   void leave_if_killed() {
     if (program_exits_soon()) {
-      leave_if_forked();
-      read_last_requests();
+      on_program_exit();
     }
   }
 
@@ -152,11 +152,13 @@ class AgentLoop {
   }
 
   // The program has ended. If its end of the input is still open, a process has it that the program
-  // forked, which may be at work under the locks: they are not given back, but run out.
-  static void leave_if_forked() {
+  // forked, which may be at work under the locks: they are not given back, but run out. Requests
+  // that are still waiting are withdrawn in either case.
+  void on_program_exit() {
     pollfd input{.fd = STDIN_FILENO, .events = hang_up_event(), .revents = 0};
-    if (::poll(&input, 1, 0) == 0) {
-      std::_Exit(static_cast<int>(ExitStatus::ok));
+    has_forked_ = ::poll(&input, 1, 0) == 0;
+    if (!has_forked_) {
+      read_last_requests();
     }
   }
 
@@ -188,6 +190,7 @@ class AgentLoop {
     take(number, line);
   };
   bool over_ = false;
+  bool has_forked_ = false;  // The program has exited, and a child of it has the input open.
 };
 
 }  // namespace
@@ -217,6 +220,7 @@ examples:
     AgentLoop loop(program);
     loop.run();
     if (!loop.end()) {
+      static_cast<void>(give_up_releases());
       std::_Exit(static_cast<int>(ExitStatus::not_held));  // threads are at work still
     }
   }

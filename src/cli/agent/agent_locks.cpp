@@ -246,11 +246,19 @@ void AgentLocks::abandon(AgentId id, std::function<void()> done) {
 }
 
 void AgentLocks::abandon_unfinished() {
-  const bool has_children = children_.any_running();
+  abandon_if([has_children = children_.any_running()](const Lock& lock) {
+    return lock.reports_exit && (has_children || lock.has_stop_timeout);
+  });
+}
+
+void AgentLocks::abandon_all() {
+  abandon_if([](const Lock&) { return true; });
+}
+
+void AgentLocks::abandon_if(const std::function<bool(const Lock&)>& may_be_in_use) {
   std::vector<AgentId> unfinished;
   for (const auto& [id, lock] : locks_) {
-    if (lock.lease && !lock.afterwards && lock.reports_exit &&
-        (has_children || lock.has_stop_timeout)) {
+    if (lock.lease && !lock.afterwards && may_be_in_use(lock)) {
       unfinished.push_back(id);
     }
   }

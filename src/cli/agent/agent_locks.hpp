@@ -48,6 +48,7 @@ class AgentLocks {
   [[nodiscard]] bool would_be_crash() const { return !exiting_ && guarded_ > 0; }
   // After a crash, this abandons the locks whose work may still be running.
   void abandon_unfinished();
+  void abandon_all();
 
   // Gives all back. It is done when nothing is left.
   void end();
@@ -108,6 +109,7 @@ class AgentLocks {
   // Calls `action` once no request uses the lease.
   void when_unused(AgentId id, std::function<void()> action);
   void abandon(AgentId id, std::function<void()> done);
+  void abandon_if(const std::function<bool(const Lock&)>& may_be_in_use);
   void look_later(AgentId id, const Lock& lock);
   void give_back(AgentId id, TimeLimit limit, std::function<void(const Result<void>&)> done);
   // Starts a request that uses a lease, and keeps the lease until the request has completed.
