@@ -51,6 +51,8 @@ void EtcdEffects::on_removed(std::string_view key, const std::string& value) {
     on_ticket(lock_named(name), value, true);
   } else if (kind == "mark") {
     lock_named(name).mark = 0;
+  } else if (kind == "lock") {
+    sim_.checkers.lock(std::string(name)).abandoned.on_record_removed();
   }
 }
 

@@ -1,9 +1,8 @@
-// Checks that, soon after the faults have ended, no lock belongs to a live client that does not
-// know it ("abandoned").
+// Checks that, soon after the faults have ended, no lock belongs to a client that has given it up
+// ("abandoned"). That client must be alive, or have exited with every release confirmed.
 //
 // A client cannot prevent a grant that comes after its own release has been chosen, through a
 // ticket that a server has kept or a fast request that was delayed. Such a grant is not reported.
-// Neither is a grant to a sleeping waiter, which by design only removes its ticket.
 //
 // Threads: none.
 #pragma once
@@ -20,7 +19,6 @@
 #include "protocol/record/record.hpp"
 #include "protocol/record/ticket.hpp"
 #include "sim/base/finding.hpp"
-#include "sim/judge/proposal_watch.hpp"
 
 namespace dexlock::sim {
 
@@ -31,28 +29,26 @@ class AbandonmentJudge {
   void on_request(const Ticket& asker);  // A client has sent a fast request.
   // A ticket is a new request only once, although a link may send it to a slow server much later.
   void on_ticket(const Ticket& ticket);
-  void on_reply(const Peer& peer, const SentRequest& sent, const State& state);
-  void on_removal(const Peer& peer, const Ticket& ticket);
   void on_chosen(const Ballot& ballot, const Record& value);
+  void on_record_removed() { has_record_ = false; }  // The latest chosen value is gone.
   // The user has canceled the request `who`, has seen it fail, or has released its lease.
-  void on_given_up(const std::string& who, std::function<bool()> is_alive, Nanoseconds now);
+  void on_given_up(const std::string& who, std::function<bool()> is_responsible, Nanoseconds now);
 
   // Reports a holder in `record` that was given up by the time `latest`.
   void check(const Record& record, Nanoseconds latest, Nanoseconds now);
 
  private:
   struct GivenUp {
-    std::function<bool()> is_alive;
+    std::function<bool()> is_responsible;
     Nanoseconds at;
   };
 
   Findings& findings_;
   std::map<ProposerId, ClientId> clients_;
   std::set<std::pair<ClientId, std::uint32_t>> tickets_;  // The number is the ticket's refresh.
-  // For each process and waiter, these servers have reported a position behind the head.
-  std::map<std::pair<std::uint64_t, ClientId>, std::set<std::size_t>> behind_head_;
   std::set<ClientId> withdrawn_;
   std::map<std::string, GivenUp> given_up_;
+  bool has_record_ = false;
 };
 
 }  // namespace dexlock::sim

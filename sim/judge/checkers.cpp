@@ -27,9 +27,8 @@ void RegisterCheckers::on_sent(const Peer& peer, const Request& request) {
     evictions.on_beat_sent(beat->token, beat->beat, peer.members, now);
   } else if (const auto* fast = std::get_if<Fast>(&request)) {
     lock_.abandoned.on_request(fast->asker);
-  } else if (const auto* post = std::get_if<Post>(&request)) {
-    post->remove ? lock_.abandoned.on_removal(peer, post->ticket)
-                 : lock_.abandoned.on_ticket(post->ticket);
+  } else if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
+    lock_.abandoned.on_ticket(post->ticket);
   } else if (const auto* accept = std::get_if<Accept>(&request); accept != nullptr && is_first) {
     queue.on_proposed(accept->ballot, accept->value, now);
   } else if (const auto* prepare = std::get_if<Prepare>(&request); prepare != nullptr && is_first) {
@@ -45,7 +44,6 @@ void RegisterCheckers::on_received(const Peer& peer, const SentRequest& sent,
                                    const Answer& answer) {
   evictions.on_boot_shown(answer.state.boot, all_.now());
   proposals_.on_received(peer, sent, answer, all_.now());
-  lock_.abandoned.on_reply(peer, sent, answer.state);
 }
 
 bool RegisterCheckers::on_vote(std::size_t member, const Ballot& ballot, const Record& value) {

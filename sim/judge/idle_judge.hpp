@@ -1,6 +1,6 @@
-// Judges that the lock is not idle while somebody waits for it ("idle"): where nothing fails and
-// nobody gives up, a lock that is given up is had by the next one within a moment. A longer gap
-// means that it was handed to somebody who does not take it.
+// Judges that the lock is not idle while somebody waits for it ("idle"): without faults, the next
+// waiter gets a released lock within a moment, even if others give up. A longer gap means that the
+// lock was handed to a client that does not take it.
 //
 // Threads: none.
 #pragma once

@@ -21,9 +21,6 @@ std::size_t add_member(std::uint32_t& members, const Peer& peer) {
 }  // namespace
 
 SentRequest SentRequest::of(const Request& request) {
-  if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
-    return {.waiter = post->ticket.claim.client};
-  }
   if (const auto* prepare = std::get_if<Prepare>(&request)) {
     return {.kind = Kind::prepare, .ballot = prepare->ballot};
   }

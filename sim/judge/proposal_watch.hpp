@@ -29,7 +29,6 @@ struct SentRequest {
   Kind kind = Kind::other;
   Ballot ballot{};
   OpId op{};
-  std::optional<ClientId> waiter{};  // This client has posted its ticket.
 
   [[nodiscard]] static SentRequest of(const Request& request);
 };

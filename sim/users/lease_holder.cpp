@@ -93,13 +93,30 @@ void LeaseHolder::on_outcome(Result<LeasePointer> outcome) {
 }
 
 void LeaseHolder::note_given_up() {
-  const auto is_alive = [weak = process_->weak_from_this()] {
+  const auto is_responsible = [weak = process_->weak_from_this(), clean = has_exited_cleanly_] {
     const auto process = weak.lock();
-    return process && process->alive();
+    return *clean || (process && process->alive());
   };
   for (const std::string& name : names_) {
-    sim_.checkers.lock(name).abandoned.on_given_up(who_, is_alive, sim_.now());
+    sim_.checkers.lock(name).abandoned.on_given_up(who_, is_responsible, sim_.now());
   }
+}
+
+void LeaseHolder::exit_normally() {
+  const auto process = std::exchange(process_, nullptr);
+  if (!process) {
+    return;
+  }
+  const auto exit_if_done =
+      [&exiting = *process, &pending = process->lease_source().engine->engine().pending_releases(),
+       clean = std::exchange(has_exited_cleanly_, std::make_shared<bool>(false))] {
+        if (exiting.alive() && pending.state() != PendingReleases::State::awaited) {
+          *clean = pending.state() == PendingReleases::State::none;
+          exiting.exit();
+        }
+      };
+  exit_if_done();
+  process->after_each_task.emplace_back(exit_if_done);
 }
 
 void LeaseHolder::release(bool job_done) {
@@ -207,6 +224,7 @@ void LeaseHolder::drop_lease() {
 }
 
 void LeaseHolder::on_killed() {
+  has_exited_cleanly_ = std::make_shared<bool>(false);
   withdrawal_.request_stop();
   is_requesting_ = false;
   drop_lease();

@@ -40,6 +40,8 @@ class LeaseHolder : public User {
   void request(LeaseRequest asked);
   // Releases the lease or withdraws the request.
   void release(bool job_done = false);
+  // Exits as a program does, which first waits for the withdrawal of its failed requests.
+  void exit_normally();
   void store_value();
   // Passes the outcome of the job to the lease, in the share of jobs that the scenario asks for.
   void note_outcome(int exit_status, bool succeeded);
@@ -79,6 +81,8 @@ class LeaseHolder : public User {
   std::vector<std::pair<std::string, ClientId>> clients_;
   Nanoseconds known_start_{};
   std::uint64_t hooked_process_ = 0;
+  // This becomes true when the current process exits without a pending release.
+  std::shared_ptr<bool> has_exited_cleanly_ = std::make_shared<bool>(false);
 };
 
 }  // namespace dexlock::sim

@@ -73,6 +73,9 @@ void LeaseUser::begin_asking() {
     } else {
       until_ = sim_.now() + patience;
     }
+  } else if (!sim_.healed && scenario.rests && chance(300'000)) {
+    // In a brief run, a turn takes a few round trips, so waiters give up at every position.
+    until_ = within(8 * scenario.delay_max * static_cast<std::int64_t>(scenario.clients));
   }
   if (sim_.planted(Plant::ticket_taken_for_grant)) {
     asked.options.on_wait = while_current([this](const Waiting& waiting) {
@@ -170,7 +173,7 @@ void LeaseUser::on_refused(const Error& error) {
 void LeaseUser::on_released() {
   end_work();
   if (!shared_ && (served_ || chance(sim_.scenario.exit_share))) {
-    exit_process();
+    exit_normally();
   }
   if (served_) {
     aim_ = Aim::done;

@@ -195,12 +195,11 @@ void World::run_faulty_phase() {
 }
 
 // Any waiter would evict the holder of an abandoned lock, so all users give up and stay away. A
-// store that has lost writes may bring back a holder whose release it had confirmed. The programs
-// of a brief run exit without waiting for a withdrawal, so they must not give up.
+// store that has lost writes may bring back a holder whose release it had confirmed.
 void World::run_resting_phase() {
   const Scenario& scenario = sim_.scenario;
-  if (!scenario.rests || scenario.brief || scenario.loses_records() ||
-      scenario.restore_every.count() != 0 || !std::ranges::all_of(users_, &User::can_rest)) {
+  if (!scenario.rests || scenario.loses_records() || scenario.restore_every.count() != 0 ||
+      !std::ranges::all_of(users_, &User::can_rest)) {
     return;
   }
   const Nanoseconds began = sim_.now();
@@ -211,9 +210,7 @@ void World::run_resting_phase() {
   const Nanoseconds end = given_up_by + kReconnecting + 2 * scenario.slow_max;
   while (!sim_.findings.first() && !sim_.ends_at && sim_.step(end)) {
   }
-  if (scenario.remove_every.count() == 0) {  // Nobody can release a record that etcd has lost.
-    sim_.checkers.check_abandoned(given_up_by);
-  }
+  sim_.checkers.check_abandoned(given_up_by);
   rested_ = sim_.now() - began;
 }
 
