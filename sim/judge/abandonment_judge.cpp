@@ -35,8 +35,7 @@ void AbandonmentJudge::check(const Record& record, Nanoseconds latest, Nanosecon
   for (const Holder& holder : record.holders) {
     const auto request = given_up_.find(holder.who);
     if (request != given_up_.end() && request->second.at <= latest &&
-        request->second.is_responsible() &&
-        (getenv("STRICT") || !withdrawn_.contains(holder.client))) {
+        request->second.is_responsible() && !withdrawn_.contains(holder.client)) {
       findings_.add(now, "abandoned",
                     holder.who + " gave up " +
                         std::to_string((now - request->second.at).count() / 1'000'000) +

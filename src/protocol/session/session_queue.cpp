@@ -23,8 +23,9 @@ constexpr Nanoseconds kLongestSleep = std::chrono::seconds(20);
 constexpr std::size_t kPositionsPerPoll = 4;
 
 // One write makes the removals of all waiters that have left final. A waiter that was far back
-// therefore pauses for up to a round trip for each position before it writes.
+// therefore pauses before it writes, and adds up to a round trip for each position.
 constexpr Nanoseconds kShortestLeavingStep = std::chrono::milliseconds(1);
+constexpr Nanoseconds kShortestLeavingPause = std::chrono::milliseconds(50);
 constexpr Nanoseconds kLongestLeavingPause = std::chrono::milliseconds(200);
 constexpr std::uint32_t kLeavingPausesMax = 3;
 
@@ -149,6 +150,10 @@ void Session::send_removal(SessionOutput& output, bool awaits_replies, Instant n
 
 // The removal may have been lost together with the last attempt, so each attempt repeats it.
 void Session::continue_release(SessionOutput& output, Instant now) {
+  if (is_leaving_queue() && has_left_without_write()) {  // A notification has shown the write.
+    on_ticket_withdrawn(output, now);
+    return;
+  }
   if (is_leaving_queue()) {
     send_removal(output, std::get<Releasing>(task_).slept_at.has_value(), now);
   }
@@ -177,7 +182,8 @@ void Session::on_ticket_withdrawn(SessionOutput& output, Instant now) {
   const Nanoseconds longest =
       std::min(kLongestLeavingPause, std::max(round_trip_, kShortestLeavingStep) *
                                          static_cast<std::int64_t>(*releasing.slept_at));
-  pause(Nanoseconds(random_.below(static_cast<std::uint64_t>(longest.count()) + 1)), now);
+  const Nanoseconds jitter(random_.below(static_cast<std::uint64_t>(longest.count()) + 1));
+  pause(kShortestLeavingPause + jitter, now);
 }
 
 // A delayed write to a compare-and-swap store could still add the ticket, until the key changes.

@@ -37,6 +37,16 @@ std::string holders_text(const Record& record) {
   return text;
 }
 
+bool removes_own_ticket(const Request& request, const StoredLock& lock,
+                        const std::string& mailbox) {
+  const auto* post = std::get_if<Post>(&request);
+  return post != nullptr && post->remove &&
+         std::ranges::any_of(lock.queue, [&](const QueuedTicket& queued) {
+           return queued.mailbox == mailbox &&
+                  queued.ticket.claim.client == post->ticket.claim.client;
+         });
+}
+
 CasCatalog::Use use_of(const Request& request) {
   if (asks_for_lease(request) || std::holds_alternative<Heartbeat>(request)) {
     return CasCatalog::Use::hold;
@@ -619,6 +629,10 @@ void CasLock::conclude(Plan&& plan) {
 
 void CasLock::retry() {
   const std::string tried = known_ ? known_->version : "";
+  const bool leaves_queue =
+      known_ && std::ranges::any_of(batch_, [this](const Asked& asked) {
+        return removes_own_ticket(asked.request, known_->lock, place_.client.mailbox);
+      });
   known_.reset();
   if (auto entry = place_.client.slow_renewals.extract(key_)) {
     CasClient::Renewal& rival = entry.mapped();
@@ -629,7 +643,8 @@ void CasLock::retry() {
   const auto changes_record = [](const Asked& asked) {
     return std::holds_alternative<Accept>(asked.request);
   };
-  if (conflicts_ < kRacesPerChange && std::ranges::any_of(batch_, changes_record)) {
+  if (conflicts_ < kRacesPerChange &&
+      (leaves_queue || std::ranges::any_of(batch_, changes_record))) {
     place_.catalog.allow_more_retries(batch_began_);
   }
   if (!place_.catalog.may_retry(batch_began_)) {
