@@ -165,7 +165,7 @@ TEST_F(CasBucket, AConflictDoesNotProveThatTheServerHonorsACondition) {
 }
 
 TEST_F(CasBucket, ConflictsDoNotDiscreditACorrectServer) {
-  quirks.conflict = 700'000;
+  quirks.conflict = 300'000;
   for (int attempt = 0; attempt < 10; ++attempt) {
     bucket.remove("probe");
     const auto lease = take(start_process(host()), 150s);

@@ -8,7 +8,7 @@
 namespace dexlock {
 
 // In the worst case, the outage begins just before a renewal is due. A renewal must then be
-// confirmed before the stop signal, so the time to reconnect and renew counts as part of the outage.
+// confirmed before the stop signal, so the outage includes the time to reconnect and renew.
 [[nodiscard]] constexpr Nanoseconds survivable_outage(const Terms& terms) {
   return stop_ladder(terms).signal_at - renewal_period(terms);
 }
