@@ -1,66 +1,59 @@
-# A waiter that gives up leaves the queue before it exits, or warns that it could not.
+# A process that gives up its request for a lock does not exit before the servers have confirmed that.
 
 bats_require_minimum_version 1.5.0
 load place.bash
-
-WARNING='did not confirm that the request was withdrawn, so it may still be in the queue'
+load served.bash
 
 setup() {
   place_setup
+  local port
+  port=$(free_port)
+  beside server "$FIXTURES/native" run "$PLACE/served" --listen "tcp://127.0.0.1:$port"
+  export DEXLOCK_SERVERS=tcp://127.0.0.1:$port
+  eventually dex-lock run job -- true
 }
 
 teardown() {
   place_teardown
 }
 
-has_waiters() { # LOCK COUNT
-  dex-lock show-lock "$1" | grep -q "waiting: $2\$"
+@test "an interrupted run waits until its request has been withdrawn" {
+  beside holder dex-lock run job -- sh -c 'echo started; exec sleep 600'
+  eventually grep -q started "$PLACE/holder.out"
+  beside waiter dex-lock run --verbose --timeout 300 job -- true
+  eventually grep -q 'waiting: ' "$PLACE/waiter.err"
+  kill -STOP "${PID[server]}"
+  kill -TERM "${PID[waiter]}"
+  run ! wait_for 2 test -s "$PLACE/waiter.status"
+  kill -CONT "${PID[server]}"
+  eventually test -s "$PLACE/waiter.status"
+  [ "$(<"$PLACE/waiter.status")" = 143 ]
+  run -1 grep warning "$PLACE/waiter.err"
 }
 
-@test "each kind of waiter warns if it cannot leave the queue, even from behind eight others" {
-  local name to
-  three_sockets
-  get-lock --owner first job 600
-  for name in 1 2 3 4 5 6 7 8; do
-    beside "ahead$name" dex-lock run job -- true
-  done
-  eventually has_waiters job 8
-  beside quiet dex-lock run --quiet job -- true
-  beside reserve dex-lock reserve --as key job
-  mkfifo requests
-  beside agent sh -c 'exec dex-lock agent <requests'
-  exec {to}<>requests
-  echo '{"id":1,"do":"acquire","name":"job"}' >&"$to"
-  eventually has_waiters job 11
-  kill -KILL "${PID[b]}" "${PID[c]}"
-  kill -TERM "${PID[quiet]}" "${PID[reserve]}"
-  exec {to}>&-
-  for name in quiet reserve agent; do
-    status_of "$name"
-    [ "$(grep -c 'request was withdrawn' "$name.err")" -eq 1 ]
-    grep "$WARNING" "$name.err"
-  done
+@test "the agent releases a lock that is granted after its request has timed out" {
+  mkfifo "$PLACE/requests"
+  beside agent sh -c 'exec dex-lock agent <"$0"' "$PLACE/requests"
+  exec {requests}<>"$PLACE/requests"
+  echo '{"id":1,"do":"acquire","name":"other","timeout_ms":300000}' >&"$requests"
+  eventually grep -q '"held"' "$PLACE/agent.out"
+  kill -STOP "${PID[server]}"
+  echo '{"id":2,"do":"acquire","name":"job","timeout_ms":300000,"wait_ms":3000}' >&"$requests"
+  eventually grep -q '"refused"' "$PLACE/agent.out"
+  exec {requests}>&-
+  kill -CONT "${PID[server]}"
+  eventually test -s "$PLACE/agent.status"
+  run -0 dex-lock run --try job -- sh -c 'echo $DEXLOCK_TOKEN'
+  [ "$output" = 3 ]
 }
 
-@test "the agent withdraws the requests of a program that leaves a child behind, but releases nothing" {
-  one_store
-  get-lock --owner first job 600
-  mkfifo requests
-  write_script program <<'END'
-dex-lock agent <requests >events &
-echo $! >agent.pid
-exec 3>requests
-echo '{"id":1,"do":"acquire","name":"held","timeout_ms":600000}' >&3
-echo '{"id":2,"do":"acquire","name":"job"}' >&3
-sleep 600 &
-until [ -e end ]; do sleep 0.05; done
-END
-  beside program program
-  eventually grep -q '"event":"held"' events
-  eventually has_waiters job 1
-  touch end
-  eventually sh -c '! kill -0 "$(cat agent.pid)" 2>/dev/null'
-  release-lock --owner first job
-  dex-lock run --try job -- true
-  run -124 dex-lock run --try held -- true
+@test "an interrupted get-lock releases the lock that it is granted" {
+  kill -STOP "${PID[server]}"
+  beside call get-lock --owner script job 600 0 60
+  eventually compgen -G "$DEXLOCK_STATE/state/owners/job/env-*"
+  kill -TERM "${PID[call]}"
+  kill -CONT "${PID[server]}"
+  [ "$(status_of call)" = 143 ]
+  run -0 dex-lock run --try job -- sh -c 'echo $DEXLOCK_TOKEN'
+  [ "$output" = 3 ]
 }
