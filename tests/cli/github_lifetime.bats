@@ -216,6 +216,7 @@ start_renewed_job() {
 @test "a job that has lost its lock prints why the renewals were refused" {
   start_renewed_job
   write_script dex-lock <<<'[ "$1" != reserve ] || { echo "the key is disabled" >&2; exit 77; }; exec "$DEXLOCK_BIN/dex-lock" "$@"'
+  dex-lock run --wait "$PATIENCE" staging -- true
   eventually grep -qsr '"lost":true' job-one/temp
   run -1 step one post
   [[ $output == *'the key is disabled'* ]]

@@ -1,5 +1,5 @@
 # Checks the workflows of docs/recipes.md with actionlint, and runs them with act.
-# shellcheck disable=SC2016
+# shellcheck disable=SC2016,SC2154
 
 bats_require_minimum_version 1.5.0
 load ci_services.bash
