@@ -75,12 +75,13 @@ bool is_undecided_by_reserve(const Record& record) {
 
 std::string_view stamp_in(std::string_view note) { return note.substr(note.rfind(' ') + 1); }
 
-// Returns the key's reservation if it has a rival's stamp, whatever its end time is.
+// Returns the key's reservation if it has a rival's stamp, whatever its end time is. An older
+// program reserves without a note first, and adds its stamp in a second call.
 const Reservation* stamped_by_rival(const Record& record, const Reservation& wanted,
                                     const std::string& prefix) {
   const auto stored = std::ranges::find(record.reservations, wanted.key, &Reservation::key);
   const bool is_rival = !prefix.empty() && stored != record.reservations.end() &&
-                        stamp_in(stored->note).starts_with(prefix) &&
+                        (stored->note.empty() || stamp_in(stored->note).starts_with(prefix)) &&
                         stamp_in(stored->note) != stamp_in(wanted.note);
   return is_rival ? &*stored : nullptr;
 }

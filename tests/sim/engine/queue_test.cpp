@@ -178,7 +178,8 @@ TEST_F(LongQueue, ManyWaitersGiveUpTogetherWithoutDelayingTheOthers) {
   advance(1s);
   EXPECT_EQ(std::ranges::count_if(waiters, [](auto* one) { return one->error.has_value(); }), 300);
   EXPECT_EQ(servers[0]->queues().size(), 2U);
-  EXPECT_LT(messages() - before, 300U * 20);
+  // Each waiter needs one more round of messages to see that no handover to it can still succeed.
+  EXPECT_LT(messages() - before, 300U * (20 + 2 * servers.size()));
   waiters.erase(waiters.begin() + 1, waiters.end() - 1);
   EXPECT_THAT(serve_all(), IsBetween(0ms, 50ms));
 }

@@ -157,6 +157,15 @@ TEST_F(Renewed, NoClockTakesItWhileItIsRenewed) {
   EXPECT_EQ(record().reservations.at(0).since, since);
 }
 
+TEST_F(Renewed, AStartYieldsToAnOlderProgramThatHasNotAddedItsStampYet) {
+  start_reserve({.key = "key", .duration = 1min}, {}, 0s);
+  advance(1s);
+  ReserveCall& second = start_reserve({.key = "key", .duration = 1min, .note = "run start-2"},
+                                      {.rival_stamp = "start-"}, 0s);
+  advance(1s);
+  EXPECT_EQ(second.error(), Errc::held_by_other);
+}
+
 TEST_F(Renewed, AWaiterTakesOverFromADeadRunnerWhateverTheClocksShow) {
   for (const auto& [owner, waiter] :
        {std::pair(0h, 0h), {5h, 0h}, {-5h, 0h}, {0h, -5h}, {0h, 5h}}) {
