@@ -41,6 +41,18 @@ token_of_run() {
   [ "$(with_new token_of_run)" = 4 ]
 }
 
+@test "a reservation cannot be ended while the lock is moving, and can be afterward" {
+  dex-lock reserve job --as deploy
+  DEXLOCK_AS=deploy get-lock --owner me job 60
+  run ! dex-lock migrate --to new job
+  run -78 with_new dex-lock unreserve job --as deploy
+  [[ $output == *"repeat the command on the new lock servers when dex-lock migrate has finished"* ]]
+  release-lock --owner me job
+  dex-lock migrate --to new job
+  with_new dex-lock unreserve job --as deploy
+  with_new dex-lock run --try job -- true
+}
+
 @test "who waits on the old servers is told where it is, and does not wait for ever" {
   get-lock --owner me job 60
   beside waiter dex-lock run job -- touch ran

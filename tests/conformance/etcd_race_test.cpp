@@ -148,7 +148,7 @@ class TokenWorker {
 
   EtcdClient client_;
   std::uint32_t me_;
-  std::uint32_t round_ = 0;
+  std::uint64_t round_ = 0;
 };
 
 TEST_F(EtcdRaces, NoTokenComesTwiceWhenAnIdleRecordEndsAsNewcomersCome) {

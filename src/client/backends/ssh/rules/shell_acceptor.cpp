@@ -331,10 +331,10 @@ ShellAcceptor::Output ShellAcceptor::on_trouble(std::string_view reason) {
         "the group's servers have changed since this client connected; run the command again");
   }
   if (word == "worn") {
-    return fault(
-        FaultKind::refused,
-        "this lock has been changed two billion times, and the server's shell cannot "
-        "count higher; run dex-lock reconfigure with the list unchanged to reset the count");
+    return fault(FaultKind::refused,
+                 "this lock has been changed two billion times, and the server's shell cannot "
+                 "count higher; make its sh a shell with 64-bit arithmetic, such as dash, or "
+                 "replace the server with dex-lock reconfigure");
   }
   if (word == "gone") {
     return fault(FaultKind::not_member, "its store was removed or replaced");
