@@ -109,6 +109,25 @@ TEST_F(CasWaiters, AShortQueueKeepsItsOrderOnADistantStore) {
   }
 }
 
+TEST_F(CasWaiters, AWithdrawalThatKeepsLosingRacesDelaysTheExit) {
+  request(10min);
+  Process& process = start_process(sim.add_host({"postgresql://app@db/app?max_timeout=1h"}));
+  std::stop_source stop;
+  process.lease_source().start_acquire({.name = "a"}, {}, stop.get_token(), [](auto) {});
+  advance(1s);
+  sim.network.added_round_trip = 80ms;
+  for (auto at = 0ms; at < 40s; at += 50ms) {
+    sim.after(at, [this] { rewrite([](auto&) {}); });
+  }
+  stop.request_stop();
+  const auto& pending = process.lease_source().engine->engine().pending_releases();
+  ASSERT_TRUE(
+      advance_until([&] { return pending.state() == PendingReleases::State::awaited; }, 1min));
+  ASSERT_TRUE(advance_until([&] { return pending.state() != PendingReleases::State::awaited; }));
+  EXPECT_FALSE(pending.has_waiters());
+  EXPECT_TRUE(parse_stored_lock(server.read("lock/a").text).value().queue.empty());
+}
+
 // Each call of a script is a process of its own, so release-lock removes the ticket of another one.
 class CasScript : public CasWaiters {
  protected:

@@ -15,6 +15,42 @@ constexpr std::chrono::seconds kWithdrawalLimit{4};
 // With a shorter limit, a silent connection cannot be distinguished from a brief delay.
 constexpr std::chrono::milliseconds kShortestHurriedRelease{5'000};
 
+// Waiters that leave an external store together all rewrite one key, and only one succeeds at a time.
+constexpr std::chrono::seconds kContendedWithdrawalLimit{60};
+constexpr std::chrono::milliseconds kContentionRecheck{1'000};
+
+// Decides how long an exit waits for a withdrawal. A store that reports lost races is healthy, so
+// that error extends the wait instead of ending it.
+class WithdrawalDeadline {
+ public:
+  WithdrawalDeadline(const Cluster& cluster, const std::string& name,
+                     std::chrono::milliseconds timeout)
+      : cluster_(cluster),
+        name_(name),
+        usual_(cluster, name, {kWithdrawalLimit, 2 * timeout}, tolerated_silence(timeout)),
+        contended_end_(cluster.runtime().steady_now() + kContendedWithdrawalLimit) {}
+
+  // Returns the time after which to call this again, or zero if the deadline has passed.
+  std::chrono::milliseconds operator()() {
+    const Fault* fault = cluster_.servers()[0].requests.fault_of(name_);
+    if (fault != nullptr) {
+      is_contended_ =
+          fault->kind == FaultKind::busy && cluster_.servers().capabilities(0).times_its_calls;
+    }
+    const bool is_extended = is_contended_ && cluster_.runtime().steady_now() < contended_end_ &&
+                             !is_quorum_hopeless(cluster_, name_);
+    return std::max(usual_.next_check(),
+                    is_extended ? kContentionRecheck : std::chrono::milliseconds(0));
+  }
+
+ private:
+  const Cluster& cluster_;
+  std::string name_;
+  OperationDeadline usual_;
+  SteadyTime contended_end_;
+  bool is_contended_ = false;
+};
+
 // Only the holder adds keys, so the newest record it has seen shows what its release will drop.
 std::size_t keys_dropped_by(const Session& session, const std::string& key) {
   const bool has_states =
@@ -106,10 +142,8 @@ void LeaseRelease::close(std::unique_ptr<LockDriver>& driver) {
     }
     // A holder has already waited for as long as it chose to, so only a withdrawal delays an exit.
     if (!request_.granted) {
-      const auto timeout = request_.options.timeout;
-      OperationDeadline deadline(request_.cluster, request_.name(), {kWithdrawalLimit, 2 * timeout},
-                                 tolerated_silence(timeout));
-      release.time_left = [deadline]() mutable { return deadline.next_check(); };
+      release.time_left =
+          WithdrawalDeadline(request_.cluster, request_.name(), request_.options.timeout);
     }
     request_.engine.pending_releases().add(std::move(release));
   }
