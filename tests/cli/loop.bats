@@ -80,17 +80,27 @@ example() {
   eventually grep -q 'lost: the lock was taken away' loop.err
 }
 
+@test "the import script of the manual rebuilds the index under the same token with a longer timeout" {
+  echo 'dex-lock show --json import >batch.json; exit 1' | write_script import_a_batch
+  echo 'dex-lock show --json import >rebuild.json' | write_script rebuild_the_index
+  example 2 | write_script import
+  import
+  grep -q '"token":1,.*"timeout_ms":15000' batch.json
+  grep -q '"token":1,.*"timeout_ms":3600000' rebuild.json
+  get-lock import
+}
+
 @test "the start and stop scripts of the manual hold the lock and release it; so does its line for cron" {
   echo 'echo started >>journal' | write_script start_web
   echo 'echo stopped >>journal' | write_script stop_web
   echo 'echo made >>journal' | write_script make_report
-  example 2 | write_script start
-  example 3 | write_script stop
+  example 3 | write_script start
+  example 4 | write_script stop
   start
   run -1 get-lock web
   stop
   get-lock web
-  bash -c "$(example 4)"
+  bash -c "$(example 5)"
   get-lock report
   [ "$(tr '\n' ' ' <journal)" = "started stopped made " ]
 }
