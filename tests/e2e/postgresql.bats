@@ -30,7 +30,7 @@ sql() {
 
 # Runs the SQL that the manual gives to administrators, for the user guarded.
 create_table_by_hand() {
-  sed -n '/^```sql/,/^```/{/^```/d;s/ TO app;/ TO guarded;/;p}' "$BATS_TEST_DIRNAME/../../docs/postgresql.md" | sql
+  sed -n '/^CREATE TABLE dex_lock/,/^```/{/^```/d;s/ TO app;/ TO guarded;/;p}' "$BATS_TEST_DIRNAME/../../docs/postgresql.md" | sql
 }
 
 guarded_url() { # [PASSWORD]

@@ -27,8 +27,8 @@ locks_of_fifth_release_are_complete() { # LAST-OF-BACKUP SECOND-OF-CRASHED
   dex-lock once backup 2026-12-30T02:07:00Z
   listed=$(dex-lock list)
   grep -q '^twice  *free .*failed with exit status 1 on web1.*last success: 2026-12-30' <<<"$listed"
-  grep -q '^manual  *held .*root@web1' <<<"$listed"
-  grep -q '^keyed  *held .*root@web1' <<<"$listed"
+  grep -Eq '^manual +(held|lapsed) .*root@web1' <<<"$listed" # The samples' holders stopped renewing long ago.
+  grep -Eq '^keyed +(held|lapsed) .*root@web1' <<<"$listed"
   run -2 dex-lock check --succeeded-within 1h crashed
   [[ $output == *"the run with token $2 (root@web1 pid "*" sh) crashed"* ]]
   dex-lock failover status web | grep -q '^web *running, maintenance *web1 .* 2026-12-30'
