@@ -221,7 +221,7 @@ clean() {
 
 # Moves the pointer from $old to $1, whose content is $2: the rename decides.  Some shells count with only 32 bits.
 swap() {
-  test "$version" -lt 1999999999 || (test $((65536 * 65536)) = 4294967296 && test 4294967296 -gt 1) ||
+  test "$version" -lt 1999999999 || test "$(test 4294967296 -gt 1 && echo $((65536 * 65536)))" = 4294967296 ||
     { test "$content" = "$2" || rm -f "$lock/c.$2"; answer='! worn'; return; }
   if mv -f "$lock/p.$old" "$lock/p.$1"; then pointer=$1 version=${1%%.*} content=$2
   else look; fi                               # NFS may deny what it did
