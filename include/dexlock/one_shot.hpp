@@ -63,7 +63,7 @@ struct GetOutcome {
 // lock in another way than it asks for), bad_config, no_quorum (and what is held can no longer be
 // relied on), io.
 //
-// A renewal raises the hold's timeout and stop timeout to those in `options`, and never lowers them.
+// A renewal raises the hold's timeout and stop timeout to those in `options`. It never lowers them.
 // If a majority does not confirm the longer times, `held` is false, and the reason is also a
 // warning. The hold then keeps its token and its earlier deadline.
 DEXLOCK_API [[nodiscard]] Result<GetOutcome> get_lock(const OneShotOptions& options,

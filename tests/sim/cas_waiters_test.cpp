@@ -186,7 +186,7 @@ TEST_F(CasScript, ASecondReleaseLockLeavesTheQueueIfTheFirstHasFailed) {
   EXPECT_EQ(queued(), 0U);
 }
 
-// The parameters are the round trip in milliseconds, and the number of waiters that give up at once.
+// The parameters are the round trip in milliseconds, and how many waiters give up together.
 class LeavingCasWaiters : public CasWaiters,
                           public testing::WithParamInterface<std::pair<int, std::size_t>> {};
 

@@ -220,7 +220,7 @@ inline Record largest_record() {
 
 inline Ballot largest_ballot() {
   const auto most = static_cast<std::uint32_t>(kSmallNumberMax);
-  return Ballot{most, most, {most, most}, 1};
+  return Ballot{most, kRoundMax, {most, most}, 1};
 }
 
 }  // namespace dexlock

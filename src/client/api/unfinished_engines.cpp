@@ -48,7 +48,7 @@ struct UnfinishedEngines {
   }
 };
 
-// A waiter gets as long as its engine allows for slow servers, unless that engine's loop is stalled.
+// A waiter gets as long as its engine allows for slow servers, unless its loop is stalled.
 void wait_for_releases_at_exit() {
   const auto has_responded = std::make_shared<std::atomic<bool>>(false);
   do {

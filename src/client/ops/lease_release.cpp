@@ -15,7 +15,7 @@ constexpr std::chrono::seconds kWithdrawalLimit{4};
 // With a shorter limit, a silent connection cannot be distinguished from a brief delay.
 constexpr std::chrono::milliseconds kShortestHurriedRelease{5'000};
 
-// Waiters that leave an external store together all rewrite one key, and only one succeeds at a time.
+// Waiters that leave an external store together rewrite one key, and succeed one at a time.
 constexpr std::chrono::seconds kContendedWithdrawalLimit{60};
 constexpr std::chrono::milliseconds kContentionRecheck{1'000};
 

@@ -52,7 +52,7 @@ void mark_with_key(Holder& holder, std::string_view key);
 // Adds `wanted`, which requires that `token` holds the lock with the same claim, or extends the
 // reservation that has its key and claim. A reservation is never shortened, and keeps its note
 // unless `wanted` has one. A renewal in `wanted` needs only its length. Declines with not_held,
-// no_room, too_new, held if the key has another claim, or gate_closed if the lock is being migrated.
+// no_room, too_new, held if the key has another claim, or gate_closed during a migration.
 [[nodiscard]] Change reserve(const Record& base, Reservation wanted,
                              std::optional<FencingToken> token, const ReleaseSpec& spec);
 

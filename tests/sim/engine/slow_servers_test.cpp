@@ -101,7 +101,7 @@ TEST_F(SlowServers, AWaiterHasTimeToClaimAHandover) {
   EXPECT_EQ(second.lease->token(), token + 1);  // A missed handover would have used up a token.
 }
 
-// Each unanswered call lets the next one assume slower servers, although they were only unreachable.
+// Each unanswered call lets the next one assume slower servers, although they were unreachable.
 TEST_F(SlowServers, AReleaseAfterAnOutageRepeatsALostRequestWithinHalfAMinute) {
   sim.scenario.ordered = sim.scenario.text =
       false;  // A message can get lost on an open connection.
