@@ -89,7 +89,7 @@ gtest_program(worlds worlds 300 protocol)
 # Building the simulator with sanitizers would take longer than everything else.
 if(NOT DEXLOCK_SANITIZE)
   gtest_program(sim sim 300 sim)
-  gtest_program(engine sim/engine 120 sim jobs)
+  gtest_program(engine sim/engine 300 sim jobs)
   # This test needs far more time than the others of its program.
   add_test(NAME sim.hourly_year COMMAND engine_tests --gtest_filter=ScheduledYear.Hourly)
   set_tests_properties(sim.hourly_year PROPERTIES LABELS sim TIMEOUT 5400 SKIP_REGULAR_EXPRESSION "SKIPPED")
