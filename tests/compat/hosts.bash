@@ -192,7 +192,8 @@ judge() {
     }
     $2 == "start" { at = $1; starts++ }
     $2 == "stop" || $2 == "gone" { if ($1 == at) { before = at; at = ""; released = 0 } }
-    $2 == "released" { if ($1 == before) released = 1 }
+    # The next monitor may start before the release has returned. A host that is cut off cannot release the lock.
+    $2 == "release" && !cut[$1] { if ($1 == before) released = 1 }
     END {
       if (starts == 0) { print "judge: nobody ever was at work" > "/dev/stderr"; bad = 1 }
       exit bad

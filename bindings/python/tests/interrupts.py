@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dis
-import gc
 import os
 import queue
 import signal
@@ -52,7 +51,10 @@ def _context(frame: Optional[FrameType]) -> Optional[int]:
 
 
 class Interrupter:
-    """Raises `kind` at the first step that is not in `visited`, and again `second` function calls later."""
+    """Raises `kind` at the first step that is not in `visited`, and again `second` function calls later.
+
+    The caller must disable the garbage collector, which would run the finalizers of unrelated objects.
+    """
 
     def __init__(self, kind: Type[BaseException], visited: Dict[object, None], second: Optional[int] = None) -> None:
         self.raised: List[BaseException] = []  # The tracebacks stay alive, as they do in a program that logs them.
@@ -63,7 +65,6 @@ class Interrupter:
         self._second = second
 
     def start(self) -> None:
-        gc.disable()  # It would run the finalizers of unrelated objects.
         signal.signal(signal.SIGUSR1, self._handle)
         sys._getframe().f_trace_opcodes = True  # Python 3.12 needs this before settrace().
         sys.settrace(self._on_call)
@@ -72,7 +73,6 @@ class Interrupter:
         sys.settrace(None)
         sys.setprofile(None)
         signal.signal(signal.SIGUSR1, self._old_handler)
-        gc.enable()
 
     def _handle(self, number: int, frame: Optional[FrameType]) -> None:
         self.raised.append(self._kind("interrupted"))

@@ -86,6 +86,11 @@ class InterruptTest(PlaceTest):
         caught.__enter__()
         self.addCleanup(caught.__exit__, None, None, None)
         warnings.filterwarnings("ignore", "coroutine .* was never awaited")
+        # An interrupt can leave a coroutine that was never awaited. If the collector finds it in the constructor of a
+        # named tuple, which has no builtins, Python's own warning fails. The garbage is therefore collected at the end.
+        gc.disable()
+        self.addCleanup(gc.enable)
+        self.addCleanup(gc.collect)
 
     def start_server(self, words: List[str]) -> None:
         """The server must not be a child of this process, or an interrupted block would leave its lock to expire."""
