@@ -301,6 +301,10 @@ class LineSocket::Impl final : public SocketStream::User {
   }
 
   void on_written(const error_code& ec) override {
+    // A server that rejects a certificate sends its reason first, which the pending read receives.
+    if (is_end(ec) && secure_ && !is_adopted_ && !held_) {
+      return;
+    }
     if (ec) {
       end(is_end(ec) ? std::nullopt : std::optional(Error{Errc::io, ec.message()}));
       return;

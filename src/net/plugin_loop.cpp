@@ -26,6 +26,12 @@ using boost::system::error_code;
 
 constexpr std::size_t kWireChunk = std::size_t{16} << 10U;
 
+// The peer may have sent its reason before it closed the connection, as a TLS server does when it
+// rejects a certificate. That data can still be read after a write has failed.
+bool is_closed_by_peer(const error_code& ec) {
+  return ec == asio::error::broken_pipe || ec == asio::error::connection_reset;
+}
+
 // Kept alive by its pending operations.
 class WireConnection : public std::enable_shared_from_this<WireConnection> {
  public:
@@ -100,7 +106,9 @@ class WireConnection : public std::enable_shared_from_this<WireConnection> {
     asio::async_write(socket_, asio::buffer(sending_),
                       [self = shared_from_this()](const error_code& ec, std::size_t) {
                         self->sending_ = std::exchange(self->queued_, {});
-                        if (ec) {
+                        if (is_closed_by_peer(ec)) {
+                          self->sending_.clear();  // The pending read reports the end.
+                        } else if (ec) {
                           self->end("the connection was closed: " + ec.message());
                         } else if (!self->ended_ && !self->sending_.empty()) {
                           self->send_rest();

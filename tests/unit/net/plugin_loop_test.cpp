@@ -3,8 +3,11 @@
 #include <gtest/gtest.h>
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <chrono>
 #include <memory>
+#include <string>
+#include <string_view>
 
 #include "os/platform/events.hpp"
 
@@ -49,6 +52,29 @@ TEST_F(PluginWatchTest, ADestroyedWatchDoesNotCallItsHandler) {
   watch.reset();
   run_one();
   EXPECT_EQ(reads, 0);
+}
+
+TEST(PluginWire, ReceivesTheLastBytesOfAPeerEvenIfAWriteFailsFirst) {
+  using boost::asio::ip::tcp;
+  boost::asio::io_context context;
+  tcp::acceptor server(context, {boost::asio::ip::address_v4::loopback(), 0});
+  const auto loop = make_plugin_loop(context);
+  std::unique_ptr<PluginWire> wire;
+  std::string events;
+  const auto reject_and_write = [&] {
+    tcp::socket peer = server.accept();
+    peer.send(boost::asio::buffer(std::string_view("rejected")));
+    peer.set_option(tcp::socket::linger(true, 0));
+    peer.close();
+    wire->send("request");
+  };
+  wire = loop->connect("127.0.0.1", std::to_string(server.local_endpoint().port()),
+                       {.on_open = reject_and_write,
+                        .on_bytes = [&](std::string_view bytes) { events += bytes; },
+                        .on_end = [&](const std::string&) { events += ", end"; }});
+  while (!events.ends_with("end") && context.run_one_for(kLimit) > 0) {
+  }
+  EXPECT_EQ(events, "rejected, end");
 }
 
 }  // namespace
