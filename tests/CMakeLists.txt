@@ -28,7 +28,7 @@ function(gtest_program name directory seconds)
   gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    TEST_FILTER -*/kubernetes:*/s3:ScheduledYear.Hourly
+    TEST_FILTER -*/kubernetes:*/s3:ScheduledYear.Hourly:ScheduledYear.EveryFiveMinutes
     PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
@@ -90,9 +90,11 @@ gtest_program(worlds worlds 300 protocol)
 if(NOT DEXLOCK_SANITIZE)
   gtest_program(sim sim 300 sim)
   gtest_program(engine sim/engine 300 sim jobs)
-  # This test needs far more time than the others of its program.
+  # These tests need far more time than the others of their program.
   add_test(NAME sim.hourly_year COMMAND engine_tests --gtest_filter=ScheduledYear.Hourly)
-  set_tests_properties(sim.hourly_year PROPERTIES LABELS sim TIMEOUT 5400 SKIP_REGULAR_EXPRESSION "SKIPPED")
+  add_test(NAME sim.five_minute_year COMMAND engine_tests --gtest_filter=ScheduledYear.EveryFiveMinutes)
+  set_tests_properties(sim.hourly_year sim.five_minute_year PROPERTIES
+    LABELS sim TIMEOUT 5400 SKIP_REGULAR_EXPRESSION "SKIPPED")
 endif()
 gtest_program(conformance conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)

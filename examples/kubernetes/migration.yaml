@@ -1,5 +1,5 @@
-# One replica migrates the database for each version. The others wait for it, and then start without migrating. If the
-# migration fails, the next replica tries again. The image must contain dex-lock. Apply role.yaml first.
+# The replicas take turns to run the migration tool, which finds nothing to do after the first has succeeded. The lock has
+# no --once key, because that would skip a restored database. The image must contain dex-lock. Apply role.yaml first.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -16,12 +16,10 @@ spec:
       initContainers:
         - name: migrate
           image: my-app:1.4.2
-          command: [dex-lock, run, --once, $(VERSION), migrate, --, ./migrate.sh]
+          command: [dex-lock, run, migrate, --, ./migrate.sh]
           env:
             - name: DEXLOCK_SERVERS
               value: kubernetes://
-            - name: VERSION
-              value: 1.4.2
       containers:
         - name: app
           image: my-app:1.4.2

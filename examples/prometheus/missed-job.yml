@@ -1,5 +1,5 @@
-# Alerts for each job that uses `dex-lock run --schedule` and is late, and also if no scheduled job is visible at all.
-# docs/monitoring.md explains how to collect the metric.
+# Alerts for each job that uses `dex-lock run --schedule` and is late or has missed a run, and also if no scheduled job is
+# visible at all. docs/monitoring.md explains how to collect the metrics.
 groups:
   - name: dex-lock-jobs
     rules:
@@ -9,4 +9,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ if $labels.lock }}{{ $labels.lock }} is late{{ else }}No scheduled job is visible{{ end }}"
-          description: "Run dex-lock check --all for details."
+          # The verdict is not a label of the alert, because each change of the host would restart the alert.
+          description: &verdict >-
+            {{ with printf "dexlock_job_verdict{lock=%q}" $labels.lock | query }}{{ with (first .).Labels }}Verdict:
+            {{ .verdict }}{{ with .host }}, host {{ . }}{{ end }}{{ with .exit_status }}, exit status {{ . }}{{ end }}.
+            {{ end }}{{ end }}Run dex-lock check --all for details.
+      - alert: DexLockJobMissedRun
+        expr: max by (lock) (dexlock_job_missed_runs) > 0 unless on (lock) ALERTS{alertname="DexLockJobLate",alertstate="firing"}
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.lock }} has missed a run"
+          description: *verdict

@@ -58,6 +58,8 @@ inline constexpr std::array kExitStatuses{
     ExitStatusText{ExitStatus::not_held, "ask", "the lock is still held"},
     ExitStatusText{ExitStatus::not_held, "health",
                    "the lock server is unhealthy or does not respond"},
+    ExitStatusText{ExitStatus::not_held, "check",
+                   "with --warnings: a run was missed or takes too long, or a lock server is down"},
     ExitStatusText{ExitStatus::overdue, "check", "the job is overdue, or has never succeeded"},
     ExitStatusText{ExitStatus::unknown, "check",
                    "the state of the job is unknown, because of an outage or any other error"},

@@ -6,7 +6,9 @@
 #include <chrono>
 #include <optional>
 
+#include "base/quoted_text.hpp"
 #include "cli/args/parse.hpp"
+#include "cli/jobs/schedule_warnings.hpp"
 #include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
@@ -18,6 +20,7 @@
 #include "dexlock/job.hpp"
 #include "dexlock/value.hpp"
 #include "os/moment_text.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -101,6 +104,38 @@ int reset_and_report(const std::string& name, const std::string& key) {
   return kOk;
 }
 
+int store_and_report_schedule(const std::string& name, const std::string& text) {
+  const auto schedule = Schedule::parse(text);
+  if (!schedule) {
+    return usage_error("once: --schedule " + quoted_text(text) + ": " + schedule.error().text);
+  }
+  const DueTime now = whole_seconds(wall_time());
+  for (const std::string& warning : schedule_warnings(*schedule, now)) {
+    complain(warning);
+  }
+  if (const auto warning = kubernetes_schedule_warning(*schedule)) {
+    complain(*warning);
+  }
+  const StoredSchedule wanted = schedule->stored(now + std::chrono::seconds(1));
+  const auto is_equivalent = [&](const StoredSchedule& stored) {
+    return schedule->is_equivalent_to(stored, now);
+  };
+  const auto outcome = store_job_schedule(name, {.schedule = wanted,
+                                                 .since_if_replaced = wanted.since,
+                                                 .is_equivalent = is_equivalent,
+                                                 .keeps_grace = true});
+  if (!outcome) {
+    return failed_or_unavailable(outcome.error());
+  }
+  const auto& before = outcome->before.schedule;
+  const std::string change = !outcome->has_changed_times ? "already has the schedule"
+                             : before ? "changed the schedule from '" + before->text() + "' to"
+                                      : "stored the schedule";
+  complain(fmt::format("lock {}: {} '{}'; next due {}", name, change, wanted.text(),
+                       schedule->moment_text(schedule->next_after(now), now)));
+  return kOk;
+}
+
 }  // namespace
 
 int once_command(std::span<const std::string> words) {
@@ -108,7 +143,7 @@ int once_command(std::span<const std::string> words) {
       "Lists the jobs that `dex-lock run --once` or `--schedule` has completed under the lock "
       "NAME. A lock stores "
       "at least 256 keys, with details for the latest 16. If you pass KEY, the exit status is 0 if "
-      "that job is done and 1 otherwise.",
+      "that job is done and 1 otherwise. This command also stores and removes a job's schedule.",
       "dex-lock once");
   app.group("Hold a lock");
   app.footer(R"(examples:
@@ -116,6 +151,8 @@ int once_command(std::span<const std::string> words) {
   dex-lock once nightly
   # allow today's job to run again
   dex-lock once nightly $(date +%F) --reset
+  # store or change a schedule without running the job
+  dex-lock once backup --schedule '7 3 * * *'
   # retire a scheduled job, so that it is no longer reported as late
   dex-lock once backup --reset
 )");
@@ -128,9 +165,20 @@ int once_command(std::span<const std::string> words) {
   auto* reset_flag = app.add_flag(
       "--reset", reset,
       "allow the job to run again; without KEY, reset all jobs and remove the schedule");
-  app.add_flag("--json", json, "print one line of JSON")->excludes(reset_flag);
+  auto* json_flag = app.add_flag("--json", json, "print one line of JSON")->excludes(reset_flag);
+  std::optional<std::string> schedule;
+  app.add_option("--schedule", schedule,
+                 "store this cron expression without running the job; `dex-lock check` expects a "
+                 "run from its next due time on")
+      ->type_name("EXPRESSION")
+      ->excludes(key_option)
+      ->excludes(reset_flag)
+      ->excludes(json_flag);
   if (const auto status = parse_words(app, words)) {
     return *status;
+  }
+  if (app.count("--schedule") > 0) {
+    return store_and_report_schedule(name, schedule.value_or(""));
   }
   if (key_option->count() > 0 && key.empty()) {
     return usage_error("once: KEY must not be empty");

@@ -133,6 +133,22 @@ last_success() {
   dex-lock history backup | grep -E '^ +2 .* expired, taken over .* crashed'
 }
 
+@test "a server that is down or hangs is a warning only with --warnings" {
+  three_sockets
+  dex-lock run --schedule @yearly backup -- true
+  dex-lock check --all --warnings
+  kill -STOP "${PID[b]}"
+  eventually is_stopped "${PID[b]}"
+  run -1 dex-lock check backup --warnings --patience 5
+  [[ $output == 'WARNING - backup: '*'lock server '*'b.sock is unreachable'* ]]
+  kill -KILL "${PID[b]}"
+  dex-lock check --all
+  run -1 dex-lock check --all --warnings --json
+  [ "$(json 'd["state"], d["jobs"][0]["state"]' <<<"$output")" = "('warning', 'ok')" ]
+  reports 1 backup 26h --warnings
+  reports 2 never-used 26h --warnings
+}
+
 @test "one failed server does not matter, and an outage is unknown" {
   three_sockets
   dex-lock run backup -- true
@@ -179,13 +195,13 @@ last_success() {
   promtool check metrics <page
 }
 
-@test "the documented alert rule fires for a late job, and only then" {
+@test "the documented alert rules fire for a late job or a missed run, and only then" {
   top=$BATS_TEST_DIRNAME/../..
   rules=$top/examples/prometheus/missed-job.yml
   while read -r rule; do
     grep -F "$rule" "$top/docs/monitoring.md"
   done < <(sed -n 's/^ *expr: //p' "$rules")
-  dex-lock run --schedule @daily backup -- true
+  run -7 dex-lock run --schedule @yearly backup -- sh -c 'exit 7'
   dex-lock metrics >page
   "$BATS_TEST_DIRNAME/missed-job-cases" "$rules" page >cases.json
   promtool test rules cases.json

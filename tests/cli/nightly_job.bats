@@ -50,28 +50,42 @@ install_backup() {
   # The second host makes the backup, and the third leaves it alone.
   rm broken
   on_host b cron_runs 3
-  on_host c cron_runs 3
+  run -0 on_host c cron_runs 3
+  [[ $output == 'dex-lock: skipped backup'* ]] # It is noon.
   [ "$(wc -l <attempts)" -eq 2 ]
   [ "$(zcat app.sql.gz)" = $'first half\nsecond half' ]
   run -0 on_host monitor cron_runs 4
   [ -z "$output" ]
 
-  rm -r host1 host2
+  rm -r host1
+  run -0 on_host monitor cron_runs 4
+  [[ $output == 'WARNING - '*'lock server '*host1* ]]
+  rm -r host2
   run -0 on_host monitor cron_runs 4
   [[ $output == *'UNKNOWN - '* ]]
 }
 
-@test "the run by hand stores the schedule of the cron line, and the job can be retired" {
+@test "the last step stores the schedule of the cron line without a run, and the job can be retired" {
   install_backup
   one_store
   run -0 sh -ec "$(step 5)"
-  [[ $output == *'succeeded'*'exit 0'*'OK - backup'* ]]
+  [[ $output == *'stored the schedule'*'OK - backup: next due'* && ! -e attempts ]]
   run -0 on_host a cron_runs 3
   [[ $output != *warning* ]]
   [ "$(wc -l <attempts)" -eq 1 ]
 
   sh -ec "$(sed -n 's/^To retire a job.*`\(dex-lock [^`]*\)`.*/\1/p' "$JOBS_PAGE")"
   run -3 dex-lock check --all
+}
+
+@test "the other cron lines of the page run, each under its own schedule" {
+  one_store
+  write_script sync-orders <<<'echo sync'
+  write_script export-orders <<<'echo export'
+  run -0 sh -ec "$(sed -En '/-orders$/ s/^([0-9*/]+ +){5}root +//p' "$JOBS_PAGE")"
+  [ "$output" = $'sync\nexport\nexport' ]
+  run -0 dex-lock check --all --warnings
+  [ "$output" = 'OK - on time: 3 of 3 scheduled jobs' ]
 }
 
 @test "a mailing that has failed is not repeated by the next host" {

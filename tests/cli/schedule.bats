@@ -46,11 +46,11 @@ beside_at() { # NAME TIME COMMAND...
 @test "the schedule is stored before the command starts, and a change is announced once" {
   run -0 dex-lock run --schedule @yearly job -- dex-lock check job
   [[ $output == 'OK - job: due '*', running;'* ]]
-  run -9 dex-lock run --schedule '0 0 1 jan *' --done-exit-code 9 job -- true
+  run -9 dex-lock run --schedule '0 0 1 jan *' --quiet --done-exit-code 9 job -- true
   [ -z "$output" ]
   run -0 dex-lock run --schedule '0 0 1 1 0' --try job -- true
   [[ $output == *"changed from 'CRON_TZ="*" @yearly' to 'CRON_TZ="*" 0 0 1 1 0'"* ]]
-  run -0 dex-lock run --schedule '0 0 1 1 0' job -- true
+  run -0 dex-lock run --schedule '0 0 1 1 0' --quiet job -- true
   [ -z "$output" ]
 }
 
@@ -94,15 +94,148 @@ beside_at() { # NAME TIME COMMAND...
 }
 
 # bats test_tags=plain
-@test "a run by hand counts as running, and a crashed one does not" {
+@test "a run by hand counts as running if it starts in time, and a crashed one does not" {
   backup_at '01-05 03:07:00'
-  beside_at hand '01-08 12:00:00' dex-lock run --timeout 3 --no-cgroup backup -- sleep 600
-  eventually at_time '01-08 14:00:00' dex-lock check backup
-  run -2 at_time '01-09 03:08:00' dex-lock check backup
+  beside_at hand '01-06 04:00:00' dex-lock run --timeout 3 --no-cgroup backup -- sleep 600
+  eventually at_time '01-06 14:00:00' dex-lock check backup --warnings
+  has_overlong_run() { at_time '01-07 04:05:00' dex-lock check --all --warnings | grep '^WARNING .* still going after 1 d'; }
+  eventually has_overlong_run
+  run -2 at_time '01-07 04:08:00' dex-lock check backup
   [[ $output == *'still running'* ]]
   kill -KILL -- "-${PID[hand]}"
-  run -2 at_time '01-08 14:00:00' dex-lock check backup --patience 60
+  run -2 at_time '01-06 14:00:00' dex-lock check backup --patience 60
   [[ $output == *crashed* ]]
+}
+
+# bats test_tags=plain
+@test "a late job stays late during a new attempt" {
+  backup_at '01-05 03:07:00'
+  run -2 backup_at '01-06 03:07:00' sh -c 'exit 2'
+  run -2 backup_at '01-06 12:00:00' dex-lock check --all
+  [[ $output == *'due Tue 03:07 CET, failed on '*' with exit status 2, and is running again'* ]]
+}
+
+hourly_at() { # TIME COMMAND [OPTION]...
+  at_time "01-05 $1:01" dex-lock run --schedule '0 * * * *' "${@:3}" import -- "$2"
+}
+
+# bats test_tags=plain
+@test "a missed run is reported for an hour, and is a warning only with --warnings" {
+  hourly_at 06:00 true
+  run -1 hourly_at 07:00 false
+  hourly_at 08:00 true
+  run -0 at_time '01-05 08:53:00' dex-lock check import
+  [[ $output == 'OK - import: '*'missed the run due Mon 07:00 CET (failed on '*' with exit status 1)' ]]
+  run -1 at_time '01-05 08:53:00' dex-lock check --all --warnings
+  [[ $output == 'WARNING - on time: 1 of 1 scheduled job; import: missed the run due Mon 07:00'* ]]
+  at_time '01-05 08:53:00' dex-lock metrics >page
+  grep -x 'dexlock_job_missed_runs{lock="import"} 1' page
+  grep '^dexlock_job_verdict{lock="import",verdict="failed",host=".\+",exit_status="1"} 1' page
+  promtool check metrics <page
+  hourly_at 09:00 true
+  run -0 at_time '01-05 09:53:00' dex-lock check --all --warnings
+  [[ $output != *missed* ]]
+}
+
+# bats test_tags=plain
+@test "a crash keeps its verdict after the same host has run the job again" {
+  export DEXLOCK_STATE=$PLACE/one-host TZ=UTC
+  beside dead "$AT_TIME" '2037-01-05 06:00:01' dex-lock run --schedule @hourly --timeout 3 import -- \
+    sh -c 'touch started; exec sleep 600'
+  eventually test -e started
+  kill -KILL -- "-${PID[dead]}"
+  "$AT_TIME" '2037-01-05 07:00:01' dex-lock run --schedule @hourly import -- true
+  run -1 "$AT_TIME" '2037-01-05 07:53:00' dex-lock check import --warnings
+  [[ $output == *'missed the run due Mon 06:00 UTC (crashed on '* ]]
+}
+
+# bats test_tags=plain
+@test "a job's own grace period spans due times, survives a change of schedule, and can be overridden" {
+  run -64 dex-lock run --grace 1h import -- true
+  run -64 hourly_at 06:00 true --grace soon
+  hourly_at 06:00 true --grace 150m
+  dex-lock show import | grep -F 'grace period 2 h 30 min'
+  at_time '01-05 09:29:00' dex-lock check import --warnings
+  run -2 at_time '01-05 09:31:00' dex-lock check import
+  run -2 at_time '01-05 09:29:00' dex-lock check import --grace 2h
+  at_time '01-05 09:31:00' dex-lock metrics | grep -x 'dexlock_job_deadline_time_seconds{lock="import"} 2114757000'
+  at_time '01-05 09:40:00' dex-lock once import --schedule '0 */2 * * *'
+  at_time '01-05 12:29:00' dex-lock check import
+  run -0 at_time '01-05 12:00:01' dex-lock run --schedule '0 */2 * * *' import -- true
+  [[ $output == *'grace period of lock import changed from 2 h 30 min to the default'* ]]
+}
+
+# bats test_tags=plain
+@test "once --schedule stores and changes a schedule, from its next due time on" {
+  run -64 dex-lock once backup --schedule '7 3 * *'
+  run -64 dex-lock once backup --schedule ''
+  run -64 dex-lock once backup --schedule @daily --reset
+  run -0 at_time '01-05 03:08:00' dex-lock once backup --schedule '7 3 * * ?'
+  [ "$output" = "dex-lock: lock backup: stored the schedule 'CRON_TZ=Europe/Berlin 7 3 * * *'; next due Tue 03:07 CET" ]
+  at_time '01-06 04:00:00' dex-lock check backup
+  run -0 at_time '01-06 05:00:00' dex-lock once backup --schedule '07 03 * * *'
+  [[ $output == *'already has the schedule'* ]]
+  run -2 at_time '01-06 05:00:00' dex-lock check backup
+  run -0 at_time '01-06 05:00:00' dex-lock once backup --schedule '7 3 * * sun'
+  [[ $output == *'changed the schedule from'*'next due Sun 03:07 CET' ]]
+  at_time '01-11 04:00:00' dex-lock check backup --warnings
+  configured "unix:$PLACE/none.sock"
+  run -75 dex-lock once backup --schedule @daily
+}
+
+# bats test_tags=plain
+@test "a terminal always gets the reason for a skip, and the command that it names allows a rerun" {
+  local line="dex-lock run --schedule '$WEEKDAYS' --quiet backup -- echo ran"
+  backup_at '01-05 03:07:00'
+  [ -z "$(at_time '01-05 12:00:00' sh -c "$line" 2>&1)" ]
+  run -0 at_time '01-05 03:08:00' script -qec "$line" /dev/null
+  [[ $output == *'has already succeeded'*'was already done by'* && $output != *scheduler* ]]
+  sh -c "$(grep -o 'dex-lock once .* --reset' <<<"$output")"
+  [ "$(at_time '01-05 12:00:00' sh -c "$line")" = ran ]
+}
+
+# bats test_tags=plain
+@test "a waiter behind a long run gives up silently" {
+  beside_at long '01-05 03:00:00' dex-lock run --schedule '* * * * *' backup -- sh -c 'touch started; exec sleep 600'
+  eventually test -e started
+  run -124 at_time '01-05 03:01:44' dex-lock run --schedule '* * * * *' backup -- true
+  [ -z "$output" ]
+}
+
+# bats test_tags=plain
+@test "a run that a wrong clock has canceled is reported by check and by the start that is skipped" {
+  hourly_at 06:00 true
+  hourly_at 08:00 true
+  run -3 at_time '01-05 06:53:00' dex-lock check --all
+  [[ $output == *'check the clocks'*'dex-lock once import 2037-01-05T07:00:00Z --reset'* ]]
+  hourly_at 07:00 true
+  run -0 hourly_at 08:00 false
+  [[ $output == *'recorded as done ahead of time'* ]]
+  run -2 at_time '01-05 09:00:30' dex-lock check --all
+}
+
+@test "a different CRON_TZ is always reported, and day fields that Kubernetes reads differently in a pod" {
+  CRON_TZ=Asia/Tokyo TZ=UTC run -0 dex-lock run --schedule @yearly --quiet job -- true
+  [[ $output == *'CRON_TZ is "Asia/Tokyo", but --schedule uses the time zone UTC'* ]]
+  unset KUBERNETES_SERVICE_HOST
+  run -0 dex-lock run --schedule '0 4 1-7 1 */7' --quiet sunday -- true
+  [[ $output == *'Kubernetes and cron combine'* ]]
+  run -0 dex-lock run --schedule '0 4 1-7 1 */7' --quiet sunday -- true
+  [ -z "$output" ]
+  KUBERNETES_SERVICE_HOST=127.0.0.1 run -0 dex-lock run --schedule '0 4 1-7 1 */7' --quiet sunday -- true
+  [[ $output == *'Kubernetes and cron combine'* ]]
+}
+
+@test "a zone that is mounted over a file of the database keeps its own name" {
+  local zone zones=/usr/share/zoneinfo
+  unshare --mount true || skip "mount namespaces are not available here"
+  for zone in Etc/UTC Africa/Lagos Asia/Tokyo; do
+    ln -sf "$zones/$zone" localtime
+    run -0 unshare --mount sh -ec "mount --bind $zones/Asia/Tokyo localtime
+      TZ=:$PLACE/localtime dex-lock once linked/$zone --schedule @daily
+      TZ=$zone dex-lock once named/$zone --schedule @daily"
+    [ "$(grep -c "'CRON_TZ=Asia/Tokyo @daily'" <<<"$output")" -eq 2 ]
+  done
 }
 
 # bats test_tags=plain

@@ -71,7 +71,9 @@ follow_recipe() { # SERVERS
   [ "$(zcat app.sql.gz)" = $'first half\nsecond half' ]
   [ "$(wc -l <attempts)" -eq 3 ]
   [ "$(sort -u attempts)" = "$(date -u +%FT%TZ -d "TZ=\"$ZONE\" 03:07")" ]
-  run -1 grep . {a,b,c}/mail
+  # Only cron's clock shows 03:07, so the start that is skipped comes hours after its due time.
+  [ "$(cat {a,b,c}/mail | grep -c '^dex-lock: ')" -eq 1 ]
+  grep '^dex-lock: skipped backup, because its run due .* 03:07 ' {a,b,c}/mail
 
   cron_runs monitor 4 12:53
   [ "$(<monitor/status)" = 0 ]

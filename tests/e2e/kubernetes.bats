@@ -347,7 +347,7 @@ start_container() { # NAME WORKLOAD CONTAINER [REPLACEMENT...]
   [ -s reports ]
 }
 
-@test "the init containers of three replicas migrate once, and repeat a failed migration" {
+@test "the init containers of three replicas take turns, and migrate a restored database again" {
   local pod
   kube apply --validate=strict -f "$EXAMPLES/migration.yaml" -o json >deployment.json
   [ "$(json 'd["spec"]["template"]["spec"]["serviceAccountName"]' <deployment.json)" = dex-lock ]
@@ -355,12 +355,16 @@ start_container() { # NAME WORKLOAD CONTAINER [REPLACEMENT...]
   write_script ../migrate.sh <<<'exit 3'
   start_container failing deployment.json migrate
   ends_with 3 failing
-  write_script ../migrate.sh <<<'echo "$VERSION" >>migrations; until [ -e finish ]; do sleep 0.1; done'
+  write_script ../migrate.sh <<<'[ -e schema ] || echo new >>migrations; until [ -e finish ]; do sleep 0.1; done; touch schema'
   for pod in a b c; do start_container "$pod" deployment.json migrate; done
   eventually has_waiters migrate 2
   touch finish
   for pod in a b c; do ends_with 0 "$pod"; done
-  [ "$(<migrations)" = 1.4.2 ]
+  [ "$(<migrations)" = new ]
+  rm schema
+  start_container d deployment.json migrate
+  ends_with 0 d
+  [ -e schema ]
 }
 
 probe() { # KIND PORT

@@ -145,13 +145,13 @@ block_with() {
 }
 
 @test "the migration recipe leaves public empty, and survives a reset of it" {
-  write_script migrate.sh <<<'echo migrating'
+  write_script migrate.sh <<<"echo migrating with token \$DEXLOCK_TOKEN"
   sed -n '/^## Run database migrations/,/^## /p' "$BATS_TEST_DIRNAME/../../docs/recipes.md" |
     sed -n "/^\`\`\`sh/,/^\`\`\`/{/^\`\`\`/d;s,postgresql://app@db/app,$URL,;s,\./,,;p}" >recipe
-  [ "$(RELEASE=v1 sh -e recipe)" = migrating ]
+  [ "$(sh -e recipe)" = 'migrating with token 1' ]
   sql -c 'DROP SCHEMA public' -c 'CREATE SCHEMA public'
-  RELEASE=v1 run -0 in_new_pod sh -e recipe
-  [ -z "$output" ]
+  run -0 in_new_pod sh -e recipe
+  [ "$output" = 'migrating with token 2' ]
 }
 
 @test "the migration recipe's advisory lock waits for a killed client's statement, which is rolled back" {

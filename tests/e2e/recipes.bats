@@ -31,7 +31,7 @@ follow_recipes() {
     recipe_block migrations 1 | grep -v DEXLOCK_SERVERS
     recipe_block Terraform 1
   } >others
-  RELEASE=v1 within "$PATIENCE" sh -ex others
+  within "$PATIENCE" sh -ex others
   [ "$(xargs <journal)" = 'deploy.sh smoke-test.sh rsync migrate.sh terraform' ]
   dex-lock check mirror --succeeded-within 1h
   dex-lock run --try --also reboot staging -- true

@@ -19,16 +19,20 @@ backup_at() { # TIME [COMMAND...]
 check_scheduled_job() {
   run -3 dex-lock check --all
   [ "$(backup_at '01-05 03:06:40')" = 2037-01-05T02:07:00Z ]
-  [ -z "$(backup_at '01-05 23:00:00' 2>&1)" ]
+  [ -z "$(backup_at '01-05 03:11:00' 2>&1)" ]
+  run -0 backup_at '01-05 23:00:00'
+  [[ $output == 'dex-lock: skipped backup, because its run due Mon 03:07 CET (Europe/Berlin) has'* && ${#lines[@]} -eq 1 ]]
   run -0 at_time '01-06 04:00:00' dex-lock check backup
   run -2 at_time '01-06 04:08:00' dex-lock check backup
   [ "$output" = 'CRITICAL - backup: due Tue 03:07 CET, not started; last succeeded Mon 03:06 CET' ]
   run -1 backup_at '01-06 05:00:00' false
   run -2 at_time '01-06 06:00:00' dex-lock check --all
-  [[ $output == 'CRITICAL - late: backup (due Tue 03:07 CET, failed;'* ]]
+  [[ $output == 'CRITICAL - late: backup (due Tue 03:07 CET, failed on '*' with exit status 1;'* ]]
   at_time '01-06 06:00:00' dex-lock metrics | grep -x 'dexlock_job_deadline_time_seconds{lock="backup"} 2114824020'
   at_time '01-09 09:00:00' dex-lock run backup -- true
-  run -0 at_time '01-11 23:00:00' dex-lock check --all
+  run -0 at_time '01-11 23:00:00' dex-lock check --all --warnings --json
+  [ "$(json '" ".join(one["verdict"] for one in d["jobs"][0]["schedule"]["verdicts"])' <<<"$output")" = \
+    'succeeded not_started not_started failed succeeded' ]
 
   dex-lock prune --yes --idle 0
   dex-lock show backup | grep -F "schedule: $WEEKDAYS"

@@ -2,6 +2,7 @@
 # bats file_tags=plain
 bats_require_minimum_version 1.5.0
 load ../cli/place.bash
+load ../cli/json.bash
 load sshd.bash
 load postgresql.bash
 load kubernetes.bash
@@ -37,6 +38,7 @@ teardown() {
 
 # These two servers reject a client whose clock is far off, so the job uses the real time.
 check_job_of_today() {
+  dex-lock once other --schedule @yearly
   run -1 dex-lock run --schedule @yearly backup -- false
   run -2 dex-lock check --all --grace 0
   dex-lock run --schedule @yearly backup -- true

@@ -83,10 +83,34 @@ test("TypeScript compiles and runs a program with each module system", () => {
   }
 });
 
-test("one worker of the cluster recipe runs the migration", () => {
-  const recipe = /### A cluster\n.*?```js\n(.*?)```/s.exec(readFileSync(join(PACKAGE, "README.md"), "utf8"))[1];
-  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${recipe}
-    async function migrate() { console.log("migrated"); }
+function recipe(heading) {
+  const readme = readFileSync(join(PACKAGE, "README.md"), "utf8");
+  return /```js\n(.*?)```/s.exec(readme.slice(readme.indexOf(`### ${heading}\n`)))[1];
+}
+
+test("the recipe for ticks runs a job once for each due time", () => {
+  const output = run(process.execPath, ["ticks.cjs"], {"ticks.cjs": `${recipe("Once per tick")}
+    (async () => {
+      for (const now of [1799020799_000, 1799020801_000, 1799021100_000]) {
+        Date.now = () => now;
+        await oncePerTick("sync", 300_000, () => console.log(now));
+      }
+    })();
+  `});
+  assert.deepEqual(output.split("\n"), ["1799020799000", "1799021100000"]);
+  assert.match(run("dex-lock", ["once", "sync"]), /2027-01-04T00:05:00Z/);
+});
+
+test("the workers of the cluster recipe take turns to migrate", () => {
+  const output = run(process.execPath, ["cluster.cjs"], {"cluster.cjs": `${recipe("A cluster")}
+    async function migrate() {
+      const fs = require("node:fs");
+      if (!fs.existsSync("schema")) {
+        await new Promise((resolve) => setImmediate(resolve));
+        console.log("migrated");
+        fs.writeFileSync("schema", "");
+      }
+    }
     function startServer() { console.log("serving"); process.disconnect(); }
   `});
   assert.deepEqual(output.split("\n"), ["migrated", "serving", "serving", "serving", "serving"]);

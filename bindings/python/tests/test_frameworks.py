@@ -171,7 +171,7 @@ app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out
         commands = self.place / "shop/management/commands"
         commands.mkdir(parents=True)
         (self.place / "shop/__init__.py").touch()
-        (commands / "migrate_once.py").write_text(recipe("Django"))
+        (commands / "migrate_locked.py").write_text(recipe("Django"))
         manage = """
 import sys
 from django.conf import settings
@@ -180,5 +180,14 @@ settings.configure(INSTALLED_APPS=["shop"], SECRET_KEY="test",
                    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db"}})
 execute_from_command_line(sys.argv)
 """
-        self.assertIn("Running migrations", self.output_of(manage, "migrate_once", "v42"))
-        self.assertEqual("", self.output_of(manage, "migrate_once", "v42"))
+        for _ in range(2):  # The database may have been restored in between.
+            self.assertIn("Running migrations", self.output_of(manage, "migrate_locked"))
+
+    def test_the_recipe_for_ticks_runs_a_job_once_for_each_due_time(self):
+        program = recipe("Once per tick") + """
+for now in 1799020799, 1799020801, 1799021100:
+    time.time = lambda: now
+    once_per_tick("sync", 300, lambda: print(now))
+"""
+        self.assertEqual("1799020799\n1799021100\n", self.output_of(program))
+        self.assertIn("2027-01-04T00:05:00Z", subprocess.check_output(["dex-lock", "once", "sync"], text=True))

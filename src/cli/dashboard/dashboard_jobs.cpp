@@ -6,8 +6,9 @@
 
 #include "cli/dashboard/dashboard_sections.hpp"
 #include "cli/dashboard/job_runs.hpp"
-#include "cli/inspect/schedule_check.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/shown_text.hpp"
+#include "os/duration_text.hpp"
 
 namespace dexlock {
 namespace {
@@ -51,12 +52,12 @@ std::string run_facts(const JobRun& run, milliseconds now) {
 // A hold without an outcome need not be a run. For example, `reserve` holds the lock briefly.
 bool is_drawn_run(const JobRun& run) { return run.started && run.kind != JobRun::Kind::unknown; }
 
-std::string run_chart_html(const std::vector<JobRun>& runs, const std::vector<DueTime>& missed,
+std::string run_chart_html(const std::vector<JobRun>& runs, const std::vector<DueVerdict>& missed,
                            milliseconds now) {
   if (missed.empty() && std::ranges::count_if(runs, is_drawn_run) < 2) {
     return "<small>No earlier runs are known.</small>";
   }
-  milliseconds first = missed.empty() ? now : missed.back().time_since_epoch();
+  milliseconds first = missed.empty() ? now : missed.back().due.time_since_epoch();
   milliseconds longest{};
   for (const JobRun& run : runs) {
     first = std::min(first, run.started.value_or(now));
@@ -66,10 +67,11 @@ std::string run_chart_html(const std::vector<JobRun>& runs, const std::vector<Du
     return percent_of_length(std::min(moment, now) - first, now - first);
   };
   std::string html;
-  for (const DueTime due : missed) {
+  for (const DueVerdict& verdict : missed) {
+    const milliseconds due = verdict.due.time_since_epoch();
     html += fmt::format(R"(<rect class="missed" x="{:.1f}%" width="8" height="100%">)"
-                        "<title>Missed the run that was due at {}</title></rect>",
-                        x(due.time_since_epoch()), shown_moment(due.time_since_epoch()));
+                        "<title>Missed the run that was due at {}: {}</title></rect>",
+                        x(due), shown_moment(due), html_text(verdict_text(verdict)));
   }
   std::string failures;  // They are drawn last, so that a retry does not cover them.
   for (const JobRun& run : runs) {
@@ -94,6 +96,27 @@ std::string run_chart_html(const std::vector<JobRun>& runs, const std::vector<Du
                      html, failures, run_age(now - first), shown_time(longest));
 }
 
+// Returns the lines about a job's schedule.
+std::string schedule_html(const DashboardLook& look, const LockStatus& lock) {
+  const JobState& job = look.jobs.of(lock);
+  if (!job.is_scheduled) {
+    return "";
+  }
+  const auto line = [](const std::string& text) {
+    return text.empty() ? "" : "<small>" + html_text(text) + "</small>";
+  };
+  const StoredSchedule stored = look.job_facts.at(lock.name).schedule.value_or(StoredSchedule());
+  std::string html = line(stored.expression + " (" + stored.zone + ')' +
+                          (stored.grace ? ", grace period " + duration_text(*stored.grace) : ""));
+  if (job.due) {
+    html += line(schedule_summary(lock, *job.due, look.at));
+    for (const std::string& warning : verdict_warnings(*job.due, look.at)) {
+      html += line(warning);
+    }
+  }
+  return html + line(job.problem);
+}
+
 std::string job_html(const DashboardLook& look, const LockStatus& lock, std::size_t marks) {
   const auto history = look.job_holds.find(lock.name);
   const std::vector<JobRun> runs = job_runs(
@@ -115,18 +138,21 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
   const JobState& job = look.jobs.of(lock);
   PageCell state{latest.outcome, run_mark(latest)};
   if (job.needs_alert()) {
-    state = {job.due ? "late" : "unknown", "bad"};
+    state = {job.is_late() ? "late" : "unknown", "bad"};
   }
-  const std::string details = job.due ? schedule_summary(lock, *job.due, look.at) : job.problem;
-  const auto missed =
-      job.due ? missed_due_times(*job.due, look.job_facts.at(lock.name), runs, look.at, marks)
-              : std::vector<DueTime>();
+  std::vector<DueVerdict> missed;
+  if (job.due) {  // The timeline reaches further back than the verdicts that the other parts need.
+    const VerdictOptions options{.due_times = std::max(marks, kVerdictsMin)};
+    missed =
+        due_times_without_success(due_state(job.due->schedule, lock, look.job_facts.at(lock.name),
+                                            whole_seconds(look.at), options),
+                                  runs);
+  }
   return fmt::format(
       R"(<details class="job" id="job:{0}"><summary><span class="about"><strong>{0}</strong> )"
       R"(<span class="{1}">{2}</span><small>{3}</small>{4}</span>{5}</summary>{6}</details>)",
       html_text(lock.name), state.mark, html_text(state.text),
-      html_text(run_facts(latest, look.at)),
-      details.empty() ? "" : "<small>" + html_text(details) + "</small>",
+      html_text(run_facts(latest, look.at)), schedule_html(look, lock),
       run_chart_html(runs, missed, look.at), table_html(table));
 }
 

@@ -6,7 +6,7 @@
 #include "cli/dashboard/dashboard_sections.hpp"
 #include "cli/dashboard/job_runs.hpp"
 #include "cli/failover/failover_text.hpp"
-#include "cli/inspect/schedule_check.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 
@@ -83,6 +83,24 @@ void add_lock_problem(PageTable& table, const LockStatus& lock, std::chrono::mil
   }
 }
 
+void add_schedule_problems(PageTable& table, const LockStatus& lock, const JobState& job,
+                           WallTime now) {
+  const auto add = [&](const PageCell& state, const std::string& details) {
+    table.rows.push_back({{lock.name}, state, {details}, last_success_cell(lock)});
+  };
+  if (job.due && job.due->is_late) {
+    add({"late", "bad"}, schedule_summary(lock, *job.due, now));
+  }
+  if (!job.problem.empty()) {
+    add({"unknown", "bad"}, job.problem);
+  }
+  if (job.due) {
+    for (const std::string& warning : verdict_warnings(*job.due, now)) {
+      add({"warning", "busy"}, warning);
+    }
+  }
+}
+
 }  // namespace
 
 PageTable problems_table(const DashboardLook& look, const DashboardFilter& filter) {
@@ -94,13 +112,10 @@ PageTable problems_table(const DashboardLook& look, const DashboardFilter& filte
     if (is_inner_lock(lock.name) || !filter.matches(lock)) {
       continue;
     }
-    if (const JobState& job = look.jobs.of(lock); job.needs_alert()) {
-      table.rows.push_back({{lock.name},
-                            {job.due ? "late" : "unknown", "bad"},
-                            {job.due ? schedule_summary(lock, *job.due, look.at) : job.problem},
-                            last_success_cell(lock)});
-    } else if (const RunResult result = latest_ended_run(lock).result;
-               result != RunResult::succeeded || lock.is_held()) {
+    const JobState& job = look.jobs.of(lock);
+    add_schedule_problems(table, lock, job, look.at);
+    if (const RunResult result = latest_ended_run(lock).result;
+        !job.needs_alert() && (result != RunResult::succeeded || lock.is_held())) {
       others.emplace_back(look.jobs.rank(lock), result == RunResult::failed, &lock);
     }
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <ranges>
 #include <tuple>
 
 #include "cli/dashboard/dashboard_look.hpp"
@@ -17,7 +18,6 @@ using std::chrono::milliseconds;
 
 constexpr std::size_t kUsualSamplesMin = 3;
 constexpr std::chrono::seconds kUnusualMin{10};  // Smaller differences are noise.
-constexpr std::size_t kDueTimesShownMin = 14;
 
 std::optional<milliseconds> usual_length(std::vector<milliseconds> lengths) {
   if (lengths.size() < kUsualSamplesMin) {
@@ -126,34 +126,25 @@ std::vector<JobRun> job_runs(const LockStatus& lock, const std::vector<HoldStatu
   return runs;
 }
 
-std::vector<DueTime> missed_due_times(const DueState& state, const JobFacts& facts,
-                                      const std::vector<JobRun>& runs, WallTime now,
-                                      std::size_t limit) {
-  const Schedule& schedule = state.schedule;
-  DueTime oldest = whole_seconds(now);
-  std::vector<DueTime> successes;  // These include the runs by hand.
+std::vector<DueVerdict> due_times_without_success(const DueState& state,
+                                                  const std::vector<JobRun>& runs) {
+  milliseconds oldest = milliseconds::max();
   for (const JobRun& run : runs) {
-    oldest = std::min(oldest, whole_seconds(run.started.value_or(now)));
-    if (run.started && run.kind == JobRun::Kind::succeeded) {
-      successes.push_back(whole_seconds(*run.started + run.duration.value_or(WallTime(0))));
-    }
+    oldest = std::min(oldest, run.started.value_or(oldest));
   }
-  std::vector<DueTime> missed;
-  DueTime next = schedule.next_after(whole_seconds(now));
-  for (std::size_t count = 0; count < std::max(limit, kDueTimesShownMin); ++count) {
-    const DueTime due = schedule.previous(next);
-    if (due < state.since || (count >= kDueTimesShownMin && next <= oldest)) {
+  std::vector<DueVerdict> found;
+  std::size_t count = 0;
+  for (const DueVerdict& verdict : state.verdicts | std::views::reverse) {
+    const bool is_over = count++ > 0 || verdict.is_missed;
+    if (is_over && verdict.verdict != RunVerdict::succeeded &&
+        verdict.verdict != RunVerdict::running) {
+      found.push_back(verdict);
+    }
+    if (count >= kVerdictsMin && verdict.due.time_since_epoch() <= oldest) {
       break;
     }
-    const bool is_pending = count == 0 && (!state.is_late || due > state.due);
-    const bool was_made_up = std::ranges::any_of(
-        successes, [&](DueTime success) { return due <= success && success < next; });
-    if (!is_pending && !was_made_up && !facts.is_done(due)) {
-      missed.push_back(due);
-    }
-    next = due;
   }
-  return missed;
+  return found;
 }
 
 }  // namespace dexlock

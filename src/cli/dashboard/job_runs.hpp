@@ -45,10 +45,8 @@ struct JobRun {
                                            std::chrono::milliseconds now);
 
 // Returns the due times that have passed without a success, newest first. It goes back to the
-// oldest of the `runs`, by at least 14 and at most `limit` due times. A lock keeps the keys of
-// 256 successful runs, so the limit must not be higher.
-[[nodiscard]] std::vector<DueTime> missed_due_times(const DueState& state, const JobFacts& facts,
-                                                    const std::vector<JobRun>& runs, WallTime now,
-                                                    std::size_t limit = 200);
+// oldest of the `runs`, and by at least 14 due times.
+[[nodiscard]] std::vector<DueVerdict> due_times_without_success(const DueState& state,
+                                                                const std::vector<JobRun>& runs);
 
 }  // namespace dexlock

@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "cli/jobs/job_state.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 
@@ -38,6 +39,47 @@ void write_lock_gauge(MetricsWriter& out, std::string_view name, std::string_vie
   }
 }
 
+void write_schedule_metrics(MetricsWriter& out, std::vector<ExportedJob> jobs,
+                            const JobStates& states) {
+  write_lock_gauge(out, "job_deadline_time_seconds",
+                   "Unix time after which a scheduled job is late, or 0 if its schedule cannot be "
+                   "evaluated.",
+                   jobs, [&](const ExportedJob& job) {
+                     const JobState& state = states.of(*job.lock);
+                     const bool is_known = state.due && (state.is_late() || state.problem.empty());
+                     return is_known ? state.due->deadline.time_since_epoch().count() : 0;
+                   });
+  std::erase_if(jobs, [&](const ExportedJob& job) { return !states.of(*job.lock).due; });
+  write_lock_gauge(out, "job_missed_runs",
+                   "Number of due times that were missed in the last 70 minutes.", jobs,
+                   [&](const ExportedJob& job) {
+                     return std::ranges::count_if(states.of(*job.lock).due->verdicts,
+                                                  &DueVerdict::is_recent_miss);
+                   });
+  out.begin("job_verdict", MetricKind::gauge,
+            "1 for the verdict of the latest missed due time if it is recent or the job is late, "
+            "and otherwise of the latest due time.");
+  for (const ExportedJob& job : jobs) {
+    const DueState& state = *states.of(*job.lock).due;
+    const auto misses = state.settled_misses();
+    const DueVerdict* verdict =
+        state.is_late || misses.empty() ? state.verdict_for(state.due) : misses.back();
+    if (verdict == nullptr) {
+      continue;
+    }
+    const KnownRun failure = verdict->failure.value_or(
+        state.is_late ? state.latest_failure.value_or(KnownRun()) : KnownRun());
+    const std::string status =
+        failure.result == RunResult::failed ? std::to_string(failure.exit_status) : "";
+    out.sample("",
+               metric_labels({{"lock", shown_text(job.lock->name, true)},
+                              {"verdict", verdict_word(verdict->verdict)},
+                              {"host", shown_text(failure.host, true)},
+                              {"exit_status", status}}),
+               1);
+  }
+}
+
 }  // namespace
 
 void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
@@ -57,13 +99,7 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
     return std::tie(a.rank, b.lock->last_token, a.lock->name) <
            std::tie(b.rank, a.lock->last_token, b.lock->name);
   });
-  write_lock_gauge(out, "job_deadline_time_seconds",
-                   "Unix time after which a scheduled job is late, or 0 if its schedule cannot be "
-                   "evaluated.",
-                   scheduled, [&](const ExportedJob& job) {
-                     const auto& due = states.of(*job.lock).due;
-                     return due ? due->deadline.time_since_epoch().count() : 0;
-                   });
+  write_schedule_metrics(out, scheduled, states);
   const std::size_t exported = std::min(jobs.size(), scheduled.size() + kJobsExportedMax);
   out.single("jobs_omitted", MetricKind::gauge, "Number of jobs that have no series of their own.",
              jobs.size() - exported);

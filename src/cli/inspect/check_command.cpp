@@ -6,11 +6,14 @@
 #include <cstdlib>
 #include <exception>
 #include <future>
+#include <iterator>
+#include <utility>
 
 #include "cli/args/parse.hpp"
 #include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/inspect/job_check.hpp"
 #include "cli/inspect/schedule_check.hpp"
+#include "cli/inspect/server_check.hpp"
 #include "cli/text/complain.hpp"
 #include "dexlock/outcome.hpp"
 #include "os/wall_time.hpp"
@@ -26,10 +29,11 @@ constexpr int kRepliesPerScan = 20;
 struct CheckArguments {
   std::string name;
   std::optional<std::string> within;
-  std::string grace = "1h";
+  std::optional<std::string> grace;
   std::string patience = "10";
   bool all = false;
   bool json = false;
+  bool warnings = false;
 };
 
 std::optional<int> parse_check(std::span<const std::string> words, CheckArguments& out) {
@@ -44,6 +48,8 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   app.footer(R"(examples:
   # check that no scheduled job is late
   dex-lock check --all
+  # also warn of a missed run, a run that takes too long, or a lock server that is down
+  dex-lock check --all --warnings
   # check one scheduled job, which may start up to three hours late
   dex-lock check backup --grace 3h
   # check a job without a schedule, and print JSON
@@ -55,10 +61,13 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
           ->excludes(name_option);
   auto* grace_option =
       app.add_option("--grace", out.grace,
-                     "time after which a due run counts as late if it has not succeeded and is "
-                     "not running; it ends when the next run is due")
-          ->type_name("DURATION")
-          ->capture_default_str();
+                     "time after which a due run counts as late, instead of the job's own grace "
+                     "period or the default of an hour; for a job without its own, it ends when "
+                     "the next run is due")
+          ->type_name("DURATION");
+  app.add_flag("--warnings", out.warnings,
+               "exit with 1 if a run was missed in the last hour although a later one succeeded, "
+               "if a run has lasted for over a day, or if a lock server is down");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
@@ -116,12 +125,13 @@ std::string hung_read_text(std::chrono::milliseconds patience) {
 }
 
 JobCheck run_schedule_check(const CheckArguments& given) {
-  const auto grace = parse_idle_time(given.grace, std::chrono::seconds(0), "--grace");
+  const auto grace = parse_idle_time(given.grace.value_or("0"), std::chrono::seconds(0), "--grace");
   const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
   if (!grace || !patience) {
     return {.name = given.name, .message = grace ? patience.error().text : grace.error().text};
   }
-  const ScheduleCheckOptions options{*grace, std::chrono::steady_clock::now() + *patience * 3 / 4};
+  const ScheduleCheckOptions options{{.grace = given.grace ? std::optional(*grace) : std::nullopt},
+                                     std::chrono::steady_clock::now() + *patience * 3 / 4};
   auto check = std::async(std::launch::async, [&]() -> JobCheck {
     const auto inspector = JobInspector::open({.patience = *patience, .majority_is_enough = true});
     if (!inspector) {
@@ -139,11 +149,8 @@ JobCheck run_schedule_check(const CheckArguments& given) {
   return check.get();
 }
 
-JobCheck run_check(const CheckArguments& given) {
-  if (!given.within) {
-    return run_schedule_check(given);
-  }
-  const auto within = parse_idle_time(*given.within, std::chrono::seconds(1), "--succeeded-within");
+JobCheck run_age_check(const CheckArguments& given, const std::string& limit) {
+  const auto within = parse_idle_time(limit, std::chrono::seconds(1), "--succeeded-within");
   const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
   if (!within || !patience) {
     return {.name = given.name, .message = within ? patience.error().text : within.error().text};
@@ -167,6 +174,25 @@ JobCheck run_check(const CheckArguments& given) {
     std::_Exit(report_check(without_lock_state(check), given.json));
   }
   return explained.get();
+}
+
+JobCheck run_check(const CheckArguments& given) {
+  JobCheck check = given.within ? run_age_check(given, *given.within) : run_schedule_check(given);
+  if (!given.warnings) {
+    return check;
+  }
+  const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
+  if (patience && check.status != ExitStatus::unknown) {
+    auto servers = std::async(std::launch::async, lock_server_warnings, *patience);
+    // A server can use up the time once to connect, and once more to answer.
+    if (servers.wait_for(2 * *patience + kHungReadGrace) != std::future_status::ready) {
+      check.warnings.push_back("a lock server hangs, so run dex-lock status");
+      // Returning would wait for the thread that hangs.
+      std::_Exit(report_check(with_warning_status(std::move(check)), given.json));
+    }
+    std::ranges::move(servers.get(), std::back_inserter(check.warnings));
+  }
+  return with_warning_status(std::move(check));
 }
 
 }  // namespace

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "cli/inspect/look_options.hpp"
-#include "cli/inspect/schedule_check.hpp"
 #include "cli/jobs/job_state.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "cli/jobs/verdict_text.hpp"
 #include "cli/text/last_run_json.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
@@ -26,12 +28,57 @@ std::string rounded_age(milliseconds age) {
 std::string message_with_reasons(const JobCheck& check) {
   std::string message = check.message;
   for (const JobReason& reason : check.reasons) {
-    message += "; " + reason.text;
+    message += reason.text.empty() ? "" : "; " + reason.text;
+  }
+  for (const std::string& warning : check.warnings) {
+    message += "; " + warning;
   }
   return message;
 }
 
+milliseconds::rep due_time_ms(DueTime time) {
+  return milliseconds(time.time_since_epoch()).count();
+}
+
+std::string verdict_json(const DueVerdict& verdict) {
+  const bool has_own_run = verdict.run && verdict.verdict != RunVerdict::skipped;
+  const KnownRun run = has_own_run ? *verdict.run : KnownRun();
+  return JsonObject()
+      .add("due_ms", due_time_ms(verdict.due))
+      .add("verdict", verdict_word(verdict.verdict))
+      .add("missed", verdict.is_missed)
+      .add("by_hand", run.is_by_hand)
+      .add_if("host", run.host)
+      .add("exit_status",
+           run.result == RunResult::failed ? std::optional(run.exit_status) : std::nullopt)
+      .text();
+}
+
+std::string schedule_json(const DueState& state) {
+  std::vector<std::string> verdicts(state.verdicts.size());
+  std::ranges::transform(state.verdicts, verdicts.rbegin(), verdict_json);
+  const StoredSchedule stored = state.schedule.stored({});
+  return JsonObject()
+      .add("expression", stored.expression)
+      .add("zone", stored.zone)
+      .add("due_ms", due_time_ms(state.due))
+      .add("deadline_ms", due_time_ms(state.deadline))
+      .add("grace_ms", state.grace.transform([](milliseconds time) { return time.count(); }))
+      .add_json("verdicts", json_array(verdicts))
+      .text();
+}
+
 }  // namespace
+
+JobCheck with_warning_status(JobCheck check) {
+  for (JobCheck& job : check.jobs) {
+    job = with_warning_status(std::move(job));
+  }
+  if (check.status == ExitStatus::ok && !check.warnings.empty()) {
+    check.status = kCheckWarning;
+  }
+  return check;
+}
 
 JobCheck check_job(const std::string& name, const std::optional<LastJob>& job, milliseconds within,
                    milliseconds now) {
@@ -60,6 +107,7 @@ JobCheck check_job(const std::string& name, const std::optional<LastJob>& job, m
 
 std::string job_check_line(const JobCheck& check) {
   std::string line = check.status == ExitStatus::ok        ? "OK - "
+                     : check.status == kCheckWarning       ? "WARNING - "
                      : check.status == ExitStatus::overdue ? "CRITICAL - "
                                                            : "UNKNOWN - ";
   line +=
@@ -91,6 +139,7 @@ std::string job_check_json(const JobCheck& check) {
   JsonObject object = json_answer();
   object.add_if("name", check.name)
       .add("state", check.status == ExitStatus::ok        ? "ok"
+                    : check.status == kCheckWarning       ? "warning"
                     : check.status == ExitStatus::overdue ? "overdue"
                                                           : "unknown")
       .add("message", shown_message(message_with_reasons(check), "; ", true))
@@ -99,14 +148,7 @@ std::string job_check_json(const JobCheck& check) {
       .add("age_ms", check.age.transform(count))
       .add_json("last_run", last_run_json(check.last_run));
   if (check.due) {
-    const auto unix_ms = [](DueTime time) { return milliseconds(time.time_since_epoch()).count(); };
-    const StoredSchedule stored = check.due->schedule.stored({});
-    object.add_json("schedule", JsonObject()
-                                    .add("expression", stored.expression)
-                                    .add("zone", stored.zone)
-                                    .add("due_ms", unix_ms(check.due->due))
-                                    .add("deadline_ms", unix_ms(check.due->deadline))
-                                    .text());
+    object.add_json("schedule", schedule_json(*check.due));
   }
   if (!check.jobs.empty()) {
     std::vector<std::string> jobs(check.jobs.size());

@@ -15,17 +15,23 @@
 
 namespace dexlock {
 
+inline constexpr ExitStatus kCheckWarning = ExitStatus::not_held;
+
 struct JobCheck {
-  ExitStatus status = ExitStatus::unknown;  // This is ok, overdue or unknown.
+  ExitStatus status = ExitStatus::unknown;  // This is ok, kCheckWarning, overdue or unknown.
   std::string name{};
   std::string message{};
   std::optional<std::chrono::milliseconds> within{};
   std::optional<std::chrono::milliseconds> age{};  // This is the time since the last success.
   std::optional<LastJob> last_run{};
-  std::vector<JobReason> reasons{};  // The output appends their texts to the message.
-  std::optional<DueState> due{};     // This is set if the job was checked against its schedule.
-  std::vector<JobCheck> jobs{};      // These are the results that `check --all` sums up.
+  std::vector<JobReason> reasons{};     // The output appends their texts to the message.
+  std::optional<DueState> due{};        // This is set if the job was checked against its schedule.
+  std::vector<JobCheck> jobs{};         // These are the results that `check --all` sums up.
+  std::vector<std::string> warnings{};  // The output appends them to the message too.
 };
+
+// Applies --warnings, which turns an OK with warnings into a WARNING.
+[[nodiscard]] JobCheck with_warning_status(JobCheck check);
 
 // `now` is the time since 1970.
 [[nodiscard]] JobCheck check_job(const std::string& name, const std::optional<LastJob>& job,

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/inspect/heartbeat_watch.hpp"
+#include "cli/jobs/verdict_text.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/migration.hpp"
 
@@ -20,8 +21,8 @@ constexpr std::size_t kLateDetailsMax = 10;
 // The readings of one scheduled job.
 class WatchedJob {
  public:
-  WatchedJob(const LockStatus& lock, JobFacts facts, std::chrono::seconds grace)
-      : first_(lock), latest_(lock), facts_(std::move(facts)), grace_(grace) {}
+  WatchedJob(const LockStatus& lock, JobFacts facts, const VerdictOptions& options)
+      : first_(lock), latest_(lock), facts_(std::move(facts)), options_(options) {}
 
   // Returns true if the job would be late without its holder, which may be alive or dead.
   [[nodiscard]] bool is_undecided() const {
@@ -33,7 +34,7 @@ class WatchedJob {
     if (!is_readable_ || std::ranges::none_of(latest_.holders, is_in_doubt)) {
       return false;
     }
-    const auto due = job_state(latest_, facts_, wall_time(), grace_).due;
+    const auto due = job_state(latest_, facts_, wall_time(), options_).due;
     return due && whole_seconds(wall_time()) > due->deadline_without_run;
   }
 
@@ -55,14 +56,23 @@ class WatchedJob {
 
   [[nodiscard]] JobCheck result() const {
     const WallTime now = wall_time();
-    const JobState job = job_state(latest_, facts_, now, grace_);
+    const JobState job = job_state(latest_, facts_, now, options_);
     JobCheck check{.name = latest_.name, .message = job.problem, .last_run = latest_.last_run};
     if (!job.due) {
       return check;
     }
-    check.status = job.due->is_late ? ExitStatus::overdue : ExitStatus::ok;
-    check.message = schedule_summary(latest_, *job.due, now);
+    check.status = job.is_late()       ? ExitStatus::overdue
+                   : job.needs_alert() ? ExitStatus::unknown
+                                       : ExitStatus::ok;
+    check.message =
+        (job.problem.empty() ? "" : job.problem + "; ") + schedule_summary(latest_, *job.due, now);
     check.reasons = job_reasons(latest_, first_);
+    for (JobReason& reason : check.reasons) {
+      if (reason.word == "failed" && job.due->latest_failure) {
+        reason.text.clear();  // The summary already has the host and the exit status.
+      }
+    }
+    check.warnings = verdict_warnings(*job.due, now);
     check.due = job.due;
     if (latest_.last_run && latest_.last_run->last_success) {
       check.age = std::max(now - unix_time_of(*latest_.last_run->last_success), WallTime(0));
@@ -74,7 +84,7 @@ class WatchedJob {
   LockStatus first_;
   LockStatus latest_;
   JobFacts facts_;
-  std::chrono::seconds grace_;
+  VerdictOptions options_;
   bool is_readable_ = true;
 };
 
@@ -125,6 +135,24 @@ std::string list_of_jobs(const std::vector<JobCheck>& jobs, ExitStatus status) {
   return text;
 }
 
+std::vector<std::string> warnings_of_jobs(const std::vector<JobCheck>& jobs) {
+  std::vector<std::string> warnings;
+  std::string others;
+  for (const JobCheck& job : jobs) {
+    if (warnings.size() >= kLateDetailsMax && !job.warnings.empty()) {
+      others += (others.empty() ? "more jobs with warnings: " : ", ") + job.name;
+      continue;
+    }
+    for (const std::string& warning : job.warnings) {
+      warnings.push_back(job.name + ": " + warning);
+    }
+  }
+  if (!others.empty()) {
+    warnings.push_back(std::move(others));
+  }
+  return warnings;
+}
+
 JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
   const auto late = std::ranges::count(jobs, ExitStatus::overdue, &JobCheck::status);
   const auto unknown = std::ranges::count(jobs, ExitStatus::unknown, &JobCheck::status);
@@ -137,30 +165,12 @@ JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
   if (unknown > 0) {
     sum.message += "; cannot check " + list_of_jobs(jobs, ExitStatus::unknown);
   }
+  sum.warnings = warnings_of_jobs(jobs);
   sum.jobs = std::move(jobs);
   return sum;
 }
 
 }  // namespace
-
-std::string schedule_summary(const LockStatus& lock, const DueState& state, WallTime now) {
-  const DueTime present = whole_seconds(now);
-  const auto text_of = [&](DueTime moment) { return state.schedule.moment_text(moment, present); };
-  std::string text = state.progress.empty()
-                         ? "next due " + text_of(state.first_open)
-                         : fmt::format("due {}, {}", text_of(state.due), state.progress);
-  if (state.is_late && state.first_open < state.due) {
-    text += "; first missed " + text_of(state.first_open);
-  }
-  if (!lock.last_run || !lock.last_run->last_success) {
-    return text + "; no successful run is recorded";
-  }
-  const DueTime success = whole_seconds(unix_time_of(*lock.last_run->last_success));
-  return text + "; last succeeded " + text_of(success) +
-         (success > present + kEarlyStartMax
-              ? ", which is in the future, so check the clocks of the hosts"
-              : "");
-}
 
 JobCheck check_scheduled_job(JobInspector& inspector, const std::string& name,
                              const ScheduleCheckOptions& options) {
@@ -179,7 +189,7 @@ JobCheck check_scheduled_job(JobInspector& inspector, const std::string& name,
                 (closed.empty() ? "" : "; the lock is " + explained_gate(closed)),
             .last_run = reading->lock.last_run};
   }
-  std::vector<WatchedJob> jobs{{reading->lock, std::move(facts), options.grace}};
+  std::vector<WatchedJob> jobs{{reading->lock, std::move(facts), options.verdicts}};
   watch_runs(inspector, jobs, options.watch_until);
   return jobs.front().result();
 }
@@ -197,13 +207,14 @@ JobCheck check_scheduled_jobs(JobInspector& inspector, const ScheduleCheckOption
   std::vector<WatchedJob> jobs;
   for (const LockStatus& lock : reading->locks) {
     if (JobFacts facts = inspector.facts_of(lock.name); facts.schedule) {
-      jobs.emplace_back(lock, std::move(facts), options.grace);
+      jobs.emplace_back(lock, std::move(facts), options.verdicts);
     }
   }
   if (jobs.empty()) {
-    return {.message =
-                "no lock has a schedule; run your jobs with --schedule, and check that "
-                "this host uses their lock servers"};
+    return {
+        .message =
+            "no lock has a schedule; store one with dex-lock once NAME --schedule, and check that "
+            "this host uses their lock servers"};
   }
   watch_runs(inspector, jobs, options.watch_until);
   std::vector<JobCheck> checks(jobs.size());

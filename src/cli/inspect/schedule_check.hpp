@@ -12,12 +12,8 @@
 
 namespace dexlock {
 
-// Returns a text such as "due Tue 03:07 CET, not started; last succeeded Mon 03:19 CET".
-[[nodiscard]] std::string schedule_summary(const LockStatus& lock, const DueState& state,
-                                           WallTime now);
-
 struct ScheduleCheckOptions {
-  std::chrono::seconds grace = kUsualGrace;
+  VerdictOptions verdicts;
   // If the result depends on whether a holder is alive, its heartbeats are watched until this time.
   std::chrono::steady_clock::time_point watch_until;
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <string>
@@ -121,7 +122,76 @@ Result<std::string_view> expand_cron_alias(std::string_view text) {
                         "and @annually");
 }
 
+constexpr std::size_t kDayOfMonthField = 2;
+constexpr std::size_t kDayOfWeekField = 4;
+
+std::string range_in_cron_syntax(std::size_t index, std::string_view text) {
+  const CronField& field = kCronFields.at(index);
+  const std::size_t slash = std::min(text.find('/'), text.size());
+  const std::string_view range = text.substr(0, slash);
+  const std::string_view step = text.substr(slash);
+  if (range == "?" && (step.empty() || step == "/1")) {
+    return "*";
+  }
+  const auto first = range == "?" ? field.first : cron_value(field, range);
+  if (step.empty() || !first) {
+    return std::string(text);
+  }
+  // A * would change how the two day fields combine. Kubernetes has no weekday 7.
+  const unsigned last = index == kDayOfWeekField ? std::max(field.last - 1, *first) : field.last;
+  return *first == field.first && index < kDayOfMonthField
+             ? fmt::format("*{}", step)
+             : fmt::format("{}-{}{}", *first, last, step);
+}
+
 }  // namespace
+
+std::string in_cron_syntax(std::string_view text) {
+  const auto fields = split_words(text, " ");
+  if (fields.size() != kCronFields.size()) {
+    return std::string(text);
+  }
+  std::string result;
+  for (std::size_t at = 0; at < fields.size(); ++at) {
+    const char* separator = at == 0 ? "" : " ";
+    const auto ranges = split_fields(fields[at], ',', SIZE_MAX);
+    for (const std::string_view range : *ranges) {
+      result += std::exchange(separator, ",") + range_in_cron_syntax(at, range);
+    }
+  }
+  return result;
+}
+
+std::string backward_range_in(std::string_view text) {
+  const auto fields = split_words(text, " ");
+  for (std::size_t at = 0; at < fields.size() && fields.size() == kCronFields.size(); ++at) {
+    for (const std::string_view range : split_words(fields[at], ",")) {
+      if (const auto values = cron_range(kCronFields.at(at), range); values && values->none()) {
+        return std::string(range);
+      }
+    }
+  }
+  return "";
+}
+
+// Kubernetes requires both day fields to match only if one of them lists * without a step. Cron
+// does so if one of them starts with *.
+bool is_due_on_other_days_in_kubernetes(std::string_view text) {
+  const auto cron = parse_cron_expression(text);
+  const auto fields = split_words(text, " ");
+  if (!cron || fields.size() != kCronFields.size()) {
+    return false;
+  }
+  const auto lists_star = [&](std::size_t at) {
+    return std::ranges::any_of(split_words(fields[at], ","), [](std::string_view range) {
+      return range == "*" || range == "*/1";
+    });
+  };
+  const bool either_day_matches = !lists_star(kDayOfMonthField) && !lists_star(kDayOfWeekField);
+  const bool is_every_day = cron->days.count() == kCronFields[kDayOfMonthField].last &&
+                            cron->weekdays.count() == kCronFields[kDayOfWeekField].last;
+  return either_day_matches != cron->either_day_matches && !is_every_day;
+}
 
 bool CronExpression::matches(std::chrono::local_days day) const {
   const std::chrono::year_month_day date(day);

@@ -1,11 +1,12 @@
 // The five time fields of a crontab line, with the syntax and the meaning that Debian's cron gives
-// them.
+// them. The two additions of Kubernetes, ? and 0/15, are rewritten into that syntax.
 //
 // Threads: pure functions.
 #pragma once
 
 #include <bitset>
 #include <chrono>
+#include <string>
 #include <string_view>
 
 #include "dexlock/error.hpp"
@@ -32,5 +33,13 @@ struct CronExpression {
 
 // Parses five fields, or a name such as @daily. Fails with bad_argument and the cause.
 [[nodiscard]] Result<CronExpression> parse_cron_expression(std::string_view text);
+
+// Rewrites ? and N/STEP with the meaning that Kubernetes gives them, so that every version can read
+// the stored expression. Anything else stays as it is.
+[[nodiscard]] std::string in_cron_syntax(std::string_view text);
+
+// These two take a valid expression. The first returns an empty string if there is no such range.
+[[nodiscard]] std::string backward_range_in(std::string_view text);
+[[nodiscard]] bool is_due_on_other_days_in_kubernetes(std::string_view text);
 
 }  // namespace dexlock

@@ -15,8 +15,6 @@ namespace {
 
 // The rarest due day is a February 29 on a given weekday, which can take 40 years to come back.
 constexpr std::chrono::days kDueSearchMax{41 * 366};
-// A scheduler starts a job within this time of its due time.
-constexpr std::chrono::minutes kPunctualStartMax{5};
 
 std::string with_single_spaces(std::string_view text) {
   std::string result;
@@ -47,6 +45,7 @@ Result<Schedule> Schedule::parse(std::string_view text) {
   } else {
     TRY_ASSIGN(given.zone, host_zone_name());
   }
+  expression = in_cron_syntax(expression);
   return load(given);
 }
 
@@ -136,6 +135,35 @@ DueTime Schedule::next_after(DueTime moment) const {
 
 DueTime Schedule::latest_until(DueTime moment) const {
   return find(moment, std::chrono::days(-1)).value_or(moment - kDueSearchMax);
+}
+
+std::vector<DueTime> Schedule::due_times_until(DueTime moment, DueTime from, Count count) const {
+  using namespace std::chrono;
+  std::vector<DueTime> times;
+  bool has_reached_start = false;
+  const auto collect = [&](DueTime due) {
+    if (due <= moment) {
+      times.push_back(due);
+      has_reached_start = has_reached_start || due < from;
+    }
+  };
+  local_days day(floor<days>(moment.time_since_epoch() + zone_.offset_at(moment)) + days(1));
+  for (days searched{}; searched < kDueSearchMax; ++searched, --day) {
+    // As in find(), the search has a day to spare.
+    const bool is_last_day = times.size() >= (has_reached_start ? count.least : count.most);
+    if (cron_.matches(day)) {
+      visit_due_times(day, collect);
+    }
+    if (is_last_day) {
+      break;
+    }
+  }
+  std::ranges::sort(times);
+  times.erase(std::ranges::unique(times).begin(), times.end());
+  const auto recent = static_cast<std::size_t>(times.end() - std::ranges::lower_bound(times, from));
+  const std::size_t kept = std::min(times.size(), std::clamp(recent + 1, count.least, count.most));
+  times.erase(times.begin(), times.end() - static_cast<std::ptrdiff_t>(kept));
+  return times;
 }
 
 DueRun Schedule::run_starting_at(WallTime now) const {

@@ -8,9 +8,11 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/jobs/cron_expression.hpp"
 #include "cli/jobs/time_zone.hpp"
@@ -20,6 +22,8 @@ namespace dexlock {
 
 // A start counts for the coming due time if it is at most this early.
 inline constexpr std::chrono::seconds kEarlyStartMax{30};
+// A scheduler starts a job within this time of its due time.
+inline constexpr std::chrono::minutes kPunctualStartMax{5};
 
 // What one start of a scheduled job does.
 struct DueRun {
@@ -37,8 +41,13 @@ class Schedule {
   [[nodiscard]] static Result<Schedule> load(const StoredSchedule& stored);
 
   [[nodiscard]] StoredSchedule stored(DueTime since) const { return {text_, zone_.name(), since}; }
+  [[nodiscard]] const TimeZone& zone() const { return zone_; }
   // Returns true if both have the same fields, and their zones lead to the same coming due times.
   [[nodiscard]] bool is_equivalent_to(const Schedule& other, DueTime now) const;
+  [[nodiscard]] bool is_equivalent_to(const StoredSchedule& stored, DueTime now) const {
+    const auto other = load(stored);
+    return other && is_equivalent_to(*other, now);
+  }
 
   // If there is no due time within 41 years, these two return the end of that search.
   [[nodiscard]] DueTime next_after(DueTime moment) const;
@@ -46,6 +55,13 @@ class Schedule {
   [[nodiscard]] DueTime previous(DueTime due) const {
     return latest_until(due - std::chrono::seconds(1));
   }
+  struct Count {
+    std::size_t least;
+    std::size_t most;
+  };
+  // Returns the due times up to `moment` in ascending order, back to the last one before `from`.
+  [[nodiscard]] std::vector<DueTime> due_times_until(DueTime moment, DueTime from,
+                                                     Count count) const;
   [[nodiscard]] DueRun run_starting_at(WallTime now) const;
 
   // Returns "Tue 03:07 CET". A moment that is six days or more from `now` gets its date too.

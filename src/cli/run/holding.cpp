@@ -283,7 +283,9 @@ class Holding {
     if (outcome.wait_for(kReleaseLimit) == std::future_status::ready) {
       return true;
     }
-    if (limit > kReleaseLimit) {
+    // Cron would mail this notice even if the release then succeeds. A failure is always reported.
+    if (limit > kReleaseLimit &&
+        (!options_.scheduled || options_.verbose || ::isatty(STDERR_FILENO) == 1)) {
       complain_at_once("job " + options_.job.once +
                        " is not recorded as done yet, because the lock servers are slow or "
                        "unavailable; retrying for up to " +

@@ -20,7 +20,7 @@
 #include "cli/run/holding.hpp"
 #include "cli/run/hook.hpp"
 #include "cli/run/run_options.hpp"
-#include "cli/run/schedule_storage.hpp"
+#include "cli/run/scheduled_start.hpp"
 #include "cli/run/sentinel.hpp"
 #include "cli/run/waiting.hpp"
 #include "cli/run/withdrawal.hpp"
@@ -67,7 +67,8 @@ int run_status_of(const RunOptions& options, const Error& error) {
 }
 
 // Reports why the lock was not acquired, and returns the exit status.
-int report_refusal(const RunOptions& options, const Acquired& acquired) {
+int report_refusal(const RunOptions& options, const Acquired& acquired,
+                   const ScheduledStart& start) {
   const Error& error = acquired.lease.error();
   if (acquired.is_deadlock && options.quiet) {
     complain(error.text);
@@ -75,7 +76,13 @@ int report_refusal(const RunOptions& options, const Acquired& acquired) {
   }
   const bool is_busy = error.code == Errc::held_by_other || error.code == Errc::line_full ||
                        error.code == Errc::superseded;
-  if (error.code == Errc::done_already ? options.verbose : !(is_busy && options.quiet)) {
+  if (error.code == Errc::done_already && options.scheduled) {
+    if (const auto message = start.skip_message(error.text)) {
+      complain(*message);
+    }
+  } else if (error.code == Errc::done_already
+                 ? options.verbose
+                 : !(is_busy && options.quiet) && !acquired.is_expected) {
     complain(error.text);
   }
   return run_status_of(options, error);
@@ -111,8 +118,7 @@ std::optional<int> ask_before(const RunOptions& options, const CaughtSignals& si
 }
 
 // Without --wait or --try, a scheduled run waits until the next one is due.
-Acquired acquire_for_run(RunOptions& options, const CaughtSignals& signals,
-                         ScheduleStorage& storage) {
+Acquired acquire_for_run(RunOptions& options, const CaughtSignals& signals, ScheduledStart& start) {
   using std::chrono::milliseconds;
   std::optional<std::chrono::nanoseconds> next_due;
   if (options.scheduled && !options.lease.wait && !options.lease.try_once) {
@@ -126,12 +132,15 @@ Acquired acquire_for_run(RunOptions& options, const CaughtSignals& signals,
   };
   if (!acquired.signal && (acquired.lease || is_refused_with(Errc::done_already) ||
                            is_refused_with(Errc::held_by_other))) {
-    storage.wait();
+    start.wait();
   }
   if (next_due && !acquired.lease && !is_refused_with(Errc::done_already) &&
       boot_time() + std::chrono::seconds(1) >= *next_due) {
     acquired.lease.error().text.insert(
         0, "gave up the run for " + options.job.once + ", because the next run is due: ");
+    // Cron would mail this from every host. The monitor reports a run that takes too long.
+    acquired.is_expected =
+        acquired.was_behind_holder && !options.verbose && ::isatty(STDERR_FILENO) != 1;
   }
   return acquired;
 }
@@ -192,8 +201,8 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
       complain_at_once(dropped_keys_text(name, count));
     };
   }
-  ScheduleStorage storage(options);
-  Acquired acquired = acquire_for_run(options, signals, storage);
+  ScheduledStart start(options);
+  Acquired acquired = acquire_for_run(options, signals, start);
   if (acquired.signal) {
     if (acquired.lease) {
       static_cast<void>((*acquired.lease)->release(limit_for_servers(kReleaseLimit)));
@@ -202,7 +211,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
     return W_EXITCODE(0, *acquired.signal);
   }
   if (!acquired.lease) {
-    const int status = report_refusal(options, acquired);
+    const int status = report_refusal(options, acquired, start);
     wait_for_withdrawal(signals, options.quiet);
     return W_EXITCODE(status, 0);
   }

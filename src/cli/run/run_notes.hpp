@@ -35,8 +35,10 @@ examples:
   dex-lock run --of 4 download -- ./download.sh
   # in cron: run once a night; if the job fails on one host, the next runs it
   dex-lock run --schedule '7 3 * * *' nightly -- make-report
+  # in cron: run every five minutes, and allow a few failures before an alert
+  dex-lock run --schedule '*/5 * * * *' --grace 35m sync -- ./sync.sh
   # run once for each version
-  dex-lock run --once v42 migrate -- ./migrate.sh
+  dex-lock run --once v42 announce -- ./announce.sh
   # in cron: print nothing if the last run is still going, but report an outage
   dex-lock run --try --quiet -E 0 poll -- ./poll.sh
   # let the current deployment finish, then run only the newest one

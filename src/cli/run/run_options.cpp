@@ -41,7 +41,8 @@ bool read_optional(const std::string& text, const std::string& what,
   return true;
 }
 
-std::optional<int> read_schedule(const std::string& text, RunOptions& options) {
+std::optional<int> read_schedule(const std::string& text, const std::optional<std::string>& grace,
+                                 RunOptions& options) {
   if (options.lease.sharing.mode != Sharing::Mode::exclusive) {
     return usage_error("run: --schedule needs an exclusive lock; remove --shared or --of");
   }
@@ -53,6 +54,13 @@ std::optional<int> read_schedule(const std::string& text, RunOptions& options) {
   const DueRun times = schedule->run_starting_at(now);
   options.scheduled = ScheduledRun{std::move(*schedule), times, now, boot_time()};
   options.job.once = due_key(times.due);
+  if (grace) {
+    const auto length = parse_idle_time(*grace, std::chrono::seconds(0), "--grace");
+    if (!length) {
+      return usage_error("run: " + length.error().text);
+    }
+    options.scheduled->grace = *length;
+  }
   return std::nullopt;
 }
 
@@ -76,8 +84,8 @@ void group_options(CLI::App& app) {
         {"--stop-timeout", "--signal", "--signals-to", "--watchdog", "--no-cgroup", "--explain"});
   group("multiple locks and shared locks", {"--also", "--any", "--shared", "--permits", "--of"});
   group("jobs and queueing",
-        {"--as", "--schedule", "--once", "--done-exit-code", "--latest", "--replace", "--order",
-         "--replaceable", "--waiting-max", "--fifo", "--min-hold"});
+        {"--as", "--schedule", "--grace", "--once", "--done-exit-code", "--latest", "--replace",
+         "--order", "--replaceable", "--waiting-max", "--fifo", "--min-hold"});
   group("hooks", {"--before", "--on-acquire", "--fence-previous", "--on-degraded", "--on-lost",
                   "--on-wanted", "--hook-timeout"});
 }
@@ -141,6 +149,12 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
                      "missed runs; the scheduler must use the same expression and time zone")
           ->type_name("EXPRESSION")
           ->excludes(once_option);
+  std::optional<std::string> grace;
+  app.add_option("--grace", grace,
+                 "with --schedule, report the job as late if it has no success this long after a "
+                 "due time; default: an hour, or until the next due time")
+      ->type_name("DURATION")
+      ->needs(schedule_option);
   app.add_option("--done-exit-code", options.done_already, "exit status if the job is already done")
       ->check(CLI::Range(0, 255))
       ->capture_default_str();
@@ -297,7 +311,7 @@ std::optional<int> read_run_options(std::span<const std::string> words, RunOptio
   }
   options.lease.sharing = *shares;
   if (const auto status =
-          schedule_option->count() > 0 ? read_schedule(schedule, options) : std::nullopt) {
+          schedule_option->count() > 0 ? read_schedule(schedule, grace, options) : std::nullopt) {
     return status;
   }
   milliseconds wait_limit{};

@@ -34,6 +34,7 @@ struct ScheduledRun {
   DueRun times;
   WallTime started;
   std::chrono::nanoseconds started_on_boot_clock;
+  std::optional<std::chrono::seconds> grace{};
 
   // Converts a time so that a later change of the wall clock does not affect it.
   [[nodiscard]] std::chrono::nanoseconds on_boot_clock(DueTime moment) const {

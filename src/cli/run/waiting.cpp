@@ -1,8 +1,10 @@
 #include "cli/run/waiting.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <exception>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -76,6 +78,13 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
       told(waiting);
     };
   }
+  // The listener may be called on the library's thread for as long as the request exists.
+  const auto is_behind_holder = std::make_shared<std::atomic<bool>>(false);
+  options.lease.on_wait = [is_behind_holder,
+                           told = std::move(options.lease.on_wait)](const Waiting& waiting) {
+    *is_behind_holder = !waiting.holders.empty() && !waiting.kept_out && !waiting.outage;
+    told(waiting);
+  };
   std::stop_source stop;
   std::string for_itself;  // the lock; written before the outcome is there
   // A pool can only wait for itself if enclosing runs hold all of its locks.
@@ -102,6 +111,8 @@ Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals) {
   request_lock(options, result, stop.get_token());
   const auto ended_by = display.wait_for(result.fd(), signals, stop);
   Acquired acquired{.lease = result.take(), .signal = ended_by};
+  acquired.was_behind_holder =
+      *is_behind_holder && !acquired.lease && acquired.lease.error().code == Errc::held_by_other;
   if (!for_itself.empty() && !acquired.lease) {
     acquired.is_deadlock = true;
     acquired.lease =

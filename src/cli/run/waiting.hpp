@@ -17,6 +17,9 @@ struct Acquired {
   Result<std::unique_ptr<Lease>> lease;
   std::optional<int> signal;  // ended the wait
   bool is_deadlock = false;   // An enclosing run holds the lock.
+  // The wait timed out while a holder, and nothing else, kept the lock from this run.
+  bool was_behind_holder = false;
+  bool is_expected = false;  // The refusal needs no message.
 };
 
 [[nodiscard]] Acquired wait_for_lock(RunOptions& options, const CaughtSignals& signals);

@@ -168,7 +168,7 @@ Result<ForgottenJobs> reset_jobs(const std::string& name, const std::string& key
   const auto removed = std::make_shared<ForgottenJobs>();
   const auto forgotten = change_record(name, [=](const Record& base, const ReleaseSpec& as) {
     const auto keys = [](const Record& one) { return one.done.size() + older_keys(one).size(); };
-    Change change = forget_done(base, key, as.op);
+    Change change = forget_done(base, key, as.op, as.now);
     if (change.next) {
       removed->keys = std::max(removed->keys, keys(base) - keys(*change.next));
       if (auto schedule = stored_schedule(base); schedule && key.empty()) {
@@ -188,19 +188,26 @@ Result<void> forget_jobs(const std::string& name, const std::string& key) {
 }
 
 void async_store_schedule(const std::string& name, ScheduleUpdate update, std::stop_token stop,
-                          std::function<void(Result<std::optional<StoredSchedule>>)> done) {
+                          std::function<void(Result<ScheduleOutcome>)> done) {
   const auto parsed = LockName::parse(name);
   const auto source = parsed ? shared_source(&name) : std::unexpected(parsed.error());
   if (!source) {
     done(std::unexpected(source.error()));
     return;
   }
-  start_detached<std::optional<StoredSchedule>>(
+  start_detached<ScheduleOutcome>(
       source->engine,
       [name, update = std::move(update), stop = std::move(stop)](Engine& engine, auto finished) {
         return start_storing_schedule(engine, name, update, stop, std::move(finished));
       },
       std::move(done));
+}
+
+Result<ScheduleOutcome> store_job_schedule(const std::string& name, const ScheduleUpdate& update) {
+  TRY_ASSIGN(auto call, CallEngine::open(name, {}));
+  return call.run<ScheduleOutcome>([&](Engine& engine, auto done) {
+    return start_storing_schedule(engine, name, update, {}, std::move(done));
+  });
 }
 
 Result<AskOutcome> ask_holder(const std::string& name, const std::string& message,

@@ -1,4 +1,4 @@
-// The calls that `run --schedule` and `once --reset` need in addition to the public API.
+// The calls that `run --schedule` and `once` need in addition to the public API.
 //
 // Threads: any.
 #pragma once
@@ -17,7 +17,11 @@ namespace dexlock {
 // Runs start_storing_schedule() on the connections of this process. `done` is called on the
 // library's thread.
 void async_store_schedule(const std::string& name, ScheduleUpdate update, std::stop_token stop,
-                          std::function<void(Result<std::optional<StoredSchedule>>)> done);
+                          std::function<void(Result<ScheduleOutcome>)> done);
+
+// Stores the schedule with one attempt, and waits for the result. Errors: as forget_jobs().
+[[nodiscard]] Result<ScheduleOutcome> store_job_schedule(const std::string& name,
+                                                         const ScheduleUpdate& update);
 
 struct ForgottenJobs {
   std::size_t keys = 0;

@@ -130,7 +130,8 @@ Result<std::string> describe_lock(const OneShotOptions& options, const Inspector
                         : one_line(without_server_name(shown.trouble, name)) + '\n');
   }
   if (const auto schedule = inspector->facts_of(options.name).schedule) {
-    text += "  schedule: " + one_line(schedule->text()) + '\n';
+    text += "  schedule: " + one_line(schedule->text()) +
+            (schedule->grace ? ", grace period " + duration_text(*schedule->grace) : "") + '\n';
   }
   text += last_run_lines(seen.lock);
   for (const HolderStatus& holder : seen.lock.holders) {

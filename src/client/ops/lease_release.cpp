@@ -5,6 +5,7 @@
 #include "client/engine/quorum_status.hpp"
 #include "client/ops/record_description.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_schedule.hpp"
 
 namespace dexlock {
 namespace {
@@ -59,6 +60,9 @@ std::size_t keys_dropped_by(const Session& session, const std::string& key) {
     return 0;
   }
   Record record = has_states ? newest_record(session) : *session.record();
+  if (parse_due_key(key) && stored_schedule(record)) {
+    return 0;  // An old due time never comes back, so its key is not needed.
+  }
   return note_done(record, {DoneJob{.key = key, .token = session.token()}});
 }
 

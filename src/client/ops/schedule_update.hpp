@@ -13,7 +13,14 @@ struct ScheduleUpdate {
   StoredSchedule schedule;      // Its `since` applies if the lock has no schedule yet.
   DueTime since_if_replaced{};  // This applies if it has another one.
   // Returns true if a schedule with another text has the same due times. It may read files.
-  std::function<bool(const StoredSchedule&)> is_equivalent;
+  std::function<bool(const StoredSchedule&)> is_equivalent{};
+  bool keeps_grace = false;  // The stored grace period stays, instead of that of `schedule`.
+};
+
+struct ScheduleOutcome {
+  JobFacts before{};               // The lock had these facts, including any earlier schedule.
+  bool has_changed_times = false;  // This call has stored a first or a different schedule.
+  bool has_changed_grace = false;
 };
 
 }  // namespace dexlock

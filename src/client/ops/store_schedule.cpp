@@ -18,11 +18,12 @@ constexpr std::chrono::seconds kScheduleRetryPause{1};
 class ScheduleWriter final : public AsyncOperation {
  public:
   ScheduleWriter(Engine& engine, std::string name, ScheduleUpdate update,
-                 const std::stop_token& stop, Completion<std::optional<StoredSchedule>> done)
+                 const std::stop_token& stop, Completion<ScheduleOutcome> done)
       : engine_(engine),
         name_(std::move(name)),
         update_(std::move(update)),
         done_(std::move(done)),
+        retries_(stop.stop_possible()),
         retry_(engine.runtime(), [this] { start(); }) {
     const auto give_up = alive_.only([this] {
       finish(fail(Errc::outcome_unknown, "the lock servers did not confirm it in time"));
@@ -33,6 +34,7 @@ class ScheduleWriter final : public AsyncOperation {
   void start() {
     step_ = start_read(engine_, name_, kScheduleReadLimit, [this](const Result<Record>& record) {
       if (record) {
+        outcome_.before = has_written_ ? outcome_.before : job_facts(*record);
         compare(stored_schedule(*record));
       } else {
         retry_or_fail(record.error());
@@ -43,27 +45,44 @@ class ScheduleWriter final : public AsyncOperation {
  private:
   void compare(const std::optional<StoredSchedule>& stored) {
     if (!stored) {
+      outcome_.has_changed_times = true;
       write(update_.schedule);
       return;
     }
+    if (update_.keeps_grace) {
+      update_.schedule.grace = stored->grace;
+    }
     if (stored->has_text_of(update_.schedule)) {
-      finish(replaced_);
+      update_grace(*stored);
       return;
     }
     const std::function<void(bool)> on_compared = alive_.only([this, stored](bool is_equivalent) {
       if (is_equivalent) {
-        finish(replaced_);
+        update_grace(*stored);
         return;
       }
-      replaced_ = stored;
-      write({update_.schedule.expression, update_.schedule.zone, update_.since_if_replaced});
+      outcome_.has_changed_times = true;
+      StoredSchedule replacement = update_.schedule;
+      replacement.since = update_.since_if_replaced;
+      write(replacement);
     });
     engine_.with_files([on_compared, stored = *stored, test = update_.is_equivalent] {
       return Runtime::Task([on_compared, same = test(stored)] { on_compared(same); });
     });
   }
 
+  void update_grace(StoredSchedule stored) {
+    if (stored.grace == update_.schedule.grace) {
+      finish(outcome_);
+      return;
+    }
+    stored.grace = update_.schedule.grace;
+    outcome_.has_changed_grace = true;
+    write(stored);
+  }
+
   void write(const StoredSchedule& schedule) {
+    has_written_ = true;
     const auto change = [schedule](const Record& base, const ReleaseSpec& as) {
       return store_schedule(base, schedule, as.op);
     };
@@ -76,23 +95,23 @@ class ScheduleWriter final : public AsyncOperation {
     if (!outcome) {
       retry_or_fail(outcome.error());
     } else if (declined == nullptr) {
-      finish(replaced_);
+      finish(outcome_);
     } else if (declined->declined == Declined::held) {  // Another host has just stored it.
-      finish(std::nullopt);
+      finish(ScheduleOutcome{.before = outcome_.before});
     } else {
       finish(fail(Errc::bad_config, why_not(*declined)));
     }
   }
 
   void retry_or_fail(const Error& error) {
-    if (error.code == Errc::no_quorum || error.code == Errc::outcome_unknown) {
+    if (retries_ && (error.code == Errc::no_quorum || error.code == Errc::outcome_unknown)) {
       retry_.set_after(kScheduleRetryPause);
     } else {
       finish(std::unexpected(error));
     }
   }
 
-  void finish(Result<std::optional<StoredSchedule>> result) {
+  void finish(Result<ScheduleOutcome> result) {
     alive_.forget();
     retry_.cancel();
     step_.reset();
@@ -102,8 +121,10 @@ class ScheduleWriter final : public AsyncOperation {
   Engine& engine_;
   std::string name_;
   ScheduleUpdate update_;
-  Completion<std::optional<StoredSchedule>> done_;
-  std::optional<StoredSchedule> replaced_;
+  Completion<ScheduleOutcome> done_;
+  const bool retries_;
+  ScheduleOutcome outcome_;
+  bool has_written_ = false;
   OperationHandle step_;
   Timer retry_;
   Alive alive_;
@@ -114,7 +135,7 @@ class ScheduleWriter final : public AsyncOperation {
 
 OperationHandle start_storing_schedule(Engine& engine, std::string name, ScheduleUpdate update,
                                        const std::stop_token& stop,
-                                       Completion<std::optional<StoredSchedule>> done) {
+                                       Completion<ScheduleOutcome> done) {
   return start_operation<ScheduleWriter>(engine, std::move(name), std::move(update), stop,
                                          std::move(done));
 }

@@ -4,7 +4,6 @@
 // Threads: the event loop's.
 #pragma once
 
-#include <optional>
 #include <stop_token>
 #include <string>
 
@@ -14,10 +13,11 @@
 
 namespace dexlock {
 
-// Reports the schedule that was replaced, if any. It keeps trying during an outage, until `stop`
-// ends it with outcome_unknown.
-[[nodiscard]] OperationHandle start_storing_schedule(
-    Engine& engine, std::string name, ScheduleUpdate update, const std::stop_token& stop,
-    Completion<std::optional<StoredSchedule>> done);
+// Keeps trying during an outage, until `stop` ends it with outcome_unknown. With a token that
+// cannot be stopped, it makes one attempt.
+[[nodiscard]] OperationHandle start_storing_schedule(Engine& engine, std::string name,
+                                                     ScheduleUpdate update,
+                                                     const std::stop_token& stop,
+                                                     Completion<ScheduleOutcome> done);
 
 }  // namespace dexlock

@@ -27,6 +27,10 @@ void label_with_mount(const std::filesystem::path& file);
 // Returns false for a file without a label.
 [[nodiscard]] bool is_from_earlier_mount(const std::filesystem::path& file);
 
+// If something is mounted at `path`, returns its path within its own file system. `path` must be
+// absolute and have no links.
+[[nodiscard]] std::optional<std::string> mounted_at(const std::filesystem::path& path);
+
 // Each kind includes the ones before it.
 enum class PrivateMounts {
   private_tmp,  // This is a /tmp or /var/tmp that systemd has made for one unit.

@@ -13,6 +13,7 @@
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/record_extensions.hpp"
 #include "protocol/record/record_text.hpp"
+#include "protocol/record/run_log.hpp"
 
 namespace dexlock {
 namespace {
@@ -94,7 +95,7 @@ void note_outcome(Record& record, FencingToken token, JobOutcome outcome) {
   }
 }
 
-Change forget_done(const Record& base, std::string_view key, const OpId& op) {
+Change forget_done(const Record& base, std::string_view key, const OpId& op, WallTime now) {
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
@@ -106,6 +107,7 @@ Change forget_done(const Record& base, std::string_view key, const OpId& op) {
   std::vector<std::string> hashes = key.empty() ? std::vector<std::string>() : older_keys(base);
   std::erase(hashes, job_key_hash(key));
   set_older_keys(next, hashes);
+  forget_logged_runs(next, key, now);
   if (key.empty()) {
     set_schedule(next, std::nullopt);
   }

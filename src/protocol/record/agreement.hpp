@@ -30,7 +30,8 @@ std::size_t note_done(Record& record, std::vector<DoneJob> jobs,
 void note_outcome(Record& record, FencingToken token, JobOutcome outcome);
 
 // From now on `key` is not done; if it is empty, no job is, and the schedule is removed.
-[[nodiscard]] Change forget_done(const Record& base, std::string_view key, const OpId& op);
+[[nodiscard]] Change forget_done(const Record& base, std::string_view key, const OpId& op,
+                                 WallTime now = kWallTimeMax);
 
 // Makes `plea` the latest. Declines with not_held if there is nobody to ask.
 [[nodiscard]] Change make_plea(const Record& base, Plea plea, Epoch epoch);

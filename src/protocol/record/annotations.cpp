@@ -8,6 +8,7 @@
 #include "base/fields.hpp"
 #include "protocol/record/later_fields.hpp"
 #include "protocol/record/record_extensions.hpp"
+#include "protocol/record/run_log.hpp"
 
 namespace dexlock {
 namespace {
@@ -36,7 +37,8 @@ std::optional<Departed> hidden_departure(const Record& record) {
 }  // namespace
 
 bool is_annotation(const std::string& field) {
-  return field.starts_with(kAgainField) || field.starts_with(kLostField);
+  return field.starts_with(kAgainField) || field.starts_with(kLostField) ||
+         field.starts_with(kRunLogField);
 }
 
 void annotate_next_outcome(Record& record) {

@@ -9,6 +9,7 @@
 #include "protocol/record/migration.hpp"
 #include "protocol/record/record_text.hpp"
 #include "protocol/record/reservation.hpp"
+#include "protocol/record/run_log.hpp"
 
 namespace dexlock {
 namespace {
@@ -125,8 +126,14 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
   if (!remove_holders(next, how, spec.keep_unfenced, gone)) {
     return Change::write(as_written(base, spec.op));
   }
+  for (const Holder& holder : base.holders) {
+    if (how != EndKind::released && gone(holder)) {
+      log_lost_hold(next, holder, how, spec.now);
+    }
+  }
   // A client whose lock was taken away may have been handed it again, by a stale ticket.
-  if (spec.outcome && base.find(spec.outcome_token) != nullptr) {
+  if (const Holder* holder = spec.outcome ? base.find(spec.outcome_token) : nullptr) {
+    log_outcome(next, *holder, *spec.outcome);
     note_outcome(next, spec.outcome_token, *spec.outcome);
   }
   if (spec.done) {
@@ -335,6 +342,7 @@ Change evict(const Record& base, const GrantId& victim, const AcquireSpec& spec,
       [&](const Holder& holder) { return holder.token == victim.token && holder.op == victim.op; });
   if (removed) {
     next.op = spec.op;
+    log_lost_hold(next, *base.find(victim), EndKind::expired, spec.now);
   }
   std::vector<Ticket> others = waiting;
   std::erase_if(others, [&](const Ticket& ticket) {

@@ -12,11 +12,16 @@ namespace {
 constexpr char kJobMark = 'y';
 constexpr std::size_t kJobHashDigits = 7;
 
-std::string job_id_suffix(std::string_view key) {
-  return kJobMark + sha256_hex(key).substr(0, kJobHashDigits);
-}
+std::string job_id_suffix(std::string_view key) { return kJobMark + job_tag(key); }
 
 }  // namespace
+
+std::string job_tag(std::string_view key) { return sha256_hex(key).substr(0, kJobHashDigits); }
+
+std::string job_tag_of(const ClientId& client) {
+  const std::string_view id(client.text);
+  return is_job_client(client) ? std::string(id.substr(id.size() - kJobHashDigits)) : "";
+}
 
 ClientId job_client(const ClientId& client, std::string_view key) {
   return key.empty() ? client : ClientId{std::string(client.text) + job_id_suffix(key)};

@@ -5,6 +5,7 @@
 // Threads: pure functions.
 #pragma once
 
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -15,6 +16,11 @@ namespace dexlock {
 
 // Appends eight characters to `client`, unless `key` is empty. Their form is part of the protocol.
 [[nodiscard]] ClientId job_client(const ClientId& client, std::string_view key);
+
+// Returns the hash of `key` as it appears in an ID.
+[[nodiscard]] std::string job_tag(std::string_view key);
+// Returns an empty string for a client without a job key.
+[[nodiscard]] std::string job_tag_of(const ClientId& client);
 
 [[nodiscard]] bool is_job_client(const ClientId& client);
 [[nodiscard]] bool has_job_key(const ClientId& client, std::string_view key);

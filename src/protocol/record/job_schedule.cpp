@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::string_view kCronField = "cron=";
 constexpr std::string_view kStartPart = "since=";
+constexpr std::string_view kGracePart = "grace=";
 
 std::uint64_t storable_job_time(WallTime time) {
   return static_cast<std::uint64_t>(std::clamp(time, WallTime(0), kWallTimeMax).count());
@@ -44,9 +45,18 @@ std::optional<StoredSchedule> stored_schedule(const Record& record) {
   if (!since || !zone || !expression) {
     return std::nullopt;
   }
-  return StoredSchedule{std::move(*expression), std::move(*zone),
-                        DueTime(std::chrono::floor<std::chrono::seconds>(*since)),
-                        parts->size() > 3 && (*parts)[3] == "changed"};
+  StoredSchedule schedule{std::move(*expression), std::move(*zone),
+                          DueTime(std::chrono::floor<std::chrono::seconds>(*since))};
+  for (std::size_t at = 3; at < parts->size(); ++at) {
+    const std::string_view part = (*parts)[at];
+    schedule.is_replacement = schedule.is_replacement || part == "changed";
+    if (part.starts_with(kGracePart)) {
+      schedule.grace = parse_wall_time(part.substr(kGracePart.size())).transform([](WallTime time) {
+        return std::chrono::floor<std::chrono::seconds>(time);
+      });
+    }
+  }
+  return schedule;
 }
 
 void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule) {
@@ -57,6 +67,9 @@ void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule)
   std::string text;
   append(text, storable_job_time(schedule->since.time_since_epoch()), ':', Escaped{schedule->zone},
          ':', Escaped{schedule->expression}, schedule->is_replacement ? ":changed" : "");
+  if (schedule->grace) {
+    append(text, ':', kGracePart, storable_job_time(*schedule->grace));
+  }
   set_later_value(record.later_fields, kCronField, text);
 }
 
@@ -67,13 +80,16 @@ Change store_schedule(const Record& base, const StoredSchedule& schedule, const 
   if (is_state_in_transit(base)) {
     return Change::decline(Declined::gate_closed);
   }
-  if (const auto stored = stored_schedule(base); stored && stored->has_text_of(schedule)) {
+  const auto stored = stored_schedule(base);
+  const bool has_same_text = stored && stored->has_text_of(schedule);
+  if (has_same_text && stored->grace == schedule.grace) {
     return base.op == op ? Change::write(base) : Change::decline(Declined::held);
   }
   Record next = base;
   next.op = op;
-  StoredSchedule wanted = schedule;
-  if (const auto stored = stored_schedule(base)) {
+  StoredSchedule wanted = has_same_text ? *stored : schedule;
+  wanted.grace = schedule.grace;
+  if (stored && !has_same_text) {
     wanted.is_replacement = true;
     // Hosts that disagree would otherwise excuse a failing job with every start.
     const auto success = base.last_run ? base.last_run->last_success : std::nullopt;
@@ -117,8 +133,11 @@ std::optional<DueTime> parse_due_key(std::string_view key) {
   return due_key(due) == key ? std::optional(due) : std::nullopt;
 }
 
-bool needs_start_mark(const Record& record, std::string_view job_key) {
-  return later_value(record.later_fields, kCronField) && !parse_due_key(job_key);
+bool needs_start_mark(const Record& record, std::string_view job_key, WallTime now) {
+  // The first run of a job may get the lock before its schedule is stored.
+  const auto due = parse_due_key(job_key);
+  return due ? now > due->time_since_epoch() + kPromptStartMax
+             : later_value(record.later_fields, kCronField).has_value();
 }
 
 Change mark_start(const Record& base, const ClientId& client, FencingToken token, WallTime start,
@@ -131,6 +150,16 @@ Change mark_start(const Record& base, const ClientId& client, FencingToken token
   Holder& holder = *std::ranges::find(change.next->holders, token, &Holder::token);
   set_later_value(holder.later_fields, kStartPart, std::to_string(storable_job_time(start)));
   return Change::write_if_room(std::move(*change.next));
+}
+
+std::optional<WallTime> marked_start(const Holder& holder) {
+  return later_value(holder.later_fields, kStartPart).and_then(parse_wall_time);
+}
+
+std::string host_in_description(std::string_view who) {
+  who = who.substr(0, who.find(" pid "));
+  const std::size_t at = who.rfind('@');
+  return std::string(who.substr(at == std::string_view::npos ? 0 : at + 1, kHostBytesMax));
 }
 
 bool JobFacts::is_done(DueTime due) const {
@@ -149,17 +178,14 @@ JobFacts job_facts(const Record& record) {
   facts.done_hashes = older_keys(record);
   for (const DoneJob& job : record.done) {
     facts.done_hashes.push_back(job_key_hash(job.key));
-    if (const auto due = parse_due_key(job.key)) {
-      facts.latest_done.push_back(*due);
-    }
   }
+  facts.finished = record.done;
+  facts.log = run_log(record);
   if (const auto departed = latest_departure(record)) {
     facts.runs[departed->token.value] = {.client = departed->client};
   }
   for (const Holder& holder : record.holders) {
-    facts.runs[holder.token.value] = {
-        .client = holder.client,
-        .start = later_value(holder.later_fields, kStartPart).and_then(parse_wall_time)};
+    facts.runs[holder.token.value] = {.client = holder.client, .start = marked_start(holder)};
   }
   return facts;
 }

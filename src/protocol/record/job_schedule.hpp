@@ -1,6 +1,6 @@
 // What a lock stores about a scheduled job. The field `cron=` has the schedule, and the job key of
-// each run is its due time. A holder without such a key notes its start in the part `since=`. No
-// decision about the lock reads any of this, and older versions preserve it.
+// each run is its due time. A holder that starts late or without such a key notes its start in the
+// part `since=`. No decision about the lock reads any of this, and older versions preserve it.
 //
 // Threads: pure functions.
 #pragma once
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "protocol/record/change.hpp"
+#include "protocol/record/run_log.hpp"
 
 namespace dexlock {
 
@@ -23,11 +24,15 @@ using DueTime = std::chrono::sys_seconds;
 inline constexpr std::size_t kCronExpressionBytesMax = 700;
 inline constexpr std::size_t kZoneNameBytesMax = 64;
 
+// A run that starts within this time of its due time saves the write that notes its start.
+inline constexpr std::chrono::seconds kPromptStartMax{30};
+
 struct StoredSchedule {
   std::string expression;
   std::string zone;
   DueTime since{};  // Earlier due times are never late.
   bool is_replacement = false;
+  std::optional<std::chrono::seconds> grace{};  // This is the job's own grace period.
   friend bool operator==(const StoredSchedule&, const StoredSchedule&) = default;
 
   [[nodiscard]] bool has_text_of(const StoredSchedule& other) const {
@@ -40,7 +45,8 @@ struct StoredSchedule {
 [[nodiscard]] std::optional<StoredSchedule> stored_schedule(const Record& record);
 // Without a schedule, this removes the field.
 void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule);
-// Declines with `held` if the lock already has a schedule with this text.
+// If the lock already has a schedule with this text, only the grace period changes. Declines with
+// `held` if that is the same too.
 [[nodiscard]] Change store_schedule(const Record& base, const StoredSchedule& schedule,
                                     const OpId& op);
 
@@ -48,10 +54,14 @@ void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule)
 [[nodiscard]] std::string due_key(DueTime due);
 [[nodiscard]] std::optional<DueTime> parse_due_key(std::string_view key);
 
-// Returns true if a holder with this job key has to note its start, because it was started by hand.
-[[nodiscard]] bool needs_start_mark(const Record& record, std::string_view job_key);
+// Returns true if a holder has to note its start, because it starts late or was started by hand.
+[[nodiscard]] bool needs_start_mark(const Record& record, std::string_view job_key, WallTime now);
 [[nodiscard]] Change mark_start(const Record& base, const ClientId& client, FencingToken token,
                                 WallTime start, const OpId& op);
+[[nodiscard]] std::optional<WallTime> marked_start(const Holder& holder);
+
+// Returns the host in a description of the form "user@host pid 7 command".
+[[nodiscard]] std::string host_in_description(std::string_view who);
 
 // What reports about jobs need from a record, in addition to the public LockStatus.
 struct JobFacts {
@@ -65,7 +75,8 @@ struct JobFacts {
   bool has_run_repeatedly = false;
   // The remaining members are empty if there is no schedule.
   std::optional<StoredSchedule> schedule{};
-  std::vector<DueTime> latest_done{};
+  std::vector<LoggedRun> log{};
+  std::vector<DoneJob> finished{};         // These are the latest finished jobs.
   std::vector<std::string> done_hashes{};  // These cover all finished jobs.
   std::map<std::uint64_t, Run> runs{};     // These are the holders and the last one, by token.
 

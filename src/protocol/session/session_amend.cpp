@@ -5,6 +5,7 @@
 
 #include "base/invariant.hpp"
 #include "protocol/record/annotations.hpp"
+#include "protocol/record/run_log.hpp"
 #include "protocol/record/ticket_lists.hpp"
 #include "protocol/session/session.hpp"
 
@@ -16,16 +17,21 @@ namespace {
 Change release_as_crashed(const ReleaseDead& dead, const Record& base, ReleaseSpec spec) {
   spec.client = dead.client;
   spec.token = dead.token;
+  const WallTime now = spec.now;
   Change change = release(base, std::move(spec));
-  if (change.next && change.next->last != base.last) {
+  const Holder* holder = base.find(dead.token);
+  if (!change.next || holder == nullptr || holder->client != dead.client) {
+    return change;
+  }
+  if (change.next->last != base.last) {
     if (auto& departed = change.next->last) {
       departed->how = EndKind::expired;
       departed->fenced = true;
     }
-  } else if (const Holder* holder = base.find(dead.token);
-             change.next && holder != nullptr && holder->client == dead.client) {
+  } else {
     note_hidden_departure(*change.next, *holder, EndKind::expired);
   }
+  log_lost_hold(*change.next, *holder, EndKind::expired, now);
   return change;
 }
 

@@ -1,5 +1,6 @@
 // Runs scheduled jobs on three hosts for a year, with the shipped engine, schedule and job state.
-// The expected due times come from a model of cron that steps through every minute.
+// The expected due times come from a model of cron that steps through every minute, and the
+// expected reports from job_oracle.hpp.
 #include <cstdlib>
 #include <map>
 #include <set>
@@ -8,6 +9,7 @@
 #include "client/admin/admin.hpp"
 #include "client/ops/store_schedule.hpp"
 #include "engine_fixture.hpp"
+#include "job_oracle.hpp"
 #include "os/wall_time.hpp"
 
 namespace dexlock::sim::scheduled_year_test {
@@ -24,6 +26,8 @@ struct Job {
   std::function<bool(sys_days, minutes)> matches;
   std::uint64_t mishap_every;
   bool follows_clock = false;
+  std::optional<seconds> grace{};
+  std::uint64_t mishaps_min = 1;
 };
 
 std::vector<sys_seconds> times_of_berlin_cron(const Job& job, sys_seconds from, sys_seconds to) {
@@ -57,6 +61,10 @@ enum class Mishap {
   freeze,
   run_by_hand,
   long_run,
+  overlong_run,
+  slow_failures,
+  wrong_clock,
+  scheduler_disagrees,
   count
 };
 
@@ -69,25 +77,37 @@ class ScheduledYear : public EngineTest {
       hosts_.push_back(&add_host(servers));
       hosts_.back()->wall_offset = skew;
     }
+    wrong_host_ = &add_host(servers);
     monitor_ = &add_host(servers);
     monitor_->keeps_state = false;
+    grace_ = job.grace;
+    oracle_.emplace(due_, job.grace);
     Random random(62);
     std::uint64_t mishaps = 0;
     for (std::size_t index = 0; due_[index] < to && !HasFailure(); ++index) {
       advance(due_[index] - 2min - now());
-      const bool has_mishap = index > 0 && random.below(job.mishap_every) == 0;
       const auto count = static_cast<std::uint64_t>(Mishap::count);
-      start_period(index,
-                   has_mishap ? static_cast<Mishap>(1 + mishaps++ % (count - 1)) : Mishap::none);
-      for (const seconds delay : {13min + 17s, 33min + 17s, 73min + 17s, 3h + 17s}) {
-        if (due_[index] + delay < due_[index + 1]) {
-          advance(due_[index] + delay - now());
-          check();
+      if (due_[index] > mishap_until_) {
+        const bool has_mishap = index > 0 && random.below(job.mishap_every) == 0;
+        mishap_ = has_mishap ? static_cast<Mishap>(1 + mishaps++ % (count - 1)) : Mishap::none;
+        mishap_index_ = index;
+        mishap_until_ = due_[index] + length_of_mishap();
+      }
+      start_period(index, index == mishap_index_ || mishap_ == Mishap::slow_failures
+                              ? mishap_
+                              : Mishap::none);
+      // To save time, the hourly monitor rests from three hours after a due time until the next.
+      const sys_seconds end = std::min<sys_seconds>(due_[index] + 3h, due_[index + 1]);
+      for (sys_seconds time = floor<hours>(due_[index]) + 53min; time < end; time += 1h) {
+        if (time >= due_[index]) {
+          at(time + 17s, [this] { check(); });
         }
       }
     }
-    EXPECT_GT(reports_[true], 0);
-    EXPECT_GT(reports_[false], reports_[true]);
+    advance(2min);
+    EXPECT_GT(oracle_->verify(), 0U);
+    EXPECT_GT(quiet_reports_, 0);
+    EXPECT_GE(mishaps, job.mishaps_min);
   }
 
   void simulate_year(const Job& job) { simulate(job, now(), now() + days(366)); }
@@ -98,12 +118,46 @@ class ScheduledYear : public EngineTest {
     sim.after(moment - now(), std::move(action));
   }
 
+  [[nodiscard]] seconds interval() const { return due_[mishap_index_ + 1] - due_[mishap_index_]; }
+  [[nodiscard]] seconds long_time() const {
+    return std::min<seconds>(76min, 3 * interval() + 1min);
+  }
+  [[nodiscard]] seconds overlong_time() const {
+    return interval() <= 25h ? interval() * 23 / 10 : 30h;
+  }
+  // This is more than an hour, and at least two due times.
+  [[nodiscard]] seconds clock_error() const {
+    return *std::ranges::upper_bound(
+               due_, std::max<sys_seconds>(due_[mishap_index_] + 1h, due_[mishap_index_ + 1])) -
+           due_[mishap_index_];
+  }
+
+  // No other mishap begins during this time.
+  [[nodiscard]] seconds length_of_mishap() const {
+    switch (mishap_) {
+      case Mishap::none:
+        return 0s;
+      case Mishap::freeze:
+      case Mishap::long_run:
+        return long_time() + 4min;
+      case Mishap::overlong_run:
+        return overlong_time() + 5min;
+      case Mishap::slow_failures:
+        return std::min<seconds>(2 * interval(), 48h) + 40min;
+      case Mishap::wrong_clock:
+        return clock_error();
+      default:
+        return 15min;
+    }
+  }
+
   void start_period(std::size_t index, Mishap mishap) {
     const sys_seconds due = due_[index];
     const bool is_down = mishap == Mishap::catch_up_at_boot || mishap == Mishap::all_hosts_down ||
-                         mishap == Mishap::run_by_hand;
-    const bool is_alone = mishap == Mishap::reboot_of_last_host || mishap == Mishap::freeze ||
-                          mishap == Mishap::long_run;
+                         mishap == Mishap::run_by_hand || mishap == Mishap::scheduler_disagrees;
+    // One waiter is enough for a long wait, which takes most of this test's time.
+    const bool is_alone = mishap == Mishap::reboot_of_last_host || mishap_ == Mishap::freeze ||
+                          mishap_ == Mishap::long_run || mishap_ == Mishap::overlong_run;
     for (std::size_t host = 0; host < (is_down ? 0 : is_alone ? 1 : hosts_.size()); ++host) {
       Host& chosen = *hosts_[(host + index) % hosts_.size()];
       // The cron of the fast host is 25 seconds early, and another host starts early by its clock.
@@ -111,17 +165,30 @@ class ScheduledYear : public EngineTest {
          [=, this, &chosen] { start(chosen, index, mishap); });
     }
     if (mishap == Mishap::catch_up_at_boot) {
-      at(due + 45min, [=, this] { start(*hosts_[0], index, mishap); });
-      at(due + 50min, [=, this] { start(*hosts_[2], index, mishap); });
+      const seconds delay = std::min<seconds>(45min, interval() / 2);
+      at(due + delay, [=, this] { start(*hosts_[0], index, mishap); });
+      at(due + delay * 10 / 9, [=, this] { start(*hosts_[2], index, mishap); });
     } else if (mishap == Mishap::run_by_hand) {
-      at(due + 32min, [=, this] { start(*hosts_[1], index, mishap); });
+      at(due + std::min<seconds>(32min, interval() / 5),
+         [=, this] { start(*hosts_[1], index, mishap); });
+    } else if (mishap == Mishap::scheduler_disagrees) {
+      // This scheduler leaves out a due time and starts twice in between, or starts nothing at all.
+      for (const int tenths : {6, 8}) {
+        if (index % 2 == 0) {
+          at(due + interval() * tenths / 10, [=, this] { start(*hosts_[1], index, mishap); });
+        }
+      }
+    } else if (mishap == Mishap::wrong_clock) {
+      wrong_host_->wall_offset = clock_error();
+      at(due + 1min, [=, this] { start(*wrong_host_, index, mishap); });
     } else if (mishap == Mishap::outage) {
+      oracle_->add_outage(now() - 1min, due + 11min);
       servers[0]->stop();
       servers[1]->stop();
       at(due + 10min, [this] { servers[0]->start(), servers[1]->start(); });
     } else if (mishap == Mishap::freeze) {
       operate(PutOnHold{"maintenance"});
-      at(due + 76min, [this] { operate(LiftHold{}); });
+      at(due + long_time(), [this] { operate(LiftHold{}); });
     }
   }
 
@@ -148,18 +215,26 @@ class ScheduledYear : public EngineTest {
     std::string key;
     if (mishap != Mishap::run_by_hand) {
       key = due_key(times.due);
-      EXPECT_EQ(key, due_key(due_[index]));
-      const ScheduleUpdate update{.schedule = schedule_->stored(times.due)};
-      start_detached<std::optional<StoredSchedule>>(
+      const seconds error = &process.host() == wrong_host_ ? clock_error() : 0s;
+      EXPECT_EQ(key, due_key(due_[index] + error));
+      ScheduleUpdate update{.schedule = schedule_->stored(times.due)};
+      update.schedule.grace = grace_;
+      start_detached<ScheduleOutcome>(
           source.engine,
           [update, stop = process.ended()](Engine& engine, auto done) {
             return start_storing_schedule(engine, "job", update, stop, std::move(done));
           },
           [](const auto&) {});
     }
-    const auto lease = source.acquire(
-        {.name = "job", .timeout = 1min, .wait = times.next.time_since_epoch() - started},
-        {.once = key}, process.ended());
+    LeaseOptions options{.name = "job", .timeout = 1min};
+    // Waiting and renewing for days would take too long, so this job has --try and a long timeout.
+    if (mishap_ == Mishap::overlong_run && interval() > 1h) {
+      options.timeout = 1h;
+      options.try_once = true;
+    } else {
+      options.wait = times.next.time_since_epoch() - started;
+    }
+    const auto lease = source.acquire(options, {.once = key}, process.ended());
     if (lease) {
       work(process, **lease, index, key, mishap);
     }
@@ -170,29 +245,30 @@ class ScheduledYear : public EngineTest {
     EXPECT_FALSE(done_.contains(key)) << key << " runs again";
     EXPECT_LT(now(), due_[index + 1] + 30s) << key << " is a backlog";
     const bool is_first = attempts_[index]++ == 0;
-    running_until_next_ = due_[index + 1];
+    JobOracle::Run truth{.due = parse_due_key(key), .start = now(), .end = now() + 10s};
     JobOutcome outcome{.started = process.wall_now(), .host = "host"};
     if (is_first && (mishap == Mishap::reboot || mishap == Mishap::reboot_of_last_host)) {
-      sim.after(10s, [this, &host = process.host()] {
-        running_until_next_.reset();
-        crashed_at_ = now();
+      sim.after(10s, [this, truth, &host = process.host()] {
+        oracle_->add(truth);
         host.reboot();
       });
     }
-    outcome.duration = mishap == Mishap::long_run      ? 76min
-                       : mishap == Mishap::run_by_hand ? 3min
-                                                       : 20s;
+    outcome.duration = mishap == Mishap::long_run        ? long_time()
+                       : mishap == Mishap::overlong_run  ? overlong_time()
+                       : mishap == Mishap::run_by_hand   ? 3min
+                       : mishap == Mishap::slow_failures ? 110s
+                                                         : 20s;
     process.sleep(outcome.duration);
     if (!process.alive()) {
       return;
     }
-    running_until_next_.reset();
+    truth.end = now();
     if (!lease.holds()) {  // An outage has stopped the run.
-      crashed_at_ = now();
+      oracle_->add(truth);
       return;
     }
-    outcome.succeeded =
-        mishap != Mishap::all_runs_fail && (mishap != Mishap::first_run_fails || !is_first);
+    outcome.succeeded = mishap != Mishap::all_runs_fail && mishap != Mishap::slow_failures &&
+                        (mishap != Mishap::first_run_fails || !is_first);
     outcome.exit_status = outcome.succeeded ? 0 : 1;
     const FencingToken token{lease.token()};
     sim.checkers.lock("job").outcomes.on_noted(token, storable_outcome(outcome));
@@ -201,37 +277,40 @@ class ScheduledYear : public EngineTest {
       sim.checkers.lock("job").jobs.on_ended_well(key, token);
       lease.note_job_done();
     }
-    if (lease.release(1min) && outcome.succeeded) {
-      covered_until_ = std::max({covered_until_, due_[index], now()});
-      if (!key.empty()) {
-        done_.insert(key);
-      }
+    truth.has_succeeded = lease.release(1min) && outcome.succeeded;
+    oracle_->add(truth);
+    if (truth.has_succeeded && !key.empty()) {
+      done_.insert(key);
     }
   }
 
-  // This is the definition in the manual.
-  [[nodiscard]] bool is_really_late() const {
-    const auto open = std::ranges::upper_bound(due_, covered_until_);
-    return now() > std::min<sys_seconds>(*open + 1h, *std::next(open)) &&
-           (!running_until_next_ || now() > *running_until_next_);
-  }
-
+  // This collects what `check --warnings` prints.
   void check() {
-    bool has_checked = false;
     const auto process = monitor_->spawn();
-    process->run([&, &process = *process] {
+    process->run([this, &process = *process] {
       const auto inspector = make_inspector(process, monitor_->context(), {});
-      const LockStatus lock = inspector->lock("job")->lock;
+      const OneLockStatus reading = *inspector->lock("job");
       const JobState job =
-          job_state(lock, inspector->facts_of("job"), unix_time_of(process.wall_now()));
-      has_checked = true;
-      ASSERT_TRUE(job.due) << job.problem;
-      if (now() > crashed_at_ + 7min) {  // It takes this long to notice a crash.
-        EXPECT_EQ(job.due->is_late, is_really_late()) << "at " << due_key(now());
-        ++reports_[job.due->is_late];
+          job_state(reading.lock, inspector->facts_of("job"), unix_time_of(process.wall_now()));
+      if (!reading.servers.has_majority() || !job.due) {
+        oracle_->add(JobOracle::Report{.at = now(), .is_unknown = true});
+        return;
       }
+      JobOracle::Report report{.at = now(),
+                               .is_late = job.is_late(),
+                               .is_unknown = !job.problem.empty(),
+                               .is_overlong = job.due->overlong_run.has_value()};
+      for (const DueVerdict* miss : job.due->settled_misses()) {
+        report.missed.insert(miss->due);
+      }
+      for (const DueVerdict& verdict : job.due->verdicts) {
+        if (job.is_late() && verdict.is_missed && verdict.due >= job.due->first_open) {
+          report.missed.insert(verdict.due);
+        }
+      }
+      quiet_reports_ += !job.needs_alert() && report.missed.empty() ? 1 : 0;
+      oracle_->add(std::move(report));
     });
-    EXPECT_TRUE(advance_until([&] { return has_checked; }));
   }
 
   std::optional<dexlock::Schedule> schedule_;
@@ -240,15 +319,25 @@ class ScheduledYear : public EngineTest {
   Host* monitor_ = nullptr;
   std::map<std::size_t, int> attempts_;
   std::set<std::string> done_;
-  sys_seconds covered_until_{};
-  sys_seconds crashed_at_{};
-  std::optional<sys_seconds> running_until_next_;
-  std::map<bool, int> reports_;
+  Host* wrong_host_ = nullptr;
+  std::optional<seconds> grace_;
+  std::optional<JobOracle> oracle_;
+  Mishap mishap_ = Mishap::none;
+  std::size_t mishap_index_ = 0;
+  sys_seconds mishap_until_{};
+  int quiet_reports_ = 0;
 };
+
+constexpr auto kAllMishaps = static_cast<std::uint64_t>(Mishap::count) - 1;
 
 // The time 02:30 does not exist on one night, and exists twice on another.
 TEST_F(ScheduledYear, Daily) {
-  simulate_year({"30 2 * * *", [](sys_days, minutes at) { return at == 2h + 30min; }, 24});
+  simulate_year({"30 2 * * *",
+                 [](sys_days, minutes at) { return at == 2h + 30min; },
+                 16,
+                 false,
+                 {},
+                 kAllMishaps});
 }
 
 TEST_F(ScheduledYear, Weekdays) {
@@ -275,6 +364,26 @@ TEST_F(ScheduledYear, Hourly) {
     GTEST_SKIP() << "this takes long; set DEXLOCK_LONG";
   }
   simulate_year({kHourly.expression, kHourly.matches, 100, true});
+}
+
+Job every_five_minutes(std::uint64_t mishap_every, std::optional<seconds> grace) {
+  const auto matches = [](sys_days, minutes at) { return at % 5min == 0min; };
+  return {"*/5 * * * *", matches, mishap_every, true, grace, kAllMishaps};
+}
+
+TEST_F(ScheduledYear, EveryFiveMinutesInSpring) {
+  simulate(every_five_minutes(8, {}), kSummer - 8h, kSummer + 8h);
+}
+
+TEST_F(ScheduledYear, EveryFiveMinutesWithAGracePeriodInAutumn) {
+  simulate(every_five_minutes(8, 12min), kWinter - 8h, kWinter + 8h);
+}
+
+TEST_F(ScheduledYear, EveryFiveMinutes) {
+  if (std::getenv("DEXLOCK_LONG") == nullptr) {
+    GTEST_SKIP() << "this takes long; set DEXLOCK_LONG";
+  }
+  simulate_year(every_five_minutes(100, {}));
 }
 
 }  // namespace

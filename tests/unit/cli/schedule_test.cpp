@@ -6,10 +6,10 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
+#include <map>
 
-#include "cli/dashboard/job_runs.hpp"
-#include "cli/inspect/schedule_check.hpp"
-#include "protocol/record/job_client.hpp"
+#include "cli/jobs/schedule_warnings.hpp"
 
 namespace dexlock::schedule_test {
 namespace {
@@ -30,7 +30,7 @@ TEST(Schedule, RefusesWithTheCause) {
       {"TZ=UTC 60 3 * * *", "the minute \"60\""},
       {"TZ=UTC 0 3 * * monday", "three-letter name"},
       {"TZ=UTC 0 3 * * 5#3", "the day of the week"},
-      {"TZ=UTC 5/10 * * * *", "such as 5-59/10"},
+      {"TZ=UTC 5/x * * * *", "not a positive number"},
       {"TZ=UTC */0 * * * *", "not a positive number"},
       {"TZ=UTC 0 0 30 feb *", "never due"},
       {"TZ=UTC 0 0 * * sat-sun", "never due"},
@@ -72,94 +72,58 @@ TEST(Schedule, FindsTheNameOfACopiedZoneFile) {
   std::filesystem::remove_all(etc);
 }
 
-// The job runs on weekdays, and last succeeded on Monday, January 4.
-class WeekdayJob : public testing::Test {
- protected:
-  WeekdayJob() { succeed("01-04T02:07:00", "01-04T02:19:00"); }
+TEST(Schedule, StoresTheSyntaxOfKubernetesInThatOfCron) {
+  const std::map<std::string, std::string> stored{
+      {"0/15 * ? * *", "*/15 * * * *"},
+      {"5/10 0/2 * * ?", "5-59/10 */2 * * *"},
+      {"0 0 1/2 feb/3 mon/2", "0 0 1-31/2 2-12/3 1-6/2"},
+      {"0 0 ?/2,4 * *", "0 0 1-31/2,4 * *"}};
+  for (const auto& [text, expected] : stored) {
+    EXPECT_EQ(berlin(text).stored({}).expression, expected);
+  }
+}
 
-  void succeed(const std::string& due, const std::string& end) {
-    lock.last_run = LastJob{.token = 1, .outcome = {.succeeded = true}, .last_success = at(end)};
-    if (!due.empty()) {
-      facts.latest_done.push_back(at(due));
+TEST(Schedule, WarnsOfWhatOtherSchedulersReadDifferently) {
+  for (const char* text : {"0 0 */2 * mon", "0 0 1-7 * */7", "0 0 1,* * mon", "0 0 */2 * */2"}) {
+    EXPECT_TRUE(kubernetes_schedule_warning(berlin(text))) << text;
+  }
+  for (const char* text : {"0 0 */2 * *", "0 0 1 * mon", "0 0 ? * mon", "0 0 1/2 * 1", "@weekly"}) {
+    EXPECT_FALSE(kubernetes_schedule_warning(berlin(text))) << text;
+  }
+  const DueTime now = at("01-05T00:00:00");
+  ::setenv("CRON_TZ", "Europe/Rome", 1);
+  EXPECT_THAT(schedule_warnings(berlin("@daily"), now), ElementsAre());
+  ::setenv("CRON_TZ", "Africa/Lagos", 1);  // This zone differs only in summer.
+  EXPECT_THAT(schedule_warnings(berlin("@daily"), now), ElementsAre(HasSubstr("Africa/Lagos")));
+  ::unsetenv("CRON_TZ");
+  EXPECT_THAT(schedule_warnings(berlin("0 0 * * wed,sat-sun"), now),
+              ElementsAre(HasSubstr("\"sat-sun\"")));
+}
+
+TEST(Schedule, ListsTheSameDueTimesAsItFindsOneByOne) {
+  for (const char* text : {"*/20 * * * *", "30 2 * * *", "0 0 29 2 *"}) {
+    const Schedule schedule = berlin(text);
+    const DueTime now = at("10-31T05:00:00");
+    const auto times = schedule.due_times_until(now, now - 30h, {.least = 3, .most = 200});
+    ASSERT_GE(times.size(), 3U);
+    EXPECT_LT(times.front(), now - 30h);
+    DueTime expected = schedule.latest_until(now);
+    for (auto time = times.rbegin(); time != times.rend(); ++time) {
+      EXPECT_EQ(*time, expected) << text;
+      expected = schedule.previous(expected);
     }
   }
-  void hold(const std::string& due, std::optional<WallTime> start = {}) {
-    lock.holders = {{.token = 2}};
-    facts.runs[2] = {job_client(ClientId{"c"}, due.empty() ? "" : due_key(at(due))), start};
-  }
-  DueState state(const std::string& now = "01-05T03:07:01") {
-    return *job_state(lock, facts, wall(now)).due;
-  }
-
-  LockStatus lock{.name = "backup"};
-  JobFacts facts{.schedule = berlin("7 3 * * 1-5").stored(at("01-01T02:07:00"))};
-};
-
-TEST_F(WeekdayJob, IsLateAfterTheGracePeriod) {
-  EXPECT_FALSE(state("01-05T03:07:00").is_late);
-  EXPECT_TRUE(state().is_late);
-  EXPECT_EQ(schedule_summary(lock, state(), wall("01-05T03:07:01")),
-            "due Tue 03:07 CET, not started; last succeeded Mon 03:19 CET");
-  EXPECT_EQ(job_state(lock, facts, wall("01-05T12:00:00"), 99h).due->deadline,
-            at("01-06T02:07:00"));
 }
 
-TEST_F(WeekdayJob, StaysLateDuringTheNextGracePeriod) {
-  EXPECT_TRUE(state("01-06T02:10:00").is_late);
-  EXPECT_EQ(state("01-06T02:10:00").due, at("01-05T02:07:00"));
-}
-
-TEST_F(WeekdayJob, IsNotLateOnTheWeekendOrAfterARunByHand) {
-  succeed("", "01-08T15:00:00");
-  EXPECT_FALSE(state("01-10T23:00:00").is_late);
-}
-
-TEST_F(WeekdayJob, ARunIsLateWhenTheNextOneIsDueOrWhenItCrashes) {
-  hold("01-07T02:07:00");
-  EXPECT_FALSE(state("01-08T02:06:00").is_late);
-  EXPECT_TRUE(state("01-08T02:08:00").is_late);
-  EXPECT_TRUE(state("01-20T12:00:00").is_late);
-  lock.holders[0].lapsed = true;
-  EXPECT_TRUE(state("01-07T12:00:00").is_late);
-  EXPECT_EQ(state("01-07T12:00:00").progress, "crashed");
-}
-
-TEST_F(WeekdayJob, ARunByHandCountsUntilTheNextDueTime) {
-  hold("", wall("01-07T12:00:00"));
-  EXPECT_EQ(state("01-07T13:00:00").deadline, at("01-08T02:07:00"));
-  hold("");
-  EXPECT_EQ(state("01-07T13:00:00").deadline, at("01-06T02:07:00"));
-}
-
-TEST_F(WeekdayJob, AWrongClockDoesNotKeepItHealthy) {
-  succeed("06-01T01:07:00", "06-01T01:19:00");
-  facts.schedule->since = at("06-01T01:07:00");
-  EXPECT_TRUE(state().is_late);
-  succeed("01-05T02:07:00", "01-01T00:00:00");
-  EXPECT_FALSE(state().is_late);
-}
-
-TEST_F(WeekdayJob, DueTimesBeforeAChangeAreNeverLate) {
-  facts.schedule->since =
-      berlin("7 3 * * 1-5").run_starting_at(wall("01-07T12:00:00")).change_applies;
-  EXPECT_FALSE(state("01-08T03:00:00").is_late);
-  EXPECT_TRUE(state("01-08T04:00:00").is_late);
-}
-
-TEST_F(WeekdayJob, AnUnknownZoneNeedsAnAlert) {
-  facts.schedule->zone = "Mars/Olympus";
-  EXPECT_TRUE(job_state(lock, facts, wall("01-04T12:00:00")).needs_alert());
-}
-
-TEST_F(WeekdayJob, TheTimelineMarksMissedDaysButNotTheWeekend) {
-  Record record{
-      .done = {{.key = due_key(at("01-04T02:07:00"))}, {.key = due_key(at("01-01T02:07:00"))}}};
-  set_schedule(record, facts.schedule);
-  const std::vector<JobRun> by_hand{
-      {.kind = JobRun::Kind::succeeded, .started = wall("01-06T12:00:00")}};
-  EXPECT_THAT(
-      missed_due_times(state("01-11T02:30:00"), job_facts(record), by_hand, wall("01-11T02:30:00")),
-      ElementsAre(at("01-08T02:07:00"), at("01-07T02:07:00"), at("01-05T02:07:00")));
+// The file stands for one from another release of the database.
+TEST(Schedule, FindsAZoneByItsCurrentRule) {
+  const std::filesystem::path etc = testing::TempDir() + "rule" + std::to_string(::getpid());
+  std::filesystem::create_directories(etc / "zoneinfo");
+  ::unsetenv("TZ");
+  std::ofstream(etc / "zoneinfo/UTC") << "TZif2\nJST-9\n";
+  std::filesystem::create_symlink(etc / "zoneinfo/UTC", etc / "localtime");
+  EXPECT_EQ(host_zone_name(etc), "Asia/Tokyo");
+  std::filesystem::remove_all(etc);
 }
 
 }  // namespace

@@ -118,7 +118,7 @@ TEST(Released, TheFieldsOfScheduledJobsAreUnderstood) {
   const StoredSchedule schedule = stored_schedule(records[0]).value();
   EXPECT_EQ(schedule.text(), "CRON_TZ=Europe/Berlin 7 3 * * *");
   EXPECT_TRUE(schedule.is_replacement);
-  EXPECT_EQ(due_key(job_facts(records[0]).latest_done.at(0)), "2026-12-30T02:07:00Z");
+  EXPECT_EQ(job_facts(records[0]).finished.at(0).key, "2026-12-30T02:07:00Z");
   EXPECT_TRUE(has_run_repeatedly(records[1]));
   EXPECT_EQ(records[2].last.value().token, FencingToken{1});
   EXPECT_EQ(latest_departure(records[2]).value().token, FencingToken{2});

@@ -100,6 +100,12 @@ bool is_systemd_private_tmp(const MountEntry& mount) {
 
 }  // namespace
 
+std::optional<std::string> mounted_in(std::string_view table, std::string_view path) {
+  const std::vector<MountEntry> mounts = parse_mount_table(table);
+  const MountEntry* mount = visible_mount(mounts, path);
+  return mount != nullptr && mount->point == path ? std::optional(mount->root) : std::nullopt;
+}
+
 std::optional<std::string> private_mount_in(
     std::string_view table, std::string_view path, PrivateMounts kinds,
     const std::function<std::optional<std::string>()>& read_init_table) {

@@ -104,6 +104,10 @@ bool is_from_earlier_mount(const std::filesystem::path& file) {
   return !id.empty() && id != std::string_view(label.data(), static_cast<std::size_t>(size));
 }
 
+std::optional<std::string> mounted_at(const std::filesystem::path& path) {
+  return mounted_in(read_whole("/proc/self/mountinfo").value_or(""), path.native());
+}
+
 std::optional<std::string> private_mount_of(const std::filesystem::path& path,
                                             PrivateMounts kinds) {
   std::error_code error;

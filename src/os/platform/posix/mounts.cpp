@@ -9,6 +9,10 @@ void label_with_mount(const std::filesystem::path& /*file*/) {}
 
 bool is_from_earlier_mount(const std::filesystem::path& /*file*/) { return false; }
 
+std::optional<std::string> mounted_at(const std::filesystem::path& /*path*/) {
+  return std::nullopt;
+}
+
 std::optional<std::string> private_mount_of(const std::filesystem::path& /*path*/,
                                             PrivateMounts /*kinds*/) {
   return std::nullopt;

@@ -1,0 +1,98 @@
+#include "cli/jobs/run_result.hpp"
+
+#include <algorithm>
+
+#include "dexlock/exit_status.hpp"
+#include "failover/rules/package_records.hpp"
+
+namespace dexlock {
+namespace {
+
+RunResult result_of_outcome(const JobOutcome& outcome) {
+  return outcome.succeeded ? RunResult::succeeded : RunResult::failed;
+}
+
+RunResult result_of_departure(const std::string& how) {
+  return how == "expired"  ? RunResult::crashed
+         : how == "broken" ? RunResult::broken
+                           : RunResult::none;
+}
+
+}  // namespace
+
+EndedRun latest_ended_run(const LockStatus& lock) {
+  EndedRun latest;
+  const auto consider = [&](RunResult result, std::uint64_t token, const std::string& who) {
+    if (result != RunResult::none && token > latest.token) {
+      latest = {result, token, who};
+    }
+  };
+  if (lock.last_run) {
+    latest = {result_of_outcome(lock.last_run->outcome), lock.last_run->token};
+  }
+  if (lock.last) {
+    consider(result_of_departure(lock.last->how), lock.last->token, lock.last->who);
+  }
+  for (const HolderStatus& holder : lock.holders) {
+    if (holder.lapsed) {
+      consider(RunResult::crashed, holder.token, holder.who);
+    }
+  }
+  return latest;
+}
+
+RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock) {
+  if (hold.outcome) {
+    return result_of_outcome(*hold.outcome);
+  }
+  const auto holder = std::ranges::find(lock.holders, hold.token, &HolderStatus::token);
+  return holder != lock.holders.end() && holder->lapsed ? RunResult::crashed
+                                                        : result_of_departure(hold.how);
+}
+
+const HolderStatus* unexpired_holder(const LockStatus& lock) {
+  const HolderStatus* newest = nullptr;
+  for (const HolderStatus& holder : lock.holders) {
+    if (!holder.lapsed && (newest == nullptr || holder.token > newest->token)) {
+      newest = &holder;
+    }
+  }
+  return newest;
+}
+
+bool is_job_lock(const LockStatus& lock) {
+  // A service that another host has taken over would otherwise count as a crashed job for months.
+  return lock.last_run ||
+         (latest_ended_run(lock).result == RunResult::crashed &&
+          unexpired_holder(lock) == nullptr && !lock.name.starts_with(lock_of("")));
+}
+
+std::string_view run_word(RunResult result) {
+  switch (result) {
+    case RunResult::succeeded:
+      return "succeeded";
+    case RunResult::failed:
+      return "failed";
+    case RunResult::crashed:
+      return "crashed";
+    case RunResult::broken:
+      return "broken";
+    case RunResult::none:
+      break;
+  }
+  return "";
+}
+
+std::string_view run_word(const JobOutcome& outcome) {
+  return !outcome.succeeded && outcome.exit_status == 0 ? "interrupted"
+                                                        : run_word(result_of_outcome(outcome));
+}
+
+std::string exit_status_hint(const JobOutcome& outcome) {
+  // A command can also exit with this status by itself, as xargs does.
+  return !outcome.succeeded && outcome.exit_status == static_cast<int>(ExitStatus::ran_too_long)
+             ? " (possibly stopped by --max-run)"
+             : "";
+}
+
+}  // namespace dexlock
