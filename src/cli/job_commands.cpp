@@ -100,6 +100,10 @@ int reset_and_report(const std::string& name, const std::string& key) {
     complain(fmt::format("lock {}: forgot {} finished {}{}", name, forgotten->keys,
                          forgotten->keys == 1 ? "job" : "jobs",
                          schedule ? " and the schedule '" + schedule->text() + "'" : ""));
+  } else if (forgotten->keys == 0) {
+    complain(fmt::format(
+        "lock {} has no finished job {}, so nothing was reset; dex-lock once {} lists the keys",
+        name, quoted_text(key), name));
   }
   return kOk;
 }

@@ -236,7 +236,7 @@ recipes() {
 
 @test "the recipes of docs/jobs.md do what the page says" {
   local recipe program
-  for program in migrate.sh deploy.sh worker session make import_rows notify; do
+  for program in announce.sh deploy.sh worker session make import_rows notify; do
     # shellcheck disable=SC2016  # for the script
     write_script "$program" <<<'echo "$(basename "$0") $*" >>"$PLACE/ran"'
   done
@@ -248,7 +248,7 @@ recipes() {
     echo "$status $output"
     [ "$status" -eq 0 ]
   done < <(recipes)
-  grep -q '^migrate.sh' ran
+  grep -q '^announce.sh' ran
   grep -q '^deploy.sh v43' ran
   grep -q '^import_rows 0' ran
   [ "$(dex-lock value import)" = 1000 ]

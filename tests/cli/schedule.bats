@@ -113,6 +113,7 @@ beside_at() { # NAME TIME COMMAND...
   run -2 backup_at '01-06 03:07:00' sh -c 'exit 2'
   run -2 backup_at '01-06 12:00:00' dex-lock check --all
   [[ $output == *'due Tue 03:07 CET, failed on '*' with exit status 2, and is running again'* ]]
+  backup_at '01-06 13:00:00' dex-lock metrics | grep '^dexlock_job_verdict{lock="backup",verdict="failed",.*exit_status="2"'
 }
 
 hourly_at() { # TIME COMMAND [OPTION]...
@@ -191,6 +192,8 @@ hourly_at() { # TIME COMMAND [OPTION]...
   run -0 at_time '01-05 03:08:00' script -qec "$line" /dev/null
   [[ $output == *'has already succeeded'*'was already done by'* && $output != *scheduler* ]]
   sh -c "$(grep -o 'dex-lock once .* --reset' <<<"$output")"
+  run -0 dex-lock once backup 2037-01-05T02:07:00 --reset
+  [[ $output == *'nothing was reset'* ]]
   [ "$(at_time '01-05 12:00:00' sh -c "$line")" = ran ]
 }
 

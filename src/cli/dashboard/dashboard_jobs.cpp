@@ -123,13 +123,13 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
       lock, history == look.job_holds.end() ? std::vector<HoldStatus>{} : history->second, look.at);
   PageTable table{.heads = {"Started", "Outcome", "Host", "Duration"}};
   for (const JobRun& run : runs) {
-    table.rows.push_back(
-        {moment_cell(run.started),
-         {run.kind == JobRun::Kind::unknown ? "other use, such as reserve or get-lock"
-                                            : run.outcome,
-          run_mark(run)},
-         {run.host},
-         {run.duration ? shown_time(run.duration) : ""}});
+    table.rows.push_back({moment_cell(run.started),
+                          {run.kind == JobRun::Kind::unknown
+                               ? "other use, such as reserve, get-lock or a waiter that left"
+                               : run.outcome,
+                           run_mark(run)},
+                          {run.host},
+                          {run.duration ? shown_time(run.duration) : ""}});
   }
   // A hold without an outcome, such as one by get-lock, must not hide how the last run ended.
   const auto known = std::ranges::find_if(
@@ -143,10 +143,9 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
   std::vector<DueVerdict> missed;
   if (job.due) {  // The timeline reaches further back than the verdicts that the other parts need.
     const VerdictOptions options{.due_times = std::max(marks, kVerdictsMin)};
-    missed =
-        due_times_without_success(due_state(job.due->schedule, lock, look.job_facts.at(lock.name),
-                                            whole_seconds(look.at), options),
-                                  runs);
+    missed = missed_due_times(due_state(job.due->schedule, lock, look.job_facts.at(lock.name),
+                                        whole_seconds(look.at), options),
+                              runs);
   }
   return fmt::format(
       R"(<details class="job" id="job:{0}"><summary><span class="about"><strong>{0}</strong> )"

@@ -126,8 +126,7 @@ std::vector<JobRun> job_runs(const LockStatus& lock, const std::vector<HoldStatu
   return runs;
 }
 
-std::vector<DueVerdict> due_times_without_success(const DueState& state,
-                                                  const std::vector<JobRun>& runs) {
+std::vector<DueVerdict> missed_due_times(const DueState& state, const std::vector<JobRun>& runs) {
   milliseconds oldest = milliseconds::max();
   for (const JobRun& run : runs) {
     oldest = std::min(oldest, run.started.value_or(oldest));
@@ -135,12 +134,11 @@ std::vector<DueVerdict> due_times_without_success(const DueState& state,
   std::vector<DueVerdict> found;
   std::size_t count = 0;
   for (const DueVerdict& verdict : state.verdicts | std::views::reverse) {
-    const bool is_over = count++ > 0 || verdict.is_missed;
-    if (is_over && verdict.verdict != RunVerdict::succeeded &&
+    if (verdict.is_missed && verdict.verdict != RunVerdict::succeeded &&
         verdict.verdict != RunVerdict::running) {
       found.push_back(verdict);
     }
-    if (count >= kVerdictsMin && verdict.due.time_since_epoch() <= oldest) {
+    if (++count >= kVerdictsMin && verdict.due.time_since_epoch() <= oldest) {
       break;
     }
   }

@@ -44,9 +44,9 @@ struct JobRun {
                                            const std::vector<HoldStatus>& holds,
                                            std::chrono::milliseconds now);
 
-// Returns the due times that have passed without a success, newest first. It goes back to the
+// Returns the missed due times that have had no success, newest first. It goes back to the
 // oldest of the `runs`, and by at least 14 due times.
-[[nodiscard]] std::vector<DueVerdict> due_times_without_success(const DueState& state,
-                                                                const std::vector<JobRun>& runs);
+[[nodiscard]] std::vector<DueVerdict> missed_due_times(const DueState& state,
+                                                       const std::vector<JobRun>& runs);
 
 }  // namespace dexlock

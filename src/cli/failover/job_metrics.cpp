@@ -69,11 +69,16 @@ void write_schedule_metrics(MetricsWriter& out, std::vector<ExportedJob> jobs,
     }
     const KnownRun failure = verdict->failure.value_or(
         state.is_late ? state.latest_failure.value_or(KnownRun()) : KnownRun());
+    // An alert must name the failure, even while the next attempt is running.
+    RunVerdict shown = verdict->verdict;
+    if (state.is_late && shown == RunVerdict::running && verdict->failure) {
+      shown = failure.result == RunResult::crashed ? RunVerdict::crashed : RunVerdict::failed;
+    }
     const std::string status =
         failure.result == RunResult::failed ? std::to_string(failure.exit_status) : "";
     out.sample("",
                metric_labels({{"lock", shown_text(job.lock->name, true)},
-                              {"verdict", verdict_word(verdict->verdict)},
+                              {"verdict", verdict_word(shown)},
                               {"host", shown_text(failure.host, true)},
                               {"exit_status", status}}),
                1);

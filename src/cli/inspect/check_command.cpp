@@ -15,6 +15,7 @@
 #include "cli/inspect/schedule_check.hpp"
 #include "cli/inspect/server_check.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/status_of.hpp"
 #include "dexlock/outcome.hpp"
 #include "os/wall_time.hpp"
 
@@ -48,7 +49,7 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   app.footer(R"(examples:
   # check that no scheduled job is late
   dex-lock check --all
-  # also warn of a missed run, a run that takes too long, or a lock server that is down
+  # also warn of a missed run, an overlong run, or a lock server that is down
   dex-lock check --all --warnings
   # check one scheduled job, which may start up to three hours late
   dex-lock check backup --grace 3h

@@ -14,6 +14,8 @@ using std::chrono::seconds;
 
 // This many cover two days of a job that is due every minute.
 constexpr std::size_t kVerdictsMax = 3000;
+// If the clocks differ by less than this, the job is not blamed for times before its schedule.
+constexpr std::chrono::hours kFutureStartMax{1};
 
 // The recent due times of a job, and their grace periods.
 class DueCalendar {
@@ -267,9 +269,9 @@ DueState due_state(Schedule schedule, const LockStatus& lock, const JobFacts& fa
   }
   state.due = state.schedule.latest_until(now);
   // A schedule that was stored with a wrong clock must not excuse the runs until that time.
-  const DueTime since = facts.schedule->since <= now + kRunClockSkewMax
-                            ? facts.schedule->since
-                            : state.schedule.previous(state.due);
+  state.has_future_start = facts.schedule->since > now + kFutureStartMax;
+  const DueTime since =
+      state.has_future_start ? state.schedule.previous(state.due) : facts.schedule->since;
   const std::vector<KnownRun> runs = known_runs(lock, facts, calendar.times(), since, now);
   const RunEvidence evidence(calendar, runs, since, now);
   state.first_open = evidence.first_open();

@@ -47,6 +47,7 @@ struct DueState {
   DueTime deadline{};    // The job is late after this time, unless a run succeeds.
   DueTime deadline_without_run{};  // This would be the deadline if the current holder had crashed.
   bool is_late = false;
+  bool has_future_start = false;  // The schedule was stored by a clock that is far ahead of ours.
   std::optional<KnownRun> latest_failure{};  // This is set if no run has succeeded since.
   std::optional<KnownRun> overlong_run{};
   std::optional<KnownRun> future_success{};  // Its due time has not come yet, and will be skipped.

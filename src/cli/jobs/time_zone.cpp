@@ -106,7 +106,7 @@ std::string name_of_zone_file(const std::filesystem::path& file) {
   if (!std::filesystem::is_regular_file(target, error)) {
     return "";
   }
-  const std::string name = is_misnamed_utc_file(target) ? "" : zone_name_in_path(target);
+  std::string name = is_misnamed_utc_file(target) ? "" : zone_name_in_path(target);
   if (!name.empty() && !mounted_at(target)) {
     return name;
   }

@@ -34,11 +34,11 @@ std::string failed_run_text(const KnownRun& run) {
 std::string current_due_text(const DueState& state, DueTime now) {
   const auto text_of = [&](DueTime moment) { return state.schedule.moment_text(moment, now); };
   const DueVerdict* current = state.verdict_for(state.due);
-  const std::string next = "next due " + text_of(state.first_open);
+  std::string next = "next due " + text_of(state.first_open);
   if (current == nullptr) {
     return next;
   }
-  const std::string text = fmt::format("due {}, {}", text_of(state.due), verdict_text(*current));
+  std::string text = fmt::format("due {}, {}", text_of(state.due), verdict_text(*current));
   if (state.first_open <= state.due || current->verdict == RunVerdict::running) {
     return text;
   }
@@ -106,6 +106,9 @@ std::string schedule_summary(const LockStatus& lock, const DueState& state, Wall
   if (state.is_late && state.first_open < state.due && (first == nullptr || first->is_missed)) {
     text += "; first missed " + text_of(state.first_open);
   }
+  if (state.is_late && state.has_future_start) {
+    text += "; the schedule was stored at a time in the future, so check the clocks of the hosts";
+  }
   if (!lock.last_run || !lock.last_run->last_success) {
     return text + "; no successful run is recorded";
   }
@@ -144,7 +147,7 @@ std::string early_success_text(const std::string& lock, const DueState& state, c
                                WallTime now) {
   return fmt::format(
       "the run due {} was recorded as done ahead of time{}, so no host will run it; check the "
-      "clocks of the hosts, and allow the run with dex-lock once {} {} --reset",
+      "clocks of the hosts, and if that run was too early, call dex-lock once {} {} --reset",
       state.schedule.moment_text(run.due, whole_seconds(now)), on_host_of(run), lock,
       due_key(run.due));
 }

@@ -196,7 +196,7 @@ int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
   if (!options.hooks.on_wanted.empty() || options.job.replace || options.job.replaceable) {
     options.job.on_wanted = wanted.listener();
   }
-  if (!options.job.once.empty() && !options.scheduled) {
+  if (!options.job.once.empty()) {
     options.job.on_keys_dropped = [name = options.lease.name](std::size_t count) {
       complain_at_once(dropped_keys_text(name, count));
     };

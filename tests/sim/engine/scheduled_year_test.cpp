@@ -155,9 +155,11 @@ class ScheduledYear : public EngineTest {
     const sys_seconds due = due_[index];
     const bool is_down = mishap == Mishap::catch_up_at_boot || mishap == Mishap::all_hosts_down ||
                          mishap == Mishap::run_by_hand || mishap == Mishap::scheduler_disagrees;
-    // One waiter is enough for a long wait, which takes most of this test's time.
-    const bool is_alone = mishap == Mishap::reboot_of_last_host || mishap_ == Mishap::freeze ||
-                          mishap_ == Mishap::long_run || mishap_ == Mishap::overlong_run;
+    // To save time, one host is enough for a long wait, and for most runs of a frequent job.
+    const bool is_routine = mishap_ == Mishap::none && interval() < 1h && index % 10 != 0;
+    const bool is_alone = is_routine || mishap == Mishap::reboot_of_last_host ||
+                          mishap_ == Mishap::freeze || mishap_ == Mishap::long_run ||
+                          mishap_ == Mishap::overlong_run;
     for (std::size_t host = 0; host < (is_down ? 0 : is_alone ? 1 : hosts_.size()); ++host) {
       Host& chosen = *hosts_[(host + index) % hosts_.size()];
       // The cron of the fast host is 25 seconds early, and another host starts early by its clock.

@@ -195,6 +195,21 @@ TEST(Dashboard, DoesNotDrawAReservationAsARun) {
   EXPECT_THAT(html, Not(HasSubstr("no outcome")));
 }
 
+TEST(Dashboard, ShowsTheScheduleOfALateJobAndHowItFailed) {
+  using std::chrono::hours;
+  const JobOutcome outcome{.exit_status = 7, .started = DueTime(hours(48)), .host = "web2"};
+  DashboardLook look;
+  look.at = hours(51);
+  look.locks.locks = {{.name = "a", .last_token = 1, .last_run = LastJob{1, outcome}}};
+  look.job_facts["a"].schedule = {"@daily", "UTC", DueTime(hours(48)), false, hours(2)};
+  look.jobs = JobStates(look.locks.locks, look.job_facts, look.at);
+  const std::string html = dashboard_html({.look = &look});
+  EXPECT_THAT(html, HasSubstr("@daily (UTC), grace period 2 h"));
+  EXPECT_THAT(html.substr(0, html.find(R"(id="runs")")),
+              HasSubstr("due Sat 00:00 UTC, failed on web2 with exit status 7"));
+  EXPECT_THAT(html, HasSubstr(": failed on web2 with exit status 7</title>"));
+}
+
 TEST(Dashboard, SaysWhenNothingWasSeen) {
   const std::string html = dashboard_html({.nonce = "n"});
   EXPECT_THAT(html, HasSubstr("No data yet."));

@@ -243,10 +243,17 @@ TEST_F(WeekdayJob, AWrongClockOrAnUnknownZoneDoesNotKeepItHealthy) {
   EXPECT_TRUE(job(at("05T06:00")).needs_alert());
 }
 
+TEST_F(WeekdayJob, AMonitorThatIsSlightlyBehindExpectsNoRunBeforeTheSchedule) {
+  stored.since = at("07T12:00");
+  set_schedule(record, stored);
+  EXPECT_FALSE(state(at("07T11:53")).is_late);
+  EXPECT_THAT(summary(at("07T09:00")), HasSubstr("check the clocks"));
+}
+
 TEST_F(WeekdayJob, TheTimelineMarksMissedDaysButNotTheWeekend) {
   run_by_hand(at("06T12:00"));
   std::vector<DueTime> marks;
-  for (const DueVerdict& verdict : due_times_without_success(state(at("11T03:30")), {})) {
+  for (const DueVerdict& verdict : missed_due_times(state(at("11T03:30")), {})) {
     marks.push_back(verdict.due);
   }
   EXPECT_THAT(marks, ElementsAre(at("08T03:07"), at("07T03:07"), at("05T03:07")));
@@ -321,6 +328,7 @@ TEST_F(FrequentJob, ItsOwnGracePeriodSpansSeveralDueTimes) {
   EXPECT_TRUE(state(at("04T00:29"), {.grace = 20min}).is_late);
   run(at("04T00:30"));
   EXPECT_THAT(warnings(at("04T00:31")), IsEmpty());
+  EXPECT_THAT(missed_due_times(state(at("04T00:31")), {}), IsEmpty());
   EXPECT_EQ(state(at("04T00:31")).deadline, at("04T01:20"));
   run(at("04T01:30"));
   EXPECT_THAT(warnings(at("04T01:31")),
