@@ -32,8 +32,10 @@ TEST(LoginBackoffTest, OnlyAKeyThatWasWrittenSinceTheRefusedLoginEndsThePause) {
   const auto clock = std::filesystem::file_time_type::clock::now;
   LoginBackoff backoff({}, {"missing", key});
   ASSERT_EQ(backoff.decide().kind, Kind::proceed);
-  std::this_thread::sleep_for(std::chrono::milliseconds(500));  // The login takes this long.
+  // Logins are timed in whole milliseconds, so the key is written well inside this login.
+  std::this_thread::sleep_for(std::chrono::milliseconds(500));
   const auto during_login = clock();
+  std::this_thread::sleep_for(std::chrono::milliseconds(500));
   backoff.failed(kRefusal);
   const auto decide_with = [&](std::filesystem::file_time_type written) {
     std::filesystem::last_write_time(key, written);
