@@ -19,7 +19,7 @@ namespace dexlock {
 // Leaves ssh connections to a small process of this user between calls, the keeper, which a call
 // starts where there is none.
 struct KeeperUse {
-  std::string program;  // dex-lock, by its path
+  std::string program;  // The path of dex-lock. If it is empty, the call starts no keeper.
   std::string version;  // a keeper of another version is not used
 };
 

@@ -192,7 +192,11 @@ int release_lock_command(std::span<const std::string> words) {
   release-lock --owner night-shift backup
 )");
   Arguments arguments;
-  return carry_out(app, words, arguments, release_lock);
+  return carry_out(app, words, arguments, [](const OneShotOptions& given, Remarks& remarks) {
+    OneShotOptions options = given;
+    start_nothing_lasting(options.keeper);
+    return release_lock(options, remarks);
+  });
 }
 
 int show_lock_command(std::span<const std::string> words) {

@@ -100,6 +100,22 @@ holders_succeed() {
   holders_succeed
 }
 
+# At a reboot, systemd signals all processes of a login session once, and waits until none is left.
+@test "a job that has to log in again for its release leaves no master behind" {
+  start_holders 1
+  kill -TERM "$(masters)"
+  wait_for 60 has_logins 2
+  holders_succeed
+  wait_for 20 has_no_master
+}
+
+@test "release-lock leaves no master or keeper behind" {
+  DEXLOCK_KEEPER_IDLE=0 get-lock x 30
+  release-lock x
+  has_logins 2
+  wait_for 20 has_no_master  # A keeper's session would keep the master alive.
+}
+
 @test "a shared login whose server has stopped is replaced" {
   job
   # shellcheck disable=SC2046

@@ -1,5 +1,6 @@
 #include "cli/args/keeper_use.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "cli/text/complain.hpp"
@@ -51,6 +52,13 @@ std::optional<KeeperUse> keeper_use() {
 
 void use_shared_logins() {
   enable_shared_logins(keeper_idle_time().value_or(std::chrono::seconds::zero()));
+}
+
+void start_nothing_lasting(std::optional<KeeperUse>& keeper) {
+  enable_shared_logins(std::min(SharedLogin::idle_time(), kBriefLoginIdle));
+  if (keeper) {
+    keeper->program.clear();
+  }
 }
 
 }  // namespace dexlock

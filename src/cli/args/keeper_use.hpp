@@ -29,4 +29,8 @@ inline constexpr std::string_view kBadKeeperIdle =
 // Lets this process share its SSH logins, unless DEXLOCK_KEEPER_IDLE is 0 or invalid.
 void use_shared_logins();
 
+// Scripts call release-lock when they are told to stop, so it must leave no new process behind. It
+// still uses a running keeper or shared login.
+void start_nothing_lasting(std::optional<KeeperUse>& keeper);
+
 }  // namespace dexlock

@@ -173,6 +173,7 @@ int lock(Call& call) {
 }
 
 int release(Call& call) {
+  start_nothing_lasting(call.options.keeper);
   // Another monitor on this host may hold it; the file is its own then.
   const bool is_anothers = !may_hold(call.options) && call.htsp.read().holder == this_host();
   const auto released = release_lock(call.options, call.remarks);

@@ -23,7 +23,7 @@ KeeperPool::KeeperPool(KeeperUse use, std::filesystem::path directory)
     : use_(std::move(use)), directory_(std::move(directory)) {}
 
 KeeperPool::~KeeperPool() {
-  if (state_ == State::absent && !left_.empty()) {
+  if (state_ == State::absent && !left_.empty() && !use_.program.empty()) {
     start_keeper();
   }
 }

@@ -15,6 +15,11 @@
 
 namespace dexlock {
 
+// systemd signals the processes of a login session only once, and then waits for all of them. A
+// master that is started afterward, to release a lock, must therefore exit right after its last
+// use.
+inline constexpr std::chrono::seconds kBriefLoginIdle{1};
+
 // Lets this process share its logins. A login that it starts stays open for `idle` after its last
 // use. Call this before any other thread is started.
 void enable_shared_logins(std::chrono::seconds idle);

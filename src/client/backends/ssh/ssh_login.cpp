@@ -135,8 +135,8 @@ void SshLogin::log_in(const LoginDecision& decision) {
   limit_ = std::chrono::ceil<std::chrono::seconds>(decision.limit);
   is_logging_in_ = true;
   const auto command = with_ssh_options(context_.command(limit_), options_);
-  run(role_ == Role::master ? ssh_master_argv(command, socket_, SharedLogin::idle_time())
-                            : command);
+  const auto idle = context_.has_connected ? kBriefLoginIdle : SharedLogin::idle_time();
+  run(role_ == Role::master ? ssh_master_argv(command, socket_, idle) : command);
 }
 
 void SshLogin::run(const std::vector<std::string>& command) {
@@ -178,7 +178,7 @@ LineProcess::Handlers SshLogin::process_handlers() {
 }
 
 void SshLogin::on_output() {
-  has_output_ = true;
+  has_output_ = context_.has_connected = true;
   is_logging_in_ = context_.was_refused = false;
   report(kLoggedInReport);
   if (role_ == Role::master) {

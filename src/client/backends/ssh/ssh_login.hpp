@@ -35,6 +35,7 @@ struct LoginContext {
   std::function<LoginUrgency()> urgency;
   std::chrono::seconds usual_limit{};
   bool was_refused = false;
+  bool has_connected = false;  // Any further login replaces a connection that has worked.
 };
 
 class SshLogin {
