@@ -248,6 +248,7 @@ SessionOutput Session::release(Instant now) {
   }
   output.save = true;
   attempt_started_.reset();
+  last_heard_by_.reset();
   if (!proposer_.idle()) {
     static_cast<void>(proposer_.abandon());
     sticky_.reset();
@@ -369,9 +370,12 @@ void Session::lose(SessionOutput& output, std::string why, bool expired) {
   }
   if (!proposer_.idle()) {
     attempt_started_.reset();
+    last_heard_by_.reset();
     static_cast<void>(proposer_.abandon());
   }
-  pause_until_.reset();
+  if (!std::holds_alternative<Viewing>(task_)) {
+    pause_until_.reset();
+  }
   output.save = true;
   output.events.emplace_back(Lost{std::move(why), expired});
 }

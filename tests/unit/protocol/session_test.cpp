@@ -651,6 +651,32 @@ TEST_F(SessionTest, ARenewalThatIsBlockedWhileTheHolderViewsTheLockIsRepairedAft
   EXPECT_TRUE(cluster.holds(a));
 }
 
+TEST_F(SessionTest, AReadThatHasFailedIsRepeatedAfterTheLeaseHasExpired) {
+  const auto a = holder("a");
+  cluster.client(a).renews = false;
+  cluster.run_for(kLease - milliseconds(100));
+  for (std::size_t server = 0; server < 3; ++server) {
+    cluster.server(server).up = false;
+    cluster.server(server).refuses = true;
+  }
+  cluster.view(a);
+  cluster.run_for(milliseconds(200));
+  EXPECT_EQ(cluster.count<Lost>(a), 1U);
+  cluster.server(0).up = cluster.server(1).up = true;
+  cluster.run_for(seconds(1));
+  EXPECT_EQ(cluster.count<Viewed>(a), 1U);
+}
+
+TEST_F(SessionTest, NoTimerIsLeftAfterAReleaseHasCancelledAProposal) {
+  const auto a = cluster.add("a");
+  cluster.server(0).durable.promised = Ballot{.epoch = 1, .round = 100};
+  cluster.acquire(a);
+  cluster.deliver_all(FakeCluster::to({0, 1}));  // The third server decides the prepare.
+  cluster.release(a);
+  EXPECT_EQ(cluster.count<Released>(a), 1U);
+  EXPECT_EQ(cluster.session(a).wake_at(), std::nullopt);
+}
+
 TEST_F(SessionTest, IsSilentAboutRepliesItDidNotAskFor) {
   const auto a = holder("a");
   const Reply reply = Answer{Verdict::accepted, State{}};
