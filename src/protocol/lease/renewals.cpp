@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/fields.hpp"
-#include "base/invariant.hpp"
 #include "protocol/lease/beat_number.hpp"
 
 namespace dexlock {
@@ -15,14 +14,9 @@ constexpr std::size_t kOpenBeatsMax = 8;
 
 }  // namespace
 
-void Renewals::begin(Belief belief, Nanoseconds lease) {
-  belief_ = belief;
-  lease_ = lease;
-}
-
-void Renewals::end() {
-  belief_.reset();
-  beats_.clear();
+void Renewals::extend_from(Instant sent) {
+  deadline_ = Belief(deadline_.start(), lease_);
+  deadline_.confirmed(sent);
 }
 
 void Renewals::follow(std::size_t servers) {
@@ -31,7 +25,6 @@ void Renewals::follow(std::size_t servers) {
 }
 
 std::optional<std::uint32_t> Renewals::beat(std::uint32_t attempt, Instant now) {
-  INVARIANT(belief_.has_value());
   const auto number = std::max<std::int64_t>(std::int64_t{number_} + 1, now.boot / kBeatUnit);
   if (number > static_cast<std::int64_t>(kSmallNumberMax)) {
     return std::nullopt;
@@ -75,8 +68,7 @@ Renewals::Progress Renewals::heard(Beat& beat, std::size_t server, Sign sign) {
   }
   if (poll.has_majority()) {
     beat.settled = true;
-    belief_ = Belief(belief_->start(), lease_);
-    belief_->confirmed(beat.start);
+    extend_from(beat.start);
     return Progress::renewed;
   }
   if (poll.is_hopeless()) {

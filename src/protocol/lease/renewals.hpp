@@ -1,9 +1,7 @@
-// How a holder keeps its lock: by heartbeats, which prolong its belief in holding it.
+// Keeps a holder's lease deadline, and extends it when a majority acknowledges a heartbeat.
 //
-// Invariants:  a heartbeat number is sent for one start only;
-//              the belief counts from the start of a heartbeat that a majority has acknowledged, or
-//              from the message that the grant came by;
-//              the end of the belief ends all heartbeats: no late answer brings it back.
+// Invariants:  each heartbeat number is sent for only one start time. The deadline counts from
+//              before the grant or an acknowledged heartbeat was sent.
 // Threads:     none; the owner serialises calls.      Never does: read a clock.
 #pragma once
 
@@ -30,21 +28,21 @@ class Renewals {
   enum class Sign { acknowledged, blocked, missed, failed };
   enum class Progress { none, renewed, failed, blocked };
 
-  explicit Renewals(std::size_t servers) : servers_(servers) {}
+  // `lease` applies from the first renewal. Heartbeat numbers continue above `last_number`.
+  Renewals(std::size_t servers, Belief deadline, Nanoseconds lease, std::uint32_t last_number)
+      : servers_(servers), deadline_(deadline), lease_(lease), number_(last_number) {}
 
-  // `lease`: of the first heartbeat that a majority acknowledges, and of all later ones.
-  void begin(Belief belief, Nanoseconds lease);
-  void end();
-  [[nodiscard]] const std::optional<Belief>& belief() const { return belief_; }
-
-  // The highest number that may have been sent; another process goes on above it.
-  [[nodiscard]] std::uint32_t number() const { return number_; }
-  void start_above(std::uint32_t number) { number_ = number; }
+  [[nodiscard]] const Belief& deadline() const { return deadline_; }
+  // A record with this longer lease has been chosen. Its proposal was sent at `sent`.
+  void lengthen(Nanoseconds lease, Instant sent) {
+    lease_ = lease;
+    extend_from(sent);
+  }
 
   // Other servers take the next heartbeats. Nothing is heard of the earlier ones any more.
   void follow(std::size_t servers);
 
-  // The number to send now; nothing if the numbers of this boot are used up. Requires: a belief.
+  // The number to send now; nothing if the numbers of this boot are used up.
   [[nodiscard]] std::optional<std::uint32_t> beat(std::uint32_t attempt, Instant now);
   [[nodiscard]] Beat* find(std::uint32_t attempt);
   // The newest heartbeat, if `server` has not acknowledged it.
@@ -53,10 +51,12 @@ class Renewals {
   [[nodiscard]] Progress heard(Beat& beat, std::size_t server, Sign sign);
 
  private:
+  void extend_from(Instant sent);
+
   std::size_t servers_;
-  std::optional<Belief> belief_;
-  Nanoseconds lease_{};
-  std::uint32_t number_ = 0;
+  Belief deadline_;
+  Nanoseconds lease_;
+  std::uint32_t number_;
   std::vector<Beat> beats_;  // oldest first
 };
 

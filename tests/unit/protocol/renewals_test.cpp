@@ -15,24 +15,22 @@ Instant at(int ms) { return Instant{milliseconds(ms), milliseconds(ms)}; }
 
 class RenewalsTest : public testing::Test {
  protected:
-  RenewalsTest() { renewals_.begin(Belief(at(1000), milliseconds(900)), kLease); }
-
   Progress hear(std::uint32_t attempt, std::size_t server, Sign sign) {
     auto* beat = renewals_.find(attempt);
     EXPECT_NE(beat, nullptr);
     return beat != nullptr ? renewals_.heard(*beat, server, sign) : Progress::none;
   }
 
-  Renewals renewals_{3};
+  Renewals renewals_{3, Belief(at(1000), milliseconds(900)), kLease, 0};
 };
 
 TEST_F(RenewalsTest, AMajorityProlongsTheBeliefFromBeforeTheHeartbeatLeft) {
   ASSERT_TRUE(renewals_.beat(7, at(1500)));
   EXPECT_EQ(hear(7, 0, Sign::acknowledged), Progress::none);
-  EXPECT_EQ(renewals_.belief()->start(), at(1000));
+  EXPECT_EQ(renewals_.deadline().start(), at(1000));
   EXPECT_EQ(hear(7, 2, Sign::acknowledged), Progress::renewed);
-  EXPECT_EQ(renewals_.belief()->start(), at(1500));
-  EXPECT_EQ(renewals_.belief()->lease(), kLease) << "the short lease is a whole one now";
+  EXPECT_EQ(renewals_.deadline().start(), at(1500));
+  EXPECT_EQ(renewals_.deadline().lease(), kLease) << "the short lease is a whole one now";
   EXPECT_EQ(hear(7, 1, Sign::acknowledged), Progress::none) << "told once";
 }
 
@@ -42,22 +40,14 @@ TEST_F(RenewalsTest, ALateAnswerToAnEarlierHeartbeatTakesNothingBack) {
   for (const std::uint32_t attempt : {8U, 7U}) {
     EXPECT_EQ(hear(attempt, 0, Sign::acknowledged), Progress::none);
     EXPECT_EQ(hear(attempt, 1, Sign::acknowledged), Progress::renewed);
-    EXPECT_EQ(renewals_.belief()->start(), at(1400));
+    EXPECT_EQ(renewals_.deadline().start(), at(1400));
   }
 }
 
 TEST_F(RenewalsTest, NumbersFollowTheClockAndAreSentOnce) {
   EXPECT_EQ(renewals_.beat(7, at(5000)), 50U);
   EXPECT_EQ(renewals_.beat(8, at(5000)), 51U);
-  renewals_.start_above(60);
-  EXPECT_EQ(renewals_.beat(9, at(5500)), 61U);
-}
-
-TEST_F(RenewalsTest, NoAnswerBringsAnEndedBeliefBack) {
-  ASSERT_TRUE(renewals_.beat(7, at(1500)));
-  renewals_.end();
-  EXPECT_EQ(renewals_.find(7), nullptr);
-  EXPECT_FALSE(renewals_.belief());
+  EXPECT_EQ(Renewals(3, renewals_.deadline(), kLease, 60).beat(9, at(5500)), 61U);
 }
 
 TEST_F(RenewalsTest, TellsWhenServersNeedTheRecordAnewAndWhenTooFewAnswer) {

@@ -1,0 +1,272 @@
+#include "protocol/session/releasing.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include "protocol/paxos/choose.hpp"
+#include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
+#include "protocol/record/ticket_lists.hpp"
+#include "protocol/session/release_change.hpp"
+#include "protocol/session/ticket_posts.hpp"
+
+namespace dexlock::phases {
+namespace {
+
+// One write makes the removals of all waiters that have left final. A waiter that was far back
+// therefore pauses before it writes, and adds up to a round trip for each position.
+constexpr Nanoseconds kShortestLeavingStep = std::chrono::milliseconds(1);
+constexpr Nanoseconds kShortestLeavingPause = std::chrono::milliseconds(50);
+constexpr Nanoseconds kLongestLeavingPause = std::chrono::milliseconds(200);
+constexpr std::uint32_t kLeavingPausesMax = 3;
+
+// Returns true if this client's job is done, and no client that it knows of would hand it the lock.
+// It can then leave without a write, in which the many waiters for one job would compete. A client
+// whose ID names no job may have an earlier version, which does not skip such waiters.
+bool is_passed_over(const Contender& contender) {
+  const LockView& view = contender.view();
+  const State* chosen = is_job_client(contender.id()) ? surely_chosen(view.states()) : nullptr;
+  if (chosen == nullptr || done_job(record_of(*chosen), contender.setup().job) == nullptr ||
+      view.any_lists_me()) {
+    return false;
+  }
+  const auto has_job = [](const Ticket& ticket) { return is_job_client(ticket.claim.client); };
+  return std::ranges::all_of(view.states(), [&](const std::optional<State>& state) {
+    return !state ||
+           (std::ranges::all_of(record_of(*state).holders, is_job_client, &Holder::client) &&
+            std::ranges::all_of(state->tickets, has_job));
+  });
+}
+
+// A release on a piggybacked promise does not ask the servers who waits, so it has to use the queue
+// that the client already knows. Returns nothing if that could pick a successor that has left.
+std::optional<std::vector<Ticket>> known_waiters(const Contender& contender,
+                                                 const GrantHistory& history, const Record& base) {
+  std::vector<Ticket> waiting = contender.place().others();
+  if (waiting.empty()) {
+    return waiting;
+  }
+  waiting = without_done_jobs(std::move(waiting), base.done);
+  if (history.done()) {
+    waiting = without_done_jobs(std::move(waiting), {*history.done()});
+  }
+  // The previous holder removed its ticket from each server before it released the lock there. A
+  // server that lacks this client's grant may therefore still show that ticket.
+  TicketLists lists(contender.view().states().size());
+  for (const auto& state : contender.view().states()) {
+    if (state && state->accepted >= history.ballot()) {
+      lists.add(state->tickets, state->queue.has_value());
+    }
+  }
+  std::erase_if(waiting, [&](const Ticket& ticket) { return !lists.any_shows(ticket); });
+  const auto may_have_left = [&](const Ticket& successor) {
+    return lists.standing_of(successor) != Standing::complete;
+  };
+  if (std::ranges::any_of(heirs(Record{}, waiting), may_have_left)) {
+    return std::nullopt;
+  }
+  return waiting;
+}
+
+// Copies of the saved state may use the same promise. Every client that uses it proposes the plain
+// release, which depends only on the promised value, so the ballot still carries one value.
+struct ReleasePlan {
+  PromiseUse promise = PromiseUse::none;
+  bool is_plain = false;
+  std::vector<Ticket> waiting{};
+};
+
+ReleasePlan plan_release(const NextBallot& next_ballot, const Contender& contender,
+                         const GrantHistory& history) {
+  const SessionSetup& setup = contender.setup();
+  const bool stores_result = history.done() || history.outcome();
+  const bool may_be_plain =
+      !setup.fences && !stores_result && next_ballot.for_plain_release(history.token()) != nullptr;
+  if (may_be_plain && next_ballot.peek(PromiseUse::restored) != nullptr) {
+    return {.promise = PromiseUse::restored, .is_plain = true};
+  }
+  const Sticky* own = next_ballot.peek(PromiseUse::own);
+  if (own == nullptr || (stores_result && saves_promises(setup))) {
+    return {};
+  }
+  auto waiting = known_waiters(contender, history, own->base);
+  if (!waiting) {
+    return {};
+  }
+  const bool is_plain = may_be_plain && waiting->empty();
+  return {.promise = PromiseUse::own, .is_plain = is_plain, .waiting = std::move(*waiting)};
+}
+
+NextStep released_without_write(SessionStep& step) {
+  step.report(Released{});
+  return Finish{};
+}
+
+}  // namespace
+
+NextStep Releasing::begin(SessionStep& step, Attempts& attempts, Contender& contender,
+                          const GrantHistory& history, std::optional<std::size_t> far_back_at) {
+  step.output.save = true;
+  attempts.cancel();
+  attempts.reset_backoff();
+  const std::optional<SavedPlace> place = contender.place().saved();
+  const std::optional<Post> removal = contender.place().leave();
+  if (!history.may_be_listed() || (far_back_at && !removal)) {
+    send_removal(step, attempts, removal);
+    return released_without_write(step);
+  }
+  if (removal) {
+    removal_.emplace(*removal, attempts.next_id(), contender.setup().servers);
+    saved_place_ = place;
+    far_back_at_ = far_back_at;
+    // These waiters try to avoid a write, in which thousands that give up together would compete
+    // with each other and with the holder.
+    if (far_back_at || is_passed_over(contender)) {
+      attempts.read(step, *removal);
+      return Stay{};
+    }
+    send_removal(step, attempts, removal);
+  }
+  return propose(step.now, attempts, contender, history);
+}
+
+// The removal may have been lost together with the last attempt, so each attempt repeats it.
+NextStep Releasing::attempt(SessionStep& step, Attempts& attempts, const Contender& contender,
+                            const GrantHistory& history) {
+  if (is_leaving_queue(contender)) {
+    if (has_left_without_write(attempts, contender.view())) {  // A notification has shown a write.
+      return released_without_write(step);
+    }
+    if (far_back_at_) {
+      attempts.read(step, removal_->post());
+      return Stay{};
+    }
+    send_removal(step, attempts, removal_->post());
+  }
+  return propose(step.now, attempts, contender, history);
+}
+
+void Releasing::follow(const Attempts& attempts, const Contender& contender) {
+  if (is_leaving_queue(contender)) {
+    removal_ = TicketRemoval(removal_->post(), attempts.next_id(), contender.setup().servers);
+  }
+}
+
+NextStep Releasing::on_reply(const ReceivedReply& reply, const Contender& contender) {
+  const Answer* answer = reply.answer();
+  if (answer != nullptr && evidence_) {
+    evidence_->on_reply(reply.server, reply.attempt, *answer);
+  }
+  if (answer != nullptr && is_leaving_queue(contender) && reply.attempt != kNotification) {
+    removal_->on_answer(reply.server, reply.attempt, answer->state);
+  }
+  return Stay{};
+}
+
+NextStep Releasing::on_read(SessionStep& step, Attempts& attempts, const Contender& contender,
+                            const GrantHistory& history) {
+  const LockView& view = contender.view();
+  if (is_passed_over(contender) || has_left_without_write(attempts, view)) {
+    return released_without_write(step);
+  }
+  const auto has_writer = [&](const std::optional<State>& state) {
+    return state && removal_->is_overtaken_in(*state);
+  };
+  if (!far_back_at_ || view.any_lists_me() || attempts.may_write_late() ||
+      pauses_ >= (std::ranges::any_of(view.states(), has_writer) ? kLeavingPausesMax : 1)) {
+    return propose(step.now, attempts, contender, history);
+  }
+  ++pauses_;
+  const Nanoseconds spread = std::max(attempts.round_trip(), kShortestLeavingStep) *
+                             static_cast<std::int64_t>(*far_back_at_);
+  const Nanoseconds jitter = attempts.draw_jitter(std::min(spread, kLongestLeavingPause));
+  attempts.pause(kShortestLeavingPause + jitter, step.now);
+  return Stay{};
+}
+
+// A delayed write to a compare-and-swap store could still add the ticket, until the key changes.
+bool Releasing::has_left_without_write(const Attempts& attempts, const LockView& view) const {
+  const State* chosen = surely_chosen(view.states());
+  return far_back_at_ && !attempts.may_write_late() && !view.any_lists_me() && chosen != nullptr &&
+         removal_->is_final_at(chosen->accepted);
+}
+
+NextStep Releasing::propose(Instant now, Attempts& attempts, const Contender& contender,
+                            const GrantHistory& history) {
+  const FencingToken token = history.token();
+  ReleasePlan plan = plan_release(attempts.next_ballot(), contender, history);
+  // A client that has held the lock twice in a row is likely to ask for it again.
+  const Value& record = history.record();
+  const bool repeats = record && record->last && record->last->client == contender.id();
+  Operation operation{
+      .intent = Intent::plain,
+      .want_sticky =
+          contender.setup().sticky_promises && repeats && plan.promise != PromiseUse::restored,
+      // The fast request of a client that gives up may still arrive on an earlier connection.
+      .open = token.value != 0 || !history.has_sent_fast()};
+  OpId op = plan.is_plain ? plain_release_op(token) : attempts.draw_op();
+  if (plan.is_plain) {
+    operation.change = [token](const Record& base, const auto&) {
+      return plain_release(base, token);
+    };
+  } else if (plan.promise == PromiseUse::own) {
+    ReleaseSpec spec = release_spec(contender, history, op);
+    spec.waiting = std::move(plan.waiting);
+    operation.change = [spec = std::move(spec)](const Record& base, const auto&) {
+      return release(base, spec);
+    };
+  } else {
+    operation.change = with_waiters(release, release_spec(contender, history, op),
+                                    contender.place().departed(now));
+  }
+  if (evidence_) {
+    evidence_->expect(std::move(op));
+  }
+  return Propose{std::move(operation), plan.promise};
+}
+
+void Releasing::on_value_sent(const SentValue& sent, std::size_t servers) {
+  if (evidence_) {
+    evidence_->on_proposed(sent.attempt, sent.value, servers);
+  }
+}
+
+NextStep Releasing::on_outcome(SessionStep& step, Attempts& attempts, const Contender& contender,
+                               GrantHistory& history, const Outcome& outcome) {
+  if (const auto* chosen = std::get_if<Chosen>(&outcome)) {
+    if (const auto pause = evidence_ ? evidence_->next_pause(chosen->value) : std::nullopt) {
+      attempts.pause(*pause, step.now);
+      return Stay{};
+    }
+    // A proposer that saw the ticket before its removal could still get a handover chosen.
+    if (!is_leaving_queue(contender) || removal_->is_final_at(chosen->ballot)) {
+      return on_chosen(step, attempts, history, *chosen);
+    }
+  }
+  const auto* declined = std::get_if<DeclinedBy>(&outcome);
+  if (declined != nullptr && declined->declined == Declined::too_new) {
+    step.report(Closed{declined->declined, declined->base});
+    return Finish{};
+  }
+  attempts.back_off(step.now);
+  return Stay{};
+}
+
+NextStep Releasing::on_chosen(SessionStep& step, Attempts& attempts, GrantHistory& history,
+                              const Chosen& chosen) const {
+  if (!handover_.text.empty() && chosen.value->op == handover_) {
+    step.report(HandedOver{chosen.value});
+  }
+  const DoneJob* stored = history.done() ? done_job(chosen.value, history.done()->key) : nullptr;
+  const bool done = stored != nullptr && stored->token == history.done()->token;
+  step.report(Released{
+      .done = done, .taken_away = !done && evidence_ && evidence_->was_taken_away(chosen.value)});
+  history.on_released(chosen);
+  if (chosen.value->is_free()) {
+    attempts.next_ballot().keep(chosen.sticky);
+  }
+  step.output.save = true;
+  return Finish{};
+}
+
+}  // namespace dexlock::phases

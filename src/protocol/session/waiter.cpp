@@ -1,0 +1,192 @@
+#include "protocol/session/waiter.hpp"
+
+#include <algorithm>
+
+#include "protocol/session/ticket_posts.hpp"
+
+namespace dexlock::phases {
+namespace {
+
+constexpr Nanoseconds kShortestPoll = std::chrono::milliseconds(1);
+
+// Each waiter ahead of this one, up to a limit, has at least this long to act.
+constexpr Nanoseconds kShortestTurn = std::chrono::milliseconds(100);
+constexpr std::size_t kRanksMax = 8;
+// Only the first few waiters of the head remove expired tickets, so that not all do the same work.
+constexpr std::size_t kSweepers = 3;
+
+// A waiter that is far back is notified when it reaches the head. It polls only to report its
+// position, and in case a notification is lost. The interval grows with the position, so all the
+// waiters together send few requests.
+constexpr Nanoseconds kSleepPerPosition = std::chrono::milliseconds(100);
+constexpr Nanoseconds kLongestSleep = std::chrono::seconds(20);
+// Without notifications, each group of this many positions adds one interval between polls.
+constexpr std::size_t kPositionsPerPoll = 4;
+
+}  // namespace
+
+bool Waiter::is_far_back(const Contender& contender) const {
+  return is_queued(contender) && contender.place().is_behind_head() &&
+         !contender.has_reservation() && !contender.is_listed();
+}
+
+std::optional<std::size_t> Waiter::position_if_far_back(const Contender& contender) const {
+  return is_far_back(contender) && !contender.view().any_lists_me()
+             ? std::optional(contender.rank())
+             : std::nullopt;
+}
+
+bool Waiter::seems_over_limit(const Contender& contender) const {
+  const auto& limit = contender.setup().waiting_max;
+  return is_queued(contender) && limit && contender.rank() >= *limit;
+}
+
+bool Waiter::is_queue_full(const Contender& contender) const {
+  return seems_over_limit(contender) && !contender.place().lacks_position();
+}
+
+Nanoseconds Waiter::delay_of_rank(const Attempts& attempts, const Contender& contender) const {
+  if (!is_queued(contender)) {
+    return Nanoseconds(0);
+  }
+  const Nanoseconds each = std::max(4 * attempts.round_trip(), kShortestTurn);
+  return each * static_cast<std::int64_t>(std::min(contender.rank(), kRanksMax));
+}
+
+void Waiter::post(SessionStep& step, Attempts& attempts, const Contender& contender,
+                  GrantHistory& history, const std::optional<Post>& ticket) {
+  if (const auto attempt = send_post(step, attempts, history, ticket)) {
+    last_post_.emplace(*attempt, contender.setup().servers);
+  }
+}
+
+void Waiter::sweep(SessionStep& step, Attempts& attempts, const Contender& contender) const {
+  if (!is_queued(contender) || is_far_back(contender) || contender.rank() < kSweepers) {
+    remove_expired_tickets(step, attempts, contender.place());
+  }
+}
+
+void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& contender,
+                              GrantHistory& history, const Record& record,
+                              std::optional<Nanoseconds> takeover) {
+  PlaceInLine& place = contender.place();
+  free_since_.reset();
+  // Clients that arrive together can count each other only after their tickets have been posted.
+  const bool needs_position = seems_over_limit(contender);
+  const bool counts_again =
+      needs_position || (contender.setup().waiting_max && !place.has_ticket());
+  if (is_queued(contender)) {
+    // The reply to a post has the ticket's position.
+    const auto refresh = place.keep_ticket(step.now);
+    post(step, attempts, contender, history, refresh || !needs_position ? refresh : place.repeat());
+  }
+  sleeps_ = is_far_back(contender);
+  Nanoseconds wait = poll_interval(contender, record);
+  // A client that only waits for the end of a freeze does not evict any holder.
+  const bool only_frozen = record.gate.state == GateState::hold && !contender.is_blocked_by(record);
+  if (takeover && !sleeps_ && !only_frozen) {
+    wait = std::min(wait, *takeover);
+  }
+  if (counts_again) {
+    wait = std::min(wait, 4 * attempts.round_trip());
+  }
+  wait = std::max(wait, kShortestPoll);
+  attempts.pause(wait + attempts.draw_jitter(wait / 4), step.now);
+}
+
+Nanoseconds Waiter::poll_interval(const Contender& contender, const Record& record) const {
+  const SessionSetup& setup = contender.setup();
+  const std::size_t ahead = is_queued(contender) ? contender.rank() : 0;
+  if (is_far_back(contender)) {
+    Nanoseconds sleep = std::min(
+        kLongestSleep, kSleepPerPosition * static_cast<std::int64_t>(std::max(ahead, kQueueHead)));
+    // If the whole head has expired, the next waiters may be dead too, and no other client is
+    // awake.
+    if (const auto expired = contender.place().left_behind(); expired.size() >= kQueueHead) {
+      sleep = std::min<Nanoseconds>(sleep, expired.front().ttl + setup.poll_max);
+    }
+    return std::max(sleep, setup.poll_min);
+  }
+  Nanoseconds wait = setup.poll_max;
+  for (const Holder& holder : record.holders) {
+    wait = std::min(wait, poll_period(holder.terms));
+  }
+  wait *= static_cast<std::int64_t>(1 + ahead / kPositionsPerPoll);
+  return contender.place().longest_pause(std::max(wait, setup.poll_min));
+}
+
+bool Waiter::wait_for_turn(SessionStep& step, Attempts& attempts, Contender& contender,
+                           GrantHistory& history) {
+  const Nanoseconds left = time_to_turn(step.now, attempts, contender);
+  if (left.count() <= 0) {
+    return false;
+  }
+  PlaceInLine& place = contender.place();
+  post(step, attempts, contender, history, place.keep_ticket(step.now));
+  attempts.pause(std::min(left, place.longest_pause(contender.setup().poll_max)), step.now);
+  return true;
+}
+
+// A client that was handed the lock but cannot use that lease blocks all others, so it goes first.
+Nanoseconds Waiter::time_to_turn(Instant now, const Attempts& attempts,
+                                 const Contender& contender) {
+  if (!is_queued(contender) || contender.is_listed()) {
+    return Nanoseconds(0);
+  }
+  free_since_ = free_since_.value_or(now);
+  return delay_of_rank(attempts, contender) - elapsed_for_observer(*free_since_, now);
+}
+
+void Waiter::on_reply(SessionStep& step, Attempts& attempts, Contender& contender,
+                      GrantHistory& history, const ReceivedReply& reply) {
+  PlaceInLine& place = contender.place();
+  const bool has_failed = reply.answer() == nullptr;
+  if (!has_failed && is_queued(contender) && !contender.is_listed()) {
+    post(step, attempts, contender, history,
+         place.bypass_kept_out(contender.view().record(), contender.wall_time(), step.now));
+  }
+  if (!sleeps_) {
+    return;
+  }
+  const Nanoseconds poll_max = contender.setup().poll_max;
+  if (!is_far_back(contender)) {
+    // A waiter that reaches the head refreshes its ticket immediately, because the lease of a
+    // handover counts from that refresh.
+    sleeps_ = false;
+    post(step, attempts, contender, history, place.keep_ticket(step.now));
+    attempts.shorten_pause(place.longest_pause(poll_max), step.now);
+  } else if (has_failed && last_post_ && last_post_->attempt == reply.attempt) {
+    last_post_->failed.set(reply.server);
+    if (last_post_->is_hopeless()) {
+      attempts.shorten_pause(poll_max, step.now);
+    }
+  }
+}
+
+void Waiter::on_notification(Instant now, Attempts& attempts, const Contender& contender) {
+  if (sleeps_ || !attempts.is_paused() || contender.is_blocked_by(contender.view().record())) {
+    return;
+  }
+  // A successor needs no read if the other servers' notifications arrive in time.
+  const Nanoseconds left = contender.is_listed()
+                               ? 4 * std::max(attempts.round_trip(), kShortestPoll)
+                               : std::max(time_to_turn(now, attempts, contender), Nanoseconds(0));
+  attempts.shorten_pause(left, now);
+}
+
+void Waiter::on_connected(SessionStep& step, Attempts& attempts, const Contender& contender,
+                          std::size_t server) const {
+  if (const auto ticket = is_queued(contender) ? contender.place().repeat() : std::nullopt) {
+    attempts.send_to(step, server, *ticket);
+  }
+  if (!sleeps_) {
+    attempts.shorten_pause({}, step.now);  // The pause may have followed an outage.
+  }
+}
+
+void Waiter::follow() {
+  free_since_.reset();
+  sleeps_ = false;
+}
+
+}  // namespace dexlock::phases
