@@ -34,21 +34,21 @@ void LeaseKeeper::acquire(Completion<void> done) {
   }
   request_.cluster.servers().expect_lease(request_.name(), request_.options.timeout);
   request_.engine.enter(*this);
-  if (!request_.driver) {
+  if (!request_.has_driver()) {
     on_change(0);  // What is already known about the servers may decide the request.
   }
   wait_.limit_single_try();
 }
 
 void LeaseKeeper::note_outcome(JobOutcome outcome) {
-  if (request_.driver && request_.granted && !request_.given_up) {
+  if (request_.phase == RequestPhase::holding) {
     request_.driver->set_outcome(std::move(outcome));
   }
 }
 
 void LeaseKeeper::release(TimeLimit limit, bool job_done, Completion<void> done) {
   if (release_.add_caller(limit, std::move(done))) {
-    request_.given_up = true;
+    give_up();
     local_place_.leave();
     admission_.leave();
     renewal_.stop();
@@ -71,6 +71,7 @@ void LeaseKeeper::close() {
   local_place_.leave();
   admission_.leave();
   release_.close(request_.driver);
+  request_.phase = RequestPhase::closed;
   replace_.close();
   request_.driver.reset();
   writes_.abandon();
@@ -90,13 +91,13 @@ void LeaseKeeper::on_ready() {
                           !replace_.is_due() && request_.options.reservation_key.empty();
   const auto on_turn = [this] {
     request_.runtime.post([this, self = shared_from_this()] {
-      if (request_.facts && !request_.given_up) {
+      if (request_.is_waiting()) {
         request_admission();
       }
     });
   };
   std::size_t ahead = 0;
-  if (only_waits && !request_.given_up && !request_.cluster.servers().lets_waiters_sleep()) {
+  if (only_waits && !request_.is_given_up() && !request_.cluster.servers().lets_waiters_sleep()) {
     const std::string queue = local_queue_name(request_.name(), request_.prepared.setup.claim);
     ahead = request_.engine.local_queues().enter(local_place_, queue, on_turn);
   }
@@ -117,13 +118,14 @@ void LeaseKeeper::start_driver() {
       request_.cluster, request_.prepared,
       LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
                            .on_fault = [this] { wait_.on_fault(); }});
-  if (!request_.given_up && !wait_.refuses_fifo()) {
+  request_.phase = request_.is_given_up() ? RequestPhase::withdrawing : RequestPhase::acquiring;
+  if (request_.is_waiting() && !wait_.refuses_fifo()) {
     ask();
   }
 }
 
 void LeaseKeeper::ask() {
-  if (request_.given_up) {
+  if (request_.is_given_up()) {
     return;
   }
   asked_at_ = request_.runtime.steady_now();
@@ -134,9 +136,19 @@ void LeaseKeeper::ask() {
   }
 }
 
+void LeaseKeeper::give_up() {
+  if (request_.phase == RequestPhase::starting) {
+    request_.phase = RequestPhase::canceled;
+  } else if (request_.phase == RequestPhase::acquiring) {
+    request_.phase = RequestPhase::withdrawing;
+  } else if (request_.phase == RequestPhase::holding) {
+    request_.phase = RequestPhase::releasing;
+  }
+}
+
 // The session has already begun to give up anything that it may still be granted.
 void LeaseKeeper::turn_away(Error why) {
-  request_.given_up = true;
+  give_up();
   wait_.refuse(std::move(why));
 }
 
@@ -148,22 +160,21 @@ void LeaseKeeper::on_change(std::size_t server) {
   const Cluster& cluster = request_.cluster;
   // A store that has lost its group may grant the lock again at any time, so the rest of the lease
   // protects nothing. There is nothing left to release either.
-  const std::string why =
-      request_.granted && request_.driver ? explain_replaced_store(cluster) : "";
+  const std::string why = request_.was_granted() ? explain_replaced_store(cluster) : "";
   if (!why.empty()) {
     release_.settle(fail(Errc::lease_lost, why));
-    if (!request_.given_up) {
+    if (!request_.is_given_up()) {
       on_lost({why});
     }
     return;
   }
-  if (request_.driver) {
+  if (request_.has_driver()) {
     request_.driver->recall(server);
     renewal_.on_servers_changed();
   }
   if (cluster.discovery().has_lost_majority()) {
     wait_.on_outage(cluster.servers().assembly().lost_majority());
-  } else if (!request_.driver && cluster.discovery().settled() && !cluster.group()) {
+  } else if (!request_.has_driver() && cluster.discovery().settled() && !cluster.group()) {
     wait_.on_outage(explain_no_group(cluster));
   }
 }
@@ -212,7 +223,7 @@ void LeaseKeeper::on_granted(const Granted& granted) {
       record && replace_.is_superseded_in(*record)) {
     turn_away(replace_.superseded_by(*record->newer));
   }
-  if (request_.given_up) {
+  if (request_.is_given_up()) {
     save_observations();
     request_.driver->release();
     return;
@@ -226,16 +237,16 @@ void LeaseKeeper::on_granted(const Granted& granted) {
 }
 
 void LeaseKeeper::on_renewed() {
-  if (request_.session().belief() && request_.granted) {
+  if (request_.session().belief() && request_.was_granted()) {
     renewal_.publish_deadline();
-  } else if (request_.session().belief() && !request_.given_up) {
+  } else if (request_.session().belief() && request_.is_waiting()) {
     renewal_.schedule_renewal();  // The period depends on the lease, which now has its full length.
     begin_lease();
   }
 }
 
 void LeaseKeeper::begin_lease() {
-  request_.granted = true;
+  request_.phase = RequestPhase::holding;
   local_place_.leave();
   renewal_.begin();
   if (const auto& record = request_.session().record();
@@ -254,7 +265,8 @@ void LeaseKeeper::begin_lease() {
 
 void LeaseKeeper::on_lost(const Lost& lost) {
   const std::string why = renewal_.on_lost(lost);
-  if (!request_.granted) {  // The grant came too late to be used, and the lock is still wanted.
+  if (!request_.was_granted()) {
+    // The grant came too late to be used, and the lock is still wanted.
     request_.driver->release();
     wait_.on_outage("the lock was granted, but " + why);
     return;
@@ -270,14 +282,14 @@ void LeaseKeeper::on_busy(const Busy& busy) {
   const std::string why = wait_.on_busy(busy, takeover_.waits_for_holder());
   if (takeover_.ends_single_try(busy.record)) {
     wait_.refuse({Errc::held_by_other, why});
-  } else if (!request_.given_up) {
+  } else if (!request_.is_given_up()) {
     replace_.on_busy(busy.record);
     takeover_.on_busy(busy.record, why);
   }
 }
 
 void LeaseKeeper::on_closed(const Closed& closed) {
-  if (request_.given_up) {
+  if (request_.is_given_up()) {
     release_.settle(fail(Errc::held_by_other, closed_text(closed)));
     return;
   }
@@ -289,7 +301,7 @@ void LeaseKeeper::on_closed(const Closed& closed) {
 
 // A single try is repeated if it has failed only because of slow servers or a single error.
 void LeaseKeeper::on_no_quorum() {
-  if (request_.granted) {
+  if (request_.was_granted()) {
     renewal_.on_failed();
   }
   if (wait_.refuses_servers() || !request_.is_waiting()) {
@@ -317,7 +329,7 @@ void LeaseKeeper::on_released(const Released& released) {
     release_.on_released(released);
   } else if (!request_.options.try_once) {
     request_.later([this] {
-      if (!request_.given_up && !takeover_.checks_full_queue()) {
+      if (!request_.is_given_up() && !takeover_.checks_full_queue()) {
         request_.driver->acquire(Patience::wait);
       }
     });

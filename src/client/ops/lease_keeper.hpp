@@ -2,7 +2,8 @@
 // this process, creates the driver, and passes each event of the driver to the part that it
 // concerns.
 //
-// Invariants:  no function of the holder is called after close(); each `done` is called once.
+// Invariants:  only the keeper changes the phase of the request;
+//              no function of the holder is called after close(); each `done` is called once.
 // Threads:     the event loop's, except for the constructor. It never blocks.
 #pragma once
 
@@ -44,6 +45,7 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   void request_admission();
   void start_driver();
   void ask();
+  void give_up();
   void turn_away(Error why);
 
   void on_event(const Event& event);

@@ -74,7 +74,7 @@ bool LeaseRelease::add_caller(TimeLimit limit, Completion<void> done) {
     caller.settle(*outcome_);
     return false;
   }
-  if (request_.granted && limit.least >= kShortestHurriedRelease) {
+  if (request_.was_granted() && limit.least >= kShortestHurriedRelease) {
     hurry_.start(
         std::min(limit.least, std::max(request_.options.timeout, kShortestHurriedRelease)));
   }
@@ -88,7 +88,7 @@ bool LeaseRelease::add_caller(TimeLimit limit, Completion<void> done) {
 }
 
 void LeaseRelease::start(bool job_done) {
-  if (!request_.granted) {
+  if (!request_.was_granted()) {
     send(job_done);
   } else if (!admission_.waits()) {
     queued_job_done_ = job_done;
@@ -97,7 +97,7 @@ void LeaseRelease::start(bool job_done) {
 }
 
 void LeaseRelease::send(bool job_done) {
-  if (!request_.driver) {
+  if (!request_.has_driver()) {
     settle({});
   } else if (job_done && !std::exchange(sent_job_done_, true)) {
     keys_to_drop_ = keys_dropped_by(request_.session(), request_.job.once);
@@ -109,7 +109,7 @@ void LeaseRelease::send(bool job_done) {
 
 void LeaseRelease::on_released(const Released& released) {
   // After the lease has expired, a waiter may have evicted a holder that had stopped in time.
-  const bool was_broken = released.taken_away && request_.granted &&
+  const bool was_broken = released.taken_away && request_.was_granted() &&
                           request_.facts->elapsed() < request_.options.timeout;
   if (const std::size_t dropped = std::exchange(keys_to_drop_, 0);
       released.done && dropped > 0 && request_.job.on_keys_dropped) {
@@ -139,13 +139,14 @@ void LeaseRelease::settle(const Result<void>& outcome) {
 }
 
 void LeaseRelease::close(std::unique_ptr<LockDriver>& driver) {
-  if (driver && request_.given_up && !outcome_ && !request_.engine.has_failed()) {
+  if (request_.has_driver() && request_.is_given_up() && !outcome_ &&
+      !request_.engine.has_failed()) {
     PendingReleases::Release release{.driver = std::move(driver)};
     if (admission_.waits()) {
       release.start = queued_job_done_ ? &LockDriver::finish : &LockDriver::release;
     }
     // A holder has already waited for as long as it chose to, so only a withdrawal delays an exit.
-    if (!request_.granted) {
+    if (!request_.was_granted()) {
       release.time_left =
           WithdrawalDeadline(request_.cluster, request_.name(), request_.options.timeout);
     }

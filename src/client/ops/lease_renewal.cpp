@@ -74,7 +74,7 @@ void LeaseRenewal::on_wanted(Wanted wanted) {
 
 void LeaseRenewal::report_wanted() {
   const auto report = request_.job.on_wanted;  // The holder may destroy the lease in this call.
-  if (request_.granted && report) {
+  if (request_.was_granted() && report) {
     for (const Wanted& wanted : std::exchange(unreported_, {})) {
       report(wanted);
     }

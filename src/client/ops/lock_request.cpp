@@ -51,7 +51,7 @@ LockRequest make_lock_request(Engine& engine, const LeaseContext& context,
 OperationDeadline LockRequest::deadline_for(TimeLimit limit) const {
   const Terms& terms = prepared.setup.terms;
   Nanoseconds silence{};
-  if (granted && facts) {
+  if (was_granted()) {
     silence =
         std::min(tolerated_silence(terms.lease), stop_ladder(terms).degraded_at - facts->elapsed());
   }

@@ -40,23 +40,43 @@ struct LeasePreparation {
                                              const LeaseOptions& options,
                                              std::string_view job_key = {});
 
+// A request is given up when the caller releases it, or when it is turned away. Any phase can lead
+// to `closed`, which is final.
+enum class RequestPhase {
+  starting,     // The request waits in this process for the group and for its turn.
+  acquiring,    // The driver asks the servers for the lock. The lease has not begun yet.
+  holding,      // The lease has begun. A lost lease stays in this phase until it is released.
+  canceled,     // The request was given up while starting, so it has sent nothing.
+  withdrawing,  // The request was given up while acquiring, or was canceled and then got a driver.
+  releasing,    // The request was given up while holding.
+  closed,
+};
+
 // LeaseKeeper owns the request. Its parts may call the driver, but they change no field.
 struct LockRequest {
+  using enum RequestPhase;
+
   Engine& engine;
   LeaseOptions options;
   JobOptions job;
   LockDriverOptions prepared;
-  std::shared_ptr<LeaseFacts> facts;     // This is null once the request is closed.
-  std::unique_ptr<LockDriver> driver{};  // It exists from the admission until the close.
+  std::shared_ptr<LeaseFacts> facts;     // It exists in every phase except `closed`.
+  std::unique_ptr<LockDriver> driver{};  // It exists in the phases that has_driver() lists.
   std::weak_ptr<void> keeper{};          // A posted task uses this to keep all the parts alive.
-  bool granted = false;                  // The lease has begun. This stays true after it has ended.
-  bool given_up = false;                 // The lock is no longer wanted, or has been refused.
+  RequestPhase phase = starting;
   Runtime& runtime = engine.runtime();
   Cluster& cluster = engine.cluster();
 
   [[nodiscard]] const std::string& name() const { return prepared.name; }
   [[nodiscard]] const Session& session() const { return driver->session(); }
-  [[nodiscard]] bool is_waiting() const { return !granted && !given_up; }
+  [[nodiscard]] bool is_waiting() const { return phase == starting || phase == acquiring; }
+  [[nodiscard]] bool was_granted() const { return phase == holding || phase == releasing; }
+  [[nodiscard]] bool is_given_up() const {
+    return phase == canceled || phase == withdrawing || phase == releasing;
+  }
+  [[nodiscard]] bool has_driver() const {
+    return phase == acquiring || phase == holding || phase == withdrawing || phase == releasing;
+  }
   // Returns the deadline for a write or a release that starts now.
   [[nodiscard]] OperationDeadline deadline_for(TimeLimit limit) const;
 
@@ -64,7 +84,7 @@ struct LockRequest {
   template <class Task>
   void later(Task task) const {
     runtime.post([this, kept = keeper.lock(), task] {
-      if (driver) {
+      if (has_driver()) {
         task();
       }
     });

@@ -68,7 +68,7 @@ void LockWait::stop() {
 }
 
 bool LockWait::refuses_fifo() {
-  if (request_.granted || !options_.fifo || !cluster_.servers().lacks_queue()) {
+  if (request_.was_granted() || !options_.fifo || !cluster_.servers().lacks_queue()) {
     return false;
   }
   refuse({Errc::bad_config,
@@ -80,7 +80,7 @@ bool LockWait::refuses_fifo() {
 bool LockWait::refuses_servers() {
   std::size_t refused = 0;
   std::optional<Error> why;
-  for (std::size_t server = 0; !request_.granted && server < cluster_.size(); ++server) {
+  for (std::size_t server = 0; !request_.was_granted() && server < cluster_.size(); ++server) {
     const auto view = cluster_.view(server, request_.name());
     if (view.down && must_correct(view.down->code)) {
       ++refused;
@@ -96,8 +96,8 @@ bool LockWait::refuses_servers() {
 
 bool LockWait::awaits_new_credentials() {
   // Without a driver, the request is queued behind others of this process.
-  const bool have_worked =
-      request_.driver ? request_.driver->has_had_access() : cluster_.group() && !reason_.empty();
+  const bool have_worked = request_.has_driver() ? request_.driver->has_had_access()
+                                                 : cluster_.group() && !reason_.empty();
   if (options_.try_once || !have_worked || !is_pending()) {
     return false;
   }
@@ -116,7 +116,7 @@ bool LockWait::awaits_new_credentials() {
 // synchronous standby is missing. The client that asked for that grant is not running its job. Only
 // a heartbeat of the holder or another write shows that the store works.
 void LockWait::verify_refusal(Error refusal, Completion<void> done) {
-  if (refusal.code != Errc::held_by_other || !options_.strict_busy || !request_.driver ||
+  if (refusal.code != Errc::held_by_other || !options_.strict_busy || !request_.has_driver() ||
       !cluster_.servers().capabilities(0).shows_unconfirmed_writes ||
       !cluster_.servers()[0].state.connected ||
       !is_held_without_heartbeat(request_.session().states().front())) {
@@ -145,7 +145,7 @@ void LockWait::set_limit(std::chrono::milliseconds limit) {
 }
 
 void LockWait::limit_single_try() {
-  if (!request_.driver && options_.try_once && !options_.wait && is_pending()) {
+  if (!request_.has_driver() && options_.try_once && !options_.wait && is_pending()) {
     const auto limit =
         admission_.waits() ? TimeLimit(kTryGroupLimit) : TimeLimit::at_least(kTryGroupLimit);
     outcome_->expire_at({cluster_, request_.name(), limit}, [this] { return timeout_error(); });
@@ -249,7 +249,7 @@ void LockWait::report(Waiting waiting) const {
     waiting.answering += view.greeting && !view.down ? 1U : 0U;
     waiting.short_queue |= view.greeting && view.greeting->store.has_short_queue;
   }
-  if (request_.driver) {
+  if (request_.has_driver()) {
     waiting.before = request_.session().rank();
   }
   options_.on_wait(waiting);
@@ -263,7 +263,7 @@ Error LockWait::timeout_error() const {
     return not_admitted_in_time();
   }
   const std::string late = "not acquired in time";
-  const Session* const session = request_.driver ? &request_.session() : nullptr;
+  const Session* const session = request_.has_driver() ? &request_.session() : nullptr;
   const bool is_failing = has_outage(cluster_, request_.name());
   if (reason_is_outage_ && !is_failing) {
     return {Errc::no_quorum, late + ": " + reason_};

@@ -57,6 +57,18 @@ TEST_F(LeaseKeeperTest, WithdrawsARequestThatHasBeenStopped) {
   EXPECT_TRUE(is_free("job"));
 }
 
+TEST_F(LeaseKeeperTest, ARequestThatIsCanceledWhileStartingNeverAsksForTheLock) {
+  hang(3);
+  acquire({.name = "job"});
+  keeper->wait().stop();
+  keeper->release(5s, false, note());
+  advance(1s);
+  EXPECT_EQ(outcomes, (std::vector{false, true}));
+  hang(0);
+  advance(30s);
+  EXPECT_EQ(hold({.name = "job", .try_once = true}).lease->token(), 1U);
+}
+
 TEST_F(LeaseKeeperTest, CallsNoFunctionOfTheHolderAfterItIsClosed) {
   bool is_lost = false;
   acquire({.name = "job", .timeout = 5s, .on_lost = [&](const std::string&) { is_lost = true; }});

@@ -31,7 +31,7 @@ TEST_F(LeaseReleaseTest, TheEngineFinishesAReleaseThatWasNotConfirmed) {
   LockRequest& held = acquire();
   LeaseRelease release(held);
   hang(2);
-  held.given_up = true;
+  held.phase = RequestPhase::releasing;
   ASSERT_TRUE(release.add_caller(1s, note()));
   release.start(false);
   advance(2s);

@@ -42,7 +42,7 @@ TEST_F(LeaseRenewalTest, ARequestOfAnotherClientIsKeptUntilTheLeaseBegins) {
   LeaseRenewal renewal(waiting);
   renewal.on_wanted({});
   EXPECT_EQ(reports, 0);
-  waiting.granted = true;
+  waiting.phase = RequestPhase::holding;
   renewal.report_wanted();
   renewal.report_wanted();
   EXPECT_EQ(reports, 1);

@@ -28,6 +28,7 @@ class LockRequestTest : public EngineTest {
     const auto record = [this](const Event& event) { events_.push_back(event); };
     made.driver = std::make_unique<LockDriver>(made.cluster, made.prepared,
                                                LockDriver::Handlers{.on_event = record});
+    made.phase = RequestPhase::acquiring;
     return made;
   }
 
@@ -37,7 +38,7 @@ class LockRequestTest : public EngineTest {
     made.driver->acquire(Patience::wait);
     made.facts->note_token(next<Granted>().token);
     made.facts->note_belief(made.session().belief().value());
-    made.granted = true;
+    made.phase = RequestPhase::holding;
     return made;
   }
 
