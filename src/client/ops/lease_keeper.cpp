@@ -65,7 +65,7 @@ void LeaseKeeper::close() {
           return Runtime::Task();
         });
   }
-  takeover_.close();
+  takeover_.reset();
   request_.engine.leave(*this);
   renewal_.close();
   local_place_.leave();
@@ -118,6 +118,8 @@ void LeaseKeeper::start_driver() {
       request_.cluster, request_.prepared,
       LockDriver::Handlers{.on_event = [this](const Event& event) { on_event(event); },
                            .on_fault = [this] { wait_.on_fault(); }});
+  takeover_.emplace(
+      request_, wait_, [this] { ask(); }, [this](Error why) { turn_away(std::move(why)); });
   request_.phase = request_.is_given_up() ? RequestPhase::withdrawing : RequestPhase::acquiring;
   if (request_.is_waiting() && !wait_.refuses_fifo()) {
     ask();
@@ -208,7 +210,7 @@ void LeaseKeeper::on_event(const Event& event) {
   } else if (const auto* superseded = std::get_if<Superseded>(&event)) {
     turn_away(replace_.superseded_by(superseded->plea));
   } else if (std::holds_alternative<Crowded>(event)) {
-    takeover_.on_queue_full();
+    takeover_->on_queue_full();
   } else if (std::holds_alternative<AlarmRaised>(event)) {
     const Error twins{Errc::store_damaged,
                       "two clients are using the same identity, possibly because a machine was "
@@ -279,12 +281,12 @@ void LeaseKeeper::on_lost(const Lost& lost) {
 
 void LeaseKeeper::on_busy(const Busy& busy) {
   save_observations();
-  const std::string why = wait_.on_busy(busy, takeover_.waits_for_holder());
-  if (takeover_.ends_single_try(busy.record)) {
+  const std::string why = wait_.on_busy(busy, takeover_->waits_for_holder());
+  if (takeover_->ends_single_try(busy.record)) {
     wait_.refuse({Errc::held_by_other, why});
   } else if (!request_.is_given_up()) {
     replace_.on_busy(busy.record);
-    takeover_.on_busy(busy.record, why);
+    takeover_->on_busy(busy.record, why);
   }
 }
 
@@ -312,7 +314,7 @@ void LeaseKeeper::on_no_quorum() {
            (had_transient_error(cluster, name, request_.runtime.steady_now() - asked_at_) &&
             !std::exchange(has_repeated_try_, true));
   };
-  if (takeover_.waits_for_holder() || !deserves_another()) {
+  if (takeover_->waits_for_holder() || !deserves_another()) {
     wait_.on_outage(explain_no_quorum(request_.cluster, request_.name()).text);
   } else if (!request_.session().belief()) {  // Otherwise, it is waiting for its first renewal.
     request_.later([this] {
@@ -329,7 +331,7 @@ void LeaseKeeper::on_released(const Released& released) {
     release_.on_released(released);
   } else if (!request_.options.try_once) {
     request_.later([this] {
-      if (!request_.is_given_up() && !takeover_.checks_full_queue()) {
+      if (!request_.is_given_up() && !takeover_->checks_full_queue()) {
         request_.driver->acquire(Patience::wait);
       }
     });

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/ops/lease_release.hpp"
@@ -69,8 +70,7 @@ class LeaseKeeper final : public Engine::User, public std::enable_shared_from_th
   Admission::Entry admission_;
   LockWait wait_{request_, admission_};
   ReplaceRequest replace_{request_};
-  Takeover takeover_{request_, wait_, [this] { ask(); },
-                     [this](Error why) { turn_away(std::move(why)); }};
+  std::optional<Takeover> takeover_;  // It exists in the same phases as the driver.
   LeaseRenewal renewal_{request_};
   WriteQueue writes_{request_};
   LeaseRelease release_{request_};

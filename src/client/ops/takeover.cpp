@@ -78,11 +78,6 @@ bool Takeover::checks_full_queue() {
   return true;
 }
 
-void Takeover::close() {
-  local_check_.reset();
-  server_check_.reset();
-}
-
 bool Takeover::ends_single_try(const Record& record) const {
   return try_waits_ && awaited_marks_.empty() &&
          (is_limited_failover_wait(request_.cluster.config(), record) ||

@@ -31,7 +31,6 @@ class Takeover {
   void on_queue_full();
   // If the session has just left a full queue, this starts to check the holder and returns true.
   [[nodiscard]] bool checks_full_queue();
-  void close();
 
   // Returns false for a single try, unless that has found a holder which seems to be dead.
   [[nodiscard]] bool waits_for_holder() const { return !request_.options.try_once || try_waits_; }
