@@ -39,7 +39,7 @@ std::optional<Nanoseconds> OwnerScript::own_timer() const {
 
 User::Tokens OwnerScript::believed() const {
   const bool holds = loaded_ && loaded_->token.value != 0 &&
-                     Belief(loaded_->start, loaded_->lease).holds(host_.now());
+                     LeaseDeadline(loaded_->start, loaded_->lease).holds(host_.now());
   return holds ? Tokens{{options_.name, loaded_->token.value}} : Tokens();
 }
 

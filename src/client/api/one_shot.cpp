@@ -17,7 +17,7 @@
 #include "dexlock/inspection.hpp"
 #include "os/platform/clock.hpp"
 #include "os/platform/machine.hpp"
-#include "protocol/lease/belief.hpp"
+#include "protocol/lease/lease_deadline.hpp"
 #include "protocol/record/key_file_name.hpp"
 #include "protocol/record/lock_name.hpp"
 
@@ -213,7 +213,7 @@ Result<std::optional<OwnHoldStatus>> own_hold(const std::string& name,
   state.remove_stale();
   const Saved saved = state.load().value_or(Saved{});
   OwnHoldStatus sight{.owner = found->shown, .unconfirmed = saved.maybe_listed};
-  const Belief belief(saved.start, saved.lease);
+  const LeaseDeadline belief(saved.start, saved.lease);
   const Instant at = now();
   if (saved.token.value != 0 && belief.holds(at)) {
     sight.token = saved.token.value;

@@ -320,7 +320,7 @@ void LockDriver::schedule_timer() {
     return;
   }
   // A holder always sets its timer again, because a suspend makes the timer late.
-  if (std::exchange(wakes_at_, *at) == *at && timer_.is_linked() && !session_.belief()) {
+  if (std::exchange(wakes_at_, *at) == *at && timer_.is_linked() && !session_.lease_deadline()) {
     return;
   }
   // The timer's clock stands still in suspend: whoever relies on a lease reads the clock before

@@ -54,7 +54,7 @@ class GatewayOperation final : public LockOperation {
  private:
   Result<GatewayReply> check() {
     TRY(await([this] { drive_as_bystander(false).view(); },
-              [](const Event& event) { return std::holds_alternative<Viewed>(event); }));
+              [](const Event& event) { return std::holds_alternative<LockRead>(event); }));
     const Record record = newest_record(driver()->session());
     return GatewayReply{.group = group_, .reason = record.is_free() ? "" : held_text(record)};
   }

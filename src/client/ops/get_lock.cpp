@@ -49,7 +49,7 @@ std::string mode_text(const Sharing& sharing) {
 
 std::string lapsed_text(const Saved& saved, Instant at) {
   return "lost: TIMEOUT (" + duration_text(in_ms(saved.lease)) + ") expired " +
-         duration_text(in_ms(-Belief(saved.start, saved.lease).remaining(at))) +
+         duration_text(in_ms(-LeaseDeadline(saved.start, saved.lease).remaining(at))) +
          " before this call; call get-lock more often, or use a longer TIMEOUT. The next call will "
          "try to acquire the lock again";
 }
@@ -226,7 +226,7 @@ class GetLock final : public LockOperation {
   // A slow write must not use up the time that the caller needs to keep the lock.
   void note_failed_renewal() {
     if (renews_ && !fresh_ && has_explained_outage(cluster(), name()) &&
-        Belief(lock_.saved.start, lock_.saved.lease).remaining(now()) >
+        LeaseDeadline(lock_.saved.start, lock_.saved.lease).remaining(now()) >
             2 * options_.step + kNoteTime) {
       lock_.state.set_renewal_failure(lock_.saved.start, failure().text);
     }
@@ -297,7 +297,8 @@ class GetLock final : public LockOperation {
   // A renewal ends while the caller can still rely on what is left. If it cannot any more, it ends
   // a STEP before the lease does, or half way: a caller that loses the lock needs time to stop.
   [[nodiscard]] milliseconds time_to_renew(Instant at) const {
-    const milliseconds left = in_ms(Belief(lock_.saved.start, lock_.saved.lease).remaining(at));
+    const milliseconds left =
+        in_ms(LeaseDeadline(lock_.saved.start, lock_.saved.lease).remaining(at));
     const milliseconds spare = left - 2 * options_.step - kAnswerTime;
     return spare >= kAnswerTime ? spare : left - std::min(options_.step, left / 2);
   }
@@ -411,7 +412,7 @@ class GetLock final : public LockOperation {
     } else if (std::holds_alternative<NotStored>(event)) {
       refusal_ = kNoRoomForTerms;
       end_step();
-    } else if (std::holds_alternative<Viewed>(event)) {
+    } else if (std::holds_alternative<LockRead>(event)) {
       on_viewed();
     } else if (const auto* busy = std::get_if<Busy>(&event)) {
       was_refused_ = true;
@@ -559,11 +560,11 @@ class GetLock final : public LockOperation {
   }
 
   // The lease has the length in the record, whatever this call asks for.
-  [[nodiscard]] std::optional<Belief> belief(Instant at) const {
+  [[nodiscard]] std::optional<LeaseDeadline> belief(Instant at) const {
     if (driver() != nullptr) {
-      return driver()->session().belief();
+      return driver()->session().lease_deadline();
     }
-    return lock_.is_held_at(at) ? std::optional(Belief(lock_.saved.start, lock_.saved.lease))
+    return lock_.is_held_at(at) ? std::optional(LeaseDeadline(lock_.saved.start, lock_.saved.lease))
                                 : std::nullopt;
   }
 

@@ -96,7 +96,7 @@ class Handover final : public LockOperation {
 
   // The belief ends before a value leaves.
   [[nodiscard]] bool may_have_left() {
-    return driver() != nullptr && !driver()->session().belief();
+    return driver() != nullptr && !driver()->session().lease_deadline();
   }
 
   void on_group_known() {
@@ -116,7 +116,7 @@ class Handover final : public LockOperation {
   }
 
   void on_event(const Event& event) {
-    if (std::holds_alternative<Viewed>(event)) {
+    if (std::holds_alternative<LockRead>(event)) {
       on_viewed();
     } else if (const auto* declined = std::get_if<NotHandedOver>(&event)) {
       end_with(not_done(why(*declined)));

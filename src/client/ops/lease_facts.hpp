@@ -13,7 +13,7 @@
 
 #include "client/engine/runtime.hpp"
 #include "os/mutex.hpp"
-#include "protocol/lease/belief.hpp"
+#include "protocol/lease/lease_deadline.hpp"
 #include "protocol/record/ids.hpp"
 #include "protocol/record/record.hpp"
 
@@ -62,7 +62,7 @@ class LeaseFacts {
       : runtime_(runtime), news_(std::move(on_lost)) {}
 
   void note_token(FencingToken token) { token_ = token; }
-  void note_belief(const Belief& belief) {
+  void note_belief(const LeaseDeadline& belief) {
     const MutexLock lock(mutex_);
     start_ = belief.start();
     lease_ = belief.lease();

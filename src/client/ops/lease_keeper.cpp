@@ -203,13 +203,13 @@ void LeaseKeeper::on_event(const Event& event) {
       turn_away(*refusal);
     }
     request_.later([this] { ask(); });
-  } else if (const auto* wanted = std::get_if<PleaHeard>(&event)) {
+  } else if (const auto* wanted = std::get_if<ReleaseRequested>(&event)) {
     renewal_.on_wanted(wanted_of(wanted->plea, wanted->newer));
   } else if (const auto* already = std::get_if<AlreadyDone>(&event)) {
     turn_away({Errc::done_already, done_text(already->job)});
   } else if (const auto* superseded = std::get_if<Superseded>(&event)) {
     turn_away(replace_.superseded_by(superseded->plea));
-  } else if (std::holds_alternative<Crowded>(event)) {
+  } else if (std::holds_alternative<QueueFull>(event)) {
     takeover_->on_queue_full();
   } else if (std::holds_alternative<AlarmRaised>(event)) {
     const Error twins{Errc::store_damaged,
@@ -239,9 +239,9 @@ void LeaseKeeper::on_granted(const Granted& granted) {
 }
 
 void LeaseKeeper::on_renewed() {
-  if (request_.session().belief() && request_.was_granted()) {
+  if (request_.session().lease_deadline() && request_.was_granted()) {
     renewal_.publish_deadline();
-  } else if (request_.session().belief() && request_.is_waiting()) {
+  } else if (request_.session().lease_deadline() && request_.is_waiting()) {
     renewal_.schedule_renewal();  // The period depends on the lease, which now has its full length.
     begin_lease();
   }
@@ -316,7 +316,8 @@ void LeaseKeeper::on_no_quorum() {
   };
   if (takeover_->waits_for_holder() || !deserves_another()) {
     wait_.on_outage(explain_no_quorum(request_.cluster, request_.name()).text);
-  } else if (!request_.session().belief()) {  // Otherwise, it is waiting for its first renewal.
+  } else if (!request_.session()
+                  .lease_deadline()) {  // Otherwise, it is waiting for its first renewal.
     request_.later([this] {
       if (wait_.is_pending()) {
         ask();

@@ -12,8 +12,8 @@ namespace dexlock {
 // The short lease of a handover leaves no time to stop the work. After a slow grant, the first
 // renewal may take as long again, and it must arrive before the work is stopped.
 bool LeaseRenewal::can_begin_with(const Granted& granted) const {
-  const auto& belief = request_.session().belief();
-  return !granted.inherited &&
+  const auto& belief = request_.session().lease_deadline();
+  return !granted.by_handover &&
          (!belief || elapsed_for_holder(belief->start(), request_.runtime.now()) <
                          stop_ladder(request_.prepared.setup.terms).degraded_at);
 }
@@ -27,7 +27,7 @@ void LeaseRenewal::begin() {
 }
 
 void LeaseRenewal::publish_deadline() {
-  const auto& belief = request_.session().belief();
+  const auto& belief = request_.session().lease_deadline();
   INVARIANT(belief);
   request_.facts->note_belief(*belief);
   is_overdue_ = has_failed_ = false;
@@ -38,7 +38,7 @@ void LeaseRenewal::publish_deadline() {
 void LeaseRenewal::schedule_renewal() {
   // If the servers do not push changes, on_wanted relies on renewals with this period.
   constexpr std::chrono::seconds kPollPeriod{1};
-  const auto& belief = request_.session().belief();
+  const auto& belief = request_.session().lease_deadline();
   if (!belief) {
     return;
   }
@@ -83,7 +83,7 @@ void LeaseRenewal::report_wanted() {
 
 // A guarded command is stopped before its lease ends, but a program may use the whole lease.
 Nanoseconds LeaseRenewal::time_to_stop() const {
-  const auto& belief = request_.session().belief();
+  const auto& belief = request_.session().lease_deadline();
   const StopLadder ladder = stop_ladder({.lease = request_.options.timeout});
   const Nanoseconds left = belief ? belief->remaining(request_.runtime.now()) : Nanoseconds();
   const Nanoseconds margin = ladder.gone_by - ladder.signal_at;
@@ -92,7 +92,7 @@ Nanoseconds LeaseRenewal::time_to_stop() const {
 
 void LeaseRenewal::on_overdue() {
   publish_problems();
-  is_overdue_ = request_.session().belief().has_value();
+  is_overdue_ = request_.session().lease_deadline().has_value();
   if (is_overdue_) {
     const Nanoseconds left = time_to_stop();
     const SteadyTime now = request_.runtime.steady_now();

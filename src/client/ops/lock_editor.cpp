@@ -18,7 +18,7 @@ constexpr TimeLimit kUndoLimit = TimeLimit::at_least(std::chrono::seconds(5));
 
 void LockEditor::view(Completion<std::vector<LockHolder>> done) {
   const auto on_event = [this](const Event& event) {
-    if (std::holds_alternative<Viewed>(event)) {
+    if (std::holds_alternative<LockRead>(event)) {
       has_viewed_ = true;
       end_step();
     }

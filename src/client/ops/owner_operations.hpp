@@ -17,7 +17,7 @@
 #include "client/host/owner_state.hpp"
 #include "dexlock/maintenance.hpp"
 #include "dexlock/one_shot.hpp"
-#include "protocol/lease/belief.hpp"
+#include "protocol/lease/lease_deadline.hpp"
 
 namespace dexlock {
 
@@ -43,7 +43,7 @@ struct OwnedLock {
     saved = found ? std::move(*found) : Saved{.client = runtime.new_client_id()};
   }
   [[nodiscard]] bool is_held_at(Instant now) const {
-    return saved.token.value != 0 && Belief(saved.start, saved.lease).holds(now);
+    return saved.token.value != 0 && LeaseDeadline(saved.start, saved.lease).holds(now);
   }
 };
 

@@ -67,7 +67,7 @@ class WriteQueue {
     const bool is_closed = request_.phase == RequestPhase::closed;
     if (const std::string why = is_closed ? "released" : request_.facts->loss(); !why.empty()) {
       settle(fail(Errc::lease_lost, "the lock is not held: " + why));
-    } else if (!request_.has_driver() || !request_.session().belief()) {
+    } else if (!request_.has_driver() || !request_.session().lease_deadline()) {
       settle(fail(Errc::lease_lost, "the lock is no longer held"));
     } else {
       current_->expire_at(request_.deadline_for(writes_.front().limit), [this] {

@@ -15,7 +15,7 @@ constexpr std::size_t kOpenBeatsMax = 8;
 }  // namespace
 
 void Renewals::extend_from(Instant sent) {
-  deadline_ = Belief(deadline_.start(), lease_);
+  deadline_ = LeaseDeadline(deadline_.start(), lease_);
   deadline_.confirmed(sent);
 }
 

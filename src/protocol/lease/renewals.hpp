@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "protocol/lease/belief.hpp"
+#include "protocol/lease/lease_deadline.hpp"
 #include "protocol/lease/poll.hpp"
 
 namespace dexlock {
@@ -29,10 +29,11 @@ class Renewals {
   enum class Progress { none, renewed, failed, blocked };
 
   // `lease` applies from the first renewal. Heartbeat numbers continue above `last_number`.
-  Renewals(std::size_t servers, Belief deadline, Nanoseconds lease, std::uint32_t last_number)
+  Renewals(std::size_t servers, LeaseDeadline deadline, Nanoseconds lease,
+           std::uint32_t last_number)
       : servers_(servers), deadline_(deadline), lease_(lease), number_(last_number) {}
 
-  [[nodiscard]] const Belief& deadline() const { return deadline_; }
+  [[nodiscard]] const LeaseDeadline& deadline() const { return deadline_; }
   // A record with this longer lease has been chosen. Its proposal was sent at `sent`.
   void lengthen(Nanoseconds lease, Instant sent) {
     lease_ = lease;
@@ -54,7 +55,7 @@ class Renewals {
   void extend_from(Instant sent);
 
   std::size_t servers_;
-  Belief deadline_;
+  LeaseDeadline deadline_;
   Nanoseconds lease_;
   std::uint32_t number_;
   std::vector<Beat> beats_;  // oldest first

@@ -256,7 +256,7 @@ NextStep Acquiring::on_outcome(SessionStep& step, Attempts& attempts, Contender&
   if (const auto* declined = std::get_if<DeclinedBy>(&outcome)) {
     return on_declined(step, attempts, contender, history, *declined);
   }
-  if (is_outage(outcome)) {
+  if (lacks_majority(outcome)) {
     return on_outage(step, attempts);
   }
   return on_failed(step, attempts, contender, history, std::get_if<Refused>(&outcome));
@@ -288,7 +288,7 @@ NextStep Acquiring::on_chosen(SessionStep& step, Attempts& attempts, Contender& 
   if (chosen.value->holders.size() == 1) {  // No other client may have to wait for a long time.
     remove_expired_tickets(step, attempts, place);
   }
-  return BeginHolding{.deadline = Belief(*first_sent_, mine->terms.lease),
+  return BeginHolding{.deadline = LeaseDeadline(*first_sent_, mine->terms.lease),
                       .lease = mine->terms.lease};
 }
 
@@ -376,7 +376,7 @@ NextStep Acquiring::report_busy(SessionStep& step, Attempts& attempts, Contender
     return Finish{};
   }
   if (waiter_.is_queue_full(contender)) {
-    return give_up(step, Crowded{});
+    return give_up(step, QueueFull{});
   }
   waiter_.wait_for_holders(step, attempts, contender, history, record, takeover);
   return Stay{};

@@ -42,7 +42,7 @@ NextStep Amending::on_outcome(SessionStep& step, Attempts& attempts, Contender& 
     step.report(NotAmended{declined->declined, declined->base});
     return Finish{};
   }
-  if (is_outage(outcome)) {
+  if (lacks_majority(outcome)) {
     attempts.wait_out_outage(step);
   } else {
     attempts.back_off_and_skip_rounds(step.now);  // An amendment has no queue to wait in.

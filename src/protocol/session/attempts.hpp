@@ -39,7 +39,7 @@ struct AttemptProgress {
 };
 
 // Returns true if the proposal failed because no majority replied to its prepare.
-[[nodiscard]] inline bool is_outage(const Outcome& outcome) {
+[[nodiscard]] inline bool lacks_majority(const Outcome& outcome) {
   const auto* refused = std::get_if<Refused>(&outcome);
   return refused != nullptr && !refused->answered;
 }

@@ -149,7 +149,7 @@ NextStep Holding::on_reply(SessionStep& step, Attempts& attempts, const Contende
 void Holding::report_release_requests(SessionStep& step, const LockView& view, FencingToken token) {
   const auto report = [&](const Boxed<Plea>& request, bool newer) {
     if (request && request->token >= token && reported_requests_.insert(request->op).second) {
-      step.report(PleaHeard{*request, newer});
+      step.report(ReleaseRequested{*request, newer});
     }
   };
   if (const State* chosen = surely_chosen(view.states())) {
@@ -263,7 +263,7 @@ NextStep Holding::read(SessionStep& step, Attempts& attempts) {
 
 NextStep Holding::on_read(SessionStep& step) {
   task_ = std::monostate{};
-  step.report(Viewed{});
+  step.report(LockRead{});
   return Stay{};
 }
 
@@ -306,7 +306,7 @@ NextStep Holding::on_outcome(SessionStep& step, Attempts& attempts, Contender& c
   if (const auto* declined = std::get_if<DeclinedBy>(&outcome)) {
     return on_declined(step, attempts, contender, history, *declined);
   }
-  if (is_outage(outcome) && std::holds_alternative<PendingHandover>(task_)) {
+  if (lacks_majority(outcome) && std::holds_alternative<PendingHandover>(task_)) {
     attempts.wait_out_outage(step);
   } else {
     attempts.back_off(step.now);

@@ -45,7 +45,7 @@ class Holding {
   Holding(const BeginHolding& grant, std::size_t servers, std::uint32_t last_heartbeat)
       : renewals_(servers, grant.deadline, grant.lease, last_heartbeat) {}
 
-  [[nodiscard]] const Belief& deadline() const { return renewals_.deadline(); }
+  [[nodiscard]] const LeaseDeadline& deadline() const { return renewals_.deadline(); }
   // Reports a new grant, unless its lease has already expired.
   [[nodiscard]] NextStep begin(SessionStep& step, Attempts& attempts, Contender& contender,
                                GrantHistory& history, bool by_handover);

@@ -18,7 +18,7 @@ class Inspecting {
   }
 
   static NextStep on_read(SessionStep& step) {
-    step.report(Viewed{});
+    step.report(LockRead{});
     return Finish{};
   }
 };

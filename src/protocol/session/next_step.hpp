@@ -6,7 +6,7 @@
 
 #include <variant>
 
-#include "protocol/lease/belief.hpp"
+#include "protocol/lease/lease_deadline.hpp"
 #include "protocol/paxos/proposer.hpp"
 #include "protocol/session/next_ballot.hpp"
 
@@ -23,7 +23,7 @@ struct Propose {
 struct Finish {};
 // The client has been granted the lock.
 struct BeginHolding {
-  Belief deadline;
+  LeaseDeadline deadline;
   Nanoseconds lease{};  // Each renewal extends the deadline to this length.
   bool by_handover = false;
 };

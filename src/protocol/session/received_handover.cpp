@@ -21,7 +21,7 @@ std::optional<ReceivedHandover> received_handover(const Contender& contender, In
   if (!sent) {
     return std::nullopt;
   }
-  const Belief deadline(*sent, mine->terms.claim);
+  const LeaseDeadline deadline(*sent, mine->terms.claim);
   // A claim time that has grown is eight replies long, and the first renewal needs up to two.
   const bool has_grown = mine->terms.claim > setup.terms.claim;
   const Nanoseconds spare = Nanoseconds(mine->terms.claim) / (has_grown ? 4 : 10);

@@ -17,7 +17,7 @@
 
 #include <optional>
 
-#include "protocol/lease/belief.hpp"
+#include "protocol/lease/lease_deadline.hpp"
 #include "protocol/paxos/proposer.hpp"
 #include "protocol/session/contender.hpp"
 
@@ -27,7 +27,7 @@ struct ReceivedHandover {
   FencingToken token;
   Ballot ballot;
   Value record;
-  Belief deadline;
+  LeaseDeadline deadline;
   Nanoseconds lease{};            // This applies from the first renewal.
   std::optional<Sticky> promise;  // The servers made it for the successor's next ballot.
 };

@@ -45,7 +45,8 @@ void Session::resume(const Saved& saved) {
   if (history_.record()) {
     attempts_.next_ballot().restore(same_epoch ? saved.sticky : std::nullopt);
     phase_.emplace<phases::Holding>(
-        phases::BeginHolding{.deadline = Belief(saved.start, saved.lease), .lease = saved.lease},
+        phases::BeginHolding{.deadline = LeaseDeadline(saved.start, saved.lease),
+                             .lease = saved.lease},
         setup.servers, saved.beat);
   }
 }

@@ -53,8 +53,8 @@ class Session {
   // there is no such waiter, it reports NotHandedOver and keeps the lock. If the outcome of the
   // handover is unknown, it releases the lock.
   [[nodiscard]] SessionOutput hand_over(std::optional<ClientId> successor, Instant now);
-  // Reads the servers' states until it reports Viewed. The results are in states(), observers() and
-  // others_waiting(). A holder keeps its lease.
+  // Reads the servers' states until it reports LockRead. The results are in states(), observers()
+  // and others_waiting(). A holder keeps its lease.
   [[nodiscard]] SessionOutput view(Instant now);
   // Retries until it reports Amended or NotAmended. The client must not hold the lock.
   [[nodiscard]] SessionOutput amend(Amendment amendment, Instant now);
@@ -110,7 +110,7 @@ class Session {
   [[nodiscard]] bool holds(Instant now) const {
     return holding() != nullptr && holding()->deadline().holds(now);
   }
-  [[nodiscard]] std::optional<Belief> belief() const {
+  [[nodiscard]] std::optional<LeaseDeadline> lease_deadline() const {
     return holding() != nullptr ? std::optional(holding()->deadline()) : std::nullopt;
   }
   // Returns true if this client waits for the lock in the queue.

@@ -18,7 +18,7 @@ namespace dexlock {
 // This client holds the lock.
 struct Granted {
   FencingToken token;
-  bool inherited = false;  // A successor has only the claim time until its first renewal.
+  bool by_handover = false;  // A successor has only the claim time until its first renewal.
 };
 // Other clients hold the lock. A single try ends with this, and a waiter reports it after each
 // read.
@@ -59,7 +59,7 @@ struct AlarmRaised {
   Ballot ballot;
 };
 // A majority has replied to the read that view() began.
-struct Viewed {};
+struct LockRead {};
 // A majority has accepted `record`, which satisfies the amendment.
 struct Amended {
   Record record;
@@ -81,7 +81,7 @@ struct NotHandedOver {
   Record record;
 };
 // A chosen record has a release request for this holder.
-struct PleaHeard {
+struct ReleaseRequested {
   Plea plea;
   bool newer = false;  // The request comes from a newer job, so the holder should stop.
 };
@@ -97,11 +97,11 @@ struct Superseded {
   Plea plea;
 };
 // The queue already has as many waiters as this client allows.
-struct Crowded {};
+struct QueueFull {};
 
 using Event = std::variant<Granted, Busy, Closed, Renewed, Lost, Stored, NotStored, Released,
-                           NoQuorum, AlarmRaised, Viewed, Amended, NotAmended, HandedOver,
-                           NotHandedOver, PleaHeard, AlreadyDone, Superseded, Crowded>;
+                           NoQuorum, AlarmRaised, LockRead, Amended, NotAmended, HandedOver,
+                           NotHandedOver, ReleaseRequested, AlreadyDone, Superseded, QueueFull>;
 
 struct SessionOutput {
   bool save = false;  // The driver must store Session::saved() before it sends anything.

@@ -20,7 +20,7 @@ TEST_F(LeaseRenewalTest, RenewsAndPublishesTheNewDeadline) {
 TEST_F(LeaseRenewalTest, AHandoverOrAnOldGrantNeedsARenewalFirst) {
   const LeaseRenewal renewal(acquire({.timeout = 10s}));
   EXPECT_TRUE(renewal.can_begin_with({}));
-  EXPECT_FALSE(renewal.can_begin_with({.inherited = true}));
+  EXPECT_FALSE(renewal.can_begin_with({.by_handover = true}));
   advance(9s);
   EXPECT_FALSE(renewal.can_begin_with({}));
 }

@@ -37,7 +37,7 @@ class LockRequestTest : public EngineTest {
     LockRequest& made = prepare(std::move(options), std::move(job));
     made.driver->acquire(Patience::wait);
     made.facts->note_token(next<Granted>().token);
-    made.facts->note_belief(made.session().belief().value());
+    made.facts->note_belief(made.session().lease_deadline().value());
     made.phase = RequestPhase::holding;
     return made;
   }

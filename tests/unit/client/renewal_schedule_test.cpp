@@ -38,7 +38,8 @@ class RenewalScheduleTest : public ::testing::Test {
     schedule_.emplace(*cluster_);
     for (std::size_t number = 0; number < count; ++number) {
       drive(held_.emplace_back(), "job" + std::to_string(number)).acquire(Patience::wait);
-      ASSERT_TRUE(comes([&] { return held_.back().driver->session().belief().has_value(); }));
+      ASSERT_TRUE(
+          comes([&] { return held_.back().driver->session().lease_deadline().has_value(); }));
     }
     for (Held& held : held_) {
       schedule_->enter(held.entry, *held.driver, 200ms, 0ms);

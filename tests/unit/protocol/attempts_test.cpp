@@ -24,7 +24,7 @@ TEST_F(AttemptsTest, AProposalWithoutRepliesEndsAtTheLimit) {
   EXPECT_FALSE(attempts.propose(step, {.change = change}, PromiseUse::none).outcome);
   EXPECT_EQ(attempts.wake_at(), at(6000).boot);
   step.now = at(6000);
-  EXPECT_TRUE(is_outage(attempts.on_wake(step).outcome.value()));
+  EXPECT_TRUE(lacks_majority(attempts.on_wake(step).outcome.value()));
   EXPECT_FALSE(attempts.is_busy());
 }
 

@@ -19,7 +19,7 @@ struct HoldingTest : PhaseTest {
   }
 
   Record record = grant();
-  phases::Holding phase{{.deadline = Belief(at(1000), kLease), .lease = kLease}, 3, 0};
+  phases::Holding phase{{.deadline = LeaseDeadline(at(1000), kLease), .lease = kLease}, 3, 0};
 };
 
 TEST_F(HoldingTest, ARenewalCountsFromBeforeTheHeartbeatWasSent) {

@@ -12,7 +12,7 @@ TEST_F(InspectingTest, ItAsksEveryServerForTheWholeQueueAndSavesNothing) {
   ASSERT_EQ(step.output.sends.size(), 3U);
   EXPECT_TRUE(std::get<Read>(step.output.sends[2].request).long_queue);
   EXPECT_TRUE(is<phases::Finish>(phases::Inspecting::on_read(step)));
-  EXPECT_TRUE(reported<Viewed>());
+  EXPECT_TRUE(reported<LockRead>());
   EXPECT_FALSE(step.output.save);
 }
 

@@ -21,7 +21,7 @@ class RenewalsTest : public testing::Test {
     return beat != nullptr ? renewals_.heard(*beat, server, sign) : Progress::none;
   }
 
-  Renewals renewals_{3, Belief(at(1000), milliseconds(900)), kLease, 0};
+  Renewals renewals_{3, LeaseDeadline(at(1000), milliseconds(900)), kLease, 0};
 };
 
 TEST_F(RenewalsTest, AMajorityProlongsTheBeliefFromBeforeTheHeartbeatLeft) {

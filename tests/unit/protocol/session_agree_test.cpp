@@ -141,7 +141,7 @@ TEST_F(SessionAgreeTest, OnlySoManyWait) {
   cluster.run_for(seconds(1));
   std::size_t waiting = 0;
   for (const std::size_t client : pushes) {
-    waiting += cluster.count<Crowded>(client) == 0 ? 1U : 0U;
+    waiting += cluster.count<QueueFull>(client) == 0 ? 1U : 0U;
   }
   EXPECT_EQ(waiting, 1U);
   cluster.release(a);
@@ -158,19 +158,19 @@ TEST_F(SessionAgreeTest, TheHolderHearsAWishOnceAndAnswers) {
   const auto a = asks("a");
   ASSERT_TRUE(cluster.holds(a));
   cluster.run_for(seconds(5));
-  EXPECT_EQ(cluster.count<PleaHeard>(a), 0U) << "it was made before";
+  EXPECT_EQ(cluster.count<ReleaseRequested>(a), 0U) << "it was made before";
   cluster.answer(a, "to nobody");
   cluster.run_for(seconds(5));
   EXPECT_EQ(cluster.count<Stored>(a), 1U);
   EXPECT_TRUE(cluster.holds(a));
   plea("ann");
   cluster.run_for(seconds(5));
-  ASSERT_EQ(cluster.count<PleaHeard>(a), 1U);
+  ASSERT_EQ(cluster.count<ReleaseRequested>(a), 1U);
   EXPECT_TRUE(cluster.holds(a));
   cluster.answer(a, "soon");
   cluster.run_for(seconds(5));
   EXPECT_EQ(newest().plea->answer, "soon");
-  EXPECT_EQ(cluster.count<PleaHeard>(a), 1U);
+  EXPECT_EQ(cluster.count<ReleaseRequested>(a), 1U);
   EXPECT_TRUE(cluster.holds(a));
 }
 
@@ -189,7 +189,7 @@ TEST_F(SessionAgreeTest, AnHeirHearsWhatWasAskedSinceItWasGrantedTheLock) {
   plea("newer", true);
   cluster.run_for(seconds(5));
   ASSERT_TRUE(cluster.holds(b));
-  EXPECT_EQ(cluster.count<PleaHeard>(b), 1U);
+  EXPECT_EQ(cluster.count<ReleaseRequested>(b), 1U);
 }
 
 TEST_F(SessionAgreeTest, WhoTriesOnceHearsThatTheLockIsOnHold) {

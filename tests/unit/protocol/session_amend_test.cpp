@@ -37,7 +37,7 @@ struct SessionAmendTest : testing::Test {
   void do_it(std::size_t client, const Amendment& amendment) {
     cluster.view(client);
     cluster.run_for(Nanoseconds(0));
-    EXPECT_NE(last<Viewed>(client), nullptr);
+    EXPECT_NE(last<LockRead>(client), nullptr);
     cluster.amend(client, amendment);
   }
   std::size_t fenced() {

@@ -17,7 +17,7 @@ struct SessionBriefTest : testing::Test {
   SessionOutput reply(std::size_t server, AttemptId attempt, bool noted) {
     return cluster.session(a).on_brief_reply(server, attempt, noted, cluster.clock(a));
   }
-  Nanoseconds start() { return cluster.session(a).belief()->start().boot; }
+  Nanoseconds start() { return cluster.session(a).lease_deadline()->start().boot; }
 
   FakeCluster cluster{3};
   std::size_t a = cluster.add("a");

@@ -66,7 +66,7 @@ TEST_F(SessionFastTest, CountsItsLeaseFromBeforeItAsked) {
   cluster.pass(seconds(1));
   round_trip();
   ASSERT_TRUE(cluster.holds(a));
-  EXPECT_EQ(cluster.session(a).belief()->start(), before);
+  EXPECT_EQ(cluster.session(a).lease_deadline()->start(), before);
 }
 
 TEST_F(SessionFastTest, SavesThatItMayBeListedBeforeItAsks) {

@@ -107,7 +107,7 @@ TEST_F(SessionFaults, ObservationStartsAtTheReceiptOfALateAnswer) {
 // The identity round lifts a fence but renews nothing.
 TEST_F(SessionFaults, WritingTheRecordAnewIsNoRenewal) {
   const auto a = holder("a");
-  const Instant start = cluster.session(a).belief()->start();
+  const Instant start = cluster.session(a).lease_deadline()->start();
   for (const std::size_t server : {0U, 1U, 2U}) {
     EXPECT_EQ(ask(server, Prepare{.ballot = kAbove, .intent = Intent::force}), Verdict::promise);
   }
@@ -119,7 +119,7 @@ TEST_F(SessionFaults, WritingTheRecordAnewIsNoRenewal) {
            (!m.reply && std::get<Heartbeat>(m.request).granted < kAbove);
   });
   EXPECT_GT(cluster.server(0).durable.accepted, kAbove) << "the fence is lifted";
-  EXPECT_EQ(cluster.session(a).belief()->start(), start);
+  EXPECT_EQ(cluster.session(a).lease_deadline()->start(), start);
   cluster.run_for(seconds(30));
   EXPECT_TRUE(cluster.holds(a)) << "heartbeats work again";
 }
@@ -216,7 +216,8 @@ TEST_F(SessionFaults, AGrantWhoseAcknowledgementsAreLostIsRecognised) {
   cluster.run_for(seconds(3));
   EXPECT_TRUE(cluster.holds(a));
   EXPECT_EQ(cluster.session(a).token(), FencingToken{1}) << "granted once";
-  EXPECT_EQ(cluster.session(a).belief()->start(), sent) << "since the first value that may count";
+  EXPECT_EQ(cluster.session(a).lease_deadline()->start(), sent)
+      << "since the first value that may count";
 }
 
 // Protocol 10, items 1 and 2: what a majority rejected may still be chosen later, once.

@@ -193,7 +193,7 @@ TEST_F(SessionQueueTest, AnInheritedLeaseCountsFromTheRefreshItNames) {
            !std::holds_alternative<Post>(m.request);
   });
   ASSERT_TRUE(cluster.holds(b));
-  EXPECT_EQ(cluster.session(b).belief()->lease(), kClaim);
+  EXPECT_EQ(cluster.session(b).lease_deadline()->lease(), kClaim);
   cluster.drop(FakeCluster::any());
   cluster.client(b).renews = false;
   cluster.run_for(posted + kClaim - cluster.now() - milliseconds(1), FakeCluster::of(a));
@@ -210,7 +210,7 @@ TEST_F(SessionQueueTest, ItsFirstHeartbeatMakesAnInheritedLeaseAWholeOne) {
   cluster.release(a);
   cluster.run_for(milliseconds(700));
   ASSERT_TRUE(cluster.holds(b));
-  EXPECT_EQ(cluster.session(b).belief()->lease(), kLease);
+  EXPECT_EQ(cluster.session(b).lease_deadline()->lease(), kLease);
 }
 
 TEST_F(SessionQueueTest, ADeadHeirCostsItsClaimOnly) {
@@ -739,7 +739,7 @@ TEST_F(OnceInLine, AsksForAGrantOfItsOwnWhereItWasHandedTheLock) {
   cluster.deliver_all(FakeCluster::of(b));
   EXPECT_TRUE(std::ranges::none_of(cluster.client(b).events, [](const Event& event) {
     const auto* granted = std::get_if<Granted>(&event);
-    return granted != nullptr && granted->inherited;
+    return granted != nullptr && granted->by_handover;
   }));
 }
 

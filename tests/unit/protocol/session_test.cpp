@@ -185,7 +185,7 @@ TEST_F(SessionTest, CountsItsLeaseFromTheSendingOfTheGrant) {
   cluster.pass(seconds(4));
   cluster.run_for(Nanoseconds(0));
   ASSERT_TRUE(cluster.holds(a));
-  EXPECT_EQ(cluster.session(a).belief()->start(), sent);
+  EXPECT_EQ(cluster.session(a).lease_deadline()->start(), sent);
   cluster.pass(seconds(6));
   EXPECT_FALSE(cluster.holds(a));
 }
@@ -197,7 +197,7 @@ TEST_F(SessionTest, CountsItsLeaseFromTheSendingOfTheRenewal) {
   const Instant sent = cluster.clock(a);
   cluster.pass(seconds(3));
   cluster.deliver_all(FakeCluster::any());
-  EXPECT_EQ(cluster.session(a).belief()->start(), sent);
+  EXPECT_EQ(cluster.session(a).lease_deadline()->start(), sent);
 }
 
 TEST_F(SessionTest, LosesTheLockWhenNoMajorityConfirmsItInTime) {
@@ -320,7 +320,7 @@ TEST_F(SessionTest, TakesOverFromADeadHolderNeitherEarlyNorMuchLater) {
   const auto a = holder("a");
   const auto b = waiter("b");
   cluster.run_for(seconds(20));
-  const Nanoseconds last_start = cluster.session(a).belief()->start().boot - seconds(3600);
+  const Nanoseconds last_start = cluster.session(a).lease_deadline()->start().boot - seconds(3600);
   cluster.kill(a);
   cluster.run_for(last_start + kLease - cluster.now());
   EXPECT_FALSE(cluster.holds(b)) << "a may still believe";
@@ -647,7 +647,7 @@ TEST_F(SessionTest, ARenewalThatIsBlockedWhileTheHolderViewsTheLockIsRepairedAft
     return m.server > 0 && !std::holds_alternative<Read>(m.request);
   });
   cluster.run_for(3 * kLease, FakeCluster::to({1, 2}));
-  EXPECT_EQ(cluster.count<Viewed>(a), 1U);
+  EXPECT_EQ(cluster.count<LockRead>(a), 1U);
   EXPECT_TRUE(cluster.holds(a));
 }
 
@@ -664,7 +664,7 @@ TEST_F(SessionTest, AReadThatHasFailedIsRepeatedAfterTheLeaseHasExpired) {
   EXPECT_EQ(cluster.count<Lost>(a), 1U);
   cluster.server(0).up = cluster.server(1).up = true;
   cluster.run_for(seconds(1));
-  EXPECT_EQ(cluster.count<Viewed>(a), 1U);
+  EXPECT_EQ(cluster.count<LockRead>(a), 1U);
 }
 
 TEST_F(SessionTest, NoTimerIsLeftAfterAReleaseHasCancelledAProposal) {

@@ -1,8 +1,7 @@
-// What a holder may believe: it holds its lock until T after the *sending* of the newest message
-// that a majority has confirmed, on its own clock, and not an instant longer.
+// The end of a holder's lease, on its own clock. The lease lasts for T from just before the holder
+// sent the newest message that a majority has confirmed.
 //
-// Invariants:  the start never moves to an instant before an earlier one; an ended belief never
-//              comes back.
+// Invariants:  the start never moves backward.
 // Threads:     none; the owner serialises calls.      Never does: read a clock.
 #pragma once
 
@@ -13,11 +12,11 @@
 
 namespace dexlock {
 
-class Belief {
+class LeaseDeadline {
  public:
   // `start`: read before the confirming message left. `lease`: what the record shows, never an
   // argument of the present call.
-  Belief(Instant start, Nanoseconds lease) : start_(start), lease_(lease) {}
+  LeaseDeadline(Instant start, Nanoseconds lease) : start_(start), lease_(lease) {}
 
   // A message sent at `start` was confirmed by a majority.
   void confirmed(Instant start) {
