@@ -1,6 +1,6 @@
-// Where one client stands with one lock: what it asks for, what the servers have shown it, and its
-// place in the queue. This knowledge outlives the phases of a session, which base their decisions
-// on it.
+// This class has one client's request for one lock, the states that the servers have shown it, and
+// its place in the queue. This knowledge outlives the phases of a session, which base their
+// decisions on it.
 //
 // Threads:     none; the owner serializes calls.
 // Never does:  send a request, or decide whether the client holds the lock.
@@ -39,8 +39,8 @@ class Contender {
 
   [[nodiscard]] bool is_from_former_member(const ReceivedReply& reply) const;
   void note(const ReceivedReply& reply, Instant now);
-  // Returns true if the chosen `record` has a request from a newer job, and the previous one did
-  // not.
+  // Returns true if the chosen `record` has a newer job's request that the previous chosen record
+  // lacked. The result is false for the first record that this client sees.
   bool note_newer_job(const Record& record);
 
   // These two include the observations of renewed reservations.

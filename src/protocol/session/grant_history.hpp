@@ -1,9 +1,9 @@
-// What a client has asked for and been granted, and therefore what its release must undo. The
+// This class records what a client has asked for and been granted, which its release must undo. The
 // latest token and record are here because they outlive the lease: a client that has lost its lease
 // still has to release the lock. Nothing in this class means that the client holds the lock.
 //
 // Invariants:  before a request that may make this client a holder is sent, the output asks the
-//              driver to save that fact. The same applies to the number of a heartbeat.
+//              driver to save that fact. The saved state also has the latest heartbeat number.
 // Threads:     none; the owner serializes calls.
 #pragma once
 
@@ -41,13 +41,14 @@ class GrantHistory {
   [[nodiscard]] bool may_be_listed() const { return listed_ != Listed::no; }
   // The token is 0 after a release, and during a new request.
   [[nodiscard]] FencingToken token() const { return token_; }
-  // This is the newest ballot at which this client knows a value of its own to be chosen.
+  // This is the newest ballot known to have granted, confirmed or released this client's hold.
   [[nodiscard]] const Ballot& ballot() const { return ballot_; }
   // This is the value that was chosen at ballot(). It is empty after a release.
   [[nodiscard]] const Value& record() const { return record_; }
   [[nodiscard]] const OpId& proposed_grant() const { return proposed_grant_; }
   [[nodiscard]] bool has_sent_fast() const { return has_sent_fast_; }
-  // Returns the lock's count of grants at this client's last one, unless an earlier process got it.
+  // Returns the record's count of grants when this client last acquired the lock, or nothing if an
+  // earlier process acquired it.
   [[nodiscard]] std::optional<std::uint32_t> last_grant_count() const { return last_grant_count_; }
   [[nodiscard]] std::uint32_t last_heartbeat() const { return last_heartbeat_; }
 

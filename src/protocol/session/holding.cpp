@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/invariant.hpp"
 #include "protocol/paxos/choose.hpp"
 #include "protocol/record/longer_terms.hpp"
 #include "protocol/record/ticket_lists.hpp"
@@ -217,6 +218,7 @@ NextStep Holding::write(SessionStep& step, Attempts& attempts, const Contender& 
   if (auto next = check_deadline(step, attempts)) {
     return std::move(*next);
   }
+  INVARIANT(!std::holds_alternative<PendingRead>(task_));
   write_ = std::move(write);
   write_->op = attempts.draw_op();
   if (attempts.is_busy() || attempts.is_paused()) {

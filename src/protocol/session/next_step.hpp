@@ -1,5 +1,5 @@
-// What a phase asks its Session to do after an input. A phase never starts a proposal or replaces
-// itself. It returns one of these values, and Session::carry_out() acts on it.
+// A phase never starts a proposal or replaces itself. After each input, it returns one of these
+// values, and Session::carry_out() acts on it.
 //
 // Threads: plain values.
 #pragma once

@@ -68,14 +68,14 @@ std::optional<std::vector<Ticket>> known_waiters(const Contender& contender,
   return waiting;
 }
 
-// Copies of the saved state may use the same promise. Every client that uses it proposes the plain
-// release, which depends only on the promised value, so the ballot still carries one value.
 struct ReleasePlan {
   PromiseUse promise = PromiseUse::none;
   bool is_plain = false;
   std::vector<Ticket> waiting{};
 };
 
+// If a promise has been saved, a copy of the saved state may use it too. Such a promise therefore
+// carries only the plain release, which depends on nothing but the promised value.
 ReleasePlan plan_release(const NextBallot& next_ballot, const Contender& contender,
                          const GrantHistory& history) {
   const SessionSetup& setup = contender.setup();

@@ -1,9 +1,10 @@
 // The phase in which a client gives up the lock, its place in the queue, or a request whose outcome
-// is unknown. It repeats its proposal until one is chosen. See "Giving up" in protocol.md.
+// is unknown. It repeats its proposal until one is chosen, unless the record's format is too new.
+// A client skips the write if no record can list it, or if the holders are known to skip its
+// ticket. See "Giving up" in protocol.md.
 //
 // Invariants:  the lease ended before this object was created, so the client does no more work
-//              under the lock. The phase ends without a write only if no record can list the
-//              client.
+//              under the lock.
 // Threads:     none; the owner serializes calls.
 #pragma once
 

@@ -4,11 +4,15 @@
 // A session is always in one phase, and each phase is a class that owns its state. This
 // class passes each input to the current phase, and makes the transitions in carry_out():
 //
-//   Idle --acquire()--> Acquiring --granted--> Holding --release(), hand_over()--> Releasing
-//     |                     |                     `--lost--> Idle                   ^   |
-//     |                     `--release(), or it gives up----------------------------'   `--> Idle
-//     |--view()--> Inspecting --> Idle
-//     `--amend()-> Amending ----> Idle
+//   Phase       Begins with                           Usually leads to
+//   Acquiring   acquire()                             Holding, Releasing if it gives up, or Idle
+//   Holding     a grant, a handover, or resume()      Releasing, or Idle if the lease is lost
+//   Releasing   release(), or a handover being sent   Idle
+//   Inspecting  view() by a client without a lease    Idle
+//   Amending    amend()                               Idle
+//
+// release() ends any phase. acquire() also ends Holding, and a holder that loses its lease during
+// view() continues in Inspecting.
 //
 // Three objects outlive the phases, which receive them as arguments. Attempts runs proposals, reads
 // and pauses. Contender has what the servers have shown. GrantHistory has what a release must undo.
@@ -77,7 +81,7 @@ class Session {
 
   // The next five functions write to the record, and do nothing unless the client holds the lock.
   // Each replaces a pending write, and retries until it reports Stored or NotStored. If the lease
-  // ends first, the outcome is unknown.
+  // ends first, the outcome is unknown. They must not be called during view().
 
   // Stores a value with the lock. The claim must be exclusive.
   [[nodiscard]] SessionOutput store(std::string text, Instant now);

@@ -1,4 +1,5 @@
-// What a Session returns for each input: what to save, what to send, and what has happened.
+// A Session returns a SessionOutput for each input. The output says what to save, what to send, and
+// which of the following events have happened.
 //
 // Threads: plain values.
 #pragma once
@@ -109,7 +110,7 @@ struct SessionOutput {
   std::vector<Event> events;  // They are in the order in which they happened.
 };
 
-// The handling of one input: its time, and the output so far.
+// This holds the time of the current input, and the output that it has produced so far.
 struct SessionStep {
   template <class E>
   void report(E event) {

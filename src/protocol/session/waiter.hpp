@@ -15,7 +15,7 @@ namespace dexlock {
 
 enum class Patience {
   once,  // The client gives up as soon as it finds a conflict with a live holder.
-  wait,  // The client waits until it is granted the lock, or is told to release it.
+  wait,  // The client waits until it is granted the lock, or release() is called.
 };
 
 }  // namespace dexlock
