@@ -10,6 +10,7 @@
 #include "client/backends/ssh/rules/shell_acceptor.hpp"
 #include "os/alive.hpp"
 #include "protocol/record/change.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/handover_boots.hpp"
 #include "protocol/record/longer_terms.hpp"
 #include "sim/runtime/process.hpp"
@@ -240,7 +241,7 @@ class PlantedLink final : public ForwardingLink {
       boots.push_back(other.latest_ ? other.latest_->boot : BootId{});
     }
     for (Holder& holder : record.holders) {
-      holder.later_fields.clear();
+      set_extra_texts(holder, {});
     }
     note_handover_boots({}, record, boots);
   }

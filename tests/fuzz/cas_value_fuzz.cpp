@@ -8,6 +8,7 @@
 #include "client/backends/cas/rules/recovery.hpp"
 #include "client/backends/cas/rules/wait_start.hpp"
 #include "fuzz/fuzz.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/record_extensions.hpp"
 
 namespace dexlock::fuzz {
@@ -70,7 +71,7 @@ bool could_be_written(const CasRoot& root, const StoredLock& lock) {
   const Ballot& promised = lock.durable.promised;
   return lock.news < INT64_MAX && promised.round < kRoundMax &&
          promised.epoch <= root.epoch.value && has_room_for_grant(unheld) &&
-         unheld.later_fields.size() <= 32;
+         extra_texts(unheld).size() <= 32;
 }
 
 void check_lock(const CasRoot& root, const StoredLock& lock, std::string_view text) {

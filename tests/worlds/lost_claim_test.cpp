@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "protocol/record/extra_texts.hpp"
 #include "unit/cluster.hpp"
 
 namespace dexlock::lost_claim_test {
@@ -89,7 +90,7 @@ class Schedule {
       const Holder* unchosen = successor_on(0);
       for (Holder& holder : shown.value.edit().holders) {
         if (unchosen != nullptr && holder.op == unchosen->op) {
-          holder.later_fields = unchosen->later_fields;
+          set_extra_texts(holder, extra_texts(*unchosen));
         }
       }
     }

@@ -6,20 +6,22 @@
 
 #include "base/escape.hpp"
 #include "base/fields.hpp"
-#include "protocol/record/later_fields.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/record_extensions.hpp"
-#include "protocol/record/run_log.hpp"
 
 namespace dexlock {
-namespace {
 
-constexpr std::string_view kAgainField = "again=";
-constexpr std::string_view kLostField = "lost=";
+// Any value counts.
+std::optional<bool> RepeatedFormat::parse(std::string_view /*text*/) { return true; }
 
-std::optional<Departed> hidden_departure(const Record& record) {
+std::string RepeatedFormat::print(const bool& value) {
+  INVARIANT(value);  // The field is erased instead.
+  return "1";
+}
+
+std::optional<Departed> HiddenDepartureFormat::parse(std::string_view text) {
   constexpr std::size_t kParts = 4;
-  const auto text = later_value(record.later_fields, kLostField);
-  const auto parts = text ? split_fields(*text, ':', kParts) : std::nullopt;
+  const auto parts = split_fields(text, ':', kParts);
   if (!parts || parts->size() != kParts) {
     return std::nullopt;
   }
@@ -34,36 +36,32 @@ std::optional<Departed> hidden_departure(const Record& record) {
                   .who = std::move(*who)};
 }
 
-}  // namespace
-
-bool is_annotation(const std::string& field) {
-  return field.starts_with(kAgainField) || field.starts_with(kLostField) ||
-         field.starts_with(kRunLogField);
+std::string HiddenDepartureFormat::print(const Departed& value) {
+  std::string text;
+  append(text, value.token.value, ':', value.client.text,
+         value.how == EndKind::broken ? ":broken:" : ":expired:", Escaped{value.who});
+  return text;
 }
 
 void annotate_next_outcome(Record& record) {
-  erase_later_value(record.later_fields, kLostField);
+  erase_extra(record, &Record::hidden_departure);
   if (record.last_run && has_room_for_grant(record)) {
-    set_later_value(record.later_fields, kAgainField, "1");
+    set_extra(record, &Record::repeated, true);
   }
 }
 
-bool has_run_repeatedly(const Record& record) {
-  return later_value(record.later_fields, kAgainField).has_value();
-}
+bool has_run_repeatedly(const Record& record) { return record.repeated.value().value_or(false); }
 
 void note_hidden_departure(Record& record, const Holder& holder, EndKind how) {
-  std::string text;
-  append(text, holder.token.value, ':', holder.client.text,
-         how == EndKind::broken ? ":broken:" : ":expired:", Escaped{holder.who});
-  set_later_value(record.later_fields, kLostField, text);
+  set_extra(record, &Record::hidden_departure,
+            {.token = holder.token, .client = holder.client, .how = how, .who = holder.who});
   if (!has_room_for_grant(record)) {
-    erase_later_value(record.later_fields, kLostField);
+    erase_extra(record, &Record::hidden_departure);
   }
 }
 
 std::optional<Departed> latest_departure(const Record& record) {
-  auto hidden = hidden_departure(record);
+  auto hidden = record.hidden_departure.value();
   return hidden && record.last && hidden->token > record.last->token ? hidden : record.last;
 }
 

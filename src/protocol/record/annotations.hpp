@@ -6,13 +6,10 @@
 #pragma once
 
 #include <optional>
-#include <string>
 
 #include "protocol/record/record.hpp"
 
 namespace dexlock {
-
-[[nodiscard]] bool is_annotation(const std::string& field);
 
 // Call this before a new outcome replaces the last run.
 void annotate_next_outcome(Record& record);

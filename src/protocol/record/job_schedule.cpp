@@ -8,7 +8,7 @@
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "protocol/record/annotations.hpp"
-#include "protocol/record/later_fields.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/older_keys.hpp"
 #include "protocol/record/record_extensions.hpp"
@@ -17,8 +17,6 @@
 namespace dexlock {
 namespace {
 
-constexpr std::string_view kCronField = "cron=";
-constexpr std::string_view kStartPart = "since=";
 constexpr std::string_view kGracePart = "grace=";
 
 std::uint64_t storable_job_time(WallTime time) {
@@ -31,11 +29,10 @@ std::string two_digits(std::int64_t number) {
 
 }  // namespace
 
-std::optional<StoredSchedule> stored_schedule(const Record& record) {
+std::optional<StoredSchedule> ScheduleFormat::parse(std::string_view text) {
   // A later version may append parts.
   constexpr std::size_t kPartsMax = 16;
-  const auto text = later_value(record.later_fields, kCronField);
-  const auto parts = text ? split_fields(*text, ':', kPartsMax) : std::nullopt;
+  const auto parts = split_fields(text, ':', kPartsMax);
   if (!parts || parts->size() < 3) {
     return std::nullopt;
   }
@@ -59,18 +56,34 @@ std::optional<StoredSchedule> stored_schedule(const Record& record) {
   return schedule;
 }
 
-void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule) {
-  if (!schedule) {
-    erase_later_value(record.later_fields, kCronField);
-    return;
-  }
+std::string ScheduleFormat::print(const StoredSchedule& value) {
   std::string text;
-  append(text, storable_job_time(schedule->since.time_since_epoch()), ':', Escaped{schedule->zone},
-         ':', Escaped{schedule->expression}, schedule->is_replacement ? ":changed" : "");
-  if (schedule->grace) {
-    append(text, ':', kGracePart, storable_job_time(*schedule->grace));
+  append(text, storable_job_time(value.since.time_since_epoch()), ':', Escaped{value.zone}, ':',
+         Escaped{value.expression}, value.is_replacement ? ":changed" : "");
+  if (value.grace) {
+    append(text, ':', kGracePart, storable_job_time(*value.grace));
   }
-  set_later_value(record.later_fields, kCronField, text);
+  return text;
+}
+
+std::optional<WallTime> StartMarkFormat::parse(std::string_view text) {
+  return parse_wall_time(text);
+}
+
+std::string StartMarkFormat::print(const WallTime& value) {
+  return std::to_string(storable_job_time(value));
+}
+
+std::optional<StoredSchedule> stored_schedule(const Record& record) {
+  return record.schedule.value();
+}
+
+void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule) {
+  if (schedule) {
+    set_extra(record, &Record::schedule, *schedule);
+  } else {
+    erase_extra(record, &Record::schedule);
+  }
 }
 
 Change store_schedule(const Record& base, const StoredSchedule& schedule, const OpId& op) {
@@ -136,8 +149,7 @@ std::optional<DueTime> parse_due_key(std::string_view key) {
 bool needs_start_mark(const Record& record, std::string_view job_key, WallTime now) {
   // The first run of a job may get the lock before its schedule is stored.
   const auto due = parse_due_key(job_key);
-  return due ? now > due->time_since_epoch() + kPromptStartMax
-             : later_value(record.later_fields, kCronField).has_value();
+  return due ? now > due->time_since_epoch() + kPromptStartMax : record.schedule.is_present();
 }
 
 Change mark_start(const Record& base, const ClientId& client, FencingToken token, WallTime start,
@@ -148,13 +160,11 @@ Change mark_start(const Record& base, const ClientId& client, FencingToken token
   }
   change.next->op = op;
   Holder& holder = *std::ranges::find(change.next->holders, token, &Holder::token);
-  set_later_value(holder.later_fields, kStartPart, std::to_string(storable_job_time(start)));
+  set_extra(holder, &Holder::since, start);
   return Change::write_if_room(std::move(*change.next));
 }
 
-std::optional<WallTime> marked_start(const Holder& holder) {
-  return later_value(holder.later_fields, kStartPart).and_then(parse_wall_time);
-}
+std::optional<WallTime> marked_start(const Holder& holder) { return holder.since.value(); }
 
 std::string host_in_description(std::string_view who) {
   who = who.substr(0, who.find(" pid "));

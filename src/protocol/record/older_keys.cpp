@@ -1,26 +1,18 @@
 #include "protocol/record/older_keys.hpp"
 
-#include <algorithm>
 #include <cstdint>
-#include <utility>
 
 #include "base/random.hpp"
+#include "protocol/record/extra_texts.hpp"
 
 namespace dexlock {
 namespace {
 
-constexpr std::string_view kOlderField = "older=";
 constexpr std::size_t kKeyHashBytes = 10;
-
-bool is_older_field(const std::string& field) { return field.starts_with(kOlderField); }
 
 // Returns an empty string if the field is missing or malformed.
 std::string_view joined_older_keys(const Record& record) {
-  const auto field = std::ranges::find_if(record.later_fields, is_older_field);
-  if (field == record.later_fields.end()) {
-    return {};
-  }
-  const std::string_view hashes = std::string_view(*field).substr(kOlderField.size());
+  const std::string_view hashes = record.older_jobs.text().value_or("");
   return hashes.size() % kKeyHashBytes == 0 ? hashes : std::string_view();
 }
 
@@ -42,28 +34,40 @@ std::string job_key_hash(std::string_view key) {
   return hash;
 }
 
-std::vector<std::string> older_keys(const Record& record) {
+std::optional<std::vector<std::string>> OlderJobsFormat::parse(std::string_view text) {
+  return text.size() % kKeyHashBytes == 0 ? std::optional(split_key_hashes(text)) : std::nullopt;
+}
+
+std::string OlderJobsFormat::print(const std::vector<std::string>& value) {
+  return join_key_hashes(value);
+}
+
+std::vector<std::string> split_key_hashes(std::string_view text) {
   std::vector<std::string> hashes;
-  const std::string_view joined = joined_older_keys(record);
-  hashes.reserve(joined.size() / kKeyHashBytes);
-  for (std::size_t at = 0; at < joined.size(); at += kKeyHashBytes) {
-    hashes.emplace_back(joined.substr(at, kKeyHashBytes));
+  hashes.reserve(text.size() / kKeyHashBytes);
+  for (std::size_t at = 0; at + kKeyHashBytes <= text.size(); at += kKeyHashBytes) {
+    hashes.emplace_back(text.substr(at, kKeyHashBytes));
   }
   return hashes;
 }
 
-void set_older_keys(Record& record, const std::vector<std::string>& hashes) {
-  std::string text(kOlderField);
+std::string join_key_hashes(const std::vector<std::string>& hashes) {
+  std::string text;
   for (const std::string& hash : hashes) {
     text += hash;
   }
-  const auto field = std::ranges::find_if(record.later_fields, is_older_field);
+  return text;
+}
+
+std::vector<std::string> older_keys(const Record& record) {
+  return record.older_jobs.value().value_or(std::vector<std::string>());
+}
+
+void set_older_keys(Record& record, const std::vector<std::string>& hashes) {
   if (hashes.empty()) {
-    std::erase_if(record.later_fields, is_older_field);
-  } else if (field == record.later_fields.end()) {
-    record.later_fields.push_back(std::move(text));
+    erase_extra(record, &Record::older_jobs);
   } else {
-    *field = std::move(text);
+    set_extra(record, &Record::older_jobs, hashes);
   }
 }
 

@@ -1,6 +1,6 @@
 // The keys of finished jobs that no longer fit into a record's `done=` list. They are stored as
 // hashes in the field `older=`, newest first. Versions 0.1 and 0.2 do not know that field and copy
-// it unchanged, so it lives in Record::later_fields for every version.
+// it unchanged.
 //
 // Threads: pure functions.
 #pragma once
@@ -22,6 +22,10 @@ inline constexpr std::size_t kOlderKeysKept = 240;
 
 // Returns 60 bits as ten characters. The function is part of the stored format.
 [[nodiscard]] std::string job_key_hash(std::string_view key);
+
+// Hashes are stored without separators. An incomplete hash at the end of `text` is left out.
+[[nodiscard]] std::vector<std::string> split_key_hashes(std::string_view text);
+[[nodiscard]] std::string join_key_hashes(const std::vector<std::string>& hashes);
 
 // Returns the hashes, newest first. A malformed field counts as empty.
 [[nodiscard]] std::vector<std::string> older_keys(const Record& record);

@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "base/boxed.hpp"
+#include "protocol/record/extra_field.hpp"
+#include "protocol/record/extra_formats.hpp"
 #include "protocol/record/ids.hpp"
 #include "protocol/record/stored_outcome.hpp"
 #include "protocol/record/terms.hpp"
@@ -26,8 +28,11 @@ struct Holder {
   Mode mode = Mode::exclusive;
   std::uint32_t weight = 1;  // permits taken, for a semaphore
   Terms terms;
-  std::optional<std::uint32_t> ticket;    // hand-over: the refresh number k its lease counts from
-  std::string who;                        // for people: user, host, pid, command
+  std::optional<std::uint32_t> ticket;  // hand-over: the refresh number k its lease counts from
+  std::string who;                      // for people: user, host, pid, command
+  ExtraField<HandoverBootsFormat> boots{};
+  ExtraField<ReservationKeyFormat> reserved_as{};
+  ExtraField<StartMarkFormat> since{};
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Holder&, const Holder&) = default;
 };
@@ -68,7 +73,10 @@ struct Plea {
   FencingToken token;  // the latest granted when it was made: a later holder is not asked
   std::string who;
   std::string message;
-  std::string answer;                     // of the holder
+  std::string answer;  // of the holder
+  ExtraField<RunStartFormat> started{};
+  ExtraField<RunAgeFormat> age{};
+  ExtraField<OrderNumberFormat> order{};
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Plea&, const Plea&) = default;
 };
@@ -116,6 +124,11 @@ struct Record {
   Boxed<Plea> newer;          // the latest for work that is newer than the holder's
   Boxed<LastJob> last_run;
   std::vector<Reservation> reservations;
+  ExtraField<OlderJobsFormat> older_jobs{};
+  ExtraField<ScheduleFormat> schedule{};
+  ExtraField<RepeatedFormat> repeated{};
+  ExtraField<HiddenDepartureFormat> hidden_departure{};
+  ExtraField<RunLogFormat> logged_runs{};
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
   friend bool operator==(const Record&, const Record&) = default;
 

@@ -9,6 +9,7 @@
 
 #include "base/escape.hpp"
 #include "base/fields.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {
@@ -158,11 +159,15 @@ void read_extensions(Record& record) {
       text && record.gate == reserved_gate() && read_reservations(*text, record)) {
     record.later_fields.erase(record.later_fields.begin());
   }
+  if (!record.later_fields.empty()) {
+    set_extra_texts(record, std::exchange(record.later_fields, {}));
+  }
 }
 
 void drop_cancelled_reservations(Record& record) {
-  std::erase_if(record.later_fields,
-                [](const std::string& field) { return field.starts_with(kReservationsField); });
+  auto texts = extra_texts(record);
+  erase_later_value(texts, kReservationsField);
+  set_extra_texts(record, std::move(texts));
 }
 
 bool has_room_for_grant(const Record& record) {

@@ -20,8 +20,8 @@ inline constexpr std::size_t kRenewalMarkDigits = 12;
 [[nodiscard]] const Gate& gate_as_written(const Record& record);
 
 void append_extensions(std::string& out, const Record& record);
-// Moves the extensions out of the later fields of a record that has just been parsed. A field that
-// cannot be read stays there.
+// Moves the extensions and the extra fields out of the later fields of a record that has just been
+// parsed. An extension that cannot be read stays there.
 void read_extensions(Record& record);
 
 // Removes reservations that `unfreeze --force` of an older version has left without effect.

@@ -7,7 +7,6 @@
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "base/quoted_text.hpp"
-#include "protocol/record/annotations.hpp"
 #include "protocol/record/change.hpp"
 #include "protocol/record/job_schedule.hpp"
 #include "protocol/record/older_keys.hpp"
@@ -54,6 +53,11 @@ void append_own_jobs(Record& record, const Record& own) {
   }
 }
 
+template <class... Extras>
+bool is_any_present(const Extras&... fields) {
+  return (fields.is_present() || ...);
+}
+
 bool is_small(std::chrono::milliseconds time) {
   return static_cast<std::uint64_t>(time.count()) <= kSmallNumberMax;
 }
@@ -65,39 +69,48 @@ bool has_text(FencingToken token, const ClientId& client, const std::string& who
 
 }  // namespace
 
-// The token floor stands in for the count. The release requests, the last run and the capacity are
-// not worth keeping a record for, unless `newer` has an order number.
+// The token floor stands in for the count. The release requests, the last run, the capacity, the
+// annotations and the run log are not worth keeping a record for. An order number in `newer` is.
 bool is_disposable(const Record& record) {
   const auto& [version, count, op, capacity, holders, last, gate, note, data, data_token, done,
-               plea, newer, last_run, reservations, later_fields] = record;
+               plea, newer, last_run, reservations, older_jobs, schedule, repeated,
+               hidden_departure, logged_runs, later_fields] = record;
   return version == kRecordVersion && holders.empty() && !is_unfenced(last) &&
          gate.state == GateState::open && note.empty() && data.empty() && data_token.value == 0 &&
          done.empty() && !has_order_number(record) && reservations.empty() &&
-         std::ranges::all_of(later_fields, is_annotation);
+         !older_jobs.is_present() && !schedule.is_present() && later_fields.empty();
 }
 
 // Such a record is far below the size limit, so it can be read back if each of its fields can. The
 // parser keeps an unreadable last run as a later field.
 bool is_plain_grant(const Record& record) {
   const auto& [version, count, op, capacity, holders, last, gate, note, data, data_token, done,
-               plea, newer, last_run, reservations, later_fields] = record;
+               plea, newer, last_run, reservations, older_jobs, schedule, repeated,
+               hidden_departure, logged_runs, later_fields] = record;
   if (version != kRecordVersion || capacity != 1 || holders.size() != 1 ||
       gate.state != GateState::open || !note.empty() || !data.empty() || data_token.value != 0 ||
-      !done.empty() || plea || newer || !reservations.empty() || !later_fields.empty()) {
+      !done.empty() || plea || newer || !reservations.empty() ||
+      is_any_present(older_jobs, schedule, repeated, hidden_departure, logged_runs) ||
+      !later_fields.empty()) {
     return false;
   }
-  const auto& [token, client, grant, mode, weight, terms, ticket, who, later] = holders.front();
+  const auto& [token, client, grant, mode, weight, terms, ticket, who, boots, reserved_as, since,
+               later] = holders.front();
   return count <= kTokenCountMax && is_id_text(op.text) && has_text(token, client, who) &&
          is_id_text(grant.text) && weight == 1 && is_small(terms.lease) && is_small(terms.stop) &&
          is_small(terms.claim) && terms.drift_ppm <= kDriftPpmMax && ticket <= kSmallNumberMax &&
-         later.empty() && (!last || has_text(last->token, last->client, last->who));
+         !is_any_present(boots, reserved_as, since) && later.empty() &&
+         (!last || has_text(last->token, last->client, last->who));
 }
 
 // The text of a gate or an extension can stand for several records, so the parser has to choose.
 bool is_echoed_exactly(const Record& record) {
   const auto& [version, count, op, capacity, holders, last, gate, note, data, data_token, done,
-               plea, newer, last_run, reservations, later_fields] = record;
-  return gate == Gate() && !last_run && reservations.empty() && later_fields.empty();
+               plea, newer, last_run, reservations, older_jobs, schedule, repeated,
+               hidden_departure, logged_runs, later_fields] = record;
+  return gate == Gate() && !last_run && reservations.empty() &&
+         !is_any_present(older_jobs, schedule, repeated, hidden_departure, logged_runs) &&
+         later_fields.empty();
 }
 
 bool has_own_state(const Record& record) {
@@ -106,7 +119,8 @@ bool has_own_state(const Record& record) {
 
 Record without_state(const Record& record) {
   const auto& [version, count, op, capacity, holders, last, gate, note, data, data_token, done,
-               plea, newer, last_run, reservations, later_fields] = record;
+               plea, newer, last_run, reservations, older_jobs, schedule, repeated,
+               hidden_departure, logged_runs, later_fields] = record;
   return {.version = version,
           .count = count,
           .op = op,
@@ -117,7 +131,8 @@ Record without_state(const Record& record) {
 
 Record with_state_of(const Record& target, const Record& source) {
   const auto& [version, count, op, capacity, holders, last, gate, note, data, data_token, done,
-               plea, newer, last_run, reservations, later_fields] = source;
+               plea, newer, last_run, reservations, older_jobs, schedule, repeated,
+               hidden_departure, logged_runs, later_fields] = source;
   Record next = target;
   if (data_token.value != 0) {
     next.data = data;
@@ -134,6 +149,11 @@ Record with_state_of(const Record& target, const Record& source) {
   }
   next.reservations = reservations;
   next.done = done;
+  next.older_jobs = older_jobs;
+  next.schedule = schedule;
+  next.repeated = repeated;
+  next.hidden_departure = hidden_departure;
+  next.logged_runs = logged_runs;
   next.later_fields = later_fields;
   drop_cancelled_reservations(next);
   if (const auto own = stored_schedule(target); own && !stored_schedule(source)) {
@@ -151,7 +171,8 @@ bool has_same_state(const Record& one, const Record& other) {
 std::vector<std::string> own_state_warnings(const std::string& name, const Record& target,
                                             const Record& source) {
   const auto& [version, count, op, capacity, holders, last, gate, note, data, data_token, done,
-               plea, newer, last_run, reservations, later_fields] = target;
+               plea, newer, last_run, reservations, older_jobs, schedule, repeated,
+               hidden_departure, logged_runs, later_fields] = target;
   const Record next = with_state_of(target, source);
   std::vector<std::string> warnings;
   const auto warn = [&](const std::string& text) {

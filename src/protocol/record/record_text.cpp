@@ -8,6 +8,7 @@
 #include "base/byte_set.hpp"
 #include "base/escape.hpp"
 #include "base/fields.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/record_extensions.hpp"
 #include "protocol/record/record_fields.hpp"
 
@@ -48,7 +49,7 @@ void append_holder(std::string& out, const Holder& holder) {
     append(out, "own");
   }
   append(out, ':', Escaped{holder.who});
-  append_later(out, holder.later_fields);
+  append_later(out, extra_texts(holder));
 }
 
 [[gnu::flatten]] std::optional<Holder> parse_holder(std::string_view text) {
@@ -80,7 +81,9 @@ void append_holder(std::string& out, const Holder& holder) {
   holder.weight = static_cast<std::uint32_t>(*weight);
   holder.terms = *terms;
   holder.who = std::move(*who);
-  holder.later_fields = std::move(*later);
+  if (!later->empty()) {
+    set_extra_texts(holder, std::move(*later));
+  }
   return holder;
 }
 
@@ -172,19 +175,20 @@ std::optional<Plea> parse_plea(std::string_view text) {
   if (!is_id_text(op.text) || !token || !who || !message || !answer || !later) {
     return std::nullopt;
   }
-  return Plea{.op = std::move(op),
-              .token = FencingToken{*token},
-              .who = *who,
-              .message = *message,
-              .answer = *answer,
-              .later_fields = *later};
+  Plea plea{.op = std::move(op),
+            .token = FencingToken{*token},
+            .who = *who,
+            .message = *message,
+            .answer = *answer};
+  set_extra_texts(plea, *later);
+  return plea;
 }
 
 void append_plea(std::string& out, std::string_view key, const Boxed<Plea>& plea) {
   if (plea) {
     append(out, key, plea->op.text, ':', plea->token.value, ':', Escaped{plea->who}, ':',
            Escaped{plea->message}, ':', Escaped{plea->answer});
-    append_later(out, plea->later_fields);
+    append_later(out, extra_texts(*plea));
   }
 }
 
@@ -335,7 +339,7 @@ void append_record(std::string& out, const Record& record) {
   append_plea(out, ";plea=", record.plea);
   append_plea(out, ";newer=", record.newer);
   append_extensions(out, record);
-  for (const std::string& field : record.later_fields) {
+  for (const std::string& field : extra_texts(record)) {
     append(out, ';', field);
   }
 }

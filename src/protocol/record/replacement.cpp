@@ -8,6 +8,7 @@
 
 #include "base/fields.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/extra_texts.hpp"
 
 namespace dexlock {
 namespace {
@@ -21,20 +22,6 @@ constexpr std::uint64_t kRunTimeMax = std::uint64_t{1} << 60U;
 // recorded one to count as older. A slow login takes less.
 constexpr microseconds kSkewedClockMargin = std::chrono::seconds(5);
 
-std::optional<std::uint64_t> order_part(const Plea& request, std::string_view key,
-                                        std::uint64_t max) {
-  for (const std::string_view part : request.later_fields) {
-    if (part.starts_with(key)) {
-      return parse_number(part.substr(key.size()), max);
-    }
-  }
-  return std::nullopt;
-}
-
-std::string run_time_text(microseconds time) {
-  return std::to_string(std::max(time, microseconds(0)).count());
-}
-
 std::optional<std::uint64_t> order_number(const Record& record) {
   const auto order = record.newer ? order_of(*record.newer) : std::nullopt;
   return order ? order->number : std::nullopt;
@@ -42,16 +29,28 @@ std::optional<std::uint64_t> order_number(const Record& record) {
 
 }  // namespace
 
+std::optional<microseconds> RunTimeFormat::parse(std::string_view text) {
+  const auto number = parse_number(text, kRunTimeMax);
+  return number ? std::optional(microseconds(static_cast<std::int64_t>(*number))) : std::nullopt;
+}
+
+std::string RunTimeFormat::print(const microseconds& value) {
+  return std::to_string(std::max(value, microseconds(0)).count());
+}
+
+std::optional<std::uint64_t> OrderNumberFormat::parse(std::string_view text) {
+  return parse_number(text, std::numeric_limits<std::uint64_t>::max());
+}
+
+std::string OrderNumberFormat::print(const std::uint64_t& value) { return std::to_string(value); }
+
 std::optional<RunOrder> order_of(const Plea& request) {
-  const auto started = order_part(request, "start=", kRunTimeMax);
-  const auto age = order_part(request, "age=", kRunTimeMax);
+  const auto started = request.started.value();
+  const auto age = request.age.value();
   if (!started || !age) {
     return std::nullopt;
   }
-  return RunOrder{
-      .started = microseconds(static_cast<std::int64_t>(*started)),
-      .age = microseconds(static_cast<std::int64_t>(*age)),
-      .number = order_part(request, "order=", std::numeric_limits<std::uint64_t>::max())};
+  return RunOrder{.started = *started, .age = *age, .number = request.order.value()};
 }
 
 bool has_newer_run(const Record& record, const RunOrder& mine) {
@@ -80,10 +79,11 @@ Change request_replacement(const Record& base, Plea request, const RunOrder& ord
   if ((base.newer && base.newer->op == request.op) || has_newer_run(base, order)) {
     return Change::write(base);
   }
-  request.later_fields = {"start=" + run_time_text(order.started),
-                          "age=" + run_time_text(order.age)};
+  set_extra_texts(request, {});
+  set_extra(request, &Plea::started, order.started);
+  set_extra(request, &Plea::age, order.age);
   if (order.number) {
-    request.later_fields.push_back("order=" + std::to_string(*order.number));
+    set_extra(request, &Plea::order, *order.number);
   }
   Record open = base;
   open.gate = {};

@@ -5,21 +5,25 @@
 
 #include "base/digest.hpp"
 #include "base/escape.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/record_extensions.hpp"
 
 namespace dexlock {
 namespace {
 
-std::string key_mark(std::string_view key) { return "as=" + escape_text(key); }
+// Every entry counts, if a later version has marked the holder with several keys.
+bool is_marked_with_key(const Holder& holder, std::string_view key) {
+  const std::string mark = std::string(ReservationKeyFormat::kName) + escape_text(key);
+  return std::ranges::count(holder.reserved_as.entries(), mark, &PlacedText::text) > 0;
+}
 
 // Returns the permits that other clients hold. With a key, it counts only those under that key.
 std::uint64_t permits_held(const Record& record, const ClientId& except,
                            std::optional<std::string_view> key) {
-  const std::string mark = key ? key_mark(*key) : "";
   std::uint64_t sum = 0;
   for (const Holder& holder : record.holders) {
-    if (holder.client != except && (!key || std::ranges::count(holder.later_fields, mark) > 0)) {
+    if (holder.client != except && (!key || is_marked_with_key(holder, *key))) {
       sum += holder.weight;
     }
   }
@@ -143,8 +147,14 @@ void drop_expired_reservations(Record& record, WallTime now, const ClientId& rel
                       [&](const Reservation& one) { return is_reserving_as(releasing, one.key); });
 }
 
+std::optional<std::string> ReservationKeyFormat::parse(std::string_view text) {
+  return unescape_text(text);
+}
+
+std::string ReservationKeyFormat::print(const std::string& value) { return escape_text(value); }
+
 void mark_with_key(Holder& holder, std::string_view key) {
-  holder.later_fields.push_back(key_mark(key));
+  set_extra(holder, &Holder::reserved_as, std::string(key));
 }
 
 Change reserve(const Record& base, Reservation wanted, std::optional<FencingToken> token,

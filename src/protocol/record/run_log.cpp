@@ -7,9 +7,9 @@
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "base/text.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/job_client.hpp"
 #include "protocol/record/job_schedule.hpp"
-#include "protocol/record/later_fields.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock {
@@ -73,7 +73,7 @@ std::optional<LoggedRun> parse_logged_run(std::string_view text) {
 // The entries stay text, so that they keep the parts of later versions.
 std::vector<std::string> run_log_entries(const Record& record) {
   std::vector<std::string> entries;
-  const std::string_view text = later_value(record.later_fields, kRunLogField).value_or("");
+  const std::string_view text = record.logged_runs.text().value_or("");
   for (const std::string_view entry : split_words(text, ",")) {
     entries.emplace_back(entry);
   }
@@ -81,7 +81,7 @@ std::vector<std::string> run_log_entries(const Record& record) {
 }
 
 void store_run_log(Record& record, const std::vector<std::string>& entries) {
-  erase_later_value(record.later_fields, kRunLogField);
+  erase_extra(record, &Record::logged_runs);
   const std::size_t used = record_text(record).size() + kRunLogSpareBytes;
   const std::size_t room =
       std::min(kRunLogBytesMax, kRecordBytesMax - std::min(used, kRecordBytesMax));
@@ -93,9 +93,9 @@ void store_run_log(Record& record, const std::vector<std::string>& entries) {
   if (text.empty()) {
     return;
   }
-  set_later_value(record.later_fields, kRunLogField, text);
+  set_extra_text(record, &Record::logged_runs, text);
   if (!can_be_read_back(record)) {  // A later version has used up the fields.
-    erase_later_value(record.later_fields, kRunLogField);
+    erase_extra(record, &Record::logged_runs);
   }
 }
 
@@ -109,14 +109,18 @@ void log_run(Record& record, const Holder& holder, LoggedRun run) {
 
 }  // namespace
 
-std::vector<LoggedRun> run_log(const Record& record) {
+std::optional<std::vector<LoggedRun>> RunLogFormat::parse(std::string_view text) {
   std::vector<LoggedRun> runs;
-  for (const std::string& entry : run_log_entries(record)) {
+  for (const std::string_view entry : split_words(text, ",")) {
     if (auto run = parse_logged_run(entry)) {
       runs.push_back(std::move(*run));
     }
   }
   return runs;
+}
+
+std::vector<LoggedRun> run_log(const Record& record) {
+  return record.logged_runs.value().value_or(std::vector<LoggedRun>());
 }
 
 void log_outcome(Record& record, const Holder& holder, const JobOutcome& outcome) {

@@ -15,8 +15,6 @@
 
 namespace dexlock {
 
-inline constexpr std::string_view kRunLogField = "runs=";
-
 struct LoggedRun {
   std::uint64_t token = 0;
   std::string job{};  // This is the job_tag() of its key, if it had a key.

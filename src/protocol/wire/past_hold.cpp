@@ -91,7 +91,7 @@ HoldState how_ended(const Holder& holder, const Record& after) {
   const auto is_holder = [&](const std::optional<Departed>& one) {
     return one && one->token == holder.token && one->client == holder.client;
   };
-  const auto hidden = after.later_fields.empty() ? std::nullopt : latest_departure(after);
+  const auto hidden = after.hidden_departure.is_present() ? latest_departure(after) : std::nullopt;
   const auto& departed = is_holder(hidden) ? hidden : after.last;
   if (!is_holder(departed)) {
     return HoldState::ended;

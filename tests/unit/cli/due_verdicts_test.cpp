@@ -8,8 +8,8 @@
 #include "cli/jobs/job_state.hpp"
 #include "cli/jobs/verdict_text.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/job_client.hpp"
-#include "protocol/record/later_fields.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock::due_verdicts_test {
@@ -122,7 +122,7 @@ class ScheduledJob : public testing::Test {
   void apply(const Change& change) {
     record = parse_record(record_text(change.next.value())).value();
     if (is_released_version) {
-      erase_later_value(record.later_fields, kRunLogField);
+      erase_extra(record, &Record::logged_runs);
     }
   }
 
@@ -390,7 +390,7 @@ TEST_F(FrequentJob, TheRunLogYieldsItsRoomAndIsRemovedWithTheSchedule) {
   finish(at("04T00:41"));
   EXPECT_THAT(run_log(record), IsEmpty());
   record.later_fields.pop_back();
-  set_later_value(record.later_fields, kRunLogField, "nonsense,9::1799020000:5:3:web2:later");
+  set_extra_text(record, &Record::logged_runs, "nonsense,9::1799020000:5:3:web2:later");
   run(at("04T00:45"));
   EXPECT_EQ(run_log(record).size(), 2U);
   EXPECT_THAT(record_text(record), HasSubstr(":web2:later,"));

@@ -115,6 +115,9 @@ TEST(Released, TheFieldsOfScheduledJobsAreUnderstood) {
     }
   }
   ASSERT_EQ(records.size(), 5U);
+  for (const Record& record : records) {
+    EXPECT_TRUE(record.later_fields.empty()) << record_text(record);
+  }
   const StoredSchedule schedule = stored_schedule(records[0]).value();
   EXPECT_EQ(schedule.text(), "CRON_TZ=Europe/Berlin 7 3 * * *");
   EXPECT_TRUE(schedule.is_replacement);

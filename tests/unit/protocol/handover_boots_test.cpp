@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster.hpp"
+#include "protocol/record/extra_texts.hpp"
 
 namespace dexlock::handover_boots_test {
 namespace {
@@ -33,7 +34,7 @@ TEST(HandoverBoots, OnlyTheNewSuccessorGetsThem) {
   const Record third = parse_record(record_text(with_another_reader(second, {{"new"}}))).value();
   ASSERT_EQ(third.holders.size(), 3U);
   EXPECT_EQ(third.holders[0], first.holders[0]);
-  EXPECT_EQ(third.holders[1].later_fields, std::vector<std::string>{"boots=oPOngCHVIOfZ0Ipdu4TM"});
+  EXPECT_EQ(extra_texts(third.holders[1]), std::vector<std::string>{"boots=oPOngCHVIOfZ0Ipdu4TM"});
   EXPECT_TRUE(names_handover_boot(third.holders[1], {"one"}));
   EXPECT_TRUE(names_handover_boot(third.holders[1], {"two"}));
   EXPECT_FALSE(names_handover_boot(third.holders[1], {}));
@@ -43,7 +44,9 @@ TEST(HandoverBoots, OnlyTheNewSuccessorGetsThem) {
 
 TEST(HandoverBoots, ATruncatedHashNamesNothing) {
   Holder holder = with_another_reader({}, {{"one"}}).holders.at(0);
-  holder.later_fields.at(0).pop_back();
+  auto texts = extra_texts(holder);
+  texts.at(0).pop_back();
+  set_extra_texts(holder, texts);
   EXPECT_FALSE(names_handover_boot(holder, {"one"}));
 }
 

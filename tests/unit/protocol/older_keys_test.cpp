@@ -6,6 +6,7 @@
 #include <string>
 
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/record_text.hpp"
 #include "protocol/record/replacement.hpp"
@@ -45,7 +46,7 @@ TEST(OlderKeys, PreventAGrantUntilTheyAreReset) {
   const Record reset = *forget_done(record, step_key(1), {"reset"}).next;
   EXPECT_FALSE(acquire(reset, spec).next->is_free());
   EXPECT_TRUE(is_done(reset, step_key(2)));
-  EXPECT_TRUE(forget_done(record, "", {"reset"}).next->later_fields.empty());
+  EXPECT_TRUE(extra_texts(*forget_done(record, "", {"reset"}).next).empty());
 }
 
 TEST(OlderKeys, MoveWithAMigratedLock) {

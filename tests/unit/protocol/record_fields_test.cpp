@@ -7,6 +7,7 @@
 
 #include "protocol/record/agreement.hpp"
 #include "protocol/record/migration.hpp"
+#include "protocol/record/record_text.hpp"
 #include "protocol/record/replacement.hpp"
 
 namespace dexlock::record_fields_test {
@@ -137,10 +138,14 @@ TEST(CarriedState, ALockDoesNotReturnFromAThirdGroup) {
   EXPECT_FALSE(arrive(a, {.from = "c", .to = "a", .target_op = a.op}, {"arrive"}).next);
 }
 
-TEST(RecordFields, OnlyAnnotationsAmongTheLaterFieldsAllowPruning) {
-  EXPECT_TRUE(is_disposable({.count = 7, .later_fields = {"again=1", "lost=1:c:expired:"}}));
-  EXPECT_FALSE(is_disposable({.later_fields = {"again=1", "cron=x"}}));
-  EXPECT_FALSE(is_disposable({.later_fields = {"unknown=1"}}));
+TEST(RecordFields, OnlyAnnotationsAndTheRunLogAllowPruning) {
+  const auto can_prune = [](const std::string& fields) {
+    return is_disposable(parse_record("1;n=7;o=a;" + fields).value());
+  };
+  EXPECT_TRUE(can_prune("again=1;lost=1:c:expired:;runs=x"));
+  EXPECT_FALSE(can_prune("again=1;cron=x"));
+  EXPECT_FALSE(can_prune("older=x"));
+  EXPECT_FALSE(can_prune("unknown=1"));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/extra_texts.hpp"
 #include "protocol/record/record_text.hpp"
 
 namespace dexlock::replacement_test {
@@ -58,7 +59,9 @@ TEST(Replacement, NumbersComeBeforeTimes) {
 TEST(Replacement, ARequestWithoutValidTimesCountsAsOlder) {
   Record record = *make_way(deploying(), {.op = {"released"}}, Epoch{1}).next;
   EXPECT_FALSE(has_newer_run(record, {kDeployDay, 1h}));
-  record.newer->later_fields = {"start=18446744073709551615", "age=x"};
+  Plea malformed = *record.newer;
+  set_extra_texts(malformed, {"start=18446744073709551615", "age=x"});
+  record.newer = malformed;
   EXPECT_FALSE(has_newer_run(record, {kDeployDay, 1h}));
 }
 
