@@ -6,6 +6,7 @@
 #
 #   table_setup KIND    starts lock servers of the kind local, native, ssh, etcd, postgresql, kubernetes or s3
 #   table_teardown
+#   all_cases           prints the single options, which come from the help of `run`
 #   all_rows            prints every option and every pair of options that `run` accepts
 #   check EVENT ROW...  applies an event to these rows; the event_* functions below say what is expected
 #
@@ -13,13 +14,18 @@
 # kinds. Kubernetes also needs kubernetes_setup_file, and S3 needs s3_setup_file.
 # shellcheck shell=bash disable=SC2154  # FIXTURES, PLACE, PID and PATIENCE come from place.bash.
 
+# Each flag of `run` is a case with its own name, such as "try". An option with a value needs a case here.
 # LOCK stands for the lock of the row. The time of --wait is shorter than the timeout of a dead holder.
 declare -gA OPTION=(
-  [once]="--once key" [replace]="--replace" [order]="--replace --order 7" [replaceable]="--replaceable"
-  [max0]="--waiting-max 0" [max1]="--waiting-max 1" [try]="--try" [wait]="--wait 2" [fifo]="--fifo"
-  [shared]="--shared" [of]="--of 2" [also]="--also LOCK-extra" [any]="--any LOCK-spare"
+  [once]="--once key" [order]="--replace --order 7" [max0]="--waiting-max 0" [max1]="--waiting-max 1"
+  [wait]="--wait 2" [of]="--of 2" [also]="--also LOCK-extra" [any]="--any LOCK-spare"
   [fence]="--fence-previous true" [minhold]="--min-hold 0.1" [maxrun]="--max-run 600" [wanted]="--on-wanted true"
-  [signals]="--signals-to command" [as]="--as owner" [latest]="--latest" [quiet]="--quiet"
+  [signals]="--signals-to command" [as]="--as owner"
+)
+# The table leaves out these options. Other tests cover them.
+declare -ga LEFT_OUT=(
+  --help --timeout --conflict-exit-code --verbose --stop-timeout --signal --watchdog --no-cgroup --explain --permits
+  --schedule --grace --done-exit-code --before --on-acquire --on-degraded --on-lost --hook-timeout
 )
 DEAD_TIMEOUT=3
 BATCH=6
@@ -103,14 +109,32 @@ has() {
 # Sets ARGS to the options and the lock of ROW.
 arguments() { # ROW LOCK
   local option text=
-  for option in ${1//+/ }; do text+=" ${OPTION[$option]}"; done
+  for option in ${1//+/ }; do text+=" ${OPTION[$option]:---$option}"; done
   read -ra ARGS <<<"${text//LOCK/$2}"
   ARGS=("$2" "${ARGS[@]}")
 }
 
+# Fails if an option with a value has no case and is not left out.
+all_cases() {
+  local option value name found
+  while read -r option value; do
+    [[ " ${LEFT_OUT[*]} " != *" $option "* ]] || continue
+    if [ -z "$value" ]; then
+      echo "${option#--}"
+      continue
+    fi
+    found=false
+    for name in "${!OPTION[@]}"; do
+      if [[ ${OPTION[$name]} == *"$option "* ]]; then echo "$name" && found=true; fi
+    done
+    "$found" || { echo "add $option to OPTION or LEFT_OUT in job_table.bash" >&2 && return 1; }
+  done < <(dex-lock run --help | sed -nE 's/^  (-., |    )(--[a-z-]+)( [A-Z]+| [a-z]+[|][a-z|]+)?( .*)?$/\2\3/p')
+}
+
+# The parser decides which pairs conflict.
 all_rows() {
   local names i j row status
-  mapfile -t names < <(printf '%s\n' "${!OPTION[@]}" | sort)
+  mapfile -t names < <(all_cases | sort)
   for ((i = 0; i < ${#names[@]}; i++)); do
     for ((j = i; j < ${#names[@]}; j++)); do
       row=${names[i]}

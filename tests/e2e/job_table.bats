@@ -9,6 +9,14 @@ teardown() {
   table_teardown
 }
 
+@test "every option of run is in the table or is left out on purpose" {
+  KIND=local
+  place_setup
+  local name
+  run -0 all_cases
+  for name in try "${!OPTION[@]}"; do grep -qx "$name" <<<"$output"; done
+}
+
 @test "native servers: a slice of the table" {
   table_setup native
   check freeze order+fifo once+max0 as+latest
