@@ -46,7 +46,9 @@ class Counter:
         return (long - short) / (LONG_RUN - SHORT_RUN)
 
 
-CALLGRIND = Counter("callgrind", "valgrind -q --vgdb=no --tool=callgrind --callgrind-out-file=report",
+# The client reloads its configuration once per second, so that cost depends on the speed of the run and is left out.
+CALLGRIND = Counter("callgrind", "valgrind -q --vgdb=no --tool=callgrind --callgrind-out-file=report "
+                    "--toggle-collect=dexlock::ClientContext::load* --collect-atstart=yes",
                     r"^totals: (\d+)")
 PERF = Counter("perf stat", "perf stat -x, -e raw_syscalls:sys_enter -o report --", r"^(\d+),.*raw_syscalls")
 STRACE = Counter("strace, which slows the client so that more replies arrive together",

@@ -21,7 +21,7 @@ jobs:
         # GitHub ends a job after six hours, so each part of the nightly run has its own job.
         part: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["change"]'
-          || '["tests", "searches", "platforms"]') }}
+          || '["tests", "searches", "platforms", "speed"]') }}
     container:
       image: debian:12
       # The tests mount file systems and create namespaces and cgroups, which takes a privileged container.
