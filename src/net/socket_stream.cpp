@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/draining_buffer.hpp"
 #include "net/socket_ring.hpp"
 
 namespace dexlock {
@@ -20,6 +21,16 @@ using boost::system::error_code;
 constexpr std::size_t kFirstReadBytes = 2 * 1024;
 constexpr std::size_t kReadBytesMax = 32 * 1024;
 
+class ReactorStream;
+
+struct WriteTurn {
+  ReactorStream* stream;
+  std::shared_ptr<SocketStream::User> user;  // It owns the stream.
+};
+
+// This is set while the thread is in SocketStream::write_after().
+thread_local std::vector<WriteTurn>* collected_turns = nullptr;
+
 class ReactorStream final : public SocketStream {
  public:
   ReactorStream(asio::io_context& loop, asio::generic::stream_protocol::socket socket, User& user)
@@ -32,26 +43,33 @@ class ReactorStream final : public SocketStream {
     if (std::exchange(reading_, true)) {
       return;
     }
-    socket_.async_read_some(asio::buffer(chunk_), [this, user = user_.shared_from_this()](
-                                                      const error_code& ec, std::size_t got) {
-      reading_ = false;
-      if (socket_.is_open()) {
-        if (got == chunk_.size() && got < kReadBytesMax) {
-          chunk_.resize(2 * got);
-        }
-        user->on_read(ec, {chunk_.data(), got});
-      }
-    });
+    const DrainingBuffer buffer{asio::buffer(chunk_)};
+    socket_.async_read_some(
+        buffer, [this, user = user_.shared_from_this()](const error_code& ec, std::size_t got) {
+          reading_ = false;
+          if (socket_.is_open()) {
+            if (got == chunk_.size() && got < kReadBytesMax) {
+              chunk_.resize(2 * got);
+            }
+            user->on_read(ec, {chunk_.data(), got});
+          }
+        });
   }
 
   void rest() override {}  // The reactor reads no more than it is asked to.
 
   void ask_to_write() override {
-    asio::post(loop_, [this, user = user_.shared_from_this()] {
-      if (socket_.is_open()) {
-        user->on_write_turn();
-      }
-    });
+    if (collected_turns != nullptr) {
+      collected_turns->push_back({this, user_.shared_from_this()});
+    } else {
+      asio::post(loop_, [this, user = user_.shared_from_this()] { give_write_turn(); });
+    }
+  }
+
+  void give_write_turn() {
+    if (socket_.is_open()) {
+      user_.on_write_turn();
+    }
   }
 
   bool write(std::string& bytes) override {
@@ -99,6 +117,18 @@ std::unique_ptr<SocketStream> SocketStream::make(asio::io_context& loop,
     return stream;
   }
   return std::make_unique<ReactorStream>(loop, std::move(socket), user);
+}
+
+void SocketStream::write_after(const std::function<void()>& work) noexcept {
+  constexpr std::size_t kUsualServers = 5;
+  std::vector<WriteTurn> turns;
+  turns.reserve(kUsualServers);
+  auto* const outer = std::exchange(collected_turns, &turns);
+  work();
+  collected_turns = outer;
+  for (const WriteTurn& turn : turns) {
+    turn.stream->give_write_turn();
+  }
 }
 
 }  // namespace dexlock

@@ -11,6 +11,7 @@
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/system/error_code.hpp>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -39,6 +40,10 @@ class SocketStream {
                                             boost::asio::generic::stream_protocol::socket socket,
                                             User& user);
   virtual ~SocketStream() = default;
+
+  // Runs `work`, and then calls on_write_turn() for the reactor's streams that have asked for it
+  // meanwhile. The loop would poll its sockets first. Call this only in place of a task of the loop.
+  static void write_after(const std::function<void()>& work) noexcept;
 
   // Some bytes, when there are any. More than that may come, until rest().
   virtual void read() = 0;

@@ -1,12 +1,16 @@
 #include "net/line_socket.hpp"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <array>
 #include <boost/asio/io_context.hpp>
+#include <vector>
 
 #include "net/socket_ring.hpp"
+#include "os/platform/events.hpp"
 #include "os/platform/unique_fd.hpp"
 
 namespace dexlock::line_socket_test {
@@ -179,6 +183,89 @@ INSTANTIATE_TEST_SUITE_P(By, LineSocketTest, ::testing::Values(By::reactor, By::
                          [](const auto& one) {
                            return one.param == By::ring ? "Ring" : "Reactor";
                          });
+
+// The reactor gets one event for everything that arrives between two turns of the loop. The
+// parameter is the length of a line, and lies around the sizes at which a read is split or full.
+class OneTcpEventTest : public ::testing::TestWithParam<std::size_t> {
+ protected:
+  using Heard = std::vector<std::string>;
+
+  void SetUp() override {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    auto* const name = reinterpret_cast<sockaddr*>(&address);
+    socklen_t size = sizeof(address);
+    const UniqueFd listener(::socket(AF_INET, SOCK_STREAM, 0));
+    ASSERT_EQ(::bind(listener.get(), name, size), 0);
+    ASSERT_EQ(::listen(listener.get(), 1), 0);
+    ASSERT_EQ(::getsockname(listener.get(), name, &size), 0);
+    peer_.reset(::socket(AF_INET, SOCK_STREAM, 0));
+    ASSERT_EQ(::connect(peer_.get(), name, size), 0);
+    own_ = ::accept(listener.get(), nullptr, nullptr);
+    socket_ = LineSocket::adopt(
+        loop_, {loop_, boost::asio::generic::stream_protocol(AF_INET, IPPROTO_TCP), own_}, {},
+        {.on_line = [this](std::string_view line) { heard_.emplace_back(line); },
+         .on_end = [this](const auto&) { heard_.emplace_back("end"); }});
+    turn();
+  }
+
+  void turn() {
+    loop_.restart();
+    loop_.poll();
+  }
+
+  // Returns when the line has arrived.
+  void say_line() {
+    ASSERT_EQ(::send(peer_.get(), (line_ + '\n').data(), GetParam(), 0), std::ssize(line_) + 1);
+    pollfd own{.fd = own_, .events = POLLIN, .revents = 0};
+    ASSERT_EQ(::poll(&own, 1, 10'000), 1);
+  }
+
+  // Returns when the peer's end or reset has arrived.
+  void close_peer() {
+    peer_.reset();
+    pollfd own{.fd = own_, .events = hang_up_event(), .revents = 0};
+    ASSERT_EQ(::poll(&own, 1, 10'000), 1);
+  }
+
+  const std::string line_ = std::string(GetParam() - 2, 'x') + 'y';
+  boost::asio::io_context loop_{1};
+  UniqueFd peer_;
+  int own_ = -1;
+  std::unique_ptr<LineSocket> socket_;
+  Heard heard_;
+};
+
+TEST_P(OneTcpEventTest, ReportsTheEndThatArrivesWithALine) {
+  say_line();
+  close_peer();
+  turn();
+  EXPECT_EQ(heard_, (Heard{line_, "end"}));
+}
+
+TEST_P(OneTcpEventTest, ReportsALineAndTheResetThatArrivesWithIt) {
+  const linger resets{.l_onoff = 1, .l_linger = 0};
+  ASSERT_EQ(::setsockopt(peer_.get(), SOL_SOCKET, SO_LINGER, &resets, sizeof(resets)), 0);
+  say_line();
+  close_peer();
+  turn();
+  EXPECT_EQ(heard_, (Heard{line_, "end"}));
+}
+
+TEST_P(OneTcpEventTest, ReportsWhatArrivesWhileNoReadIsPending) {
+  socket_->hold_reading(true);
+  say_line();
+  turn();
+  say_line();
+  close_peer();
+  turn();
+  socket_->hold_reading(false);
+  turn();
+  EXPECT_EQ(heard_, (Heard{line_, line_, "end"}));
+}
+
+INSTANTIATE_TEST_SUITE_P(Bytes, OneTcpEventTest, ::testing::Values(2, 1024, 1025, 2048, 2049));
 
 }  // namespace
 }  // namespace dexlock::line_socket_test

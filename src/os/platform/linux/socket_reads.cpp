@@ -1,0 +1,40 @@
+#include "os/platform/socket_reads.hpp"
+
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+#include <cstring>
+
+namespace dexlock {
+
+// A short read does not show that a socket is drained, because the end of the stream or a reset may
+// have arrived together with the data. One recvmmsg() therefore makes two reads, each into one half
+// of the buffer. It first reports any pending error, and otherwise stops at a read that would wait.
+SocketRead read_socket(int socket, std::span<char> buffer) {
+  const std::size_t half = buffer.size() / 2;
+  std::array<iovec, 2> parts{{{buffer.data(), half}, {&buffer[half], buffer.size() - half}}};
+  std::array<mmsghdr, 2> reads{};
+  for (std::size_t i = 0; i < reads.size(); ++i) {
+    reads[i].msg_hdr.msg_iov = &parts[i];
+    reads[i].msg_hdr.msg_iovlen = 1;
+  }
+  const int made = ::recvmmsg(socket, reads.data(), reads.size(), MSG_DONTWAIT, nullptr);
+  if (made == 1) {
+    return {.size = reads[0].msg_len, .is_drained = reads[0].msg_len > 0};
+  }
+  if (made == 2) {
+    std::memmove(&buffer[reads[0].msg_len], &buffer[half], reads[1].msg_len);
+    return {.size = std::size_t{reads[0].msg_len} + reads[1].msg_len};
+  }
+  const int error = errno;
+  if (error == EAGAIN) {
+    return {.error = error};
+  }
+  // Data that arrived before the error is still there. The stream then simply ends after that data.
+  const ssize_t got = ::recv(socket, buffer.data(), buffer.size(), MSG_DONTWAIT);
+  return got > 0 ? SocketRead{.size = static_cast<std::size_t>(got)}
+                 : SocketRead{.error = got == 0 ? error : errno};
+}
+
+}  // namespace dexlock
