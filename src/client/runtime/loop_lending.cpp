@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "net/socket_stream.hpp"
 #include "os/platform/quiet_thread.hpp"
 
 namespace dexlock {
@@ -68,7 +69,7 @@ void LoopLending::post(Task task) {
     disturbed_ = true;
     boost::asio::post(loop_, std::move(task));
   } else if (borrower_ == std::this_thread::get_id()) {
-    boost::asio::post(loop_, std::move(task));
+    own_tasks_.push_back(std::move(task));
   } else {
     deferred_.push_back(std::move(task));
     disturbed_ = true;
@@ -118,19 +119,42 @@ LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
   if (is_idle && !disturbed_) {
     begin_pause();
   } else {
-    for (Task& task : std::exchange(deferred_, {})) {
-      boost::asio::post(loop_, std::move(task));
+    for (std::vector<Task>* tasks : {&own_tasks_, &deferred_}) {
+      for (Task& task : std::exchange(*tasks, {})) {
+        boost::asio::post(loop_, std::move(task));
+      }
     }
     resume();
   }
   return is_done ? Loan::finished : Loan::returned_early;
 }
 
+// The tasks that these tasks post wait for the next time, so they cannot keep messages out.
+void LoopLending::run_own_tasks() {
+  if (own_tasks_.empty()) {
+    return;
+  }
+  own_tasks_thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+  SocketStream::write_after([this] {
+    const std::size_t count = own_tasks_.size();
+    for (std::size_t i = 0; i < count; ++i) {
+      std::exchange(own_tasks_[i], nullptr)();
+    }
+    own_tasks_.erase(own_tasks_.begin(), own_tasks_.begin() + static_cast<std::ptrdiff_t>(count));
+  });
+  own_tasks_thread_.store({}, std::memory_order_relaxed);
+}
+
 // Messages go before timers, so that a reply counts even if this thread was slow to read it.
 void LoopLending::run_until_done(const Call& call) {
   while (!call.is_done && !disturbed_ && Clock::now() < call.limit) {
-    if (loop_.run_one_until(std::min(call.limit, conditions_.next_timer())) == 0 &&
-        loop_.poll_one() == 0) {
+    if (!own_tasks_.empty()) {
+      run_own_tasks();
+      if (!own_tasks_.empty()) {
+        loop_.poll_one();
+      }
+    } else if (loop_.run_one_until(std::min(call.limit, conditions_.next_timer())) == 0 &&
+               loop_.poll_one() == 0) {
       boost::asio::post(loop_, conditions_.run_timers);
       loop_.poll_one();
     }
@@ -154,7 +178,8 @@ void LoopLending::on_done(Call& call) {
 // Returns true if no task is left. Requests that a call leaves behind are sent in this way.
 bool LoopLending::run_ready_tasks(Clock::time_point limit) {
   while (!disturbed_ && !stopped_ && conditions_.is_unshared() && Clock::now() < limit) {
-    if (loop_.poll_one() == 0) {
+    run_own_tasks();
+    if (loop_.poll_one() == 0 && own_tasks_.empty()) {
       return true;
     }
   }

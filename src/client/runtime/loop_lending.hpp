@@ -51,7 +51,8 @@ class LoopLending {
   void stop();
 
   // Code outside the loop must post its tasks through this function, or they may be delayed by a
-  // pause and run by a borrower.
+  // pause and run by a borrower. A borrower runs its own tasks directly, because the loop would
+  // poll its sockets before each task, and again before the task's writes.
   void post(Task task);
 
   // Calls `start` on this thread, and returns after the loop has called the function that `start`
@@ -61,6 +62,10 @@ class LoopLending {
   // A borrower watches the timers itself, because most of them are cancelled before its call ends.
   // Only the thread that runs the loop may call this.
   [[nodiscard]] bool is_borrowed() const { return borrowing_ != nullptr; }
+  // Returns true if the caller is a task that a borrower runs between two events of the loop.
+  [[nodiscard]] bool is_in_own_task() const {
+    return own_tasks_thread_.load(std::memory_order_relaxed) == std::this_thread::get_id();
+  }
 
  private:
   enum class Runner { background, nobody, borrower };
@@ -69,6 +74,7 @@ class LoopLending {
 
   void on_done(Call& call);
   Loan borrow(Call& call, const Task& start) noexcept;
+  void run_own_tasks();
   void run_until_done(const Call& call);
   bool run_ready_tasks(Clock::time_point limit);
   void begin_pause() REQUIRES(mutex_);
@@ -81,10 +87,12 @@ class LoopLending {
   // Only the thread that runs the loop uses these.
   Call* finished_ = nullptr;  // The background thread leaves the loop to pause after it.
   const Call* borrowing_ = nullptr;
+  std::vector<Task> own_tasks_;  // The borrower has posted these.
   bool may_pause_ = false;
   bool stopped_ = false;
 
   std::atomic<bool> disturbed_ = false;  // Another thread has posted a task.
+  std::atomic<std::thread::id> own_tasks_thread_;
 
   Mutex mutex_;
   std::condition_variable resumed_;

@@ -22,7 +22,7 @@ std::chrono::system_clock::time_point SystemRuntime::wall_now() const {
 void SystemRuntime::random_bytes(std::span<std::byte> bytes) { random_.draw(bytes); }
 
 void SystemRuntime::post(Task task) {
-  if (lending_ && !is_running()) {
+  if (lending_ && (!is_running() || lending_->is_borrowed())) {
     lending_->post(std::move(task));
   } else {
     boost::asio::post(loop_, std::move(task));

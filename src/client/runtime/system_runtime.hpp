@@ -30,7 +30,10 @@ class SystemRuntime final : public Runtime {
   void random_bytes(std::span<std::byte> bytes) override;
   void post(Task task) override;
   bool run_until(const std::function<bool()>& done) override;
-  bool is_running() const override { return keep_running_.get_executor().running_in_this_thread(); }
+  bool is_running() const override {
+    return keep_running_.get_executor().running_in_this_thread() ||
+           (lending_ && lending_->is_in_own_task());
+  }
   std::unique_ptr<Link> make_link(const Config& config, std::size_t server, Link::Handlers handlers,
                                   const ServerLinkUse& use) override;
   HostState& host_state() override { return system_host_state(); }

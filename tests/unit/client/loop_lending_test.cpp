@@ -262,6 +262,47 @@ TEST(LoopLending, SendsWhatACallLeavesBehind) {
   EXPECT_EQ(lent.read(4), "b\nc\n");
 }
 
+TEST(LoopLending, SendsTheFirstRequestBeforeItEntersTheLoop) {
+  ConnectedLoop lent;
+  lent.call([&] {
+    EXPECT_TRUE(lent.lending.is_in_own_task());
+    boost::asio::post(lent.loop, [&] {
+      EXPECT_FALSE(lent.lending.is_in_own_task());
+      EXPECT_EQ(lent.socket->unsent(), 0U);
+    });
+    lent.socket->write_line("a");
+  });
+  EXPECT_FALSE(lent.lending.is_in_own_task());
+  EXPECT_EQ(lent.read(2), "a\n");
+}
+
+TEST(LoopLending, ReadsAReplyAlthoughTheBorrowerKeepsPostingTasks) {
+  Task again;
+  ConnectedLoop lent;
+  again = [&] {
+    if (lent.received.empty()) {
+      lent.lending.post(again);
+    }
+  };
+  lent.await_line([&] {
+    lent.send("reply\n");
+    again();
+  });
+  EXPECT_EQ(lent.received, (ConnectedLoop::Received{"reply"}));
+}
+
+TEST(LoopLending, PassesTheBorrowersTasksOnInOrderWhenTheLoanEndsEarly) {
+  LentLoop lent;
+  lent.call();
+  std::vector<int> ran;
+  lent.lending.wait([&](const Task& done) {
+    lent.lending.post([&] { ran.push_back(1); });
+    lent.lending.post([&] { ran.push_back(2); });
+    std::jthread([&] { lent.lending.post(done); }).join();
+  });
+  EXPECT_EQ(ran, (std::vector{1, 2}));
+}
+
 TEST(LoopLending, FinishesALargeWrite) {
   ConnectedLoop lent;
   const std::string large(std::size_t{2} << 20U, 'x');
