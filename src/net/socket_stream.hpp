@@ -42,7 +42,7 @@ class SocketStream {
   virtual ~SocketStream() = default;
 
   // Runs `work`, and then calls on_write_turn() for the reactor's streams that have asked for it
-  // meanwhile. The loop would poll its sockets first. Call this only in place of a task of the loop.
+  // meanwhile. The loop would poll its sockets first. Call this only between tasks of the loop.
   static void write_after(const std::function<void()>& work) noexcept;
 
   // Some bytes, when there are any. More than that may come, until rest().
