@@ -10,8 +10,7 @@ teardown() {
 }
 
 @test "every option of run is in the table or is left out on purpose" {
-  KIND=local
-  place_setup
+  table_setup local
   local name
   run -0 all_cases
   for name in try "${!OPTION[@]}"; do grep -qx "$name" <<<"$output"; done
