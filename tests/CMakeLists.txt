@@ -288,6 +288,9 @@ set_tests_properties(sim.run sim.planted sim.exhaust model.lease lint.tidy PROPE
   ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000)
 if(TEST unit.client)
   set_tests_properties(unit.client unit.store lint.shell PROPERTIES COST 2000)
+  add_test(NAME unit.net_without_recvmmsg COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cli/without-calls EPERM recvmmsg
+           $<TARGET_FILE:net_tests> --gtest_filter=*OneTcpEventTest.*)
+  set_tests_properties(unit.net_without_recvmmsg PROPERTIES LABELS unit TIMEOUT 60 SKIP_RETURN_CODE 77)
 endif()
 # A new build tree has no record of how long each test takes. The longest must start first, or the run ends with one
 # test on an idle machine. They alternate between tests that wait and tests that compute.

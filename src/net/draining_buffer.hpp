@@ -2,8 +2,8 @@
 //
 // Asio's epoll reactor is edge-triggered, so it tries every read before it waits. Between a reply
 // and the next request, that attempt finds nothing. The reactor skips it if the previous read has
-// reported that the socket is drained, but Asio's own read cannot tell. This buffer selects a read
-// that can.
+// reported that the socket is drained, but Asio's own read cannot detect that. This buffer selects
+// a read that can.
 //
 // Asio has no public interface for this. With any other reactor, or with a version of Boost that
 // has not been checked, this is an ordinary buffer.

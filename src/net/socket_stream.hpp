@@ -49,7 +49,7 @@ class SocketStream {
   virtual void read() = 0;
   // No bytes for now; what is on its way still comes.
   virtual void rest() = 0;
-  // on_write_turn() comes behind all that is ready in the loop.
+  // on_write_turn() is called after all tasks that are ready in the loop, except in write_after().
   virtual void ask_to_write() = 0;
   // Takes all bytes out of the string; only in on_write_turn(), while nothing is unsent. True: they
   // have left, and on_written() does not come.

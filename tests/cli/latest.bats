@@ -37,6 +37,7 @@ teardown() {
   run -120 dex-lock run --latest --order 42 site -- true
   run -64 dex-lock run --order 44 site -- true
   run -64 dex-lock run --latest --try site -- true
+  run -64 dex-lock run --latest=false --order 44 site -- true
   run -64 dex-lock run --latest --shared site -- true
   run -124 dex-lock run site -- dex-lock run --latest site -- true
 }

@@ -309,6 +309,12 @@ void apply_run_option_row(const RunOptionRow& row, CLI::Option& option) {
   }
 }
 
+// A flag such as --replace=false counts as absent.
+bool is_run_option_set(const CLI::App& app, const std::string& name) {
+  const CLI::Option* option = app.get_option(name);
+  return option->count() > 0 && (option->get_items_expected_max() > 0 || option->as<bool>());
+}
+
 }  // namespace
 
 void add_run_options(CLI::App& app, RunArguments& arguments) {
@@ -320,7 +326,7 @@ void add_run_options(CLI::App& app, RunArguments& arguments) {
 
 // If several rows lack an option, the last one is reported.
 std::optional<std::string> missing_run_option(const CLI::App& app) {
-  const auto is_given = [&](const std::string& name) { return app.count(name) > 0; };
+  const auto is_given = [&](const std::string& name) { return is_run_option_set(app, name); };
   std::optional<std::string> message;
   for (const RunOptionRow& row : kRunOptionRows) {
     const auto others = split_row_list(row.needs_either);
@@ -335,7 +341,7 @@ std::optional<std::string> missing_run_option(const CLI::App& app) {
 std::optional<std::string> run_sharing_conflict(const CLI::App& app, const Sharing& sharing) {
   for (const RunOptionRow& row : kRunOptionRows) {
     if (row.needs_exclusive_lock && sharing.mode != Sharing::Mode::exclusive &&
-        app.count(row.long_name()) > 0) {
+        is_run_option_set(app, row.long_name())) {
       return "run: " + row.long_name() + " needs an exclusive lock; remove --shared or --of";
     }
   }

@@ -59,7 +59,7 @@ class Runtime {
   [[nodiscard]] ClientId new_client_id();
   [[nodiscard]] virtual ProposerId new_proposer_id();
 
-  // Runs `task` on the event loop, after the tasks that were posted before it.
+  // Runs `task` on the event loop, after the tasks that were posted through this function before.
   virtual void post(Task task) = 0;
   // Runs the event loop on the calling thread until `done` returns true, which is checked after
   // every event. Returns false if the runtime was stopped first. Do not call this from the loop.

@@ -129,7 +129,7 @@ LoopLending::Loan LoopLending::borrow(Call& call, const Task& start) noexcept {
   return is_done ? Loan::finished : Loan::returned_early;
 }
 
-// The tasks that these tasks post wait for the next time, so they cannot keep messages out.
+// Newly posted tasks wait for the next call, so they cannot delay messages indefinitely.
 void LoopLending::run_own_tasks() {
   if (own_tasks_.empty()) {
     return;

@@ -188,7 +188,7 @@ INSTANTIATE_TEST_SUITE_P(By, LineSocketTest, ::testing::Values(By::reactor, By::
 // parameter is the length of a line, and lies around the sizes at which a read is split or full.
 class OneTcpEventTest : public ::testing::TestWithParam<std::size_t> {
  protected:
-  using Heard = std::vector<std::string>;
+  using Received = std::vector<std::string>;
 
   void SetUp() override {
     sockaddr_in address{};
@@ -205,8 +205,11 @@ class OneTcpEventTest : public ::testing::TestWithParam<std::size_t> {
     own_ = ::accept(listener.get(), nullptr, nullptr);
     socket_ = LineSocket::adopt(
         loop_, {loop_, boost::asio::generic::stream_protocol(AF_INET, IPPROTO_TCP), own_}, {},
-        {.on_line = [this](std::string_view line) { heard_.emplace_back(line); },
-         .on_end = [this](const auto&) { heard_.emplace_back("end"); }});
+        {.on_line = [this](std::string_view line) { received_.emplace_back(line); },
+         .on_end =
+             [this](const auto& error) {
+               received_.push_back(error && !error->text.empty() ? error->text : "end");
+             }});
     turn();
   }
 
@@ -234,14 +237,14 @@ class OneTcpEventTest : public ::testing::TestWithParam<std::size_t> {
   UniqueFd peer_;
   int own_ = -1;
   std::unique_ptr<LineSocket> socket_;
-  Heard heard_;
+  Received received_;
 };
 
 TEST_P(OneTcpEventTest, ReportsTheEndThatArrivesWithALine) {
   say_line();
   close_peer();
   turn();
-  EXPECT_EQ(heard_, (Heard{line_, "end"}));
+  EXPECT_EQ(received_, (Received{line_, "end"}));
 }
 
 TEST_P(OneTcpEventTest, ReportsALineAndTheResetThatArrivesWithIt) {
@@ -250,7 +253,7 @@ TEST_P(OneTcpEventTest, ReportsALineAndTheResetThatArrivesWithIt) {
   say_line();
   close_peer();
   turn();
-  EXPECT_EQ(heard_, (Heard{line_, "end"}));
+  EXPECT_EQ(received_, (Received{line_, "end"}));
 }
 
 TEST_P(OneTcpEventTest, ReportsWhatArrivesWhileNoReadIsPending) {
@@ -262,7 +265,7 @@ TEST_P(OneTcpEventTest, ReportsWhatArrivesWhileNoReadIsPending) {
   turn();
   socket_->hold_reading(false);
   turn();
-  EXPECT_EQ(heard_, (Heard{line_, line_, "end"}));
+  EXPECT_EQ(received_, (Received{line_, line_, "end"}));
 }
 
 INSTANTIATE_TEST_SUITE_P(Bytes, OneTcpEventTest, ::testing::Values(2, 1024, 1025, 2048, 2049));
