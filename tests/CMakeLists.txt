@@ -28,7 +28,7 @@ function(gtest_program name directory seconds)
   gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    TEST_FILTER -*/kubernetes:*/s3:ScheduledYear.Hourly:ScheduledYear.EveryFiveMinutes
+    TEST_FILTER -*/kubernetes:*/s3:LongScheduledYear.Hourly:LongScheduledYear.EveryFiveMinutes
     PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
@@ -91,8 +91,8 @@ if(NOT DEXLOCK_SANITIZE)
   gtest_program(sim sim 300 sim)
   gtest_program(engine sim/engine 300 sim jobs)
   # These tests need far more time than the others of their program.
-  add_test(NAME sim.hourly_year COMMAND engine_tests --gtest_filter=ScheduledYear.Hourly)
-  add_test(NAME sim.five_minute_year COMMAND engine_tests --gtest_filter=ScheduledYear.EveryFiveMinutes)
+  add_test(NAME sim.hourly_year COMMAND engine_tests --gtest_filter=LongScheduledYear.Hourly)
+  add_test(NAME sim.five_minute_year COMMAND engine_tests --gtest_filter=LongScheduledYear.EveryFiveMinutes)
   set_tests_properties(sim.hourly_year sim.five_minute_year PROPERTIES
     LABELS sim TIMEOUT 5400 SKIP_REGULAR_EXPRESSION "SKIPPED")
 endif()
@@ -257,8 +257,9 @@ add_test(NAME sim.exhaust COMMAND dex-lock-sim exhaust --set ci)
 set_tests_properties(sim.run sim.run_etcd sim.planted sim.exhaust PROPERTIES LABELS sim TIMEOUT 1500)
 add_test(NAME sim.restored_faults_apply COMMAND ${PROJECT_SOURCE_DIR}/sim/restored-faults/run --check)
 set_tests_properties(sim.restored_faults_apply PROPERTIES LABELS sim TIMEOUT 60)
-# The four that take longest say that they are skipped, unless DEXLOCK_LONG is set.
-foreach(case register-retry ceiling-far ceiling-evict files)
+# The cases that take longest say that they are skipped, unless DEXLOCK_LONG is set.
+foreach(case register-retry register-twice register-three sticky fast-again single forming-wiped ceiling-far
+        ceiling-evict files)
   add_test(NAME sim.exhaust.${case}
            COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" exhaust --case ${case}" $<TARGET_FILE:dex-lock-sim>)
   set_tests_properties(sim.exhaust.${case} PROPERTIES LABELS sim TIMEOUT 1500 SKIP_RETURN_CODE 77)

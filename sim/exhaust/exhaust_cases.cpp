@@ -105,9 +105,9 @@ void add_register(std::vector<ExhaustCase>& cases) {
   cases.push_back(of_register("register-retry", CaseSet::large,
                               "2 clients acquire in up to 2 attempts",
                               proposers(3, "ab", again, 0, 0)));
-  cases.push_back(of_register("register-twice", CaseSet::ci, "2 clients acquire, then release",
+  cases.push_back(of_register("register-twice", CaseSet::large, "2 clients acquire, then release",
                               proposers(3, "ab", twice, 0, 0)));
-  cases.push_back(of_register("register-three", CaseSet::ci, "3 clients acquire",
+  cases.push_back(of_register("register-three", CaseSet::large, "3 clients acquire",
                               proposers(3, "abc", once, 0, 0)));
   cases.push_back(of_register("register-five", CaseSet::ci, "2 clients acquire from 5 servers",
                               proposers(5, "ab", once, 0, 0, false)));
@@ -121,7 +121,7 @@ void add_sticky(std::vector<ExhaustCase>& cases) {
   setup.clients = {client('a', {{Task::acquire}, {Task::release}}, Mode::shared),
                    client('b', {{Task::acquire}}, Mode::shared)};
   setup.clients[1].want_sticky = false;
-  cases.push_back(of_register("sticky", CaseSet::ci,
+  cases.push_back(of_register("sticky", CaseSet::large,
                               "a release by sticky promise, which servers may leave out", setup));
   RegisterCase reuse;
   reuse.clients = {client('a', {{Task::acquire}, {Task::release}, {Task::acquire}})};
@@ -163,7 +163,7 @@ void add_fast(std::vector<ExhaustCase>& cases) {
   again.clients = {fast('a', {{Task::acquire}, {Task::release}}, Mode::exclusive),
                    fast('b', once, Mode::exclusive)};
   cases.push_back(
-      of_register("fast-again", CaseSet::ci, "a fast ballot, a release, a fast ballot", again));
+      of_register("fast-again", CaseSet::large, "a fast ballot, a release, a fast ballot", again));
   RegisterCase open{.before = held_by("a", Mode::exclusive, false), .stands_on = 2};
   open.clients = {holding(client('a', {{Task::release}}), 1, 0), fast('b', once, Mode::exclusive)};
   open.clients[0].want_sticky = false;
@@ -262,7 +262,7 @@ void add_single(std::vector<ExhaustCase>& cases) {
   waiter.rounds_heard_of = 1;
   setup.clients = {giver, waiter};
   cases.push_back(of_register(
-      "single", CaseSet::ci,
+      "single", CaseSet::large,
       "a single acceptor: a handover meets 3 attempts of its successor; one repeat", setup));
   setup.clients[1].script = {{Task::acquire}, {Task::release}};
   setup.clients[1].rounds_heard_of = 2;
@@ -312,7 +312,7 @@ void add_forming(std::vector<ExhaustCase>& cases) {
       {.servers = 3, .lists = {{0, 1, 2}, {0, 1, 2}}});
   add("forming-overlap", CaseSet::ci, "2 clients with overlapping lists",
       {.servers = 4, .lists = {{0, 1, 2}, {0, 1, 3}}});
-  add("forming-wiped", CaseSet::ci, "2 clients, one server is wiped in the middle",
+  add("forming-wiped", CaseSet::large, "2 clients, one server is wiped in the middle",
       {.servers = 3, .lists = {{0, 1, 2}, {0, 1, 2}}, .wipes = 1});
   add("forming-wiped-again", CaseSet::large, "the same; every server may be greeted twice",
       {.servers = 3, .lists = {{0, 1, 2}, {0, 1, 2}}, .wipes = 1, .greetings = 2});

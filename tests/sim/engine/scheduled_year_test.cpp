@@ -333,6 +333,15 @@ class ScheduledYear : public EngineTest {
 constexpr auto kAllMishaps = static_cast<std::uint64_t>(Mishap::count) - 1;
 
 // The time 02:30 does not exist on one night, and exists twice on another.
+class LongScheduledYear : public ScheduledYear {
+  void SetUp() override {
+    if (std::getenv("DEXLOCK_LONG") == nullptr) {
+      GTEST_SKIP() << "this takes long; set DEXLOCK_LONG";
+    }
+    ScheduledYear::SetUp();
+  }
+};
+
 TEST_F(ScheduledYear, Daily) {
   simulate_year({"30 2 * * *",
                  [](sys_days, minutes at) { return at == 2h + 30min; },
@@ -342,7 +351,7 @@ TEST_F(ScheduledYear, Daily) {
                  kAllMishaps});
 }
 
-TEST_F(ScheduledYear, Weekdays) {
+TEST_F(LongScheduledYear, Weekdays) {
   const auto matches = [](sys_days day, minutes at) {
     return at == 3h + 7min && weekday(day) != Saturday && weekday(day) != Sunday;
   };
@@ -358,13 +367,12 @@ TEST_F(ScheduledYear, Monthly) {
 
 const Job kHourly{"7 * * * *", [](sys_days, minutes at) { return at % 1h == 7min; }, 9, true};
 
-TEST_F(ScheduledYear, HourlyInSpring) { simulate(kHourly, kSummer - days(2), kSummer + days(2)); }
+TEST_F(LongScheduledYear, HourlyInSpring) {
+  simulate(kHourly, kSummer - days(2), kSummer + days(2));
+}
 TEST_F(ScheduledYear, HourlyInAutumn) { simulate(kHourly, kWinter - days(2), kWinter + days(2)); }
 
-TEST_F(ScheduledYear, Hourly) {
-  if (std::getenv("DEXLOCK_LONG") == nullptr) {
-    GTEST_SKIP() << "this takes long; set DEXLOCK_LONG";
-  }
+TEST_F(LongScheduledYear, Hourly) {
   simulate_year({kHourly.expression, kHourly.matches, 100, true});
 }
 
@@ -373,7 +381,7 @@ Job every_five_minutes(std::uint64_t mishap_every, std::optional<seconds> grace)
   return {"*/5 * * * *", matches, mishap_every, true, grace, kAllMishaps};
 }
 
-TEST_F(ScheduledYear, EveryFiveMinutesInSpring) {
+TEST_F(LongScheduledYear, EveryFiveMinutesInSpring) {
   simulate(every_five_minutes(8, {}), kSummer - 8h, kSummer + 8h);
 }
 
@@ -381,12 +389,7 @@ TEST_F(ScheduledYear, EveryFiveMinutesWithAGracePeriodInAutumn) {
   simulate(every_five_minutes(8, 12min), kWinter - 8h, kWinter + 8h);
 }
 
-TEST_F(ScheduledYear, EveryFiveMinutes) {
-  if (std::getenv("DEXLOCK_LONG") == nullptr) {
-    GTEST_SKIP() << "this takes long; set DEXLOCK_LONG";
-  }
-  simulate_year(every_five_minutes(100, {}));
-}
+TEST_F(LongScheduledYear, EveryFiveMinutes) { simulate_year(every_five_minutes(100, {})); }
 
 }  // namespace
 }  // namespace dexlock::sim::scheduled_year_test
