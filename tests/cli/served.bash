@@ -12,7 +12,7 @@
 NEW_KEY=(-newkey ec -pkeyopt ec_paramgen_curve:P-256)
 
 free_port() {
-  python3 -S -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'
+  "${BASH_SOURCE[0]%/*}/../free-port"
 }
 
 certificate() {

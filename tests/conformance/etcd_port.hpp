@@ -15,7 +15,9 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -32,6 +34,32 @@
 namespace dexlock::testing {
 
 inline std::string etcd_plugin() { return plugin_path("etcd"); }
+
+// This socket is bound but does not listen, so the kernel gives its port to no other process while
+// the server is down. The server can still bind the port, because both set SO_REUSEADDR.
+class ReservedPort {
+ public:
+  ReservedPort() {
+    const int on = 1;
+    sockaddr_in at{};
+    at.sin_family = AF_INET;
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof(at);
+    EXPECT_EQ(::bind(socket_, reinterpret_cast<sockaddr*>(&at), size), 0);
+    EXPECT_EQ(::setsockopt(socket_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+    EXPECT_EQ(::getsockname(socket_, reinterpret_cast<sockaddr*>(&at), &size), 0);
+    address_ = "127.0.0.1:" + std::to_string(ntohs(at.sin_port));
+  }
+  ReservedPort(const ReservedPort&) = delete;
+  ReservedPort& operator=(const ReservedPort&) = delete;
+  ~ReservedPort() { ::close(socket_); }
+
+  [[nodiscard]] const std::string& address() const { return address_; }
+
+ private:
+  int socket_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  std::string address_;
+};
 
 class EtcdMember {
  public:
@@ -78,29 +106,25 @@ class EtcdMember {
     }
   }
 
-  [[nodiscard]] std::string endpoint() const { return "127.0.0.1:" + std::to_string(client_port_); }
-  [[nodiscard]] std::string in_cluster() const {
-    return name_ + "=http://127.0.0.1:" + std::to_string(peer_port_);
+  // Returns true when the member serves clients, and false if it does not in time.
+  [[nodiscard]] bool joins() const {
+    return std::system((server_fixture("etcd") + " wait http://" + endpoint()).c_str()) == 0;
   }
+
+  [[nodiscard]] std::string log() const {
+    std::ifstream file(scratch_.path() / "log");
+    return {std::istreambuf_iterator<char>(file), {}};
+  }
+
+  [[nodiscard]] std::string endpoint() const { return client_port_.address(); }
+  [[nodiscard]] std::string in_cluster() const { return name_ + "=http://" + peer_port_.address(); }
 
  private:
-  static std::uint16_t free_port() {
-    const int one = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    sockaddr_in at{};
-    at.sin_family = AF_INET;
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof(at);
-    EXPECT_EQ(::bind(one, reinterpret_cast<sockaddr*>(&at), size), 0);
-    EXPECT_EQ(::getsockname(one, reinterpret_cast<sockaddr*>(&at), &size), 0);
-    ::close(one);
-    return ntohs(at.sin_port);
-  }
-
   std::string name_;
   std::string cluster_;
   ScratchDirectory scratch_;
-  std::uint16_t client_port_ = free_port();
-  std::uint16_t peer_port_ = free_port();
+  ReservedPort client_port_;
+  ReservedPort peer_port_;
   pid_t pid_ = -1;
 };
 

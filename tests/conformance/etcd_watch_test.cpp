@@ -28,6 +28,10 @@ class EtcdWatches : public ::testing::Test {
       member->start(cluster);
       endpoints_.push_back(member->endpoint());
     }
+    // Two members are enough to answer, but a test that kills one of them needs the third.
+    for (const auto& member : members_) {
+      ASSERT_TRUE(member->joins()) << member->log();
+    }
   }
 
   // Grants the lock; the token. Another try where a member has just gone.
@@ -69,6 +73,20 @@ class EtcdWatches : public ::testing::Test {
   std::vector<std::unique_ptr<EtcdMember>> members_;
   std::vector<std::string> endpoints_;
 };
+
+// A plain bind() is refused exactly if the kernel would not offer the port to another process.
+TEST(EtcdMemberPort, IsNotFreeWhileTheMemberIsDown) {
+  const EtcdMember member("a");
+  const std::string endpoint = member.endpoint();
+  sockaddr_in at{};
+  at.sin_family = AF_INET;
+  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  at.sin_port =
+      htons(static_cast<std::uint16_t>(std::stoi(endpoint.substr(endpoint.find(':') + 1))));
+  const int other = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  EXPECT_NE(::bind(other, reinterpret_cast<sockaddr*>(&at), sizeof(at)), 0);
+  ::close(other);
+}
 
 TEST_F(EtcdWatches, TellOfEachChange) {
   EtcdClient watcher(endpoints_);

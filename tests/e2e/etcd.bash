@@ -45,9 +45,7 @@ etcd_setup() {
   compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_etcd*.so" >/dev/null || skip "built without etcd"
   etcd_options=("$@")
   scheme=http
-  mapfile -t ports < <(python3 -c 'import socket
-all = [socket.create_server(("127.0.0.1", 0)) for _ in range(6)]
-for one in all: print(one.getsockname()[1])')
+  mapfile -t ports < <("$BATS_TEST_DIRNAME/../free-port" 6)
   members=m1=http://127.0.0.1:${ports[3]},m2=http://127.0.0.1:${ports[4]},m3=http://127.0.0.1:${ports[5]}
   endpoints=127.0.0.1:${ports[0]},127.0.0.1:${ports[1]},127.0.0.1:${ports[2]}
   pids=()

@@ -383,8 +383,7 @@ probe() { # KIND PORT
   cp "$cluster/ca.crt" tls/ca.pem
   printf '%s\n' "tls_certificate $PLACE/tls/server.pem" "tls_key $PLACE/tls/server.key" \
     "tls_authority $PLACE/tls/ca.pem" >conf/options
-  mapfile -t ports < <(python3 -c 'import socket
-for one in [socket.create_server(("127.0.0.1", 0)) for _ in range(6)]: print(one.getsockname()[1])')
+  mapfile -t ports < <("$BATS_TEST_DIRNAME/../free-port" 6)
   for n in 0 1 2; do
     mkdir "volume$n"
     start_container "server$n" servers.json server "0.0.0.0:7411=127.0.0.1:${ports[n]}" \

@@ -35,7 +35,7 @@ choose_port() { # PORT
   if [ "$1" -ne 0 ]; then
     echo "$1"
   else
-    python3 -S -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'
+    "$FIXTURES/../free-port"
   fi
 }
 
