@@ -3,12 +3,11 @@
 # `ctest -j` is safe.
 include(GoogleTest)
 
-# gtest_program(NAME DIRECTORY SECONDS FOLDER...) builds NAME_tests from tests/DIRECTORY/*_test.cpp and links it with
-# the libraries of the given source folders. The first part of DIRECTORY is the label of its tests.
+# gtest_program(NAME LABEL DIRECTORY SECONDS FOLDER...) builds NAME_tests from tests/DIRECTORY/*_test.cpp and links it
+# with the libraries of the given source folders.
 # SECONDS is a time limit that even a machine five times slower than ours never reaches.
-function(gtest_program name directory seconds)
+function(gtest_program name label directory seconds)
   set(program ${name}_tests)
-  string(REGEX REPLACE "/.*" "" label ${directory})
   list(TRANSFORM ARGN PREPEND dexlock_ OUTPUT_VARIABLE libraries)
   file(GLOB sources CONFIGURE_DEPENDS ${directory}/*_test.cpp ${directory}/backends/*/*_test.cpp)
   add_executable(${program} ${sources})
@@ -28,14 +27,14 @@ function(gtest_program name directory seconds)
   gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    TEST_FILTER -*/kubernetes:*/s3:LongScheduledYear.Hourly:LongScheduledYear.EveryFiveMinutes
+    TEST_FILTER -*/kubernetes:*/s3:LongScheduledYear.Hourly:LongScheduledYear.EveryFiveMinutesIn*Half
     PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
 
 # unit_tests_of(LAYER FOLDER...) builds LAYER_tests from tests/unit/LAYER.
 function(unit_tests_of layer)
-  gtest_program(${layer} unit/${layer} 120 ${ARGN})
+  gtest_program(${layer} unit unit/${layer} 120 ${ARGN})
   add_dependencies(unit_tests ${layer}_tests)
 endfunction()
 
@@ -85,20 +84,21 @@ if(DEXLOCK_UNIT_TESTS)
   set_source_files_properties(unit/client/owner_test.cpp PROPERTIES
     COMPILE_DEFINITIONS OWNER_PROBE="$<TARGET_FILE:owner_probe>")
 endif()
-gtest_program(worlds worlds 300 protocol)
+gtest_program(worlds worlds sim/worlds 300 protocol)
 # Building the simulator with sanitizers would take longer than everything else.
 if(NOT DEXLOCK_SANITIZE)
-  gtest_program(sim sim 300 sim)
-  gtest_program(engine sim/engine 300 sim jobs)
+  gtest_program(sim sim sim 300 sim)
+  gtest_program(engine sim sim/engine 300 sim jobs)
   # These tests need far more time than the others of their program.
   add_test(NAME sim.hourly_year COMMAND engine_tests --gtest_filter=LongScheduledYear.Hourly)
-  add_test(NAME sim.five_minute_year COMMAND engine_tests --gtest_filter=LongScheduledYear.EveryFiveMinutes)
-  set_tests_properties(sim.hourly_year sim.five_minute_year PROPERTIES
-    LABELS sim TIMEOUT 5400 SKIP_REGULAR_EXPRESSION "SKIPPED")
+  add_test(NAME sim.first_half_year COMMAND engine_tests --gtest_filter=LongScheduledYear.EveryFiveMinutesInFirstHalf)
+  add_test(NAME sim.second_half_year COMMAND engine_tests --gtest_filter=LongScheduledYear.EveryFiveMinutesInSecondHalf)
+  set_tests_properties(sim.hourly_year sim.first_half_year sim.second_half_year PROPERTIES
+    LABELS years TIMEOUT 5400 SKIP_REGULAR_EXPRESSION "SKIPPED")
 endif()
-gtest_program(conformance conformance 600 client server tls)
+gtest_program(conformance conformance stores/conformance 600 client server tls)
 add_dependencies(conformance_tests dex-lock)
-target_sources(conformance_tests PRIVATE conformance/cas_ports.cpp unit/server_fixture.cpp)
+target_sources(conformance_tests PRIVATE stores/conformance/cas_ports.cpp unit/server_fixture.cpp)
 target_compile_definitions(conformance_tests PRIVATE DEXLOCK_VERSION="${PROJECT_VERSION}")
 # These servers are slow to start, so the tests of each share one process.
 add_test(NAME conformance.kubernetes COMMAND conformance_tests --gtest_filter=*/kubernetes)
@@ -110,29 +110,36 @@ set_tests_properties(conformance.kubernetes conformance.s3 PROPERTIES
 # The store program also has to work with the limits of other systems.
 foreach(system cygwin hp-ux esxi)
   set(shell $<IF:$<STREQUAL:${system},esxi>,busybox,dash>)
-  add_test(NAME conformance.${system} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/systems/stand-in ${system}
+  add_test(NAME conformance.${system} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/platforms/stand-ins/stand-in ${system}
            $<TARGET_FILE:conformance_tests> --gtest_filter=Homes/*/${shell}:*/ShellStoreRaces.*/${shell})
   set_tests_properties(conformance.${system} PROPERTIES LABELS conformance TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
 
 # Only these files get the path, so that ccache can reuse all others in another checkout.
 set_source_files_properties(unit/protocol/timing_test.cpp unit/failover/released_test.cpp
-  unit/store/embedded_epochs_test.cpp conformance/files_session_test.cpp conformance/cas_ports.cpp
-  unit/server_fixture.cpp PROPERTIES
+  unit/store/embedded_epochs_test.cpp stores/conformance/files_session_test.cpp
+  stores/conformance/cas_ports.cpp unit/server_fixture.cpp PROPERTIES
   COMPILE_DEFINITIONS DEXLOCK_SOURCES="${PROJECT_SOURCE_DIR}")
 
-# bats_tests(KIND SECONDS): one ctest test for each tests/KIND/*.bats.
-function(bats_tests kind seconds)
-  file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${kind}/*.bats)
+set(programs "DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin;DEXLOCK_SANITIZED=${DEXLOCK_SANITIZE}")
+
+# bats_tests(FOLDER SECONDS) adds a test for each tests/FOLDER/*.bats. Its label is the last part of FOLDER.
+function(bats_tests folder seconds)
+  get_filename_component(label ${folder} NAME)
+  file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.bats)
   foreach(file ${files})
     get_filename_component(name ${file} NAME_WE)
-    add_test(NAME ${kind}.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-bats ${file})
-    set_tests_properties(${kind}.${name} PROPERTIES
-      LABELS ${kind}
-      TIMEOUT ${seconds}
-      SKIP_RETURN_CODE 77
-      ENVIRONMENT "DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin;DEXLOCK_SANITIZED=${DEXLOCK_SANITIZE}")
+    add_test(NAME ${label}.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-bats ${file})
+    set_tests_properties(${label}.${name} PROPERTIES
+      LABELS ${label} TIMEOUT ${seconds} SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
   endforeach()
+endfunction()
+
+# long_test(NAME LABEL SECONDS COMMAND...) adds a test that reports itself as skipped unless DEXLOCK_LONG is set.
+function(long_test name label seconds)
+  add_test(NAME ${name} COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] && exec \"$@\" || exit 77" sh ${ARGN})
+  set_tests_properties(${name} PROPERTIES
+    LABELS ${label} TIMEOUT ${seconds} SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endfunction()
 
 bats_tests(cli 600)
@@ -168,18 +175,28 @@ foreach(file ${node_tests})
   set_tests_properties(cli.node_${name} PROPERTIES
     LABELS cli TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endforeach()
-bats_tests(e2e 1200)
-# These run only with DEXLOCK_LONG, or then include their large cases.
-set(job_tables e2e.job_table_local e2e.job_table_native e2e.job_table_ssh e2e.job_table_etcd e2e.job_table_postgresql
-  e2e.job_table_kubernetes e2e.job_table_s3)
-set_tests_properties(${job_tables} e2e.reconfigure_large e2e.released_jobs e2e.prune PROPERTIES TIMEOUT 5400)
+foreach(folder cli/shell_client stores/groups stores/ssh stores/etcd stores/postgresql stores/kubernetes stores/s3
+        failover failover/back_to_work released servers platforms)
+  bats_tests(${folder} 1200)
+endforeach()
+# With DEXLOCK_LONG, these include their large cases.
+set_tests_properties(groups.reconfigure_large groups.prune released.jobs PROPERTIES TIMEOUT 5400)
+
+set(store_kinds directory native ssh ssh-dex-lock etcd postgresql kubernetes s3)
+foreach(kind ${store_kinds})
+  add_test(NAME scenarios.${kind} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind})
+  set_tests_properties(scenarios.${kind} PROPERTIES
+    LABELS scenarios TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}" COST 990)
+  if(NOT DEXLOCK_SANITIZE)
+    long_test(options.${kind} options-${kind} 5400 ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind} --option-pairs)
+  endif()
+endforeach()
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
-  add_subdirectory(posix)
+  add_subdirectory(platforms/posix)
 endif()
-bats_tests(failover 1200)
-bats_tests(compat 1200)
 # They build everything once more, and say so unless DEXLOCK_LONG is set; but `library` builds the library alone.
 bats_tests(package 5400)
+set_tests_properties(package.deb package.static PROPERTIES LABELS "package;package-files")
 
 # The commands on hosts of their own, under faults; needs root and says so. Two cores' worth of work.
 set(chaos ${CMAKE_CURRENT_SOURCE_DIR}/chaos)
@@ -196,38 +213,32 @@ set_tests_properties(chaos.selftest chaos.planted chaos.short chaos.native chaos
   LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77)
 set_tests_properties(chaos.planted chaos.short chaos.native chaos.packages PROPERTIES PROCESSORS 2)
 add_test(NAME chaos.soak_small COMMAND ${chaos}/soak --small ${PROJECT_BINARY_DIR}/bin)
-add_test(NAME chaos.soak
-         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" \"$1\"" ${chaos}/soak ${PROJECT_BINARY_DIR}/bin)
-set_tests_properties(chaos.soak_small chaos.soak PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
-set_tests_properties(chaos.soak PROPERTIES TIMEOUT 3600 RUN_SERIAL ON)
-add_test(NAME chaos.direct
-         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" --bin \"$1\" --direct --light --seed 1 --seconds 120"
-                 ${chaos}/chaos ${PROJECT_BINARY_DIR}/bin)
-set_tests_properties(chaos.direct PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
-add_test(NAME chaos.etcd
-         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" --bin \"$1\" --kind etcd --seed 1 --seconds 60"
-                 ${chaos}/chaos ${PROJECT_BINARY_DIR}/bin)
-set_tests_properties(chaos.etcd PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
+set_tests_properties(chaos.soak_small PROPERTIES LABELS chaos TIMEOUT 900 SKIP_RETURN_CODE 77 PROCESSORS 2)
+long_test(chaos.soak chaos 3600 ${chaos}/soak ${PROJECT_BINARY_DIR}/bin)
+long_test(chaos.direct chaos 900 ${chaos}/chaos --bin ${PROJECT_BINARY_DIR}/bin --direct --light --seed 1 --seconds 120)
+long_test(chaos.etcd chaos 900 ${chaos}/chaos --bin ${PROJECT_BINARY_DIR}/bin --kind etcd --seed 1 --seconds 60)
+set_tests_properties(chaos.soak PROPERTIES RUN_SERIAL ON)
+set_tests_properties(chaos.direct chaos.etcd PROPERTIES PROCESSORS 2)
 
 # Mishaps on every kind of server and through every entry point. These tests need root.
-add_test(NAME mishaps.table COMMAND env DEXLOCK_LONG= ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
-add_test(NAME mishaps.whole_table
-         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\"" ${CMAKE_CURRENT_SOURCE_DIR}/mishaps/table)
-set_tests_properties(mishaps.table mishaps.whole_table PROPERTIES
-  LABELS mishaps TIMEOUT 5400 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
+add_test(NAME mishaps.table COMMAND env DEXLOCK_LONG= ${CMAKE_CURRENT_SOURCE_DIR}/stores/mishaps/table)
+set_tests_properties(mishaps.table PROPERTIES LABELS mishaps TIMEOUT 5400 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
+long_test(mishaps.whole_table mishaps 5400 ${CMAKE_CURRENT_SOURCE_DIR}/stores/mishaps/table)
 # The whole table keeps every processor busy, so other tests would miss their deadlines.
 set_tests_properties(mishaps.whole_table PROPERTIES RUN_SERIAL ON)
 
 # Debian guests under QEMU. They keep every processor busy, and need root.
-add_test(NAME machines.table
-         COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\"" ${CMAKE_CURRENT_SOURCE_DIR}/machines/run)
-set_tests_properties(machines.table PROPERTIES LABELS machines TIMEOUT 7200 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
+set(machines ${CMAKE_CURRENT_SOURCE_DIR}/machines/run)
+long_test(machines.jobs machines 7200 ${machines} --except "^test_failover")
+long_test(machines.failover machines-failover 7200 ${machines} --except "hung_supervisor" "^test_failover")
+long_test(machines.watchdogs machines-watchdogs 7200 ${machines} "^test_failover.*hung_supervisor")
+set_tests_properties(machines.jobs machines.failover machines.watchdogs PROPERTIES RUN_SERIAL ON)
 
-add_executable(direct_model model/direct.cpp)
+add_executable(direct_model sim/model/direct.cpp)
 target_link_libraries(direct_model PRIVATE dexlock_settings)
 add_test(NAME model.direct COMMAND sh -c "exec \"$0\" 2 $((\${DEXLOCK_LONG:-0} ? 2 : 1)) 2" $<TARGET_FILE:direct_model>)
 set_tests_properties(model.direct PROPERTIES LABELS model TIMEOUT 900)
-add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/model/run)
+add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim/model/run)
 set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)
 
 # The simulator as a program: some seeds, every planted error, the small worlds searched completely.
@@ -260,12 +271,10 @@ set_tests_properties(sim.restored_faults_apply PROPERTIES LABELS sim TIMEOUT 60)
 # The cases that take longest say that they are skipped, unless DEXLOCK_LONG is set.
 foreach(case register-retry register-twice register-three sticky fast-again single forming-wiped ceiling-far
         ceiling-evict files)
-  add_test(NAME sim.exhaust.${case}
-           COMMAND sh -c "[ -n \"$DEXLOCK_LONG\" ] || exit 77; exec \"$0\" exhaust --case ${case}" $<TARGET_FILE:dex-lock-sim>)
-  set_tests_properties(sim.exhaust.${case} PROPERTIES LABELS sim TIMEOUT 1500 SKIP_RETURN_CODE 77)
+  long_test(sim.exhaust.${case} sim 1500 $<TARGET_FILE:dex-lock-sim> exhaust --case ${case})
 endforeach()
 
-foreach(rule layers names words links format shell python types javascript selftest)
+foreach(rule layers loads names words links format shell python types javascript selftest)
   add_test(NAME lint.${rule}
            COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint/${rule} ${PROJECT_SOURCE_DIR})
   set_tests_properties(lint.${rule} PROPERTIES LABELS lint TIMEOUT 300)
@@ -280,26 +289,24 @@ set_tests_properties(lint.tidy PROPERTIES LABELS tidy TIMEOUT 900 PROCESSORS 2 S
 # Scheduling. A typical test of the commands mostly waits, and uses a quarter of a processor. ./test therefore gives
 # CTest several slots for each processor, and a test that computes all the time takes two of them.
 set_tests_properties(cli.library package.library model.lease sim.run sim.run_etcd sim.planted sim.exhaust
-  failover.systemd_hosts e2e.keeper PROPERTIES PROCESSORS 2)
-# Each job table starts six clients at a time. On SSH servers, their logins must finish within the 2 s of `--wait`.
-set_tests_properties(${job_tables} PROPERTIES PROCESSORS 2 COST 1500)
-set_tests_properties(e2e.job_table_ssh PROPERTIES PROCESSORS 4 COST 1501)
+  failover.systemd_hosts ssh.keeper PROPERTIES PROCESSORS 2)
 # These tests allocate all the time, and run faster if the C library caches more blocks and uses huge pages.
 set_tests_properties(sim.run sim.planted sim.exhaust model.lease lint.tidy PROPERTIES
   ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000)
 if(TEST unit.client)
   set_tests_properties(unit.client unit.store lint.shell PROPERTIES COST 2000)
-  add_test(NAME unit.net_without_recvmmsg COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cli/without-calls EPERM recvmmsg
+  add_test(NAME unit.net_without_recvmmsg COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lib/without-calls EPERM recvmmsg
            $<TARGET_FILE:net_tests> --gtest_filter=*OneTcpEventTest.*)
   set_tests_properties(unit.net_without_recvmmsg PROPERTIES LABELS unit TIMEOUT 60 SKIP_RETURN_CODE 77)
 endif()
 # A new build tree has no record of how long each test takes. The longest must start first, or the run ends with one
 # test on an idle machine. They alternate between tests that wait and tests that compute.
 set(cost 1000)
-foreach(test mishaps.table failover.faults sim.exhaust e2e.etcd_troubles e2e.postgresql_troubles
-        compat.calls e2e.reconfigure sim.planted compat.monitors
-        failover.agents failover.sshd_hosts cli.library cli.run_tree e2e.etcd failover.dashboard cli.run_lost
-        model.lease e2e.job_table chaos.short failover.failover package.library failover.systemd_hosts chaos.packages
+foreach(test mishaps.table failover.faults sim.exhaust etcd.troubles postgresql.troubles
+        back_to_work.calls groups.reconfigure sim.planted back_to_work.monitors ssh.login_penalties
+        postgresql.connecting kubernetes.leases postgresql.sharing
+        failover.agents failover.sshd_hosts cli.library cli.run_tree etcd.cluster failover.dashboard cli.run_lost
+        model.lease chaos.short failover.failover package.library failover.systemd_hosts chaos.packages
         cli.run_status chaos.native cli.queue chaos.planted lint.tidy)
   set_tests_properties(${test} PROPERTIES COST ${cost})
   math(EXPR cost "${cost} - 1")

@@ -12,16 +12,32 @@ permissions:
   contents: read
 
 jobs:
+  # Each part has its own job, so that they run side by side.
+  plan:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        run: |
+          case $GITHUB_EVENT_NAME in
+            push | pull_request) parts=$(./test --ci --list) ;;
+            *) parts=$(.ci/nightly --list) ;;
+          esac
+          echo "parts=$(jq -cRn '[inputs]' <<<"$parts")" >>"$GITHUB_OUTPUT"
+
   test:
+    needs: plan
     runs-on: ubuntu-latest
     timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 355 }}
     strategy:
       fail-fast: false
       matrix:
-        # GitHub ends a job after six hours, so each part of the nightly run has its own job.
-        part: >-
-          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["change"]'
-          || '["tests", "searches", "platforms", "speed"]') }}
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
     container:
       image: debian:12
       # The tests mount file systems and create namespaces and cgroups, which takes a privileged container.
@@ -39,12 +55,11 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         with:
           init-shell: none
       - name: Test the change
         if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
+        run: .ci/run ${{ matrix.part }}
       - name: Run the long tests and new simulator seeds
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: .ci/nightly ${{ matrix.part }}

@@ -24,7 +24,8 @@ def _readme() -> File:
 def archive(release: Release) -> pathlib.Path:
     """Old systems lack gzip and the newer tar formats, and some file systems lack links, so this uses none of them."""
     tree = {"LICENSE": source("LICENSE"), "README.md": _readme(), "verify-port": source("tests/verify-port", 0o755),
-            **sources("tests", "port/*.sh"), **below("lib/store", sources("src/client/backends/ssh/shell", "*.sh")),
+            **sources("tests/platforms", "port/*.sh"),
+            **below("lib/store", sources("src/client/backends/ssh/shell", "*.sh")),
             **below("lib", sources("bindings/sh/lib", "*.sh")), **below("conf", sources("conf", "*.sample"))}
     for directory in ("bin", "compat"):
         commands = sources("bindings/sh/" + directory, "*")

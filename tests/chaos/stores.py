@@ -20,7 +20,7 @@ import s3_admin  # noqa: E402
 MAX_TIMEOUT = 10  # Seconds. This is above the timeout plus the stop timeout of every worker.
 LOSING_SHARE = 0.7  # This share of the promotions loses writes.
 S3_CLOCK_JUMP = 600  # Seconds. S3 refuses a signature whose time is off by 15 minutes.
-S3_PROXY = os.path.join(hosts.FIXTURES, "../e2e/s3-proxy")
+S3_PROXY = os.path.join(hosts.FIXTURES, "../lib/s3-proxy")
 
 Heal = Optional[Callable[[], None]]
 

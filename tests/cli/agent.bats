@@ -1,8 +1,8 @@
 # dex-lock agent: locks for a program that speaks JSON lines.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

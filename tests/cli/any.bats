@@ -1,7 +1,7 @@
 # `run --any`: one lock of a pool, whichever is free first, and never two.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

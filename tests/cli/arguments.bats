@@ -1,7 +1,7 @@
 # What is written wrongly is refused in one line with status 64, and nothing happens.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # Taking a lock from its holder: by the token that was seen, at once, and for good.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

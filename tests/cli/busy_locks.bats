@@ -1,8 +1,8 @@
 # A lock that has been acquired billions of times keeps working, also with a server that has missed all of that.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load busy_locks.bash
+load ../lib/place.bash
+load ../lib/busy_locks.bash
 
 setup() {
   place_setup

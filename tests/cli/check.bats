@@ -1,8 +1,8 @@
 # dex-lock check, and the metrics that report the same facts.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

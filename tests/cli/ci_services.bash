@@ -1,8 +1,8 @@
 # The setup that the tests of the GitHub Action and the GitLab template share.
 # They use a native server. To use another one, set CI_TEST_SERVERS.
 
-load place.bash
-load recipes.bash
+load ../lib/place.bash
+load ../lib/recipes.bash
 
 ci_setup() {
   command -v node >/dev/null || skip "Node.js is not installed"
@@ -47,7 +47,7 @@ write_ahead() {
   mkdir ahead
   cat >ahead/dex-lock <<END
 #!/bin/sh
-exec '$TOP/tests/cli/at-time' "\$(date -d "+\$AHEAD seconds" '+%F %T')" '$DEXLOCK_BIN/dex-lock' "\$@"
+exec '$TOP/tests/lib/at-time' "\$(date -d "+\$AHEAD seconds" '+%F %T')" '$DEXLOCK_BIN/dex-lock' "\$@"
 END
   chmod +x ahead/dex-lock
   write_script ahead <<<'export AHEAD=$1 PATH=$PLACE/ahead:$PATH; shift; exec "$@"'

@@ -2,7 +2,7 @@
 # the situations from docs/internals/comparison.md that no other file tests.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup
@@ -23,7 +23,7 @@ check_named_tests() {
   [ "$(wc -l <"$PLACE/named")" -ge 20 ]
   [ "$(wc -l <"$PLACE/named")" = "$(grep -cE '^\| [0-9]+ \|' "$page")" ]
   while IFS=$'\t' read -r file title; do
-    grep -qxF "@test \"$title\" {" "$TOP"/tests/*/"$file".bats || {
+    grep -rqxF --include="$file.bats" "@test \"$title\" {" "$TOP/tests" || {
       echo "no test \"$title\" in $file.bats"
       return 1
     }

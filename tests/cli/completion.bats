@@ -1,7 +1,7 @@
 # Completion in the real shells, typed on a terminal.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # Containers that share one directory as their lock server.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # kill -9 of any process at any moment: never two holders, and nobody stuck for longer than a lease.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

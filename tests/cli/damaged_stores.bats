@@ -2,7 +2,7 @@
 bats_require_minimum_version 1.5.0
 
 setup() {
-  load place.bash
+  load ../lib/place.bash
   place_setup
   three_sockets
 }

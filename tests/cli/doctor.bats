@@ -1,8 +1,8 @@
 # dex-lock doctor: what it finds, what it says, how it ends.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # The examples for cron and systemd, and the units that are installed: as they stand there.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load nightly_job.bash
+load ../lib/place.bash
+load ../lib/nightly_job.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # Text that a user chooses cannot forge a line or a terminal escape sequence in the output of any command.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 # It contains a line feed, a carriage return, ESC, the one-character form of ESC [, and the Unicode line separator.
 HOSTILE=$'x\nFORGED\r\e[1m\xc2\x9b\xe2\x80\xa8'

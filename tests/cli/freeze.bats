@@ -1,8 +1,8 @@
 # A frozen lock: nobody gets it, its holder keeps it, and unfreezing serves the waiters. `hold` is the old name.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -6,7 +6,7 @@ load ci_services.bash
 
 setup() {
   ci_setup
-  ln -s "$BATS_TEST_DIRNAME/github-step" bin/step
+  ln -s "$BATS_TEST_DIRNAME/../lib/github-step" bin/step
 }
 
 teardown() {

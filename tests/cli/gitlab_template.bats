@@ -30,7 +30,7 @@ END
 
 # Creates the program `job SCRIPT JOB_ID [STATUS]`.
 setup() {
-  [ -e "$BATS_FILE_TMPDIR/single.main" ] || skip "the YAML parser is not installed: tests/node-tools/install"
+  [ -e "$BATS_FILE_TMPDIR/single.main" ] || skip "the YAML parser is not installed: tests/lib/node-tools/install"
   ci_setup
   write_script job <<'END'
 export CI_SERVER_HOST=gitlab.example CI_PIPELINE_ID=${PIPELINE:-1} CI_JOB_ID=$2 CI_JOB_STATUS=${3:-success}

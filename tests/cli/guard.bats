@@ -1,7 +1,7 @@
 # dex-lock guard: who comes to a resource with an old token is turned away.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

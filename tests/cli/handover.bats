@@ -1,8 +1,8 @@
 # The holder gives the lock to somebody who waits for it.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -3,7 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 # bats file_tags=plain
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

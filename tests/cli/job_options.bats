@@ -1,7 +1,7 @@
 # The order of runs with --replace, the keys of --once, and what happens to both during an outage or a freeze.
-# ../e2e/job_table.bash covers pairs of options.
+# ../stores/job_table.bash covers pairs of options.
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # Jobs that agree with each other: once for a key, the newest wins, a line that does not grow, and a holder that hears
-# that somebody else wants the lock. On native servers; ../e2e/jobs.bats has the others.
+# that somebody else wants the lock. On native servers; ../stores/jobs.bats has the others.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # run --latest and run --quiet, on native servers.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # A lease ends by its holder's clock before anybody else may have the lock, and never much later.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

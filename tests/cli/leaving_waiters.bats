@@ -1,7 +1,7 @@
 # A waiter that gives up leaves the queue before it exits, or warns that it could not.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 WARNING='did not confirm that the request was withdrawn, so it may still be in the queue'
 

@@ -2,8 +2,8 @@
 
 bats_require_minimum_version 1.5.0
 # bats file_tags=plain
-load place.bash
-load consumer.bash
+load ../lib/place.bash
+load ../lib/consumer.bash
 
 setup_file() {
   INSTALLED=$BATS_FILE_TMPDIR/installed

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154  # `run --separate-stderr` sets stderr.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,6 +1,6 @@
 # A command whose list of servers is missing or misnamed must not take a local lock silently.
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

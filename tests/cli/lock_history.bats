@@ -1,8 +1,8 @@
 # dex-lock history: who had a lock, as far as it is kept.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # A script that calls get-lock again and again: how it hears that the lock is lost.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

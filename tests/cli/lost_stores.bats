@@ -1,7 +1,7 @@
 # Lock servers that have lost their stores: two of three, so that there can be no majority again.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # What is written about the commands: help, manual pages and README say the same, and only what is so.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

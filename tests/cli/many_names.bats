@@ -1,7 +1,7 @@
 # list and doctor with more lock names than fit into one slice, one batch or a connection's queue.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

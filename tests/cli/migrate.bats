@@ -1,7 +1,7 @@
 # dex-lock migrate: a lock moves to other lock servers, and nothing is granted twice meanwhile.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

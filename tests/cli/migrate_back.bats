@@ -1,7 +1,7 @@
 # What a move carries, and how locks return to servers that they have left.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,9 +1,9 @@
 # status, health, doctor and the metrics must not report success during an outage.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/served.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

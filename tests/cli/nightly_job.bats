@@ -1,10 +1,10 @@
 # Follows the recipes for scheduled jobs in docs/jobs.md. The test moves /etc into its own directory, and replaces the
-# three SSH servers with three local stores. ../e2e/cron.bats runs the first recipe under a real cron.
+# three SSH servers with three local stores. ../stores/ssh/cron.bats runs the first recipe under a real cron.
 # shellcheck disable=SC2016
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load nightly_job.bash
+load ../lib/place.bash
+load ../lib/nightly_job.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # Stores that are not there yet: who wants a lock makes them, nobody else does, and not for a list that is refused.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # What an operator sees of a native lock server: metrics, health, the log.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # get-lock, release-lock, init-lock and show-lock on this machine's own store, call by call.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

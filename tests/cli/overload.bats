@@ -1,7 +1,7 @@
 # Overload never costs a held lock: docs/limits.md.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

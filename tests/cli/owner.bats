@@ -1,7 +1,7 @@
 # Owners of the full client. script_owners.bats has the behavior that the shell client shares.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # The libraries that are loaded when they are needed: where they are looked for, and where not.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 setup() {
   place_setup

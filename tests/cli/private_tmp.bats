@@ -1,7 +1,7 @@
 # A service whose local locks are in a private /var/tmp. The mounts are those that systemd makes.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 WARNING="warning: the locks are stored in /var/tmp, of which this service has a private copy"
 

@@ -1,7 +1,7 @@
 # Waiting in line: who came first is served first, and the lock goes on without a gap.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -3,8 +3,8 @@
 # shellcheck disable=SC2016
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load recipes.bash
+load ../lib/place.bash
+load ../lib/recipes.bash
 
 setup() {
   place_setup

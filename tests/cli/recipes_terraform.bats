@@ -2,8 +2,8 @@
 # shellcheck disable=SC2016
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load recipes.bash
+load ../lib/place.bash
+load ../lib/recipes.bash
 
 setup() {
   PATH=${DEXLOCK_TOOLS:-$TOP/build/tools}/terraform/bin:$PATH

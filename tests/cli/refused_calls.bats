@@ -1,9 +1,9 @@
 # dex-lock run when a seccomp profile refuses a system call: it either still stops the command, or it does not start it.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
-WITHOUT=$BATS_TEST_DIRNAME/without-calls
+WITHOUT=$BATS_TEST_DIRNAME/../lib/without-calls
 # These calls have a fallback.
 OPTIONAL=(pidfd_open pidfd_send_signal clone3 close_range getpgid setsid)
 

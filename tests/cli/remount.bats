@@ -1,7 +1,7 @@
 # A file system that fails and is mounted again loses its unsynced writes, although the machine has not rebooted.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 # The disk is mounted in a private namespace, because any namespace that had a copy would keep it mounted.
 setup() {

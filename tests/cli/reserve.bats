@@ -2,8 +2,8 @@
 # shellcheck disable=SC2154  # `run --separate-stderr` sets stderr.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # What docs/internals/comparison.md says of flock, timeout and etcdctl lock, by running them.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

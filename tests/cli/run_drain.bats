@@ -1,7 +1,7 @@
 # --signals-to command also applies when --replace or --max-run stops the command.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # The shell commands that run asks and tells on its way, and the limits of its time.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

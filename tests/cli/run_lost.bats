@@ -5,7 +5,7 @@
 # long, since the command is killed when 4 % of its lease are left: half a second, for a slow machine too.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

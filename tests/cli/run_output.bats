@@ -2,7 +2,7 @@
 # `run` has still to do. It is stopped here, so that it can do nothing at all.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

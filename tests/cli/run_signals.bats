@@ -1,7 +1,7 @@
 # dex-lock run: signals reach the command and all that it has started.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # dex-lock run: what the command gets, and what the caller gets back.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # What run says of its time before it starts, and to its command.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # All that a command has started ends with its lock, wherever it has moved to.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup
@@ -267,7 +267,7 @@ status=0
 wait "$holder" || status=$?
 kill -0 "$stranger" && echo "status $status, and the stranger runs"
 EOF
-  run unshare --pid --fork --kill-child --mount-proc bash "$PLACE/numbers" "${BATS_TEST_DIRNAME}/../wait.bash"
+  run unshare --pid --fork --kill-child --mount-proc bash "$PLACE/numbers" "${BATS_TEST_DIRNAME}/../lib/wait.bash"
   [ "$status" -ne 77 ] || skip "no process can be given a number here"
   [[ $output == *"status 123, and the stranger runs"* ]]
 }

@@ -1,8 +1,8 @@
 # --watchdog: fed while the lease lasts.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load watchdog.bash
+load ../lib/place.bash
+load ../lib/watchdog.bash
 
 setup() {
   place_setup

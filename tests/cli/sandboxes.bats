@@ -1,7 +1,7 @@
 # The mounts with which systemd hides or protects a home directory. tests/machines has the real settings.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
-# `run --schedule`, and the commands that report late jobs. ../e2e/schedule.bats has the other kinds of server.
+# `run --schedule`, and the commands that report late jobs. ../stores/schedules.bats has the other kinds of server.
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
-load ../e2e/schedule.bash
+load ../lib/place.bash
+load ../lib/json.bash
+load ../lib/schedule.bash
 
 setup() {
   place_setup
@@ -16,11 +16,6 @@ teardown() {
 # Starts a command beside the test, as at_time() would.
 beside_at() { # NAME TIME COMMAND...
   on_host "$1" beside "$1" env TZ=Europe/Berlin "$AT_TIME" "2037-$2" "${@:3}"
-}
-
-# bats test_tags=plain
-@test "a local store" {
-  check_scheduled_job
 }
 
 # bats test_tags=plain

@@ -4,8 +4,8 @@
 
 bats_require_minimum_version 1.5.0
 # bats file_tags=plain
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 SHELLS=(dash bash busybox mksh ksh93 yash posh zsh)
 # The direct mode shares the code for owners, so it gets the other shells only in the long run.
@@ -17,7 +17,7 @@ setup() {
   port=$(free_port)
   serve first --listen "tcp://127.0.0.1:$port"
   configured "tcp://127.0.0.1:$port"
-  export GATEWAYS=$PLACE/gateways DEXLOCK_SSH=$BATS_TEST_DIRNAME/../e2e/direct-gateway
+  export GATEWAYS=$PLACE/gateways DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/direct-gateway
   mkdir -p gateways/s1
   echo s1 >conf/gateways
   cp -R conf gateways/s1
@@ -56,7 +56,7 @@ everywhere() {
     [[ " ${DIRECT_SHELLS:-busybox} " == *" $shell "* ]] || continue
     echo "the direct mode under $shell"
     L=direct-$shell PATH=$PLACE/$shell/shell:$path DEXLOCK_CONF=$PLACE/direct/conf LOCAL_SERVERS=$PLACE/direct \
-      DEXLOCK_SSH=$BATS_TEST_DIRNAME/../e2e/local-server "$check"
+      DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server "$check"
   done
 }
 

@@ -1,8 +1,8 @@
 # dex-lock show, list and status: what they tell of locks and of servers.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load json.bash
+load ../lib/place.bash
+load ../lib/json.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # The native lock server on sockets: what the commands do with it, what it refuses, how it ends.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 setup() {
   # shellcheck disable=SC2034  # served.bash reads it.

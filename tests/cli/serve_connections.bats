@@ -2,8 +2,8 @@
 # Run once more with SERVE_IO=epoll.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 setup() {
   place_setup

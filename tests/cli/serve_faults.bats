@@ -2,8 +2,8 @@
 # of another store, connections that say nothing of their end, certificates that do not fit.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 setup() {
   place_setup

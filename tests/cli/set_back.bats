@@ -1,7 +1,7 @@
 # Lock servers that were were rolled back, as by a backup: a host that knows better refuses them.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

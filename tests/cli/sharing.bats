@@ -1,7 +1,7 @@
 # Locks held together with others: shared, and as permits.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,6 +1,6 @@
 # A waiter has left while one server was unreachable, so that server still lists it.
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # Who was stopped in the middle of a call for longer than its lease is not told that it holds the lock.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # Times name their zone, and the columns of tables stay where scripts expect them.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

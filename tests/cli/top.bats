@@ -1,7 +1,7 @@
 # dex-lock top: on a terminal of its own, and what it leaves of it.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # The commands of docs/tutorial.md print what the page shows.
 
 bats_require_minimum_version 1.5.0
-load place.bash
+load ../lib/place.bash
 
 setup() {
   place_setup

@@ -1,8 +1,8 @@
 # A process that gives up its request for a lock does not exit before the servers have confirmed that.
 
 bats_require_minimum_version 1.5.0
-load place.bash
-load served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 setup() {
   place_setup

@@ -1,7 +1,7 @@
 # OCF agents as the parts of a package, on hosts of their own: an address that moves between them.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 load hosts.bash
 
 setup() { hosts_setup; }

@@ -1,9 +1,9 @@
 # Tests how `check-conf`, `status` and `start` explain a package that cannot start.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
-load ../cli/served.bash
-load ../e2e/postgresql.bash
+load ../lib/cluster.bash
+load ../lib/served.bash
+load ../lib/postgresql.bash
 
 setup() { cluster_setup; }
 

@@ -1,7 +1,7 @@
 # What `failover check-conf` finds before a package has ever run.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

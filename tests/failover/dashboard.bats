@@ -1,9 +1,9 @@
 # dex-lock dashboard: what the page shows, in a browser as well; whom it refuses; metrics.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
-load ../cli/served.bash
-load ../cli/json.bash
+load ../lib/cluster.bash
+load ../lib/served.bash
+load ../lib/json.bash
 
 setup() {
   cluster_setup

@@ -1,7 +1,7 @@
 # Packages on one of several hosts: who has it, and what operators want.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

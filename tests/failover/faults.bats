@@ -1,8 +1,8 @@
 # What is killed, stopped, hung or sick: never two at once, and somebody has it in the end.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
-load ../cli/watchdog.bash
+load ../lib/cluster.bash
+load ../lib/watchdog.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

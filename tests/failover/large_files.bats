@@ -1,7 +1,7 @@
 # dex-lock failover never uses just the beginning of a file.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

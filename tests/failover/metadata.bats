@@ -1,7 +1,7 @@
 # What an agent says of itself: its parameters, and how long and how often its actions run.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() {
   cluster_setup

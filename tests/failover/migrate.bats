@@ -1,7 +1,7 @@
 # Packages keep their state while `dex-lock migrate` moves their locks under running supervisors.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() {
   cluster_setup

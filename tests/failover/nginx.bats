@@ -1,7 +1,7 @@
 # A web server by its OCF agent, its address, and its pages in a directory that all hosts reach.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 load hosts.bash
 
 setup() {

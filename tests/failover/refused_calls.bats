@@ -1,9 +1,9 @@
 # dex-lock failover when a seccomp profile refuses a system call.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
-WITHOUT=$BATS_TEST_DIRNAME/../cli/without-calls
+WITHOUT=$BATS_TEST_DIRNAME/../lib/without-calls
 
 setup() {
   "$WITHOUT" ENOSYS clone3 true || skip "system calls cannot be refused here"

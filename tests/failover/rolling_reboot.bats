@@ -1,9 +1,9 @@
 # The rolling reboot of docs/recipes.md, with a real systemd on each host.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
-load systemd_hosts.bash
-load ../cli/recipes.bash
+load ../lib/cluster.bash
+load ../lib/systemd_hosts.bash
+load ../lib/recipes.bash
 
 setup() { systemd_setup; }
 teardown() { systemd_teardown; }

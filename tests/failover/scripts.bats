@@ -1,7 +1,7 @@
 # Package scripts as people write them: stops with nothing to stop, and statuses that speak another language.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

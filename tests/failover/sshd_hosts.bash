@@ -1,17 +1,16 @@
 # Lock servers for the hosts of hosts.bash that are nothing but an sshd, a shell and a directory each: s1 on a, s2 on
 # b, s3 on c. To be loaded after hosts.bash.
 
-load ../e2e/sshd.bash
+load ../lib/sshd.bash
 
 lock_servers() {
   local i host why
   why=$("$SSHD_FIXTURE" available) || skip "$why"
   SSHD_DIR=$PLACE/sshd
   mkdir -m 700 "$SSHD_DIR"
-  ssh-keygen -q -t ecdsa -N '' -C fixture -f "$SSHD_DIR/client_key"
   for i in 1 2 3; do
     TEST_SERVER_ADDRESS=$NETWORK.$i _sshd create "$i" 22 "AuthorizedKeysFile $SSHD_DIR/client_key.pub"
-    _sshd_tell_client "$i" "$NETWORK.$i"
+    TEST_SERVER_ADDRESS=$NETWORK.$i _sshd add-host "$i" "s$i" "$SSHD_DIR"
     sshd_starts "$(_host "$i")"
   done
   for host in a b c; do eventually grep -q '^Server listening on' "$PLACE/sshd-$host.err"; done

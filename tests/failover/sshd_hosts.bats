@@ -2,7 +2,7 @@
 # Never two at once: by a journal that the package keeps, by the kernels' own word, and by who answers a client.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 load hosts.bash
 load sshd_hosts.bash
 

@@ -1,8 +1,8 @@
 # A standby reports what would keep it from taking over.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
-load ../cli/watchdog.bash
+load ../lib/cluster.bash
+load ../lib/watchdog.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

@@ -1,7 +1,7 @@
 # What is told of hosts that have died just now, on hosts of their own.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 load hosts.bash
 
 setup() { hosts_setup; }

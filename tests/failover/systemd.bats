@@ -2,7 +2,7 @@
 # to misbehave. systemd_hosts.bats has real ones.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
+load ../lib/cluster.bash
 
 setup() { cluster_setup; }
 teardown() { cluster_teardown; }

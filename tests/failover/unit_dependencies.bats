@@ -1,8 +1,8 @@
 # Units that consist of other units, or that other units can start, with a real systemd on each host.
 
 bats_require_minimum_version 1.5.0
-load cluster.bash
-load systemd_hosts.bash
+load ../lib/cluster.bash
+load ../lib/systemd_hosts.bash
 
 setup() { systemd_setup; }
 teardown() { systemd_teardown; }

@@ -4,8 +4,8 @@
 # where DEXLOCK_ARCHIVE names the unpacked archive of a release.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
-load ../cli/served.bash
+load ../lib/place.bash
+load ../lib/served.bash
 
 TOP=$BATS_TEST_DIRNAME/../..
 

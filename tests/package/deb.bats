@@ -1,7 +1,7 @@
 # The Debian packages: built from this tree, installed on a copy of this machine, used, and removed.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
+load ../lib/place.bash
 load copy.bash
 
 # Each test asks: a file cannot be skipped as a whole everywhere.

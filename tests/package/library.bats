@@ -1,8 +1,8 @@
 # The library in builds of others: a shared one, installed; and as a part of a project that has it from git.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
-load ../cli/consumer.bash
+load ../lib/place.bash
+load ../lib/consumer.bash
 
 # Built beside the build that is tested, and with its flags: ccache has all objects.
 setup_file() {

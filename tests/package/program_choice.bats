@@ -1,7 +1,7 @@
 # Which dex-lock program the Python package, the Node.js package and their launcher run, and on which lock servers.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
+load ../lib/place.bash
 
 TOP=$BATS_TEST_DIRNAME/../..
 CLIENTS=(with_python with_node with_launcher)

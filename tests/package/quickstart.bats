@@ -1,8 +1,8 @@
 # ./quickstart, and the installation of its build.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
-load ../cli/consumer.bash
+load ../lib/place.bash
+load ../lib/consumer.bash
 
 setup() {
   [ -n "${DEXLOCK_LONG-}" ] || skip "builds once more; DEXLOCK_LONG=1 runs it"

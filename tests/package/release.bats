@@ -3,7 +3,7 @@
 # The files contain the program of this build, unless DEXLOCK_RELEASE names a real release, as check-release does.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
+load ../lib/place.bash
 load copy.bash
 
 TOP=$(cd "$BATS_TEST_DIRNAME/../.." && pwd)
@@ -182,7 +182,7 @@ with dexlock.Lock("x") as lock: print(lock.token)'
   for copy in {package,{manylinux2014,musllinux_1_1}/dexlock}/bundled/Linux-aarch64/dex-lock root/usr/bin/dex-lock; do
     cmp bin/dex-lock "$copy"
   done
-  run env DEXLOCK_PROGRAM="$PLACE/bin/dex-lock" "$TOP/tests/portability/with-qemu" env PATH="$TOOLS" \
+  run env DEXLOCK_PROGRAM="$PLACE/bin/dex-lock" "$TOP/tests/platforms/with-qemu" env PATH="$TOOLS" \
     PYTHONPATH=musllinux_1_1 python3 -c 'import dexlock
 with dexlock.Lock("x") as lock: print("token", lock.token)'
   [ "$status" != 77 ] || skip "$output"

@@ -1,8 +1,8 @@
 # The unit of the packaged server, run by a real systemd on a host with a /var/lib of its own.
 
 bats_require_minimum_version 1.5.0
-load ../failover/cluster.bash
-load ../failover/systemd_hosts.bash
+load ../lib/cluster.bash
+load ../lib/systemd_hosts.bash
 
 PACKAGING=$BATS_TEST_DIRNAME/../../packaging
 

@@ -1,9 +1,9 @@
 # The packaged units through a boot, an upgrade and a certificate renewal, with a real systemd.
 
 bats_require_minimum_version 1.5.0
-load ../failover/cluster.bash
-load ../failover/systemd_hosts.bash
-load ../cli/served.bash
+load ../lib/cluster.bash
+load ../lib/systemd_hosts.bash
+load ../lib/served.bash
 
 TOP=$BATS_TEST_DIRNAME/../..
 

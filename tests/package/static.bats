@@ -1,7 +1,7 @@
 # dex-lock as one file that needs no library.
 
 bats_require_minimum_version 1.5.0
-load ../cli/place.bash
+load ../lib/place.bash
 
 setup_file() {
   [ -n "${DEXLOCK_LONG-}" ] || return 0

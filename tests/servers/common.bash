@@ -9,15 +9,16 @@ FIXTURES=${BASH_SOURCE[0]%/*}
 ADDRESS=${TEST_SERVER_ADDRESS:-127.0.0.1}
 START_LIMIT=240 # seconds
 
-# shellcheck source=../wait.bash
-source "$FIXTURES/../wait.bash"
+# shellcheck source=../lib/wait.bash
+source "$FIXTURES/../lib/wait.bash"
 
 dispatch() {
-  if ! declare -F "verb_${1-}" >/dev/null; then
+  local verb=${1-}
+  if ! declare -F "verb_${verb//-/_}" >/dev/null; then
     echo "$0: unknown verb '${1-}'; see README.md and the top of this program" >&2
     exit 64
   fi
-  "verb_$1" "${@:2}"
+  "verb_${verb//-/_}" "${@:2}"
 }
 
 require() { # PROGRAM...
@@ -35,8 +36,19 @@ choose_port() { # PORT
   if [ "$1" -ne 0 ]; then
     echo "$1"
   else
-    "$FIXTURES/../free-port"
+    "$FIXTURES/../lib/free-port"
   fi
+}
+
+# Writes the files that every configuration directory of new-store has.
+write_configuration() { # CONF LOCK-SERVERS [NAME=VALUE...]
+  mkdir -p "$1"
+  echo "$2" >"$1/lock_servers"
+  printf '%s\n' "DEXLOCK_CONF=$1" "${@:3}" >"$1/environment"
+}
+
+write_private() { # FILE TEXT
+  (umask 077 && echo "$2" >"$1")
 }
 
 # Starts a process in the background. It does not get the descriptors 3 and 4, because bats waits until they are closed.
@@ -83,6 +95,10 @@ verb_restart() {
 }
 
 verb_halt() {
+  end_process "$1"
+}
+
+end_process() { # DIR
   if ! has_exited "$1"; then
     kill -KILL "$(<"$1/pid")"
     wait_for "$START_LIMIT" has_exited "$1"
@@ -100,4 +116,17 @@ verb_resume() {
 
 verb_stop() {
   verb_halt "$@"
+}
+
+verb_traits() {
+  group_member_traits
+}
+
+group_member_traits() {
+  echo "own-replication: The clients replicate each lock to a group of these servers."
+  echo "root-key: Only compare-and-swap stores have a root key."
+}
+
+lacks_groups() {
+  echo "groups: The store is the only member of its group, and cannot be closed to new lock names."
 }

@@ -1,5 +1,6 @@
 // The table of the options of `dex-lock run`. The parser, its conflicts, the help, the manual page
-// and the shell completion come from it. tests/e2e/job_table.bash reads its options from the help.
+// and the shell completion come from it. tests/stores/job_table.bash reads its options from the
+// help.
 //
 // Threads: one.
 #pragma once

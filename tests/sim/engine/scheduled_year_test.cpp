@@ -110,7 +110,10 @@ class ScheduledYear : public EngineTest {
     EXPECT_GE(mishaps, job.mishaps_min);
   }
 
-  void simulate_year(const Job& job) { simulate(job, now(), now() + days(366)); }
+  void simulate_days(const Job& job, days from, days to) {
+    simulate(job, now() + from, now() + to);
+  }
+  void simulate_year(const Job& job) { simulate_days(job, days(0), days(366)); }
 
  private:
   [[nodiscard]] sys_seconds now() const { return whole_seconds(true_wall_time(sim.now())); }
@@ -389,7 +392,13 @@ TEST_F(ScheduledYear, EveryFiveMinutesWithAGracePeriodInAutumn) {
   simulate(every_five_minutes(8, 12min), kWinter - 8h, kWinter + 8h);
 }
 
-TEST_F(LongScheduledYear, EveryFiveMinutes) { simulate_year(every_five_minutes(100, {})); }
+// The two halves of this year can run side by side.
+TEST_F(LongScheduledYear, EveryFiveMinutesInFirstHalf) {
+  simulate_days(every_five_minutes(100, {}), days(0), days(183));
+}
+TEST_F(LongScheduledYear, EveryFiveMinutesInSecondHalf) {
+  simulate_days(every_five_minutes(100, {}), days(183), days(366));
+}
 
 }  // namespace
 }  // namespace dexlock::sim::scheduled_year_test

@@ -1,0 +1,327 @@
+# The shell client without a gateway. Most tests use local processes as servers; see local-server.
+bats_require_minimum_version 1.5.0
+load ../../lib/place.bash
+load ../../lib/sshd.bash
+
+setup() {
+  place_setup
+  CLIENT=$BATS_TEST_DIRNAME/../../../bindings/sh/bin
+  export DEXLOCK_CONF=$PLACE/conf LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$BATS_TEST_DIRNAME/../../lib/local-server
+  mkdir -p s1 s2 s3 conf
+  echo s1 s2 s3 >conf/lock_servers
+  echo none >conf/gateways
+}
+
+teardown() {
+  sshd_teardown
+  kill_with_environment "LOCAL_SERVERS=$PLACE"
+  place_teardown
+}
+
+kill_with_environment() {
+  local pid
+  grep -slzFx "$1" /proc/[0-9]*/environ | cut -d/ -f3 | while read -r pid; do
+    if grep -qszF "DEXLOCK_STATE=$PLACE/host." "/proc/$pid/environ"; then kill -KILL "$pid" 2>/dev/null || true; fi
+  done
+}
+
+# on HOST COMMAND ARGUMENT...
+on() {
+  DEXLOCK_STATE=$PLACE/host.$1 DEXLOCK_OWNER=$1 ${CLIENT_SHELL:-sh} "$CLIENT/$2" "${@:3}" 3>&- 4>&-
+}
+
+get() {
+  on "$1" get-lock --print-token "${2-x}" 600 0 20
+}
+
+holders_on_servers() {
+  cat s?/.dex-lock/*.e1/x/c.* | grep -cv ':-:0:' || true
+}
+
+has_holders() {
+  [ "$(holders_on_servers)" -eq "$1" ]
+}
+
+is_on_all_servers() {
+  get "$1" && has_holders 3
+}
+
+@test "a lock excludes others, is renewed and released, and its tokens rise" {
+  [ "$(get a)" = 1 ]
+  run -1 get b
+  [ -z "$output" ]
+  [ "$(get a)" = 1 ]
+  [ "$(get b 'Other/lock:1')" = 1 ]
+  on a release-lock x
+  [ "$(get b)" -gt 1 ]
+}
+
+@test "any one server may be down or hang, and a hanging one gets few logins" {
+  on a init-lock
+  touch s1/down
+  token=$(get a)
+  run -1 get b
+  mv s1/down s2/hang
+  rm s2/logins
+  began=$SECONDS
+  until ((SECONDS - began > 3)); do [ "$(get a)" = "$token" ]; done
+  logins=$(wc -l <s2/logins)
+  for _ in 1 2 3; do [ "$(get a)" = "$token" ]; done
+  [ "$(wc -l <s2/logins)" = "$logins" ]
+  on a release-lock x
+  [ "$(get b)" -gt "$token" ]
+}
+
+@test "without a majority, the holder learns of its loss in time, and the error names each server" {
+  on a get-lock x 10
+  began=$(now_ms)
+  touch s1/down s2/down
+  run -1 on a get-lock x 10
+  (($(now_ms) - began < 10000))
+  [[ $output == *'lost: no majority of the lock servers'* ]]
+  run -1 get b
+  [[ $output == *'s1: ssh: connect to host s1'*'s2: ssh: connect to host s2'* ]]
+}
+
+takes_over_after_both_timeouts() {
+  on a init-lock
+  began=$(now_ms)
+  on a get-lock x 6 2
+  eventually get b
+  (($(now_ms) - began >= 8000))
+}
+
+@test "a waiter takes over from a dead holder after both timeouts, and the holder cannot hide that" {
+  takes_over_after_both_timeouts
+  on b release-lock x
+  # The holder's clock has stood still, so only the servers can reveal the gap.
+  mkdir tools
+  printf '#!/bin/sh\nexec /bin/date -d "-%s seconds" "$@"\n' $((($(now_ms) - began) / 1000 - 2)) >tools/date
+  chmod +x tools/date
+  PATH=$PLACE/tools:$PATH run -1 on a get-lock x 6 2
+  [[ $output == *'lost: '* ]]
+}
+
+@test "without /proc/uptime, a step of the clock does not shorten the wait" {
+  unshare --mount true || skip "the test needs a mount namespace"
+  mkdir tools
+  printf '#!/bin/sh\n[ ! -e %s/step ] || exec /bin/date -d "1 day" "$@"\nexec /bin/date "$@"\n' "$PLACE" >tools/date
+  printf '#!/bin/sh\nexec unshare --mount sh -c '\''mount --bind /dev/null /proc/uptime && exec sh "$@"'\'' sh "$@"\n' >hidden
+  chmod +x tools/date hidden
+  on a get-lock x 60
+  export PATH=$PLACE/tools:$PATH CLIENT_SHELL=$PLACE/hidden
+  run -1 get b
+  touch step
+  run -1 get b
+  rm step
+  on a release-lock x
+  takes_over_after_both_timeouts
+}
+
+@test "a grant whose replies were lost is released, and a delayed release does not free a later hold" {
+  eventually is_on_all_servers a
+  touch s1/down s2/down s3/down
+  run -1 on a release-lock x
+  for server in s1 s2 s3; do rm "$server/down" && mv "$server/delayed" "$server/release"; done
+  eventually is_on_all_servers a
+  for server in s1 s2 s3; do
+    grep -q '^1 C .*:-:0:' "$server/release"
+    (cd "$server" && HOME=$PWD sh -c "$(<remote-command)" <release >/dev/null)
+  done
+  run -1 get b
+  touch s1/mute s2/mute
+  run -1 on a release-lock x
+  rm s?/mute
+  on a release-lock x
+  get b
+}
+
+@test "a holder renews on a server that has missed a takeover, without waiting for the old lease" {
+  eventually is_on_all_servers a
+  touch s2/down
+  on a release-lock x
+  token=$(get b)
+  mv s2/down s3/down
+  [ "$(get b)" = "$token" ]
+  run -1 get a
+}
+
+@test "a first use that cannot activate the group does not report lost locks" {
+  fail_proposal s1
+  sed -i "s/^1 F /1 A /; s/\*' s1 '\*/*/; s/exit 255/echo '1 ! gone' \&\& exit/" failing
+  DEXLOCK_SSH=$PLACE/failing run -1 on a init-lock
+  [[ $output != *--new-group* ]]
+  [ "$(get a)" = 1 ]
+}
+
+@test "longer timeouts are stored, and shorter ones are not" {
+  on a get-lock x 100 10
+  on a get-lock x 200 0
+  on a get-lock x 50 0
+  [ "$(cat s?/.dex-lock/*.e1/x/c.* | grep -c ':212:')" -ge 2 ]
+}
+
+@test "a server that has lost its store has no vote, and empty servers need --new-group" {
+  eventually is_on_all_servers a
+  rm -r s1/.dex-lock
+  get a
+  run -0 on b init-lock
+  [[ $output == *'s1: its store was lost'* ]]
+  rm -r s2/.dex-lock
+  run -78 get b
+  run -78 get c
+  rm -r s3/.dex-lock
+  run -78 get b
+  [[ $output == *'--new-group'* ]]
+  on b init-lock --new-group
+  [ "$(get b)" = 1 ]
+}
+
+@test "the first use needs every server once, and every client needs the same list" {
+  touch s3/down
+  run -1 get a
+  [[ $output == *'the first use needs every lock server'*s3:* ]]
+  rm s3/down
+  ln -s s1 alias
+  DEXLOCK_SERVERS='s1 s2 alias' run -78 get a
+  [[ $output == *'lead to one store'* ]]
+  get a
+  DEXLOCK_SERVERS=s1 run -78 get b
+  [[ $output == *'the group has 3 servers, but 1 are listed'* ]]
+  touch s2/down s3/down
+  DEXLOCK_SERVERS='s1 alias s3' run -1 get b y
+}
+
+# create_stores SERVER... leaves a store without a group on each server.
+create_stores() {
+  mkdir -p dead && touch dead/down
+  DEXLOCK_SERVERS="$* dead" run -1 on setup init-lock
+}
+
+# fail_proposal SERVER makes that server unreachable for the proposal only, and saves the request.
+fail_proposal() {
+  cat >failing <<SCRIPT
+#!/bin/sh
+[ "\$1" != -V ] || exit 0
+input=\$(cat)
+case \$* in *' $1 '*) case \$input in *'
+1 F '*) printf '%s\n' "\$input" >$PLACE/proposal && exit 255 ;; esac ;; esac
+printf '%s\n' "\$input" | $BATS_TEST_DIRNAME/../../lib/local-server "\$@"
+SCRIPT
+  chmod +x failing
+}
+
+@test "clients with different lists never get two groups through a shared server" {
+  mkdir s4 s5
+  create_stores s1
+  echo 000000000000000000000001 >s1/.dex-lock/incarnation
+  fail_proposal s3
+  DEXLOCK_SSH=$PLACE/failing run ! on a init-lock
+  DEXLOCK_SERVERS='s1 s4 s5' run -78 on b init-lock
+  [ "$(get a)" = 1 ]
+  DEXLOCK_SERVERS='s1 s4 s5' run ! on b init-lock
+  DEXLOCK_SERVERS='s1 s4 s5' run -78 get b
+}
+
+@test "a delayed proposal does not give a vote to a server that has lost its store" {
+  fail_proposal s3
+  DEXLOCK_SSH=$PLACE/failing run ! on c init-lock
+  on a init-lock
+  on b init-lock
+  touch s1/down
+  get a
+  rm -r s1/down s3/.dex-lock
+  (cd s3 && HOME=$PWD sh -c "$(<../s1/remote-command)" <../proposal >/dev/null)
+  [ -e s3/.dex-lock/proposed ]
+  for _ in 1 2 3 4; do run -1 get b; done
+  [[ $(on b init-lock 2>&1) == *'s3: its store was lost'* ]]
+}
+
+@test "each mode refuses the other's store, and says why" {
+  get a
+  run -125 dex-lock run x -- true
+  [[ $output == *"direct mode"*"another remote_path"* ]]
+  echo full >conf/remote_path
+  dex-lock run x -- true
+  run -78 get b
+  [[ $output == *'has the locks of the full client'* ]]
+}
+
+@test "the mode is never chosen silently, and the error for a missing gateway names it" {
+  rm conf/gateways
+  PATH=/usr/bin:/bin run -78 get a
+  [[ $output == *'write none there'* ]]
+  [ ! -e s1/.dex-lock ]
+  echo none s1 >conf/gateways
+  run -78 get a
+  echo none >conf/gateways
+  DEXLOCK_SERVERS=tcp://127.0.0.1:1 run -78 get a
+  [[ $output == *'needs SSH servers'* ]]
+}
+
+# bats test_tags=long
+@test "it works under every shell, and a login that hangs does not keep the caller's pipe open" {
+  on a init-lock
+  touch s3/hang
+  for shell in dash bash 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh'; do
+    command -v "${shell%% *}" >/dev/null || skip "$shell is missing"
+    export CLIENT_SHELL=$shell
+    rm -f host.a/*/*/slow.*
+    began=$SECONDS
+    run -0 get a "${shell%% *}"
+    [ "$output" = 1 ]
+    ((SECONDS - began < 30))
+    run -0 get a "${shell%% *}"
+    [ "$output" = 1 ]
+    run -0 on a release-lock "${shell%% *}"
+    [ -z "$output" ]
+  done
+}
+
+use_real_servers() {
+  sshd_setup 3
+  write_conf conf s1 s2 s3
+  unset DEXLOCK_SSH
+}
+
+@test "a refused key is reported, and is not tried again at once" {
+  use_real_servers
+  on a init-lock
+  : >"$SSHD_DIR/client_key.pub"
+  for _ in 1 2 3; do
+    run -77 get a
+    [[ $output == *'s1: '*'Permission denied'* ]]
+  done
+  [ "$(grep -c 'closed by authenticating' "$SSHD_DIR/1/log")" -le $((1 + SECONDS / 10)) ]
+}
+
+# Each contender takes the lock once, as in the manual's loop, and logs how long it has waited.
+contend() {
+  local began
+  began=$(now_ms)
+  until on "$1" get-lock --print-token x 30 0 2 >>tokens; do sleep 1; done
+  echo $(($(now_ms) - began)) >>waits
+  mkdir working || touch overlap
+  sleep 0.5
+  rmdir working
+  on "$1" release-lock x
+}
+
+# bats test_tags=long
+@test "five contenders all get the lock, one at a time" {
+  local trials=$((${DEXLOCK_LONG:-0} ? 20 : 1)) host pids
+  use_real_servers
+  on a init-lock
+  for _ in $(seq "$trials"); do
+    pids=()
+    for host in a b c d e; do
+      contend "$host" &
+      pids+=($!)
+    done
+    for host in "${pids[@]}"; do wait "$host"; done
+  done
+  echo "# the longest wait in $trials trials: $(sort -n waits | tail -n 1) ms" >&3
+  [ ! -e overlap ]
+  [ "$(wc -l <tokens)" -eq $((5 * trials)) ]
+  sort -cnu tokens
+}

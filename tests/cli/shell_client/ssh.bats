@@ -1,0 +1,154 @@
+# The shell client with real SSH clients and gateways.
+bats_require_minimum_version 1.5.0
+load ../../lib/place.bash
+load ../../lib/served.bash
+load ../../lib/sshd.bash
+load ../../lib/shell_client.bash
+
+setup() {
+  place_setup
+  tcp_server first
+  sshd_setup 2
+  ssh_gateways
+}
+
+teardown() {
+  [ -z "${stopped-}" ] || kill -KILL "${stopped[@]}" || true
+  sshd_teardown
+  place_teardown
+  [ -z "${short_state-}" ] || rm -rf "$short_state"
+}
+
+# Leaves the client nothing but these programs.
+only_tools() { # MULTI-CALL-PROGRAM "ITS TOOLS" OTHER-PROGRAM...
+  CLIENT_PATH=$PLACE/tools
+  mkdir "$CLIENT_PATH"
+  python3 -S -c 'import os, sys
+for tool in sys.argv[2].split(): os.symlink(sys.argv[1], "tools/" + tool)' "$(command -v "$1")" "$2"
+  for tool in "${@:3}"; do ln -s "$(command -v "$tool")" "$CLIENT_PATH"; done
+}
+
+share_connections() {
+  short_state=$(mktemp -d /tmp/sh.XXXXXX)
+  CLIENT_ENV+=("DEXLOCK_STATE=$short_state")
+}
+
+has_waiter() {
+  dex-lock show --json x | grep -q '"waiters": *\[ *{'
+}
+
+@test "a host with only BusyBox and Dropbear holds a lock against a waiter while its gateway is killed" {
+  only_tools busybox "$(busybox --list)" dbclient
+  dropbearconvert openssh dropbear "$SSHD_DIR/client_key" key
+  echo "-y -y -i $PLACE/key" >"$CLIENT/conf/sshopt"
+  sed "s/^/$(id -un)@127.0.0.1:/" "$SSHD_DIR"/{1,2}/port >"$CLIENT/conf/gateways"
+  first=$(get)
+  beside rival dex-lock run x -- printenv DEXLOCK_TOKEN
+  eventually has_waiter
+  sshd_kill9 1
+  second=$(get)
+  [ "$second" -gt "$first" ]
+  [ "$(get)" -eq "$second" ]
+  [ ! -s rival.out ]
+  client release-lock x
+  [ "$(status_of rival)" -eq 0 ]
+  [ "$(<rival.out)" -gt "$second" ]
+}
+
+@test "a host with only Toybox and OpenSSH logs in once to each gateway" {
+  only_tools toybox "$(toybox)" mksh ssh
+  share_connections
+  CLIENT_SHELL=mksh check_transfer sshd_kill9 1
+  [ "$(cat "$SSHD_DIR"/{1,2}/log | grep -c '^Accepted publickey')" -eq 2 ]
+}
+
+@test "a holder leaves a shared connection that hangs" {
+  share_connections
+  echo s1 >"$CLIENT/conf/gateways"
+  get warm-up
+  name=x
+  acquire() { token=$(client get-lock --print-token "$name" 600); }
+  eventually acquire
+  echo s2 >>"$CLIENT/conf/gateways"
+  sshd_pause 1
+  [ "$(client get-lock --print-token "$name" 600)" -gt "$token" ]
+}
+
+@test "a dead shared connection to the only gateway costs neither an acquisition, a renewal nor a release" {
+  share_connections
+  echo s1 >"$CLIENT/conf/gateways"
+  # This relay passes on nothing more once it is stopped, but a new login starts a new one.
+  write_script relay <<'END'
+echo $$ >"$PLACE/relay"
+exec busybox nc "$@"
+END
+  echo "-o 'ProxyCommand=relay %h %p'" >>"$CLIENT/conf/sshopt"
+  get warm-up
+  for command in get-lock get-lock release-lock; do
+    stopped+=("$(<relay)")
+    kill -STOP "${stopped[-1]}"
+    client "$command" x 600
+    [ "$(<relay)" != "${stopped[-1]}" ]
+  done
+  is_free
+}
+
+@test "a process that a login script leaves behind does not delay a call" {
+  server_profile 1 <<<"export PATH=$DEXLOCK_BIN:\$PATH DEXLOCK_CONF=$GATEWAYS/s1/conf DEXLOCK_STATE=$GATEWAYS/s1/state
+    while [ -d $PLACE ]; do sleep 1; done &"
+  began=$SECONDS
+  get
+  rm "$GATEWAYS/s1/conf/lock_servers"
+  echo s1 >"$CLIENT/conf/gateways"
+  run -78 get y
+  ((SECONDS - began < 90)) # One call would take 180 seconds.
+}
+
+@test "the original's loop runs from an unpacked directory, with SSH lock servers as gateways" {
+  for directory in conf "$GATEWAYS"/s{1,2}/conf unpacked/conf; do write_conf "$directory" s1 s2; done
+  cp -RP "$SHELL_CLIENT" unpacked/bin
+  write_script original <<'END'
+init-lock mylock 10 0
+while ! get-lock mylock 10 0 2; do sleep 2; done
+while ! release-lock mylock 10 0; do sleep 2; done
+END
+  within "$PATIENCE" env -u DEXLOCK_CONF PATH="$PLACE/unpacked/bin:/usr/bin:/bin" bin/original
+  [[ $(dex-lock history mylock) == *original* ]]
+  write_conf "$CLIENT/conf" s1 s2
+  check_transfer rm -r "$GATEWAYS/s1/state"
+}
+
+@test "a host without the program is skipped, and a refused key is reported" {
+  share_connections
+  server_profile 1 <<<'SSH_ORIGINAL_COMMAND=$(echo "$SSH_ORIGINAL_COMMAND" | sed s/dex-lock/missing-program/)'
+  run -0 client init-lock
+  [[ $output == *"s1: dex-lock 0.4.0 or later is not installed there"* ]]
+  echo s1 >"$CLIENT/conf/gateways"
+  run -78 get y
+  echo s1 s2 >"$CLIENT/conf/gateways"
+  get
+  echo -oPubkeyAuthentication=no >>"$CLIENT/conf/sshopt"
+  run -77 client init-lock
+  echo -q >>"$CLIENT/conf/sshopt"
+  run -77 client init-lock
+  for option in -oUnknown=1 -n -oRemoteCommand=true; do
+    echo "-F $SSHD_DIR/ssh_config $option" >"$CLIENT/conf/sshopt"
+    run -78 get y
+    [[ $output == *sshopt* ]]
+  done
+}
+
+@test "a key with a forced command holds locks with unusual names, and runs nothing else" {
+  sshd_stop 1
+  sed -i "/^ForceCommand/d; s|^AuthorizedKeysFile.*|AuthorizedKeysFile $PLACE/keys|
+    s|^SetEnv|& DEXLOCK_CONF=$DEXLOCK_CONF DEXLOCK_STATE=$GATEWAYS/s1/state DEXLOCK_KEEPER_IDLE=0|" "$SSHD_DIR/1/sshd_config"
+  echo "restrict,command=\"$DEXLOCK_BIN/dex-lock gateway\" $(<"$SSHD_DIR/client_key.pub")" >keys
+  sshd_start 1
+  echo s1 >"$CLIENT/conf/gateways"
+  for name in .a:b@c+d/-e "$(printf %0200d 7)"; do
+    token=$(get "$name")
+    [[ $(dex-lock show -- "$name") == *"token $token"* ]]
+  done
+  run -78 ssh -n -F "$SSHD_DIR/ssh_config" s1 touch "$PLACE/made"
+  [ ! -e made ]
+}

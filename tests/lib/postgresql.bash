@@ -1,0 +1,39 @@
+# A real PostgreSQL server for bats files. The tests of a file share it.
+#
+#   postgresql VERB ARGUMENT...   runs ../servers/postgresql
+#   postgresql_setup_file, postgresql_teardown_file
+#   postgresql_require            skips the test if PostgreSQL or the plugin is missing, and clears the PG* variables
+#   postgresql_setup              also empties the database, and sets SERVER to the server's directory and URL to its URL
+
+postgresql() {
+  "${BASH_SOURCE[0]%/*}/../servers/postgresql" "$@"
+}
+
+postgresql_setup_file() {
+  if postgresql available >/dev/null; then
+    postgresql start "$BATS_FILE_TMPDIR/server" 0 >/dev/null
+  fi
+}
+
+postgresql_teardown_file() {
+  postgresql stop "$BATS_FILE_TMPDIR/server"
+}
+
+postgresql_require() {
+  local why
+  why=$(postgresql available) || skip "$why"
+  if ! compgen -G "$DEXLOCK_BIN/../lib/dex-lock/libdexlock_postgresql*.so" >/dev/null && ldd "$DEXLOCK_BIN/dex-lock" &>/dev/null; then
+    skip "built without PostgreSQL"
+  fi
+  unset "${!PG@}" DEXLOCK_SERVERS
+}
+
+postgresql_setup() {
+  postgresql_require
+  SERVER=$BATS_FILE_TMPDIR/server
+  # shellcheck disable=SC2034  # The tests use it.
+  URL=$(postgresql url "$SERVER")
+  postgresql sql "$SERVER" -o /dev/null -c 'SET client_min_messages = warning' \
+    -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'app' AND pid <> pg_backend_pid()" \
+    -c 'DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION app; GRANT USAGE ON SCHEMA public TO PUBLIC'
+}

@@ -1,0 +1,105 @@
+# The shell clients of 0.4.0 and 0.5.0, and the files that they left on a client, a gateway and a native server.
+#
+# In both samples, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
+# to s1. In the first sample, the lock "handed" has been handed over to a job, so its record lists boot IDs. In the
+# second, the owner has released "done", and has been granted "unanswered" without a reply.
+bats_require_minimum_version 1.5.0
+load ../lib/place.bash
+load ../lib/served.bash
+load ../lib/shell_client.bash
+
+setup() {
+  place_setup
+}
+
+use_sample() { # NUMBER
+  tar -xzf "$BATS_TEST_DIRNAME/shell-client-$1.tar.gz" --no-same-owner
+  SAMPLE=$PLACE/shell-client-$1
+  mv "$SAMPLE/store" store-first
+  tcp_server first
+  direct_gateways
+}
+
+teardown() {
+  place_teardown
+}
+
+# Installs the client's state as if this user had just written it on this host.
+restore_client_state() {
+  local base file boot
+  base=$CLIENT/saved-state/dex-lock-sh.$(id -u)
+  boot=$(</proc/sys/kernel/random/boot_id)
+  mkdir "$CLIENT/saved-state"
+  mv "$SAMPLE/client/dex-lock-sh.0" "$base"
+  sed -i "s|tcp://.*|$(<conf/lock_servers)|" "$base/groups"
+  for file in "$base"/web1@name.script/lock.*; do
+    sed -i -E "s| [0-9]{9} | $(($(date +%s) - $(date -ud 2021-01-01 +%s))) |; s|boot=\S+|boot=$boot|; s|/srv/conf|$CLIENT/conf|" "$file"
+  done
+  [ ! -e "$base/released" ] || sed -i "s/^web1@/$(uname -n)@/" "$base/released"
+  [ "$(uname -n)" = web1 ] || mv "$base/web1@name.script" "$base/$(uname -n)@name.script"
+}
+
+# shellcheck disable=SC2034  # The function client uses SHELL_CLIENT.
+check_released_client() {
+  SHELL_CLIENT=$SAMPLE/bin
+  client init-lock x
+  check_transfer touch "$GATEWAYS/s2/down"
+}
+
+check_upgraded_holds() {
+  restore_client_state
+  mv "$SAMPLE/gateway" "$GATEWAYS/s2/state"
+  [ "$(get first)" -ge 1 ]
+  [ "$(get moved)" -gt 2 ]
+  for name in first moved; do
+    run -1 get-lock --owner rival "$name"
+    release-lock --owner rival "$name"
+    client release-lock "$name"
+    get-lock --owner rival "$name"
+  done
+}
+
+@test "the client of 0.4.0 acquires, transfers and releases through today's gateways" {
+  use_sample 1
+  check_released_client
+}
+
+@test "the client of 0.5.0 acquires, transfers and releases through today's gateways" {
+  use_sample 2
+  check_released_client
+}
+
+@test "holds of 0.4.0 continue after the client and its gateways are upgraded" {
+  use_sample 1
+  check_upgraded_holds
+}
+
+@test "holds, releases and unanswered requests of 0.5.0 are known after the upgrade" {
+  use_sample 2
+  check_upgraded_holds
+  get-lock --owner rival "done"
+  run -0 client release-lock "done"
+  [ -z "$output" ]
+  run -1 get-lock --owner rival unanswered
+  release-lock --owner rival unanswered
+  client release-lock unanswered
+  get-lock --owner rival unanswered
+}
+
+@test "the client understands the replies of a gateway of 0.5.0" {
+  use_sample 2
+  write_script replay <<<'[ "$1" = -V ] || cat "$PLACE/reply"'
+  CLIENT_ENV+=(DEXLOCK_SSH=replay)
+  cp "$SAMPLE/replies/busy" reply
+  run -1 client get-lock --verbose first
+  [[ $output == *'held by root@web1 pid 19362 gen.sh, token 1'* ]]
+  cp "$SAMPLE/replies/refused" reply
+  run -1 client get-lock refused
+  [[ $output == *'cannot request the lock refused through any gateway'* ]]
+}
+
+@test "a lock that was handed over keeps its holder and its token" {
+  use_sample 1
+  dex-lock list | grep -q '^handed  *held  *2 .*root@web1'
+  run -1 get-lock --owner rival handed
+}

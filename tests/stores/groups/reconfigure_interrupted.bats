@@ -1,0 +1,151 @@
+# A membership change that was interrupted is completed, or is abandoned so that it can never begin.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/cluster.bash
+load ../../lib/json.bash
+load ../../lib/sshd.bash
+load ../../lib/members.bash
+
+setup() {
+  cluster_setup
+  export DEXLOCK_KEEPER_IDLE=0
+}
+
+teardown() {
+  sshd_teardown
+  cluster_teardown
+}
+
+# paused_before_sealing: a change from a, b and c to d, e and f is decided, and its requests to seal are delayed
+paused_before_sealing() {
+  local name
+  up a b c d e f g
+  listed conf a b c
+  get-lock --owner me job 600
+  for name in a b c; do delaying "slow$name" "$name" enter; done
+  listed first d e f
+  DEXLOCK_CONF=$PLACE/first on_host first beside paused dex-lock reconfigure --yes --from "$(addresses slowa slowb slowc)"
+  for name in a b c; do eventually test -e "slow$name.sock.delayed"; done
+  kill -STOP "${PID[paused]}"
+}
+
+@test "an abandoned change never begins, even when its client resumes and its servers return" {
+  paused_before_sealing
+  for name in d e f; do mv "$name.sock" "$name.hidden"; done
+  listed new a b g
+  run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"an earlier reconfigure did not finish moving the locks to"*canceled* ]]
+  [ "$(epoch new)" = 3 ]
+  for name in d e f; do mv "$name.hidden" "$name.sock"; done
+  touch slow{a,b,c}.sock.resume
+  kill -CONT "${PID[paused]}"
+  [ "$(status_of paused)" != 0 ]
+  # The servers of the abandoned epoch grant nothing. They lead the client to epoch 3.
+  DEXLOCK_CONF=$PLACE/first run -0 --separate-stderr on_host second dex-lock run other -- printenv DEXLOCK_TOKEN
+  [ "$output" = $((2 * 2 ** 40 + 1)) ]
+  run -1 operator get-lock --owner other job 600
+  [ "$(get-lock --owner me --print-token job 600)" = 1 ]
+}
+
+@test "a decided change is abandoned after one old member was sealed and the new servers were wiped" {
+  paused_before_sealing
+  touch slowa.sock.resume
+  eventually test -d store-a/sealed
+  kill -KILL "${PID[paused]}"
+  for name in e f; do
+    lost "$name"
+    rm -r "store-$name"
+  done
+  up e f
+  listed new a d e
+  operator dex-lock reconfigure --yes
+  run -0 operator dex-lock status
+  [[ $output == *"3 of 3 lock servers reachable: a majority"* && $output != *"no vote"* && $output != *"not voting"* ]]
+  run -1 operator get-lock --owner other job 600
+}
+
+@test "a client completes a killed change although one old server hangs" {
+  up a b c d
+  listed conf a b c
+  get-lock --owner me job 600
+  delaying slowd d load
+  delaying slowb b load
+  listed new a slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
+  kill -KILL "${PID[change]}"
+  kill -STOP "${PID[c]}"
+  touch slow{b,d}.sock.resume
+  # Waiting for the hung server to time out would take longer than this.
+  dex-lock run --wait 11 other -- true
+  run -1 get-lock --owner other job 600
+}
+
+@test "a new member that hangs while it is loaded does not delay the others" {
+  up a b c d
+  listed conf a b c
+  get-lock --owner me job 600
+  delaying slowd d load
+  listed new a b slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowd.sock.delayed
+  dex-lock run other -- true
+  runs change
+  touch slowd.sock.resume
+  [ "$(status_of change)" = 0 ]
+  [ ! -s change.err ]
+}
+
+@test "reconfigure completes a killed change and says so, even while health checks write to the stores" {
+  up a b c d
+  listed conf a b c
+  get-lock --owner me job 600
+  for name in b d; do delaying "slow$name" "$name" load; done
+  listed new a slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowd.sock.delayed -a -e slowb.sock.delayed
+  kill -KILL "${PID[change]}"
+  touch slow{b,d}.sock.resume
+  beside probes sh -c 'while sleep 0.2; do for server; do dex-lock health "$server"; done; done' - "$(address b)" "$(address d)"
+  run -0 operator dex-lock reconfigure --yes
+  [[ $output == *"completed an interrupted change of servers (epoch 2, 1 locks)"* ]]
+  run -1 get-lock --owner other job 600
+}
+
+@test "a lock that is damaged on one server waits for a slow server's copy instead of being frozen" {
+  up a b c d
+  listed conf a b c
+  dex-lock run import -- dex-lock value import --set offset-1000
+  # This change gives every server a copy of the lock.
+  listed new a b c d
+  operator dex-lock reconfigure --yes
+  listed new a b c
+  operator dex-lock reconfigure --yes
+  kill "${PID[a]}"
+  status_of a
+  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
+  up a
+  delaying slowc c sealed
+  listed new a b slowc
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowc.sock.delayed
+  run -124 operator dex-lock run --wait 4 other -- true
+  touch slowc.sock.resume
+  [ "$(status_of change)" = 0 ]
+  run -1 grep frozen change.out change.err
+  [ "$(operator dex-lock value import)" = offset-1000 ]
+}
+
+@test "run --try gives up on a change that takes long" {
+  up a b c d
+  listed conf a b c
+  init-lock
+  for name in a b d; do delaying "slow$name" "$name" load; done
+  listed new slowa slowb slowd
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  for name in a b d; do eventually test -e "slow$name.sock.delayed"; done
+  kill -STOP "${PID[c]}"
+  PATIENCE=60 run -124 operator dex-lock run --try job -- touch ran
+  [[ $output == *"a change of the lock servers is in progress"* ]]
+  [ ! -e ran ]
+}

@@ -1,0 +1,37 @@
+# The commands that only read.
+bats_require_minimum_version 1.5.0
+load store.bash
+
+@test "status, list, show, check, history and doctor describe the locks" {
+  run -0 dex-lock status
+  [[ $output == *"no group yet"* ]]
+  [ "$(dex-lock list --json | json 'd["locks"]')" = '[]' ]
+  next_token A/free
+  token=$(next_token job)
+  start_holder holder job
+  run -0 dex-lock status --patience "$PATIENCE"
+  [[ $output == *"up, voting"*"${#SERVERS[@]} of ${#SERVERS[@]} lock servers reachable"* ]]
+  [ "$(dex-lock list --json | json '[(lock["name"], lock["held"]) for lock in d["locks"]]')" = \
+    '[["A/free", false], ["job", true]]' ]
+  run -0 dex-lock show job
+  [[ $output == *"held by"*"pid ${PID[holder]} "*"token $((token + 1))"* ]]
+  run -0 dex-lock check A/free --succeeded-within 26h
+  run -2 dex-lock check never-used --succeeded-within 26h
+  run -0 dex-lock show never-used
+  [[ $output == *": free"* ]]
+  run -0 --separate-stderr dex-lock history --json job
+  [ "$(json '" ".join("%(token)d %(how)s" % hold for hold in d["holds"])' <<<"$output")" = \
+    "$((token + 1)) holding $token released" ]
+  lacks history || [ "$(json '[[key for key in ("from_ms", "to_ms") if hold[key]] for hold in d["holds"]]' <<<"$output")" = \
+    '[["from_ms"], ["from_ms", "to_ms"]]' ]
+  run -0 --separate-stderr dex-lock doctor --json
+  [ "$(json 'd["fail"]' <<<"$output")" -eq 0 ]
+  [ "$(dex-lock list --json | json 'len(d["locks"])')" -eq 2 ]
+}
+
+@test "history keeps the newest holds of a busy lock" {
+  needs history
+  for _ in {1..25}; do last=$(dex-lock run job -- printenv DEXLOCK_TOKEN); done
+  run -0 dex-lock history --json job
+  [ "$(json '[hold["token"] for hold in d["holds"][:3]]' <<<"$output")" = "[$last, $((last - 1)), $((last - 2))]" ]
+}

@@ -1,0 +1,62 @@
+# Scheduled jobs. ../cli/schedule.bats has the details that do not depend on the store.
+bats_require_minimum_version 1.5.0
+load store.bash
+load ../lib/schedule.bash
+
+# bats test_tags=plain
+@test "a week of a scheduled job, with a missed run and a failed one" {
+  needs clock-tolerance
+  run -3 dex-lock check --all
+  [ "$(backup_at '01-05 03:06:40')" = 2037-01-05T02:07:00Z ]
+  [ -z "$(backup_at '01-05 03:11:00' 2>&1)" ]
+  run -0 backup_at '01-05 23:00:00'
+  [[ $output == 'dex-lock: skipped backup, because its run due Mon 03:07 CET (Europe/Berlin) has'* && ${#lines[@]} -eq 1 ]]
+  run -0 at_time '01-06 04:00:00' dex-lock check backup
+  run -2 at_time '01-06 04:08:00' dex-lock check backup
+  [ "$output" = 'CRITICAL - backup: due Tue 03:07 CET, not started; last succeeded Mon 03:06 CET' ]
+  run -1 backup_at '01-06 05:00:00' false
+  run -2 at_time '01-06 06:00:00' dex-lock check --all
+  [[ $output == 'CRITICAL - late: backup (due Tue 03:07 CET, failed on '*' with exit status 1;'* ]]
+  at_time '01-06 06:00:00' dex-lock metrics | grep -x 'dexlock_job_deadline_time_seconds{lock="backup"} 2114824020'
+  at_time '01-09 09:00:00' dex-lock run backup -- true
+  run -0 at_time '01-11 23:00:00' dex-lock check --all --warnings --json
+  [ "$(json '" ".join(one["verdict"] for one in d["jobs"][0]["schedule"]["verdicts"])' <<<"$output")" = \
+    'succeeded not_started not_started failed succeeded' ]
+
+  dex-lock prune --yes --idle 0
+  dex-lock show backup | grep -F "schedule: $WEEKDAYS"
+  run -0 dex-lock once backup --reset
+  [[ $output == *"forgot 1 finished job and the schedule '$WEEKDAYS'" ]]
+  run -3 dex-lock check backup
+}
+
+@test "a scheduled job is late until it succeeds, and prune keeps its schedule" {
+  dex-lock once other --schedule @yearly
+  run -1 dex-lock run --schedule @yearly backup -- false
+  run -2 dex-lock check --all --grace 0
+  dex-lock run --schedule @yearly backup -- true
+  dex-lock run --schedule @yearly backup -- false
+  dex-lock prune --yes --idle 0
+  dex-lock check --all --grace 0
+}
+
+@test "hosts that start together run a due job once" {
+  for name in a b c d; do
+    on_host "$name" beside "$name" dex-lock run --schedule @yearly report -- sh -c 'echo "$DEXLOCK_DUE" >>runs'
+  done
+  for name in a b c d; do ends_with 0 "$name"; done
+  [[ $(<runs) =~ ^[0-9]{4}-[0-9:T-]+Z$ ]]
+  on_new_host dex-lock check report --grace 0
+}
+
+@test "migrate moves a schedule and its finished run in both directions" {
+  mkdir other
+  echo "dir:$PLACE/other/store" >other/lock_servers
+  dex-lock run --schedule @yearly --grace 2h report -- true
+  on_new_host dex-lock migrate --to other report
+  DEXLOCK_CONF=$PLACE/other on_new_host dex-lock run --schedule @yearly --grace 2h report -- false
+  on_new_host dex-lock migrate --from other --to conf report
+  on_new_host dex-lock show report | grep 'schedule: .*@yearly, grace period 2 h'
+  on_new_host dex-lock run --schedule @yearly --grace 2h report -- false
+  on_new_host dex-lock check --all
+}

@@ -1,0 +1,156 @@
+# Hosts whose files remote_path are written differently use one store on each server, or none.
+# A host with an older version of dex-lock is one with a remote_path that means the directory that version would take.
+bats_require_minimum_version 1.5.0
+
+setup() {
+  load ../../lib/ssh_locks.bash
+  locks_setup
+}
+
+teardown() {
+  locks_teardown
+}
+
+# with_path TEXT HOST CMD...: on that host, whose remote_path is TEXT without a newline.
+with_path() {
+  local text=$1 host=$2
+  shift 2
+  cp -r "$DEXLOCK_CONF" "$BATS_TEST_TMPDIR/conf.$host.new"
+  printf %s "$text" >"$BATS_TEST_TMPDIR/conf.$host.new/remote_path"
+  rm -rf "$BATS_TEST_TMPDIR/conf.$host"
+  mv "$BATS_TEST_TMPDIR/conf.$host.new" "$BATS_TEST_TMPDIR/conf.$host"
+  DEXLOCK_CONF=$BATS_TEST_TMPDIR/conf.$host on_host "$host" within 60 "$@"
+}
+
+# refused TEXT...: the latest run ended with 78 and one message that has each TEXT.
+refused() {
+  [ "$status" = 78 ]
+  [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ] # a message continues on indented lines
+  local text
+  for text; do
+    [[ $stderr == *"$text"* ]]
+  done
+}
+
+@test "remote_path with a byte-order mark, in quotes, with a comment, with \$HOME: the directory that is meant" {
+  get-lock x
+  local text
+  for text in $'\xef\xbb\xbflocks\r\n' '"locks"' 'locks # the place' "'~/locks' # ours"; do
+    run -1 with_path "$text" other get-lock x
+  done
+  # shellcheck disable=SC2016
+  run -1 with_path '$HOME/locks' other get-lock x
+}
+
+@test "remote_path with slashes in its comment, on lock servers that are new" {
+  with_path 'new # see https://example.org/locks' one get-lock x
+  run -1 with_path 'new' two get-lock x
+}
+
+@test "remote_path that no lock server can have" {
+  run --separate-stderr with_path 'remote_path=/srv/locks' other get-lock x
+  refused "remote_path=/srv/locks" "write only the directory"
+  run --separate-stderr with_path 'C:\locks' other get-lock x
+  refused "a Windows path"
+  printf '/\0s\0r\0v\0' >"$DEXLOCK_CONF/remote_path"
+  run --separate-stderr within 60 get-lock x
+  refused "remote_path" "is saved as UTF-16; save it as UTF-8"
+}
+
+@test "a store that older versions made elsewhere: both places are named, nobody else gets its locks, and they can be moved" {
+  with_path './"locks"' old get-lock x 60
+  run --separate-stderr with_path '"locks"' new get-lock x
+  refused "refers to './locks'" "read it as './\"locks\"'. Older clients may still be using the store there" "older versions"
+  run --separate-stderr with_path 'locks' right get-lock x
+  refused "refers to './locks'" "read it as './\"locks\"'. Older clients may still be using the store there" "older versions"
+
+  remedy=${stderr#*\`}
+  for server in 1 2 3; do
+    (cd "$(server_home "$server")" && eval "${remedy%%\`*}")
+  done
+  run -1 with_path '"locks"' new get-lock x
+  run -1 with_path 'locks' right get-lock x
+  with_path 'locks' old get-lock x 60
+  run -78 with_path './"locks"' older get-lock x
+}
+
+@test "where the right directory is in use, older versions cannot make a store beside it" {
+  with_path $'\xef\xbb\xbflocks' new get-lock x
+  run --separate-stderr with_path $'"./\xef\xbb\xbflocks"' old get-lock x
+  refused "File exists"
+  run -1 with_path 'locks' right get-lock x
+}
+
+@test "stores in both directories: neither is used until one is removed" {
+  get-lock x
+  with_path '"locks # the place"' old get-lock x
+  run --separate-stderr with_path 'locks # the place' new get-lock x
+  refused "'./locks'" "'./locks # the place'" "stop all jobs that use the locks"
+  for server in 1 2 3; do
+    rm -r "$(server_home "$server")/locks # the place"
+  done
+  run -1 with_path 'locks # the place' new get-lock x
+}
+
+# told_once DIRECTORY CMD...: says that the locks in DIRECTORY are not those of before; then never again.
+told_once() {
+  local directory=$1
+  shift
+  run -0 --separate-stderr with_path "$directory" one "$@"
+  [ "$(grep -c 'a different set of locks' <<<"$stderr")" = 1 ]
+  [[ $stderr == *"now uses $directory instead of "* ]]
+  run -0 --separate-stderr with_path "$directory" one "$@"
+  [[ $stderr != *"a different set of locks"* ]]
+}
+
+@test "remote_path is changed on one host: it says that others can hold the same lock, once" {
+  with_path locks one get-lock x
+  told_once changed dex-lock run x -- true
+  told_once again get-lock x
+  told_once third init-lock x
+  run -0 --separate-stderr with_path ./locks/ one get-lock another
+  [[ $stderr != *"a different set of locks"* ]]
+}
+
+# all_log_in_to COMMAND: each server's login script runs this command.
+all_log_in_to() {
+  for server in 1 2 3; do
+    mkdir -p "$(server_home "$server")/app"
+    server_profile "$server" <<<"$1"
+  done
+}
+
+@test "a cd in a login script does not give a new host other locks" {
+  get-lock x 300
+  all_log_in_to 'cd app'
+  run -1 --separate-stderr on_host new get-lock x
+  [ -z "$stderr" ]
+  [ "$(server_home 1)/app/locks" -ef "$(server_home 1)/locks" ]
+}
+
+@test "a cd does not change the store of a server that has dex-lock, even behind a forced command" {
+  all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH"
+  get-lock x 300
+  all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH; cd app"
+  run -1 --separate-stderr on_host new get-lock x
+  [ -z "$stderr" ]
+
+  local home
+  home=$(server_home 1)
+  mkdir "$home/other" "$home/second"
+  run -0 env -C "$home/other" HOME="$home" dex-lock acceptor --stdio locks </dev/null
+  [[ $output == *" lmdb inc=$(<"$home/locks/incarnation") "* ]]
+  DEXLOCK_SERVERS=dir:$home/second/locks on_host second init-lock
+  run -1 env -C "$home/second" HOME="$home" dex-lock acceptor --stdio locks </dev/null
+  [[ $output == *"there are two stores"* ]]
+}
+
+@test "an empty native store does not hide the one that a removed cd had selected" {
+  for server in 1 2 3; do
+    dex-lock acceptor --stdio "$(server_home "$server")/locks" </dev/null
+  done
+  all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH"
+  with_path app/locks old get-lock x 300
+  run --separate-stderr on_host new get-lock x
+  refused "may have put the locks in $(server_home 1)/app/locks"
+}
