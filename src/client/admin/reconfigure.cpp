@@ -185,7 +185,8 @@ class MemberChange final : public Reconfiguration {
     }
     const StoreWording store = store_wording(context_.config);
     if (!store.member_advice.empty()) {
-      return fail(Errc::bad_config, fmt::format("reconfigure cannot change the members of {}; {}",
+      return fail(Errc::bad_config, fmt::format("reconfigure cannot change the members of {}; {} | "
+                                                "to move locks there or away, run dex-lock migrate",
                                                 store.description, store.member_advice));
     }
     if (!all_servers(context_.config, &Capabilities::changes_members)) {

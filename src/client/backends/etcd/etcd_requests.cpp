@@ -64,8 +64,10 @@ std::shared_ptr<EtcdMemory> EtcdRequests::memory_of(const std::string& name) {
 
 void EtcdRequests::ask(const Where& where, const std::string& name, Request request,
                        Link::ReplyHandler handler, std::int64_t told_from) {
+  bool first_ticket = false;
   if (const auto* post = std::get_if<Post>(&request); post != nullptr && !post->remove) {
     on_queued(name);
+    first_ticket = ticket_leases_.empty() && behind_ticket_.try_emplace(name).second;
   }
   const auto client = client_in_order(request);
   const std::string line = client ? name + '#' + client->text : "";
@@ -83,7 +85,8 @@ void EtcdRequests::ask(const Where& where, const std::string& name, Request requ
                                   .handler = std::move(handler),
                                   .until = runtime_.steady_now() + kEtcdAskLimit,
                                   .line = line,
-                                  .first_beat = first_beat});
+                                  .first_beat = first_beat,
+                                  .first_ticket = first_ticket});
   if (beats) {
     if (!beats_.empty()) {
       // with those that are about to go
@@ -101,6 +104,9 @@ void EtcdRequests::ask(const Where& where, const std::string& name, Request requ
     if (waiting.size() > 1) {
       return;
     }
+  } else if (const auto at = behind_ticket_.find(name); at != behind_ticket_.end()) {
+    at->second.push_back(work);
+    return;
   }
   post([this, work] { start(work); });
 }
@@ -231,6 +237,12 @@ void EtcdRequests::finish(const WorkPtr& work, Reply reply) {
       in_order_.erase(at);
     } else {
       post([this, next = at->second.front()] { start(next); });
+    }
+  }
+  if (work->first_ticket) {
+    const auto behind = behind_ticket_.extract(work->acceptor.keys().name);
+    for (const WorkPtr& next : behind.mapped()) {
+      post([this, next] { start(next); });
     }
   }
   work->handler(std::move(reply));

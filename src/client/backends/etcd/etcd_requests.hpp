@@ -77,8 +77,9 @@ class EtcdRequests {
     EtcdAcceptor acceptor;
     Link::ReplyHandler handler;
     SteadyTime until;
-    std::string line = {};    // of in_order_: the next one may follow
-    bool first_beat = false;  // of a lock that was handed over
+    std::string line = {};      // of in_order_: the next one may follow
+    bool first_beat = false;    // of a lock that was handed over
+    bool first_ticket = false;  // See behind_ticket_.
     std::int64_t ticket_lease = 0;
   };
   // For tickets that need so many seconds. It has twice as many when it is made.
@@ -119,6 +120,9 @@ class EtcdRequests {
   std::vector<WorkPtr> beats_;  // asked for at this moment
   // By lock and client, see client_in_order(). The first is under way.
   std::map<std::string, std::deque<WorkPtr>> in_order_;
+  // A program's first ticket needs a lease, so a later read would be answered sooner, and a refused
+  // get-lock would exit without a place in the queue. These requests for each lock wait for it.
+  std::map<std::string, std::vector<WorkPtr>> behind_ticket_;
   Alive alive_;  // last: it ends first
 };
 

@@ -1,5 +1,5 @@
 # Adapts store.sh to ESXi, HP-UX and Cygwin.  It is sent after locate.sh, in the same way, so a blank must be able to
-# replace every newline.  None of this has run on those systems, only on the stand-ins in tests/systems.
+# replace every newline.  None of this has run on those systems, only on the stand-ins in tests/platforms/stand-ins.
 
 # shellcheck disable=SC2034,SC2154,SC2317  # store.sh has these variables, and calls these functions.
 
