@@ -1,5 +1,5 @@
 # Jobs that agree with each other: once for a key, the newest wins, a line that does not grow, and a holder that hears
-# that somebody else wants the lock. On native servers; ../stores/jobs.bats has the others.
+# that somebody else wants the lock. On native servers; ../stores/jobs.bats runs on every kind of store.
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash

@@ -1,4 +1,4 @@
-# The shell client's rules, with gateways whose calls the test can lose or delay. shell_client_ssh.bats uses real SSH.
+# The shell client's rules, with gateways whose calls the test can lose or delay. ssh.bats uses real SSH.
 bats_require_minimum_version 1.5.0
 load ../../lib/place.bash
 load ../../lib/served.bash
