@@ -20,7 +20,7 @@ from zoneinfo import ZoneInfo
 
 from croniter import croniter
 
-AT_TIME = os.path.join(os.path.dirname(__file__), "at-time")
+AT_TIME = os.path.join(os.path.dirname(__file__), "../lib/at-time")
 MINUTE = timedelta(minutes=1)
 LIMITS = [(0, 59), (0, 23), (1, 31), (1, 12), (0, 6)]
 NAMES = {3: ". jan feb mar apr may jun jul aug sep oct nov dec".split(), 4: "sun mon tue wed thu fri sat".split()}

@@ -11,6 +11,10 @@ load store.bash
   start_holder holder job
   run -0 dex-lock status --patience "$PATIENCE"
   [[ $output == *"up, voting"*"${#SERVERS[@]} of ${#SERVERS[@]} lock servers reachable"* ]]
+  case $KIND in
+    ssh) [[ $output == *"files store"* && $output != *"lmdb store"* ]] ;;
+    ssh-dex-lock) [[ $output == *"lmdb store"* && $output != *"files store"* ]] ;;
+  esac
   [ "$(dex-lock list --json | json '[(lock["name"], lock["held"]) for lock in d["locks"]]')" = \
     '[["A/free", false], ["job", true]]' ]
   run -0 dex-lock show job

@@ -323,7 +323,7 @@ check() {
   EVENT=$1
   shift
   if [ -n "${TEST_OPTION_PAIRS-}" ]; then
-    [ -s "$table" ] || all_rows >"$table"
+    [ -s "$table" ] || all_rows | grep -E -- "$TEST_OPTION_PAIRS" >"$table"
     mapfile -t rows <"$table"
     set -- "${rows[@]}"
   fi

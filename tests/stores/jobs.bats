@@ -3,7 +3,7 @@ bats_require_minimum_version 1.5.0
 load store.bash
 load ../lib/kept_state.bash
 
-@test "a job runs once, answers a request, and makes way for a newer one" {
+@test "a job runs once, answers a request, and yields to a newer one" {
   run -7 on_new_host dex-lock run --once v1 job -- sh -c 'exit 7'
   [ "$(on_new_host dex-lock run --once v1 job -- echo ran)" = ran ]
   run -0 --separate-stderr on_new_host dex-lock run --once v1 job -- echo ran

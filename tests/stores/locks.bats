@@ -4,7 +4,7 @@ load store.bash
 
 @test "tokens increase, and holders exclude each other" {
   check_tokens
-  lacks token-counter || [ "$(next_token Job)" -eq 1 ]
+  lacks token-counter || [ "$(next_token Job) $(next_token db/main_1)" = '1 2' ]
 }
 
 @test "get-lock renews its lease, and release-lock frees the lock" {
@@ -46,6 +46,9 @@ load store.bash
   text=$(printf %02048d 7)
   dex-lock run import -- dex-lock value import --set "$text"
   [ "$(on_new_host dex-lock value import)" = "$text" ]
+  get-lock --owner me import 200
+  dex-lock value --owner me import --set 'version 1'
+  [ "$(on_new_host dex-lock value import)" = 'version 1' ]
 }
 
 @test "a freeze keeps out new holders until it is lifted" {
@@ -75,7 +78,7 @@ load store.bash
   [ "$(dex-lock history --json job | json 'd["holds"][-1]["how"]')" = broken ]
 }
 
-@test "a holder that releases a broken lock is told so once" {
+@test "a holder that releases a broken lock gets one error" {
   run -0 within "$PATIENCE" python3 -c '
 import subprocess, dexlock
 try:
@@ -107,16 +110,25 @@ has_sent_heartbeat() {
   lacks history || [ "$(dex-lock history --json job | json 'd["holds"][1]["how"]')" = expired ]
 }
 
-# Time has to pass here without any client watching the holder.
+# Holds a new lock for longer than its timeout, while no client watches. Fails if a busy machine made the lease expire.
+outlives_its_timeout() {
+  LOCK=job-$((++attempts))
+  start_holder "$LOCK" --no-cgroup --timeout 3 --stop-timeout 0 "$LOCK" || return
+  sleep 4
+  run --separate-stderr next_token --try "$LOCK"
+  runs "$LOCK"
+}
+
 @test "the first try takes over from a holder that died long ago, and leaves a live holder alone" {
-  start_holder worker --no-cgroup --timeout 3 --stop-timeout 0 job
-  eventually has_sent_heartbeat job
-  sleep 4
-  run -124 --separate-stderr next_token --try job
-  [ "${#stderr_lines[@]}" -eq 1 ]
-  kill -KILL -- "-${PID[worker]}"
-  sleep 4
-  [ "$(next_token --try job)" -gt "$(<worker.out)" ]
+  eventually outlives_its_timeout
+  [ "$status ${#stderr_lines[@]}" = '124 1' ]
+  kill -KILL -- "-${PID[$LOCK]}"
+  on_host script get-lock --owner dead dead-script 3
+  on_host script get-lock --owner live live-script 200
+  sleep 5 # Plain files give their age in whole seconds.
+  [ "$(next_token --try "$LOCK")" -gt "$(<"$LOCK.out")" ]
+  next_token --try dead-script
+  run -124 next_token --try live-script
 }
 
 @test "prune removes unused locks, and tokens keep increasing" {

@@ -100,6 +100,7 @@ trip_move() { # DIRECTORY ARGUMENT...
   sort --check --numeric-sort --unique pruned.tokens
 }
 
+# bats test_tags=etcd
 @test "a store that replicates itself refuses reconfigure and further servers" {
   needs own-replication
   local list entry token

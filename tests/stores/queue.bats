@@ -21,6 +21,7 @@ load store.bash
   [ "$(xargs <order)" = '1 2 3' ]
 }
 
+# bats test_tags=etcd
 @test "a get-lock loop has a place in the queue from its second call" {
   needs queue
   start_holder first --fifo job

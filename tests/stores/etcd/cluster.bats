@@ -15,7 +15,7 @@ within() {
   timeout --kill-after=5 "$@"
 }
 
-@test "a lock is one key, which status, prune and a reservation treat as documented" {
+@test "prune deletes every key of a lock, and the key of a reserved lock does not expire" {
   token=$(dex-lock run old -- printenv DEXLOCK_TOKEN)
   [[ $(ctl get --print-value-only /dex-lock/v1/lock/old) == *"n=$token"* ]]
   run -0 dex-lock status
@@ -27,7 +27,7 @@ within() {
 }
 
 @test "a takeover removes the heartbeats of the dead holder" {
-  dex-lock run --no-cgroup --timeout 3 job -- sleep 600 3>&- &
+  dex-lock run --no-cgroup --timeout 8 job -- sleep 100 3>&- &
   holder=$!
   eventually 60 eval 'dex-lock list --json job | grep -q "\"heartbeat\": *[1-9]"'
   kill -KILL "$holder"

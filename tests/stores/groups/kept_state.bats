@@ -65,7 +65,7 @@ reconfigure_to() { # NAME...
 }
 
 # bats test_tags=long
-@test "a group of plain SSH servers keeps them when it grows" {
+@test "a group of plain SSH servers keeps a reservation, a freeze and an outcome when it grows" {
   plain_ssh_servers 3
   check_kept_through reconfigure_to s1 s2 s3
 }
