@@ -188,7 +188,10 @@ foreach(kind ${store_kinds})
   set_tests_properties(scenarios.${kind} PROPERTIES
     LABELS scenarios TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}" COST 990)
   if(NOT DEXLOCK_SANITIZE)
-    long_test(options.${kind} options-${kind} 5400 ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind} --option-pairs)
+    # The two halves of the table can run side by side.
+    set(table options-${kind} 5400 ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind})
+    long_test(options.${kind}.holders ${table} "holder" --option-pairs)
+    long_test(options.${kind}.others ${table} "^(?!.*holder)" --option-pairs)
   endif()
 endforeach()
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
