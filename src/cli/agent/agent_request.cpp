@@ -125,7 +125,7 @@ JobOptions job_in(RequestKeys& keys) {
     keys.note("once", "must not be empty");
   }
   return {.once = once.value_or(""),
-          .waiting_max = waiting_max ? std::optional<std::size_t>(*waiting_max) : std::nullopt,
+          .waiting_max = waiting_max,
           .replace = keys.flag("replace"),
           .replaceable = keys.flag("replaceable"),
           .order = keys.number("order", std::numeric_limits<std::uint64_t>::max()),

@@ -93,8 +93,7 @@ std::vector<HoldStatus> merged_holds(const std::vector<std::vector<PastHold>>& k
     if (merged.back().outcome) {
       merged.back().how = hold_word(HoldState::released);  // Only a release stores an outcome.
     }
-    const bool held = std::ranges::any_of(
-        lock.holders, [&](const HolderStatus& holder) { return holder.token == token; });
+    const bool held = std::ranges::count(lock.holders, token, &HolderStatus::token) > 0;
     if (!held && merged.back().how == hold_word(HoldState::holding)) {
       merged.back().how = hold_word(HoldState::ended);  // the record does not list it any more
     }

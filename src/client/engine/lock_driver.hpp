@@ -58,7 +58,7 @@ class LockDriver final : private GroupFollower {
   void release();
   void finish();  // as Session::finish()
   void hand_over(std::optional<ClientId> heir) {
-    carry_out(session_.hand_over(std::move(heir), input_time()));
+    carry_out(session_.hand_over(heir, input_time()));
   }
   void view() { carry_out(session_.view(input_time())); }
   void amend(Amendment amendment) { carry_out(session_.amend(std::move(amendment), input_time())); }

@@ -27,7 +27,7 @@ MemberSearch::MemberSearch(const ServerList& servers, const ChangeCompletion& co
                            std::function<void()> on_settled)
     : servers_(servers),
       completion_(completion),
-      listed_(listed.empty() ? servers.config().servers : std::move(listed)),
+      listed_(listed.empty() ? servers.config().servers : listed),
       known_epoch_(known_epoch),
       // A list that this host has saved may name one member twice, which the user cannot correct.
       has_replaced_addresses_(listed_ != servers.config().servers),

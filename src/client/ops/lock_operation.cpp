@@ -138,7 +138,7 @@ void LockOperation::later(Runtime::Task task) { runtime().post(alive_.only(std::
 LockDriver& LockOperation::drive(Claim claim, Terms terms, Nanoseconds step, std::string who,
                                  const OwnerState& state, std::string reservation_key) {
   return drive({.name = name_,
-                .setup = {.claim = std::move(claim),
+                .setup = {.claim = claim,
                           .terms = terms,
                           .who = std::move(who),
                           .queues = true,

@@ -88,7 +88,7 @@ std::string reserved_text(const Record& record, const std::optional<Sharing>& as
 
 Claim claim_of(ClientId client, const Sharing& sharing) {
   const bool counted = sharing.mode == Sharing::Mode::permits;
-  return Claim{.client = std::move(client),
+  return Claim{.client = client,
                .mode = mode_of(sharing.mode),
                .weight = counted ? sharing.permits : 1,
                .capacity = counted ? sharing.of : 1};

@@ -31,7 +31,7 @@ void PauseMeter::plan(nanoseconds now, nanoseconds wake_at) {
 std::string PauseMeter::explain_loss(const std::string& loss, nanoseconds now,
                                      nanoseconds renewed_at, nanoseconds timeout) {
   measure(now);
-  const std::string reason = loss.empty() ? std::string(kUnconfirmedLease) : loss;
+  std::string reason = loss.empty() ? std::string(kUnconfirmedLease) : loss;
   // A pause that is shorter than one renewal period costs at most one of several renewals.
   if (!reason.starts_with("no majority") || pause_ended_at_ <= renewed_at || pause_ < timeout / 5) {
     return reason;

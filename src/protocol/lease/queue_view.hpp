@@ -32,7 +32,7 @@ class QueueView {
  public:
   // `me`: the client whose view it is, which is none of the others.
   explicit QueueView(std::size_t servers, ClientId me = {})
-      : me_(std::move(me)), lists_(servers), looked_(servers) {}
+      : me_(me), lists_(servers), looked_(servers) {}
 
   // Server `server` showed `tickets`, received at `now`.
   void saw(std::size_t server, const std::vector<Ticket>& tickets, Instant now,

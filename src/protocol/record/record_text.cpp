@@ -175,11 +175,8 @@ std::optional<Plea> parse_plea(std::string_view text) {
   if (!is_id_text(op.text) || !token || !who || !message || !answer || !later) {
     return std::nullopt;
   }
-  Plea plea{.op = std::move(op),
-            .token = FencingToken{*token},
-            .who = *who,
-            .message = *message,
-            .answer = *answer};
+  Plea plea{
+      .op = op, .token = FencingToken{*token}, .who = *who, .message = *message, .answer = *answer};
   set_extra_texts(plea, *later);
   return plea;
 }

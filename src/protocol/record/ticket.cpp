@@ -102,7 +102,7 @@ std::optional<Ticket> parse_ticket(std::string_view text) {
     return std::nullopt;
   }
   return Ticket{.number = *number,
-                .claim = {std::move(client), *mode, *weight, *capacity},
+                .claim = {client, *mode, *weight, *capacity},
                 .terms = *terms,
                 .refresh = *refresh,
                 .ttl = *ttl,

@@ -25,7 +25,7 @@ class Acquiring {
  public:
   // `op` names the grant. If `all_up` is false, a server is down, so a fast ballot would fail.
   Acquiring(Patience patience, OpId op, bool all_up, Instant now)
-      : waiter_(patience), began_(now), op_(std::move(op)), may_try_fast_(all_up) {}
+      : waiter_(patience), began_(now), op_(op), may_try_fast_(all_up) {}
 
   [[nodiscard]] NextStep begin(SessionStep& step, Attempts& attempts, Contender& contender,
                                GrantHistory& history);

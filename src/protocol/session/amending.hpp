@@ -17,7 +17,7 @@ namespace dexlock::phases {
 
 class Amending {
  public:
-  Amending(Amendment amendment, OpId op) : amendment_(std::move(amendment)), op_(std::move(op)) {}
+  Amending(Amendment amendment, OpId op) : amendment_(std::move(amendment)), op_(op) {}
 
   [[nodiscard]] NextStep attempt(Instant now, const Contender& contender,
                                  const GrantHistory& history) const;

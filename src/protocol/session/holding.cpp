@@ -252,7 +252,7 @@ NextStep Holding::hand_over(SessionStep& step, Attempts& attempts, const Contend
   const auto named = std::ranges::find_if(
       waiting, [&](const Ticket& one) { return one.claim.client == successor; });
   const bool is_far_back = named != waiting.end() && named->ttl == kTicketOfSleeper;
-  task_ = PendingHandover{std::move(successor), attempts.draw_op(),
+  task_ = PendingHandover{successor, attempts.draw_op(),
                           is_far_back ? std::optional(*named) : std::nullopt};
   attempts.reset_backoff();
   return attempt(step, attempts, contender, history);

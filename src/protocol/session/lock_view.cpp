@@ -20,7 +20,7 @@ constexpr std::size_t kObserversMax = 2 * kHoldersMax;
 
 LockView::LockView(std::size_t servers, Epoch epoch, ClientId me, std::uint32_t drift_ppm)
     : epoch_(epoch),
-      me_(std::move(me)),
+      me_(me),
       drift_ppm_(drift_ppm),
       states_(servers),
       earliest_sights_(servers),

@@ -18,7 +18,7 @@ inline ReleaseSpec release_spec(const Contender& contender, const GrantHistory& 
   return ReleaseSpec{.client = contender.id(),
                      .token = std::nullopt,
                      .epoch = setup.epoch,
-                     .op = std::move(op),
+                     .op = op,
                      .waiting = {},
                      .holders_max = setup.holders_max,
                      .keep_unfenced = setup.fences,

@@ -30,7 +30,7 @@ class ReleaseEvidence {
   explicit ReleaseEvidence(FencingToken token) : token_(token) {}
 
   // The next proposal has this name if it removes the holder.
-  void expect(OpId removal) { removal_ = std::move(removal); }
+  void expect(OpId removal) { removal_ = removal; }
   void on_proposed(AttemptId attempt, const Record& value, std::size_t servers);
   void on_reply(std::size_t server, AttemptId attempt, const Answer& answer);
 

@@ -220,7 +220,7 @@ NextStep Releasing::propose(Instant now, Attempts& attempts, const Contender& co
                                     contender.place().departed(now));
   }
   if (evidence_) {
-    evidence_->expect(std::move(op));
+    evidence_->expect(op);
   }
   return Propose{std::move(operation), plan.promise};
 }

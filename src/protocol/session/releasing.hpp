@@ -29,7 +29,7 @@ class Releasing {
   // The client had a valid lease for `held` until now.
   explicit Releasing(FencingToken held) : evidence_(std::in_place, held) {}
   // The proposal of a handover is in progress. If its outcome is unknown, a release follows.
-  explicit Releasing(OpId handover) : handover_(std::move(handover)) {}
+  explicit Releasing(OpId handover) : handover_(handover) {}
 
   // Replaces any attempt in progress. `far_back_at` is the position of a waiter that is too far
   // back to be handed the lock.

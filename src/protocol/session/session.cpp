@@ -121,7 +121,7 @@ SessionOutput Session::hand_over(std::optional<ClientId> successor, Instant now)
   INVARIANT(is_at_rest());
   SessionStep step{now};
   if (auto* holder = holding()) {  // Otherwise, Lost has already been reported.
-    carry_out(step, holder->hand_over(step, attempts_, contender_, history_, std::move(successor)));
+    carry_out(step, holder->hand_over(step, attempts_, contender_, history_, successor));
   }
   return std::move(step.output);
 }

@@ -83,8 +83,8 @@ bool note_brief_beat(const ListedBeat& beat, std::string_view durable, std::stri
     return false;
   }
   next.clear();
-  append(next, std::string_view(soft.data(), last.data()), std::max(*known, beat.beat), ';',
-         behind);
+  append(next, soft.substr(0, static_cast<std::size_t>(last.data() - soft.data())),
+         std::max(*known, beat.beat), ';', behind);
   return true;
 }
 

@@ -46,7 +46,7 @@ std::optional<Group> parse_proposed(std::string_view text) {
   if (!group || !epoch || !members) {
     return std::nullopt;
   }
-  return Group{.id = std::move(*group), .epoch = *epoch, .members = std::move(*members)};
+  return Group{.id = *group, .epoch = *epoch, .members = std::move(*members)};
 }
 
 // What is told in a later epoch only.

@@ -195,7 +195,7 @@ std::optional<Claim> parse_claim(std::string_view text) {
   if (!client || !mode || !weight || !capacity) {
     return std::nullopt;
   }
-  return Claim{{std::move(*client)}, *mode, *weight, *capacity};
+  return Claim{{*client}, *mode, *weight, *capacity};
 }
 
 std::optional<std::vector<BootId>> parse_boots(std::string_view text) {
@@ -266,7 +266,7 @@ Request read_post(LineFields& fields) {
 
 Request read_fast(LineFields& fields) {
   OpId op{fields.next("operation", parse_id)};
-  return Fast{fields.next("ticket", parse_ticket), std::move(op)};
+  return Fast{fields.next("ticket", parse_ticket), op};
 }
 
 struct KeyVerb {

@@ -22,7 +22,7 @@ bool EtcdCalls::is_past(SteadyTime until) const {
 
 void EtcdCalls::leave(std::size_t endpoint) {
   if (endpoint_ == endpoint) {
-    endpoint_ = (endpoint_ + 1) % options_.endpoints;
+    endpoint_ = endpoint_ + 1 < options_.endpoints ? endpoint_ + 1 : 0;
     on_left(endpoint);
   }
 }
