@@ -1,4 +1,5 @@
 # The servers on which the scenarios run. TEST_STORE names their kind, which is a program in ../servers.
+# shellcheck disable=SC2034  # store.bash and setup_suite.bash use SERVERS.
 
 KIND=${TEST_STORE:-directory}
 case $KIND in
