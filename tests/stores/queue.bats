@@ -65,7 +65,5 @@ load store.bash
 # bats test_tags=long,plain
 @test "a queue that is longer than the store can keep serves every waiter that stays" {
   needs queue
-  length=1600
-  [ "$KIND" != etcd ] || length=1100 # Each request reads all tickets, so 1,600 waiters overload two cores.
-  "$BATS_TEST_DIRNAME/long-queue" "$length"
+  "$BATS_TEST_DIRNAME/long-queue" 1600
 }
