@@ -332,7 +332,8 @@ has_standby() {
 }
 
 @test "the errors of a server that speaks German are recognized" {
-  compgen -G '/usr/share/locale/de/LC_MESSAGES/postgres-*.mo' >/dev/null || skip "PostgreSQL has no translations"
+  compgen -G "$(dirname "${TEST_POSTGRESQL:-/usr/bin}")/share/locale/de/LC_MESSAGES/postgres-*.mo" >/dev/null ||
+    skip "PostgreSQL has no translations"
   next_token job
   sql -c "CREATE ROLE guarded LOGIN PASSWORD 'right'" -c 'CREATE ROLE limited LOGIN CONNECTION LIMIT 0'
   # Only the name of the locale selects the language.
