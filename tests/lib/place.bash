@@ -171,13 +171,7 @@ tries_until_held() {
 
 # Takes what every writer of the store takes before it writes.
 freeze_store() {
-  beside freezer python3 -S -c '
-import fcntl, sys, time
-turn = open(sys.argv[1], "r+b")
-fcntl.lockf(turn, fcntl.LOCK_EX)
-fcntl.flock(turn, fcntl.LOCK_EX)  # The POSIX build uses this kind.
-print("frozen", flush=True)
-time.sleep(3600)' "$1/turn"
+  beside freezer "${BASH_SOURCE[0]%/*}/freeze-store" "$1"
   eventually grep -qx frozen "$PLACE/freezer.out"
 }
 

@@ -83,7 +83,7 @@ renewed_since() {
   [ -n "$now" ] && [ "$now" != "$2" ]
 }
 
-@test "who holds a lock goes on when authentication is switched on, and when a user is added" {
+@test "a holder keeps its lock when authentication is enabled, and when a user is added" {
   command -v openssl >/dev/null || skip "openssl is not installed"
   cd "$BATS_TEST_TMPDIR"
   openssl genrsa -out jwt.key 2048 2>/dev/null
