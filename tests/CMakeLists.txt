@@ -176,7 +176,7 @@ foreach(file ${node_tests})
     LABELS cli TIMEOUT 600 SKIP_RETURN_CODE 77 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endforeach()
 foreach(folder cli/shell_client stores/groups stores/ssh stores/etcd stores/postgresql stores/kubernetes stores/s3
-        failover failover/back_to_work released servers platforms)
+        failover failover/back_to_work released servers platforms guide)
   bats_tests(${folder} 1200)
 endforeach()
 # With DEXLOCK_LONG, these include their large cases.

@@ -90,14 +90,6 @@ END
   run -1 grep -E '^Exec.*--for' "$TOP/examples/systemd/rolling-reboot.service"
 }
 
-@test "staging by hand: the commands print what the page shows" {
-  recipe 'by hand' >page
-  run "$BATS_TEST_DIRNAME/follow-page" page "$PATIENCE"
-  echo "$output"
-  [ "$output" = "4 commands" ]
-  dex-lock run --try staging -- true
-}
-
 @test "warning status: the warning is recorded as a success, and other statuses stay failures" {
   write_script rsync <<<'exit "$STATUS"'
   STATUS=23 run -23 sh -c "$(recipe_block warning 1)"
