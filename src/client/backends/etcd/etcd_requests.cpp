@@ -111,6 +111,31 @@ void EtcdRequests::ask(const Where& where, const std::string& name, Request requ
   post([this, work] { start(work); });
 }
 
+void EtcdRequests::start(const WorkPtr& work) {
+  EtcdAcceptor::Output output = work->acceptor.start();
+  if (output.can_share) {
+    const auto [behind, is_first] = behind_read_.try_emplace(work->acceptor.keys().name);
+    if (!is_first) {
+      behind->second.push_back(work);
+      return;
+    }
+    work->shares_read = true;
+  }
+  advance(work, std::move(output));
+}
+
+// After a failure, each request reads for itself, so that their timeouts do not add up.
+void EtcdRequests::resume_after_read(const std::string& name, bool has_failed) {
+  const auto behind = behind_read_.extract(name);
+  for (const WorkPtr& next : behind.mapped()) {
+    if (has_failed) {
+      post([this, next] { advance(next, next->acceptor.start()); });
+    } else {
+      post([this, next] { start(next); });
+    }
+  }
+}
+
 const EtcdSight* EtcdRequests::sight(const std::string& name) const {
   const auto at = memories_.find(name);
   return at == memories_.end() || !at->second->known ? nullptr : &*at->second->known;
@@ -244,6 +269,9 @@ void EtcdRequests::finish(const WorkPtr& work, Reply reply) {
     for (const WorkPtr& next : behind.mapped()) {
       post([this, next] { start(next); });
     }
+  }
+  if (work->shares_read) {
+    resume_after_read(work->acceptor.keys().name, fault != nullptr);
   }
   work->handler(std::move(reply));
   if (*alive && !gone.empty()) {

@@ -80,6 +80,7 @@ class EtcdRequests {
     std::string line = {};      // of in_order_: the next one may follow
     bool first_beat = false;    // of a lock that was handed over
     bool first_ticket = false;  // See behind_ticket_.
+    bool shares_read = false;   // See behind_read_.
     std::int64_t ticket_lease = 0;
   };
   // For tickets that need so many seconds. It has twice as many when it is made.
@@ -96,7 +97,8 @@ class EtcdRequests {
 
   std::shared_ptr<EtcdMemory> memory_of(const std::string& name);
   void post(std::function<void()> what);
-  void start(const WorkPtr& work) { advance(work, work->acceptor.start()); }
+  void start(const WorkPtr& work);
+  void resume_after_read(const std::string& name, bool has_failed);
   void advance(const WorkPtr& work, EtcdAcceptor::Output output);
   void with_ticket_lease(std::int64_t seconds, SteadyTime until, EtcdCalls::LeaseHandler handler);
   [[nodiscard]] bool is_first_beat(const std::string& name, const Request& request) const;
@@ -123,6 +125,9 @@ class EtcdRequests {
   // A program's first ticket needs a lease, so a later read would be answered sooner, and a refused
   // get-lock would exit without a place in the queue. These requests for each lock wait for it.
   std::map<std::string, std::vector<WorkPtr>> behind_ticket_;
+  // A long queue is expensive to read, so its waiters in one program share their reads. These
+  // requests for each lock wait for the read that is under way.
+  std::map<std::string, std::vector<WorkPtr>> behind_read_;
   Alive alive_;  // last: it ends first
 };
 

@@ -16,6 +16,23 @@ constexpr std::uint32_t kEtcdLostAtOnce = 3;
 // Of a ticket's time to live; a client that is late renews it all the same.
 constexpr std::int64_t kTicketLeases = 3;
 
+// A sleeping waiter is not notified when the waiters ahead of it give up, so its ticket must last
+// until its next poll, even at the head.
+constexpr std::chrono::seconds kSleeperLifetime{30};
+
+std::int64_t lease_seconds_of(const Post& post, bool is_sleeper) {
+  const auto ttl = std::chrono::ceil<std::chrono::seconds>(post.ticket.ttl).count();
+  return std::max<std::int64_t>(std::max<std::int64_t>(1, ttl) * kTicketLeases,
+                                is_sleeper ? kSleeperLifetime.count() : 0);
+}
+
+Post as_stored(Post post, bool is_sleeper) {
+  if (is_sleeper) {
+    post.ticket.ttl = std::max<std::chrono::milliseconds>(post.ticket.ttl, kSleeperLifetime);
+  }
+  return post;
+}
+
 bool writes_record(const Request& request) {
   return std::holds_alternative<Accept>(request) || std::holds_alternative<Fast>(request);
 }
@@ -72,7 +89,14 @@ void EtcdAcceptor::remember(const EtcdSight& seen) {
   }
 }
 
-EtcdAcceptor::Output EtcdAcceptor::start() { return counted(begin()); }
+EtcdAcceptor::Output EtcdAcceptor::start() {
+  Output output = counted(begin());
+  output.can_share =
+      output.txn && output.txn->reads() && place_.told_from == 0 && memory_->known &&
+      memory_->known->has_long_queue() &&
+      (std::holds_alternative<Read>(request_) || std::holds_alternative<Post>(request_));
+  return output;
+}
 
 EtcdAcceptor::Output EtcdAcceptor::begin() {
   if (!memory_->known) {
@@ -143,13 +167,13 @@ EtcdAcceptor::Output EtcdAcceptor::evaluate(const EtcdSight& seen, bool fresh) {
   changes_ = true;
   Output output;
   if (const auto* post = std::get_if<Post>(&request_)) {
-    output.txn = posting_txn(place_, seen, *post, lost_ > 0);
+    const bool is_sleeper = seen.is_sleeper(*post);
+    output.txn = posting_txn(place_, seen, as_stored(*post, is_sleeper), lost_ > 0);
     if (output.txn->ranges.empty()) {
       next_ = seen;
     }
     if (!post->remove) {
-      const auto ttl = std::chrono::ceil<std::chrono::seconds>(post->ticket.ttl).count();
-      output.lease_seconds = std::max<std::int64_t>(1, ttl) * kTicketLeases;
+      output.lease_seconds = lease_seconds_of(*post, is_sleeper);
     }
   } else if (const auto* heartbeat = std::get_if<Heartbeat>(&request_)) {
     output.txn = beating_txn(place_, seen, *heartbeat);
@@ -244,17 +268,19 @@ EtcdAcceptor::Output EtcdAcceptor::on_written(const EtcdOutcome& outcome) {
 // What has been told of the lock meanwhile may be newer than that ticket, or not.
 EtcdAcceptor::Output EtcdAcceptor::on_posted(std::int64_t revision) {
   EtcdSight now = *std::exchange(next_, std::nullopt);
+  const Post& post = std::get<Post>(request_);
+  const Ticket mine = as_stored(post, now.is_sleeper(post)).ticket;
   if (memory_->known && memory_->known->revision >= now.revision) {  // others may be posted, too
     now = *memory_->known;
   }
-  const Ticket& mine = std::get<Post>(request_).ticket;
   const ClientId& client = mine.claim.client;
   const bool used_up =
       now.revision > revision && now.durable.value && now.durable.value->find(client) != nullptr;
   if (now.tickets_revision < revision && !used_up) {
     now.ticket_revisions[client.text] = revision;
-    now.soft.tickets.push_back(mine);
-    std::ranges::sort(now.soft.tickets, senior);
+    std::vector<Ticket>& tickets = now.soft.tickets;
+    std::erase_if(tickets, [&](const Ticket& old) { return old.claim.client == client; });
+    tickets.insert(std::ranges::upper_bound(tickets, mine, senior), mine);
   }
   if (!memory_->known || memory_->known->revision <= now.revision) {
     memory_->known = now;
@@ -368,11 +394,11 @@ EtcdAcceptor::Output EtcdAcceptor::look() const {
 }
 
 EtcdAcceptor::Output EtcdAcceptor::answer(Verdict verdict, const EtcdSight& seen) const {
-  State state = shown(seen);
+  const auto* read = std::get_if<Read>(&request_);
+  State state = shown(seen, read != nullptr && read->long_queue);
   if (const auto* post = std::get_if<Post>(&request_);
       state.queue && post != nullptr && !post->remove) {
-    state.queue->position = static_cast<std::uint32_t>(std::ranges::count_if(
-        seen.soft.tickets, [&](const Ticket& other) { return senior(other, post->ticket); }));
+    state.queue->position = static_cast<std::uint32_t>(seen.tickets_ahead_of(post->ticket));
   }
   return Output{.reply = Answer{verdict, std::move(state)}};
 }

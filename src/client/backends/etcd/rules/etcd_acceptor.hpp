@@ -36,6 +36,9 @@ class EtcdAcceptor {
     std::optional<std::int64_t> lease_seconds;  // of a ticket: at least so long
     std::optional<Reply> reply;
     bool crowded = false;  // others write all the time: some pause before that transaction
+    // The transaction only reads a long queue. The caller may drop it, and call start() again after
+    // another request has read the lock.
+    bool can_share = false;
   };
 
   EtcdAcceptor(EtcdPlace place, std::shared_ptr<EtcdMemory> memory, Request request);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 #include "base/fields.hpp"
@@ -95,6 +96,11 @@ std::uint64_t EtcdSight::free_slot() const {
   return slot;
 }
 
+std::size_t EtcdSight::tickets_ahead_of(const Ticket& ticket) const {
+  return static_cast<std::size_t>(std::ranges::lower_bound(soft.tickets, ticket, senior) -
+                                  soft.tickets.begin());
+}
+
 bool EtcdSight::has_all_slots() const {
   return std::ranges::all_of(beat_keys,
                              [](const auto& one) { return one.second.slot.has_value(); });
@@ -126,12 +132,15 @@ std::vector<EtcdRange> sight_ranges(const EtcdKeys& keys) {
   return ranges;
 }
 
-State shown(const EtcdSight& seen) {
+State shown(const EtcdSight& seen, bool long_list) {
   State state = state_of(seen.durable, seen.soft, seen.boot());
-  if (state.tickets.size() > kTicketsPerReplyMax) {
+  if (seen.has_long_queue()) {
     state.queue = QueueSummary{static_cast<std::uint32_t>(state.tickets.size()),
                                state.tickets.back().number, std::nullopt};
-    state.tickets.resize(kTicketsPerReplyMax);
+    state.tickets.resize(long_list ? kTicketsPerReplyMax : kQueueHead);
+    for (Ticket& sleeper : std::span(state.tickets).subspan(kQueueHead)) {
+      sleeper.ttl = kTicketOfSleeper;
+    }
   }
   return state;
 }

@@ -78,6 +78,12 @@ struct EtcdSight {
   [[nodiscard]] bool may_hide(const ClientId& client) const {
     return !all_tickets && !ticket_revisions.contains(client.text);
   }
+  // Replies list only the head of such a queue, so that the waiters behind it sleep.
+  [[nodiscard]] bool has_long_queue() const { return soft.tickets.size() > kTicketsPerReplyMax; }
+  [[nodiscard]] std::size_t tickets_ahead_of(const Ticket& ticket) const;
+  [[nodiscard]] bool is_sleeper(const Post& post) const {
+    return post.connected && has_long_queue() && tickets_ahead_of(post.ticket) >= kQueueHead;
+  }
   [[nodiscard]] bool has_all_slots() const;
   // When that hold began, since 1970, where it is known.
   [[nodiscard]] std::optional<std::chrono::milliseconds> granted_at(FencingToken token) const;
@@ -104,8 +110,8 @@ struct EtcdSight {
 [[nodiscard]] std::optional<EtcdSight> sight_of(const EtcdKeys& keys, Epoch epoch,
                                                 const EtcdOutcome& outcome);
 
-// As it is told, with so many tickets as an answer may have.
-[[nodiscard]] State shown(const EtcdSight& seen);
+// Returns the state for a reply. It lists only the head of a long queue, unless `long_list` is set.
+[[nodiscard]] State shown(const EtcdSight& seen, bool long_list = false);
 
 // The tickets among `kvs`, senior first, and the revision of each.
 void learn_tickets(const EtcdKeys& keys, const std::vector<EtcdKeyValue>& kvs, EtcdSight& sight);

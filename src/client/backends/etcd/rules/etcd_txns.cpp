@@ -138,9 +138,8 @@ class RecordWriting {
          write_.seen.beat_keys) {  // of another one the record would tell
       if (after_.find(token) == nullptr) {
         writing_.txn.deletes.push_back({.key = place_.keys.beat(beat.slot.value())});
-        if (then.soft.beats.contains(token)) {
-          writing_.txn.deletes.push_back({.key = place_.keys.origin(*beat.slot)});
-        }
+        // The first heartbeat writes this key, and it may be applied just before a release.
+        writing_.txn.deletes.push_back({.key = place_.keys.origin(*beat.slot)});
         then.beat_keys.erase(token);
         then.soft.beats.erase(token);
         then.granted.erase(token);
@@ -222,7 +221,7 @@ EtcdTxn posting_txn(const EtcdPlace& place, const EtcdSight& seen, const Post& p
     txn.deletes.push_back({.key = key});
   } else {
     txn.puts.push_back({.key = key, .value = ticket_text(post.ticket), .term = EtcdTerm::ticket});
-    if (!has_lost && !seen.ticket_revisions.contains(client)) {
+    if (!has_lost && (!seen.ticket_revisions.contains(client) || seen.is_sleeper(post))) {
       txn.ranges.clear();
     }
   }

@@ -39,7 +39,8 @@ struct EtcdPlace {
 // Makes the record, without a value.
 [[nodiscard]] EtcdTxn making_txn(const EtcdPlace& place);
 
-// A first ticket that has lost no race reads nothing: who comes to wait has just looked.
+// A waiter has just read the lock when it posts its first ticket, or when it polls in its sleep.
+// Such a post therefore reads nothing, unless it has lost a race.
 [[nodiscard]] EtcdTxn posting_txn(const EtcdPlace& place, const EtcdSight& seen, const Post& post,
                                   bool has_lost);
 

@@ -387,6 +387,15 @@ TEST_F(EtcdAcceptorTest, DoesNotVouchForAHolderWhoseHeartbeatWasRemoved) {
   EXPECT_EQ(asked({std::get<Answer>(*seen.reply).state.boot}), Verdict::promise);
 }
 
+// The release does not compare the heartbeat, which may be applied after the release was planned.
+TEST_F(EtcdAcceptorTest, AReleaseRemovesWhatAFirstHeartbeatInFlightWrites) {
+  const EtcdKeyValue record{"/p/lock/x", text_after(ballot(1, 1), held(4)), 6};
+  promised({.ballot = ballot(2, 1)}, told(6, {record}, {{"/p/beat/x#0", "4 0 500", 6}}));
+  const auto output = serve(Accept{.ballot = ballot(2, 1), .value = kFree}).start();
+  EXPECT_EQ(output.txn.value().deletes,
+            (std::vector{EtcdDelete{"/p/beat/x#0"}, EtcdDelete{"/p/past/x#beats-0"}}));
+}
+
 TEST_F(EtcdAcceptorTest, SaysWithTheFirstHeartbeatWhenItCame) {
   const EtcdKeyValue at{"/p/lock/x", text_after(ballot(1, 1), held(4)), 6};
   const auto puts_after = [&](const char* beat) {
@@ -488,7 +497,7 @@ TEST_F(EtcdAcceptorTest, RenewsATicketBehindManyOthersAndShowsTheFirst) {
   EXPECT_EQ(output.txn->puts.at(0).value, ticket_text(ticket(kLast, 2)));
   seen.succeeded = true;
   const auto answer = acceptor.on_outcome(seen);
-  EXPECT_EQ(std::get<Answer>(answer.reply.value()).state.tickets.size(), kTicketsPerReplyMax);
+  EXPECT_EQ(std::get<Answer>(answer.reply.value()).state.tickets.size(), kQueueHead);
   EXPECT_EQ(std::get<Answer>(answer.reply.value()).state.queue,
             (QueueSummary{kLast, kLast, kLast - 1}));
 
@@ -499,6 +508,74 @@ TEST_F(EtcdAcceptorTest, RenewsATicketBehindManyOthersAndShowsTheFirst) {
   EXPECT_EQ(
       std::get<Answer>(newcomer.on_outcome({true, seen.cluster, 10, {}}).reply.value()).state.queue,
       (QueueSummary{kLast + 1, kLast + 1, kLast}));
+}
+
+class EtcdLongQueue : public EtcdAcceptorTest {
+ protected:
+  static constexpr std::uint32_t kLength = 70;
+
+  static Post refresh(std::uint32_t number, std::uint32_t count = 2) {
+    return {.ticket = {.number = number,
+                       .claim = {.client = {"c" + std::to_string(number)}},
+                       .refresh = count,
+                       .ttl = std::chrono::seconds(6),
+                       .who = "me"},
+            .connected = true};
+  }
+
+  State read(std::uint32_t length, Read request = {}) {
+    EtcdOutcome seen = told(9, {made()});
+    for (std::uint32_t number = 1; number <= length; ++number) {
+      seen.ranges[2].push_back(
+          {"/p/wait/x#c" + std::to_string(number), ticket_text(refresh(number, 1).ticket), 7});
+    }
+    EtcdAcceptor reader = serve(request);
+    EXPECT_TRUE(reader.start().txn);
+    return std::get<Answer>(reader.on_outcome(seen).reply.value()).state;
+  }
+};
+
+TEST_F(EtcdLongQueue, ListsOnlyItsHeadUnlessTheReaderAsksForMore) {
+  EXPECT_EQ(read(kTicketsPerReplyMax).tickets.size(), kTicketsPerReplyMax);
+  EXPECT_EQ(read(kLength).tickets.size(), kQueueHead);
+  const State state = read(kLength, {.long_queue = true});
+  ASSERT_EQ(state.tickets.size(), kTicketsPerReplyMax);
+  EXPECT_EQ(state.tickets[kQueueHead - 1].ttl, std::chrono::seconds(6));
+  EXPECT_EQ(state.tickets[kQueueHead].ttl, kTicketOfSleeper);
+}
+
+TEST_F(EtcdLongQueue, ASleepersTicketOutlastsItsSleepAndIsPostedWithoutARead) {
+  read(kLength);
+  EtcdAcceptor sleeper = serve(refresh(kQueueHead + 1));
+  const auto output = sleeper.start();
+  EXPECT_TRUE(output.txn.value().ranges.empty());
+  EXPECT_EQ(parse_ticket(output.txn->puts.at(0).value).value().ttl, std::chrono::seconds(30));
+  EXPECT_EQ(output.lease_seconds, 30);
+  const auto reply = sleeper.on_outcome({true, kCluster, 10, {}}).reply;
+  EXPECT_EQ(std::get<Answer>(reply.value()).state.queue,
+            (QueueSummary{kLength, kLength, kQueueHead}));
+}
+
+TEST_F(EtcdLongQueue, TheHeadAndGetLockLoopsKeepTheirOwnLifetimes) {
+  read(kLength);
+  Post loop = refresh(kLength);
+  loop.connected = false;
+  for (const Post& post : {refresh(kQueueHead), loop}) {
+    const EtcdTxn txn = serve(post).start().txn.value();
+    EXPECT_EQ(txn.puts.at(0).value, ticket_text(post.ticket));
+    EXPECT_FALSE(txn.ranges.empty());
+  }
+}
+
+TEST_F(EtcdLongQueue, AReadIsSharedOnlyIfItWasSentAfterTheRequest) {
+  read(kLength);
+  EtcdAcceptor early = serve(Read{});
+  EXPECT_TRUE(early.start().can_share);
+  read(kLength);
+  EtcdAcceptor late = serve(Read{});
+  EXPECT_TRUE(early.start().reply);
+  EXPECT_TRUE(late.start().txn);
+  EXPECT_FALSE(serve(Prepare{.ballot = ballot(1, 1)}).start().can_share);
 }
 
 // etcd tells no more at once; the rest are there all the same.

@@ -74,6 +74,23 @@ TEST_F(EtcdLinkWatches, TellsNothingToOneFarBehindInLineUntilTheLockIsFreeOrItsO
   EXPECT_TRUE(change_to("c4")) << "third in line";
 }
 
+TEST_F(EtcdLinkWatches, TheWaitersOfALongQueueShareTheirReads) {
+  open();
+  for (std::uint32_t number = 1; number <= kTicketsPerReplyMax + 1; ++number) {
+    Post waits = post(1, false);
+    waits.ticket.claim.client = {"c" + std::to_string(number)};
+    ask("x", waits);
+  }
+  etcd_.asked.clear();
+  std::size_t answers = 0;
+  for (int reader = 0; reader < 20; ++reader) {
+    link_->request(where_, "x", Read{},
+                   [&](const Reply& reply) { answers += std::holds_alternative<Answer>(reply); });
+  }
+  run_until([&] { return answers == 20; });
+  EXPECT_EQ(etcd_.asked.size(), 1U);
+}
+
 // Nothing is read for what the stream has told, but for the heir, who has to know who waits.
 TEST_F(EtcdLinkWatches, ReadsForTheHeirOnly) {
   open();
