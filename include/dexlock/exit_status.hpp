@@ -45,7 +45,9 @@ inline constexpr std::array kExitStatuses{
     ExitStatusText{ExitStatus::not_held, "init-lock, status, list, history",
                    "too few lock servers are reachable"},
     ExitStatusText{ExitStatus::not_held, "remaining", "too little time is left"},
-    ExitStatusText{ExitStatus::not_held, "break, freeze, unfreeze, handover, migrate, reconfigure",
+    ExitStatusText{ExitStatus::not_held,
+                   "break, freeze, unfreeze, handover, prune, migrate, reconfigure, retire, "
+                   "restored, database",
                    "the change was refused, or the lock servers did not confirm it"},
     ExitStatusText{ExitStatus::not_held, "doctor",
                    "a check failed, or too few lock servers are reachable"},

@@ -5,6 +5,7 @@
 
 #include "cli/args/completion.hpp"
 #include "cli/args/manual_page.hpp"
+#include "cli/args/markdown_page.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/status_of.hpp"
@@ -14,7 +15,7 @@ namespace dexlock {
 namespace {
 
 bool write_page(const std::string& directory, const std::string& name, const std::string& text) {
-  const std::string path = directory + "/" + name + ".1";
+  const std::string path = directory + "/" + name;
   std::ofstream out(path, std::ios::binary);
   out << text;
   out.close();
@@ -25,9 +26,18 @@ bool write_page(const std::string& directory, const std::string& name, const std
 }
 
 bool write_pages(const std::string& directory, std::span<const CommandText> commands) {
-  bool written = write_page(directory, "dex-lock", overview_page(commands));
+  bool written = write_page(directory, "dex-lock.1", overview_page(commands));
   for (const CommandText& command : commands) {
-    written = written && write_page(directory, page_name(command), manual_page(command, commands));
+    written =
+        written && write_page(directory, page_name(command) + ".1", manual_page(command, commands));
+  }
+  return written;
+}
+
+bool write_markdown(const std::string& directory, std::span<const CommandText> commands) {
+  bool written = write_page(directory, "README.md", markdown_index(commands));
+  for (const CommandText& command : commands) {
+    written = written && write_page(directory, command.word + ".md", markdown_page(command));
   }
   return written;
 }
@@ -49,16 +59,20 @@ int manual_command(std::span<const std::string> words) {
   auto* man =
       app.add_option("--man", directory, "write a manual page for each command into this directory")
           ->type_name("DIRECTORY");
+  auto* markdown = app.add_option("--markdown", directory, "write the same pages as Markdown files")
+                       ->type_name("DIRECTORY")
+                       ->excludes(man);
   app.add_option("--completion", shell, "print the completion script for this shell")
       ->check(CLI::IsMember({"bash", "zsh", "fish"}))
       ->type_name("SHELL")
-      ->excludes(man);
+      ->excludes(man, markdown);
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
   if (!directory.empty()) {
-    return static_cast<int>(write_pages(directory, all_command_texts()) ? ExitStatus::ok
-                                                                        : ExitStatus::damaged);
+    const auto write = markdown->count() > 0 ? write_markdown : write_pages;
+    return static_cast<int>(write(directory, all_command_texts()) ? ExitStatus::ok
+                                                                  : ExitStatus::damaged);
   }
   if (shell.empty()) {
     return usage_error(
