@@ -121,7 +121,7 @@ hooks:" ]
 @test "docs, help and manual page have one table of exit statuses" {
   # One line each: STATUS COMMANDS: MEANING.
   sed -nE 's/^\| ([0-9]+) \| ([^|]*) \| ([^|]*) \|$/\1 \2: \3/p' \
-    "$BATS_TEST_DIRNAME/../../docs/exit-status.md" >"$PLACE/table"
+    "$BATS_TEST_DIRNAME/../../docs/reference/exit-status.md" >"$PLACE/table"
   dex-lock --help --all | sed '1,/^exit status:/d' | tr '\n' ' ' |
     sed -E 's/ {3,}/ /g; s/ ([0-9]+)  /\n\1 /g; s/$/\n/' | sed '/^ *$/d; s/  */ /g; s/ $//' >"$PLACE/help"
   sed -n '/^\.SH "EXIT STATUS"/,/^\.SH "ENV/p' "$PLACE/man/dex-lock.1" | sed '1d;$d' | tr '\n' ' ' |
@@ -147,6 +147,7 @@ hooks:" ]
   echo --version >>"$known"
   # Of other programs, in lines that name these.
   grep -hvE '\./test|cmake|ssh -|tar -|pkg-config|systemctl' "$top/README.md" \
+    "$top"/docs/reference/{run,scripts,waiting}.md \
     "$top"/docs/{run,scripts,inspect,operations}.md |
     grep -ohE -e '(^|[ `(])--[a-z][a-z-]+' | grep -oE -e '--[a-z-]+' | sort -u >"$PLACE/named"
   [ "$(wc -l <"$PLACE/named")" -ge 8 ]

@@ -130,7 +130,7 @@ TEST(Timing, TheLadderEndsWithinWhatWaitersWerePromised) {
   }
 }
 
-// docs/timing.md shows what this prints. Set DEXLOCK_WRITE_TIMING_MD=1 to regenerate it.
+// docs/reference/timing.md shows what this prints. Set DEXLOCK_WRITE_TIMING_MD=1 to regenerate it.
 std::string seconds_text(Nanoseconds span) {
   const auto ms = (span.count() + 999'999) / 1'000'000;
   std::string text = std::to_string(ms % 1000);
@@ -144,15 +144,14 @@ std::string table() {
 
 Use this table to choose `timeout` and `stop_timeout`. It shows when a holder renews its lease,
 when `dex-lock run` stops a command whose lease cannot be renewed, and when another client can
-take over the lock. [Concepts](concepts.md) explains the two settings.
+take over the lock. [Concepts](../concepts.md) explains the two settings.
 
 All times are in seconds, rounded up to the nearest millisecond.
 
 )";
   out << "| `timeout` | `stop_timeout` | Renewal interval | Polling interval | Stop signal | "
-         "SIGKILL | Longest outage "
-         "| Takeover | Takeover with 10% clock drift |\n"
-         "|---|---|---|---|---|---|---|---|---|\n";
+         "SIGKILL | Longest outage | Takeover |\n"
+         "|---|---|---|---|---|---|---|---|\n";
   for (const std::int64_t lease : {1'000, 5'000, 10'000, 30'000, 300'000}) {
     for (const std::int64_t stop : {0, 5'000, 60'000}) {
       const Terms t = terms(lease, stop, kDriftPpm);
@@ -160,8 +159,7 @@ All times are in seconds, rounded up to the nearest millisecond.
       out << "| " << lease / 1000 << " | " << stop / 1000;
       for (const Nanoseconds span :
            {renewal_period(t), poll_period(t), ladder.signal_at, ladder.kill_at,
-            survivable_outage(t), observation_time(t, true, kDriftPpm),
-            observation_time(terms(lease, stop, 100'000), true, kDriftPpm)}) {
+            survivable_outage(t), observation_time(t, true, kDriftPpm)}) {
         out << " | " << seconds_text(span);
       }
       out << " |\n";
@@ -181,8 +179,7 @@ All times are in seconds, rounded up to the nearest millisecond.
 The takeover time allows for the clocks of the holder and the waiter to run fast or slow by up to
 )";
   out << kDriftPpm;
-  out << R"( parts per million. The last column shows the takeover time that is needed if the
-holder's clock can be off by 10%.
+  out << R"( parts per million.
 
 The formulas are in `src/protocol/lease`. The test `tests/unit/protocol/timing_test.cpp`
 generates this page from them, and fails if the page is out of date.
@@ -191,7 +188,7 @@ generates this page from them, and fails if the page is out of date.
 }
 
 TEST(Timing, TheTableInTheDocumentationIsTheOneComputedHere) {
-  const std::string path = DEXLOCK_SOURCES "/docs/timing.md";
+  const std::string path = DEXLOCK_SOURCES "/docs/reference/timing.md";
   if (std::getenv("DEXLOCK_WRITE_TIMING_MD") != nullptr) {
     std::ofstream(path) << table();
   }
