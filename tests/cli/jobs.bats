@@ -227,27 +227,27 @@ EOF
   [[ $output == *"one line"* ]]
 }
 
-# recipes: the commands in docs/jobs.md, one a line, those of several lines as one
+# Prints the commands of docs/jobs.md that need no schedule. ../guide/pages.bats compares their output.
 recipes() {
-  awk '/^```/ { inside = !inside; next }
-    inside { line = line $0; if (gsub(/\047/, "&", line) % 2) { line = line "\n"; next } printf "%s%c", line, 0; line = "" }' \
-    "$BATS_TEST_DIRNAME/../../docs/jobs.md"
+  sed -En '/^## Run a job once/,$ s/^(\$ )?(dex-lock )/\2/p' "$BATS_TEST_DIRNAME/../../docs/jobs.md"
 }
 
 @test "the recipes of docs/jobs.md do what the page says" {
-  local recipe program
-  for program in announce.sh deploy.sh worker session make import_rows notify; do
+  local recipe program expected
+  for program in announce.sh deploy.sh worker session make import_rows; do
     # shellcheck disable=SC2016  # for the script
     write_script "$program" <<<'echo "$(basename "$0") $*" >>"$PLACE/ran"'
   done
-  while IFS= read -r -d '' recipe; do
+  sed -n '/^\$ cat import.sh/,/^\$ dex-lock/ { /^\$ /!p }' "$BATS_TEST_DIRNAME/../../docs/jobs.md" >import.sh
+  while IFS= read -r -u 5 recipe; do
     recipe=$(sed -E 's,\./,,g; s/ +#.*//' <<<"$recipe")
-    [ -n "$recipe" ] || continue
+    expected=0
+    [[ $recipe != *'--order 44'* ]] || expected=120
     echo "$recipe"
     run sh -c "$recipe"
     echo "$status $output"
-    [ "$status" -eq 0 ]
-  done < <(recipes)
+    [ "$status" -eq "$expected" ]
+  done 5< <(recipes)
   grep -q '^announce.sh' ran
   grep -q '^deploy.sh v43' ran
   grep -q '^import_rows 0' ran

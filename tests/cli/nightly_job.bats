@@ -74,7 +74,7 @@ install_backup() {
   [[ $output != *warning* ]]
   [ "$(wc -l <attempts)" -eq 1 ]
 
-  sh -ec "$(sed -n 's/^To retire a job.*`\(dex-lock [^`]*\)`.*/\1/p' "$JOBS_PAGE")"
+  sh -ec "$(sed -n '/^### Retire a job/,/^##/ s/^\$ //p' "$JOBS_PAGE")"
   run -3 dex-lock check --all
 }
 
@@ -86,6 +86,10 @@ install_backup() {
   [ "$output" = $'sync\nexport\nexport' ]
   run -0 dex-lock check --all --warnings
   [ "$output" = 'OK - on time: 3 of 3 scheduled jobs' ]
+}
+
+@test "every crontab of the page finds a program in /usr/local/bin" {
+  [ "$(sed -n '/^```crontab/ { n; p }' "$JOBS_PAGE" | sort -u)" = PATH=/usr/local/bin:/usr/bin:/bin ]
 }
 
 @test "a mailing that has failed is not repeated by the next host" {

@@ -2,13 +2,13 @@
 
 JOBS_PAGE=${BASH_SOURCE[0]%/*}/../../docs/jobs.md
 
-# Prints the code block of the step with the given number.
+# Prints the code block of the step with the given number. Of a console block, it prints only the commands.
 printed_step() {
   awk -v step="$1." '
     /^## / { section = /Set up a nightly job with an alert/ }
-    /^[0-9]+\. / { current = $1 }
-    /^ *~~~/ { code = !code; next }
-    section && code && current == step { sub(/^ +/, ""); print }
+    /^### / { current = $2 }
+    /^```/ { code = !code; console = /console/; next }
+    section && code && current == step && (!console || sub(/^\$ /, "")) { print }
   ' "$JOBS_PAGE"
 }
 
