@@ -308,7 +308,7 @@ denied_more_than() {
   rules=$TOP/examples/prometheus/alerts.yml
   # shellcheck disable=SC2016
   diff <(sed -n 's/^ *expr: //p' "$rules") \
-    <(sed -n '/^## Alerts/,/^## The log/s/^| `\([^`]*\)`.*/\1/p' "$TOP/docs/monitoring.md")
+    <(sed -n '/^## Server alerts/,/^## Log events/s/^| `\([^`]*\)`.*/\1/p' "$TOP/docs/reference/metrics.md")
   make_certificates
   start_tls
   get-lock --owner me job 30

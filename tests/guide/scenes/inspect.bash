@@ -1,0 +1,51 @@
+# shellcheck shell=bash
+# Two locks are held, one of them has a waiter, one is reserved, and the last run of a fourth has failed.
+
+# These commands skip a slow server unless they get --patience, and top needs a terminal.
+dex-lock() {
+  case $1 in
+    list | show | history | status | doctor) command dex-lock "$@" --patience "$PATIENCE" ;;
+    top) last_screen_of_top ;;
+    *) command dex-lock "$@" ;;
+  esac
+}
+
+last_screen_of_top() {
+  TERM=xterm NO_COLOR=1 "$TOP/tests/cli/on-terminal" --size 40x250 'LAST RUN' key:q dex-lock top --patience "$PATIENCE" |
+    python3 -c '
+import re, sys
+screen = sys.stdin.read().split("\033[H")[-1].split("\033[J")[0]
+print(re.sub(r"\033\[K|\r", "", screen))'
+}
+
+has_waiter() {
+  [ "$(dex-lock show deploy | grep -c 'waiting: 1$')" -ge 2 ]
+}
+
+three_servers
+write_script deploy.sh <<<'exit 0'
+write_script send-report <<<'exit 0'
+dex-lock run --quiet deploy -- deploy.sh
+dex-lock run --quiet report -- send-report
+write_script send-report <<<'exit 3'
+dex-lock run --quiet report -- send-report || [ $? = 3 ]
+dex-lock reserve --quiet staging --as pr-42 --for 2h --note 'load test'
+holding backup.sh --timeout 5m db/backup
+holding deploy.sh deploy
+beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run deploy -- deploy.sh
+eventually has_waiter
+
+# A holder has no heartbeat until its first renewal.
+varies 'heartbeat (?:none yet|\d+)'
+varies '(?:-|\d+(?:\.\d+)? m?s)(?= +\d  \S)'
+# A slow server can miss a change, so show may print other copies before the one on the page.
+varies '(?:  tcp://lock\d.*\n(?:    .*\n)*)*?  tcp://lock\d(?=:23411: held)'
+# The sync method and the capacity depend on the file system.
+varies 'sync \w+, .*'
+
+finish() {
+  touch "$PLACE/backup.sh.go" "$PLACE/deploy.sh.go"
+  for name in backup.sh deploy.sh waiter; do
+    [ -z "${PID[$name]-}" ] || status_of "$name" >/dev/null
+  done
+}
