@@ -147,7 +147,7 @@ hooks:" ]
   echo --version >>"$known"
   # Of other programs, in lines that name these.
   grep -hvE '\./test|cmake|ssh -|tar -|pkg-config|systemctl' "$top/README.md" \
-    "$top"/docs/reference/{run,scripts,waiting}.md \
+    "$top"/docs/reference/{run,scripts,waiting,operations}.md \
     "$top"/docs/{run,scripts,inspect,operations}.md |
     grep -ohE -e '(^|[ `(])--[a-z][a-z-]+' | grep -oE -e '--[a-z-]+' | sort -u >"$PLACE/named"
   [ "$(wc -l <"$PLACE/named")" -ge 8 ]

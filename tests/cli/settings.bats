@@ -45,11 +45,11 @@ check_documented() {
 }
 
 @test "every environment variable is documented" {
-  check_documented docs/configuration.md variables DEXLOCK_STATE DEXLOCK_PROGRAM PGHOST verbose
+  check_documented docs/reference/configuration.md variables DEXLOCK_STATE DEXLOCK_PROGRAM PGHOST verbose
 }
 
 @test "every key of the options file is documented" {
-  check_documented docs/configuration.md option_keys fast_ballots tls_key etcd_idle
+  check_documented docs/reference/configuration.md option_keys fast_ballots tls_key etcd_idle
 }
 
 @test "every failover setting is documented" {
@@ -57,7 +57,7 @@ check_documented() {
 }
 
 @test "a setting that is missing from the page is reported" {
-  grep -v DEXLOCK_SSH docs/configuration.md >"$BATS_TEST_TMPDIR/page"
+  grep -v DEXLOCK_SSH docs/reference/configuration.md >"$BATS_TEST_TMPDIR/page"
   run -1 check_documented "$BATS_TEST_TMPDIR/page" variables
   [[ $output == *"does not document DEXLOCK_SSH"* ]]
 }

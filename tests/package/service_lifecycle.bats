@@ -77,9 +77,10 @@ upgrade() {
   [[ $output != *cycle* ]]
 }
 
-# Prints the indented block of docs/server.md that contains TEXT.
+# Prints the code block of docs/server.md that contains TEXT.
 documented() {
-  awk -v text="$1" 'BEGIN { RS = "" } /^    / && index($0, text)' "$TOP/docs/server.md" | sed 's/^    //'
+  awk -v text="$1" '/^```/ { if (inside && index(block, text)) printf "%s", block; inside = !inside; block = ""; next }
+    { block = block $0 "\n" }' "$TOP/docs/server.md"
 }
 
 # Writes a self-signed certificate for NAME over the server's files. The clients use it too.

@@ -97,7 +97,7 @@ class Library(Run):
 
     def job(self, request: Request, locks: str = "job") -> str:
         command = f"{self.program} {request.timeout} {'key' if request.once else ''}"
-        # The agent connects before it knows the timeout, so docs/connections.md asks for this option on such servers.
+        # The agent connects before it knows the timeout, so docs/reference/connections.md asks for this option.
         if self.reply_delay > 15 and request.timeout == 6 * self.reply_delay:
             return f"env DEXLOCK_SSH='ssh -o ServerAliveCountMax={int(request.timeout) // 20}' {command}"
         return command
