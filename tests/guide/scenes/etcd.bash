@@ -1,0 +1,26 @@
+# shellcheck shell=bash
+# One etcd member with three ports stands for the cluster, so that a busy machine cannot cause an election.
+
+# shellcheck source=stores.bash
+source "$TOP/tests/guide/scenes/stores.bash"
+
+finish() {
+  "$FIXTURES/etcd" stop "$PLACE/etcd"
+}
+
+system_configuration
+mapfile -t ports < <("$TOP/tests/lib/free-port" 3 | xargs -n 1)
+endpoints=("${ports[@]/#/127.0.0.1:}")
+"$FIXTURES/etcd" start "$PLACE/etcd" "${ports[0]}" \
+  --listen-client-urls "http://${endpoints[0]},http://${endpoints[1]},http://${endpoints[2]}" >/dev/null
+for number in 1 2 3; do
+  stands_for "etcd$number:2379" "${endpoints[number - 1]}"
+done
+unset "${!ETCDCTL_@}"
+export ETCDCTL_ENDPOINTS=${endpoints[0]} ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
+# The first token depends on etcd's revision.
+varies 'token \d{1,3}\b'
+
+before_see_the_locks_with_etcdctl() {
+  dex-lock run backup -- true
+}

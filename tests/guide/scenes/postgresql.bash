@@ -1,0 +1,18 @@
+# shellcheck shell=bash
+# A server with the database app.
+
+# shellcheck source=stores.bash
+source "$TOP/tests/guide/scenes/stores.bash"
+
+finish() {
+  "$FIXTURES/postgresql" stop "$PLACE/database"
+}
+
+unset "${!PG@}"
+PATH=${TEST_POSTGRESQL:+$TEST_POSTGRESQL:}$PATH
+url=$("$FIXTURES/postgresql" start "$PLACE/database" 0)
+stands_for postgresql://app@db/app "$url"
+
+before_the_table() {
+  dex-lock run backup -- true
+}
