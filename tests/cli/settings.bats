@@ -53,7 +53,7 @@ check_documented() {
 }
 
 @test "every failover setting is documented" {
-  check_documented docs/failover.md failover_keys pace migration_threshold
+  check_documented docs/reference/failover.md failover_keys pace migration_threshold
 }
 
 @test "a setting that is missing from the page is reported" {
