@@ -2,11 +2,14 @@
 
 import io
 import pathlib
+import posixpath
 import re
 import tarfile
 
 from .sources import File, Release, below, source, sources, timestamp
 
+GUIDE = "docs/shell-client.md"
+REFERENCE = "docs/reference/shell-client.md"
 README_END = """
 ## Check this machine
 
@@ -15,10 +18,20 @@ this machine as a lock server. The pages under `docs/` are in the source and in 
 """
 
 
-def _readme() -> File:
+def _page(path: str) -> str:
     """The other pages are not in the archive, so links to them become plain references."""
-    page = source("docs/shell-client.md").data.decode()
-    return File((re.sub(r"\[([^\]]+)\]\(([\w/.-]+\.md)[^)]*\)", r"\1 (docs/\2)", page) + README_END).encode())
+    def rewrite(link: re.Match) -> str:
+        text, file, anchor = link.groups()
+        target = posixpath.normpath(posixpath.join(posixpath.dirname(path), file))
+        if target in (GUIDE, REFERENCE):
+            return "[%s](%s)" % (text, anchor) if anchor else text
+        return "%s (%s)" % (text, target)
+
+    return re.sub(r"\[([^\]]+)\]\(([\w/.-]+\.md)([^)]*)\)", rewrite, source(path).data.decode())
+
+
+def _readme() -> File:
+    return File((_page(GUIDE) + README_END + "\n" + _page(REFERENCE)).encode())
 
 
 def archive(release: Release) -> pathlib.Path:

@@ -46,6 +46,15 @@ replace_tool() {
   grep -q get-lock "$UNPACKED/README.md"
 }
 
+@test "the README has the guide and the reference, and no link that leads nowhere" {
+  run -1 grep -vxFf "$UNPACKED/README.md" <(grep -h '^#' "$TOP"/docs/{,reference/}shell-client.md)
+  run -1 grep -E '\]\([^#]' "$UNPACKED/README.md"
+  sed -n 's/^#\{1,\} //p' "$UNPACKED/README.md" | tr -d ",'" | tr 'A-Z ' 'a-z-' >anchors
+  [ -z "$(sort anchors | uniq -d)" ]
+  run -1 grep -vxFf anchors <(grep -oE '\]\(#[^)]+' "$UNPACKED/README.md" | cut -d'#' -f2)
+  grep -oE '\(docs/[^)]+' "$UNPACKED/README.md" | while read -r page; do [ -f "$TOP/${page#(}" ]; done
+}
+
 @test "a host with only BusyBox passes as a server, and nothing is left behind" {
   run -0 verify_with_busybox --server
   [ "$(grep -c '^ok' <<<"$output")" = 5 ]
