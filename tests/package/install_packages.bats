@@ -84,3 +84,59 @@ isolated() {
   run -69 isolated "$TOP/quickstart"
   [[ $output == *"no known package manager"*"cmake is missing"* ]]
 }
+
+# A machine with this many megabytes available. Its /proc and /sys have only the files that provide_file writes.
+machine_with() {
+  unset DEXLOCK_JOBS
+  stand_in cat "exec $(command -v cat) \"\$STAND_IN\$1\""
+  stand_in cmake '[ "$1" = --build ] || exit 0; echo "cmake $*"; exit 42'
+  provide_file /proc/meminfo "MemTotal: 99999999 kB" "MemAvailable: $(($1 * 1024)) kB" "SwapFree: 99999999 kB"
+}
+
+provide_file() { # PATH LINE...
+  mkdir -p "$STAND_IN${1%/*}"
+  printf '%s\n' "${@:2}" >"$STAND_IN$1"
+}
+
+builds_with() { # COMPILERS
+  run -42 isolated "$TOP/quickstart"
+  [[ $output == *"--parallel $1" ]]
+}
+
+@test "quickstart runs one compiler if two do not fit, unless DEXLOCK_JOBS is set" {
+  machine_with 16000
+  builds_with 2
+  [[ $output != *memory* ]]
+  machine_with 4000
+  builds_with 1
+  [[ $output == *"Only 4000 MB of memory"* && $output != *swap* ]]
+  machine_with 500
+  builds_with 1
+  [[ $output == *"add swap space"* ]]
+  DEXLOCK_JOBS=3 builds_with 3
+  rm "$STAND_IN/proc/meminfo"
+  builds_with 2
+}
+
+@test "quickstart respects the lowest limit of its control group and the groups above it" {
+  machine_with 16000
+  provide_file /proc/self/cgroup 0::/user.slice/session
+  provide_file /sys/fs/cgroup/user.slice/session/memory.max max
+  builds_with 2
+  provide_file /sys/fs/cgroup/user.slice/memory.max $((4000 << 20))
+  provide_file /sys/fs/cgroup/memory.max $((8000 << 20))
+  builds_with 1
+  [[ $output == *"Only 4000 MB"* ]]
+}
+
+@test "quickstart finds a container's limit in both versions of control groups" {
+  machine_with 16000
+  provide_file /proc/self/cgroup 0::/
+  provide_file /sys/fs/cgroup/memory.max $((4000 << 20))
+  builds_with 1
+  provide_file /proc/self/cgroup 5:cpu,cpuacct:/docker/1 4:memory:/docker/1
+  provide_file /sys/fs/cgroup/memory/memory.limit_in_bytes 9223372036854771712 # The kernel shows this for no limit.
+  builds_with 2
+  provide_file /sys/fs/cgroup/memory/memory.limit_in_bytes $((4000 << 20))
+  builds_with 1
+}
