@@ -1,0 +1,2 @@
+# shellcheck shell=bash
+# This page needs nothing but the program.
