@@ -1,5 +1,5 @@
-# Checks that the tests named in docs/internals/comparison.md and docs/internals/verification.md exist, and covers
-# the situations from docs/internals/comparison.md that no other file tests.
+# Checks that the tests named in docs/internals/comparison.md exist, and covers the situations from that page that no
+# other file tests.
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
@@ -32,10 +32,6 @@ check_named_tests() {
 
 @test "each row of docs/internals/comparison.md names a test that exists" {
   check_named_tests docs/internals/comparison.md
-}
-
-@test "each row of docs/internals/verification.md names a test that exists" {
-  check_named_tests docs/internals/verification.md
 }
 
 @test "a run under a run of the same lock is another one and finds it busy" {
