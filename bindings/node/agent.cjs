@@ -1,4 +1,4 @@
-// The process `dex-lock agent`, which holds all locks of this thread. docs/agent.md describes its protocol.
+// The process `dex-lock agent`, which holds all locks of this thread. docs/reference/agent.md describes its protocol.
 "use strict";
 
 const {spawn} = require("node:child_process");

@@ -203,7 +203,7 @@ export interface Leader {
  */
 export function observe(name: string, options?: {signal?: AbortSignal}): AsyncGenerator<Leader | null, never, void>;
 
-/** The base class of dex-lock errors. `code` is one of the error names in docs/agent.md. */
+/** The base class of dex-lock errors. `code` is one of the error names in docs/reference/agent.md. */
 export class DexLockError extends Error {
   constructor(message: string, code?: string);
   readonly code: string;

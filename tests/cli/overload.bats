@@ -1,4 +1,4 @@
-# Overload never costs a held lock: docs/limits.md.
+# Overload never costs a held lock: docs/reference/limits.md.
 
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash

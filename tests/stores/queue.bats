@@ -60,8 +60,8 @@ load store.bash
   "$BATS_TEST_DIRNAME/long-queue" --every-position 70
 }
 
-# docs/limits.md gives the longest queue of each store. Only that of a native server is longer, and ../cli/overload.bats
-# tests it.
+# docs/reference/limits.md gives the longest queue of each store. Only that of a native server is longer, and
+# ../cli/overload.bats tests it.
 # bats test_tags=long,plain
 @test "a queue that is longer than the store can keep serves every waiter that stays" {
   needs queue

@@ -1,4 +1,4 @@
-"""The process `dex-lock agent`, which holds all locks of this process. docs/agent.md describes its protocol.
+"""The process `dex-lock agent`, which holds all locks of this process. docs/reference/agent.md describes its protocol.
 
 The agent is started for the first lock, and again by a child of fork(). A thread reads its events and passes them to
 callbacks, which must not block. The callback for `held` or `released` may also run on the thread that waits for that

@@ -6,7 +6,7 @@ from typing import Any, Dict, Type
 
 
 class Error(Exception):
-    """The base class of dex-lock errors. `code` is one of the error names in docs/agent.md."""
+    """The base class of dex-lock errors. `code` is one of the error names in docs/reference/agent.md."""
 
     def __init__(self, text: str, code: str = "io") -> None:
         super().__init__(text)

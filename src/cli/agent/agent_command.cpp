@@ -202,7 +202,7 @@ int agent_command(std::span<const std::string> words) {
       "releases all locks and exits.",
       "dex-lock agent");
   app.group("Hold a lock");
-  app.footer(R"(requests (see docs/agent.md for the full list):
+  app.footer(R"(requests (see docs/reference/agent.md for the full list):
   {"id":1,"do":"acquire","name":"demo"}  wait for the lock demo, and hold it
   {"id":2,"do":"release","lock":1}  release it
 examples:

@@ -1,4 +1,4 @@
-// The events of `dex-lock agent`, each a line of JSON without its newline: docs/agent.md.
+// The events of `dex-lock agent`, each a line of JSON without its newline: docs/reference/agent.md.
 //
 // Threads: pure functions, but for left_of(), which reads the clock.
 #pragma once

@@ -16,7 +16,7 @@ using std::chrono::nanoseconds;
 constexpr milliseconds kEndLimit{60'000};    // for what nobody waits for any more
 constexpr std::size_t kDeadlinesMax = 1000;  // in one event
 
-// These limits bound the agent's memory. See docs/limits.md.
+// These limits bound the agent's memory. See docs/reference/limits.md.
 constexpr std::size_t kAgentLocksMax = 200'000;
 constexpr std::size_t kAgentCallsMax = 30'000;
 constexpr std::uint64_t kBytesPerLock = 28'000;  // A waiter needs more than a holder.

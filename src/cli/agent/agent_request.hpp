@@ -1,4 +1,4 @@
-// What a program asks of `dex-lock agent`, read from a line: docs/agent.md.
+// What a program asks of `dex-lock agent`, read from a line: docs/reference/agent.md.
 //
 // Threads: plain values.
 #pragma once

@@ -13,7 +13,7 @@
 
 namespace dexlock {
 
-inline constexpr std::size_t kAgentLineMax = 65'536;  // bytes, as docs/agent.md says
+inline constexpr std::size_t kAgentLineMax = 65'536;  // bytes, as docs/reference/agent.md says
 
 class AgentInput {
  public:

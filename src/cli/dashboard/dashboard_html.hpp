@@ -24,7 +24,7 @@ struct DashboardPage {
 };
 
 [[nodiscard]] std::string dashboard_html(const DashboardPage& page);
-// docs/json.md.
+// docs/reference/json.md.
 [[nodiscard]] std::string dashboard_json(const DashboardPage& page);
 
 // The files of these names; the build embeds them.

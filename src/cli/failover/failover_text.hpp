@@ -19,7 +19,7 @@ namespace dexlock {
 // A table: a line for each package and host.
 [[nodiscard]] std::string failover_table(const PackageViews& views);
 
-// docs/json.md.
+// docs/reference/json.md.
 [[nodiscard]] std::string failover_json(const PackageViews& views);
 
 }  // namespace dexlock

@@ -11,7 +11,7 @@
 namespace dexlock {
 
 struct JobReason {
-  std::string word;  // Scripts read these words, which docs/json.md lists.
+  std::string word;  // Scripts read these words, which docs/reference/json.md lists.
   std::string text;
   bool is_deliberate = false;  // A user has blocked the lock, by a freeze or a reservation.
 };

@@ -1,4 +1,4 @@
-// The last run of a lock as JSON. docs/json.md describes the fields.
+// The last run of a lock as JSON. docs/reference/json.md describes the fields.
 //
 // Threads: pure functions.
 #pragma once

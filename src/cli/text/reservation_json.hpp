@@ -1,4 +1,4 @@
-// Reservations as JSON. docs/json.md describes the fields.
+// Reservations as JSON. docs/reference/json.md describes the fields.
 //
 // Threads: pure functions.
 #pragma once

@@ -1,4 +1,4 @@
-// What was seen or changed, as JSON: docs/json.md.
+// What was seen or changed, as JSON: docs/reference/json.md.
 //
 // Threads: pure functions.
 #pragma once

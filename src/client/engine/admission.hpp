@@ -17,7 +17,7 @@
 
 namespace dexlock {
 
-// A process can hold or wait for this many locks of one group. See docs/limits.md.
+// A process can hold or wait for this many locks of one group. See docs/reference/limits.md.
 inline constexpr std::size_t kLeasesMax = 250'000;
 [[nodiscard]] Error too_many_leases();
 [[nodiscard]] Error not_admitted_in_time();

@@ -24,7 +24,7 @@ std::string text_of(std::chrono::nanoseconds span) {
 }
 
 // These drivers can reset the machine later than they report. The names are their identities in
-// Linux 6.1 and 6.12. docs/run.md has the reasons.
+// Linux 6.1 and 6.12. docs/reference/run.md has the reasons.
 struct LateDriver {
   std::string_view name;
   int percent = 100;

@@ -1,0 +1,60 @@
+# The manual is complete: it shows every command, its generated pages are current, and its site has no dead link.
+
+bats_require_minimum_version 1.5.0
+load ../lib/place.bash
+
+setup() {
+  TOP=$BATS_TEST_DIRNAME/../..
+  place_setup
+}
+
+teardown() {
+  place_teardown
+}
+
+@test "every page with a console block is followed by pages.bats" {
+  local page name
+  while read -r page; do
+    name=$(basename "${page,,}" .md)
+    grep -qxE "  follow ($name|$name ${page#"$TOP"/})" "$BATS_TEST_DIRNAME/pages.bats" || {
+      echo "pages.bats does not follow $page"
+      false
+    }
+  done < <(grep -rlE '^ *```console' "$TOP/README.md" "$TOP/docs" --exclude-dir=internals)
+}
+
+@test "the guide shows every command in a console block" {
+  local command commands
+  commands=$(dex-lock --help --all | sed -nE '/^examples:/q; s/^  ([a-z-]+)  .*/\1/p')
+  [ "$(wc -l <<<"$commands")" -ge 38 ]
+  sed -n '/^ *```console/,/^ *```$/s/^ *\$ / /p' "$TOP"/docs/*.md >typed
+  for command in $commands; do
+    grep -qE "$(if [[ $command != *lock* ]]; then echo dex-lock; fi) $command( |$)" typed || {
+      echo "no page of the guide shows $command"
+      false
+    }
+  done
+}
+
+@test "the pages of the commands are what the program writes" {
+  mkdir commands
+  dex-lock manual --markdown commands
+  diff -r "$TOP/docs/reference/commands" commands || {
+    echo "To update them, run: dex-lock manual --markdown docs/reference/commands"
+    false
+  }
+}
+
+@test "the site builds, its links lead somewhere, and it loads nothing from other hosts" {
+  python3 -c 'import mkdocs' 2>/dev/null || skip "mkdocs is not installed: packaging/install-packages test"
+  "$TOP/packaging/site" site
+  "$BATS_TEST_DIRNAME/site-links" site
+  grep -q 'Rerun last night' site/search/search_index.json
+}
+
+@test "the site is not built over other files" {
+  mkdir other
+  touch other/precious
+  run -1 "$TOP/packaging/site" other
+  [[ $output == *'has other files'* && -e other/precious ]]
+}
