@@ -5,6 +5,7 @@ use_directory_urls: false
 theme:
   name: material
   font: false  # The theme would load fonts from another site.
+  features: [toc.integrate]  # This leaves more room for the output of commands.
 
 nav:
   - Overview: README.md

@@ -9,8 +9,12 @@
 namespace dexlock {
 namespace {
 
-constexpr std::string_view kGeneratedNote =
-    "<!-- `dex-lock manual --markdown` writes this page. Edit the help in the source. -->\n\n";
+// mkdocs takes the title from the first line.
+std::string markdown_title(const std::string& title) {
+  return "# " + title +
+         "\n\n<!-- `dex-lock manual --markdown` writes this page. Edit the help in the source. "
+         "-->\n\n";
+}
 
 std::string with_capital(std::string text) {
   if (!text.empty()) {
@@ -87,9 +91,8 @@ std::string markdown_section(const SectionText& section) {
 }  // namespace
 
 std::string markdown_page(const CommandText& command) {
-  std::string out = std::string(kGeneratedNote) + "# " + command.called + "\n\n" +
-                    markdown_text(command.description) + "\n\n```text\n" + command.called + ' ' +
-                    arguments_text(command) + "\n```\n";
+  std::string out = markdown_title(command.called) + markdown_text(command.description) +
+                    "\n\n```text\n" + command.called + ' ' + arguments_text(command) + "\n```\n";
   if (!command.arguments.empty()) {
     out += markdown_heading("arguments") + markdown_table("Argument");
     for (const OptionText& argument : command.arguments) {
@@ -110,8 +113,8 @@ std::string markdown_page(const CommandText& command) {
 }
 
 std::string markdown_index(std::span<const CommandText> all) {
-  std::string out = std::string(kGeneratedNote) +
-                    "# Commands\n\nEach page lists the options, examples and exit statuses of one "
+  std::string out = markdown_title("Commands") +
+                    "Each page lists the options, examples and exit statuses of one "
                     "command. `dex-lock COMMAND --help` and `man` show the same text.\n";
   for (const CommandText& first : all) {
     if (&first != &*std::ranges::find(all, first.group, &CommandText::group)) {
