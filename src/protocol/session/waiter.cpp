@@ -72,7 +72,9 @@ void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& 
   PlaceInLine& place = contender.place();
   free_since_.reset();
   // Clients that arrive together can count each other only after their tickets have been posted.
-  const bool needs_position = seems_over_limit(contender);
+  // The position also decides how long a waiter sleeps, and on etcd how long its ticket lasts.
+  const bool needs_position =
+      seems_over_limit(contender) || (is_far_back(contender) && place.lacks_position());
   const bool counts_again =
       needs_position || (contender.setup().waiting_max && !place.has_ticket());
   if (is_queued(contender)) {

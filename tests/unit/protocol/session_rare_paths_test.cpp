@@ -127,6 +127,30 @@ TEST_F(SessionRarePaths, AWaiterThatIsFarBackWakesUpIfItsPostFails) {
   EXPECT_EQ(cluster.session(b).wake_at(), soon);
 }
 
+// The waiter arrived in a burst, so the queue was still short when it posted its ticket.
+TEST_F(SessionRarePaths, AWaiterLearnsItsPositionBeforeItSleeps) {
+  asking("a");
+  asking("head");
+  const auto b = asking("b");
+  int reads = 0;
+  cluster.post = [&](FakeCluster::Message message) {
+    auto* answer = message.reply ? std::get_if<Answer>(&*message.reply) : nullptr;
+    if (answer != nullptr && message.client == b) {
+      answer->state.tickets.resize(1);
+      answer->state.queue = QueueSummary{.length = 1000, .last_number = 1000, .position = {}};
+      if (std::holds_alternative<Post>(message.request)) {
+        answer->state.queue->position = kQueueHead;
+      } else if (message.server == 0) {
+        ++reads;
+      }
+    }
+    cluster.wire.push_back(std::move(message));
+  };
+  cluster.run_for(seconds(10));
+  EXPECT_GE(reads, 5);
+  EXPECT_LE(reads, 15);
+}
+
 // A server before version 0.5.0 casts a fast vote even if the job has just been completed.
 TEST_F(SessionRarePaths, AGrantOfAJobThatIsDoneIsReleased) {
   cluster.fast_ballots = true;

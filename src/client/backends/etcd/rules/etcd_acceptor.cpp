@@ -50,6 +50,16 @@ bool hands_to_nobody(const EtcdSight& seen, const Record& next) {
   });
 }
 
+// A grant to more than kEtcdUsedUpMax waiters does not check that their tickets still exist, and
+// its promise is not stored. A waiter that shares the lock has therefore left only once the record
+// has changed. The reply to its removal shows an unused promise, which makes it wait for a write.
+bool may_be_granted_unchecked(const Request& request, const EtcdSight& seen) {
+  const auto* post = std::get_if<Post>(&request);
+  const Value& record = seen.durable.value;
+  return post != nullptr && post->remove && post->ticket.claim.mode != Mode::exclusive && record &&
+         record->find(post->ticket.claim.client) == nullptr;
+}
+
 // For good: what the only acceptor accepts is chosen, so no token comes back.
 bool has_gone(const EtcdSight& seen, const Heartbeat& heartbeat) {
   const auto& record = seen.durable.value;
@@ -95,6 +105,7 @@ EtcdAcceptor::Output EtcdAcceptor::start() {
       output.txn && output.txn->reads() && place_.told_from == 0 && memory_->known &&
       memory_->known->has_long_queue() &&
       (std::holds_alternative<Read>(request_) || std::holds_alternative<Post>(request_));
+  shared_call_ = output.can_share ? call_ : 0;
   return output;
 }
 
@@ -109,6 +120,9 @@ EtcdAcceptor::Output EtcdAcceptor::begin() {
     return answer(Verdict::state, *memory_->known);  // used up by the grant
   }
   const bool fresh = memory_->known_by > asked_after_;
+  if (!fresh && std::holds_alternative<Read>(request_) && memory_->shared_by > asked_after_) {
+    return evaluate(*memory_->shared, true);
+  }
   return looks_first(request_) && !fresh ? look() : evaluate(*memory_->known, fresh);
 }
 
@@ -325,6 +339,10 @@ EtcdAcceptor::Output EtcdAcceptor::conclude(const EtcdOutcome& outcome) {
                                          place_.keys.prefix + " are not in dex-lock's format");
   }
   remember(*seen);
+  if (call_ == shared_call_) {
+    memory_->shared = *seen;
+    memory_->shared_by = call_;
+  }
   if (std::holds_alternative<Post>(request_)) {
     memory_->posted_at = std::max(memory_->posted_at, seen->revision);
   }
@@ -399,6 +417,10 @@ EtcdAcceptor::Output EtcdAcceptor::answer(Verdict verdict, const EtcdSight& seen
   if (const auto* post = std::get_if<Post>(&request_);
       state.queue && post != nullptr && !post->remove) {
     state.queue->position = static_cast<std::uint32_t>(seen.tickets_ahead_of(post->ticket));
+  }
+  if (may_be_granted_unchecked(request_, seen)) {
+    const Ballot& accepted = seen.durable.accepted;
+    state.promised = std::max(state.promised, Ballot{accepted.epoch, accepted.round + 1, {}, 0});
   }
   return Output{.reply = Answer{verdict, std::move(state)}};
 }

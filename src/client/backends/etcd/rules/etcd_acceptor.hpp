@@ -89,6 +89,7 @@ class EtcdAcceptor {
   std::optional<EtcdSight> beaten_over_;  // by beat()
   std::uint64_t asked_after_ = 0;         // that call
   std::uint64_t call_ = 0;                // under way
+  std::uint64_t shared_call_ = 0;         // This call is a read that other requests may share.
   std::uint32_t lost_ = 0;
 };
 

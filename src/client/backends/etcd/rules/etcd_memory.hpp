@@ -21,6 +21,10 @@ struct EtcdMemory {
   std::int64_t posted_at = 0;            // the revision of the newest answer to a Post
   bool posts_unsure = false;             // some ticket may come yet
   std::chrono::milliseconds noted = {};  // when a hold that ended was last written down
+  // This is the latest read of a long queue, and the number of its call. While the lock is busy,
+  // events overtake most reads, so `known` would rarely be recent enough to share.
+  std::optional<EtcdSight> shared;
+  std::uint64_t shared_by = 0;
   SingleAcceptor acceptor;
 };
 

@@ -221,7 +221,8 @@ EtcdTxn posting_txn(const EtcdPlace& place, const EtcdSight& seen, const Post& p
     txn.deletes.push_back({.key = key});
   } else {
     txn.puts.push_back({.key = key, .value = ticket_text(post.ticket), .term = EtcdTerm::ticket});
-    if (!has_lost && (!seen.ticket_revisions.contains(client) || seen.is_sleeper(post))) {
+    const bool is_first = !seen.ticket_revisions.contains(client);
+    if (!has_lost && (is_first ? !seen.has_long_queue() : seen.is_sleeper(post))) {
       txn.ranges.clear();
     }
   }

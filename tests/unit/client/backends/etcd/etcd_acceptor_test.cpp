@@ -505,9 +505,10 @@ TEST_F(EtcdAcceptorTest, RenewsATicketBehindManyOthersAndShowsTheFirst) {
   const auto posting = newcomer.start();
   ASSERT_TRUE(posting.txn);
   EXPECT_EQ(posting.txn->puts.at(0).value, ticket_text(ticket(kLast + 1, 1)));
-  EXPECT_EQ(
-      std::get<Answer>(newcomer.on_outcome({true, seen.cluster, 10, {}}).reply.value()).state.queue,
-      (QueueSummary{kLast + 1, kLast + 1, kLast}));
+  seen.revision = 10;
+  seen.ranges[2].push_back({posting.txn->puts[0].key, posting.txn->puts[0].value, 10});
+  EXPECT_EQ(std::get<Answer>(newcomer.on_outcome(seen).reply.value()).state.queue,
+            (QueueSummary{kLast + 1, kLast + 1, kLast}));
 }
 
 class EtcdLongQueue : public EtcdAcceptorTest {
@@ -565,6 +566,30 @@ TEST_F(EtcdLongQueue, TheHeadAndGetLockLoopsKeepTheirOwnLifetimes) {
     EXPECT_EQ(txn.puts.at(0).value, ticket_text(post.ticket));
     EXPECT_FALSE(txn.ranges.empty());
   }
+}
+
+TEST_F(EtcdLongQueue, AReadIsSharedEvenIfAnEventHasOvertakenIt) {
+  read(kLength);
+  ASSERT_TRUE(learn_record(Epoch{1}, text_after(ballot(1, 1), held(4)), 12, *memory_));
+  EtcdAcceptor parked = serve(Read{});
+  read(kLength);
+  EXPECT_TRUE(parked.start().reply);
+}
+
+TEST_F(EtcdLongQueue, AWaiterThatSharesTheLockLeavesOnlyWithALaterWrite) {
+  const auto needs_write = [this](Mode mode) {
+    read(kLength);
+    Post removal = refresh(20);
+    removal.remove = true;
+    removal.ticket.claim.mode = mode;
+    EtcdAcceptor acceptor = serve(removal);
+    EXPECT_TRUE(acceptor.start().txn);
+    const auto reply = acceptor.on_outcome(told(9, {made()}, {}, true)).reply;
+    const State& state = std::get<Answer>(reply.value()).state;
+    return state.promised > state.accepted;
+  };
+  EXPECT_TRUE(needs_write(Mode::shared));
+  EXPECT_FALSE(needs_write(Mode::exclusive));
 }
 
 TEST_F(EtcdLongQueue, AReadIsSharedOnlyIfItWasSentAfterTheRequest) {
