@@ -7,6 +7,8 @@ TZ=$(zone_at_noon)
 varies 'CRON_TZ=[-+/\w]+'
 varies '0[34]:07 [-+\w]+'
 varies 'times in [-+/\w]+'
+# After a stall of five seconds, `run` reports that it is still recording the job.
+varies 'announcing the release\n(?:dex-lock: job v42 is not recorded as done yet.*\n)?'
 stands_for 2026-12-29T03:07:00Z "$(date -u +%FT%TZ -d "TZ=\"$TZ\" 03:07")"
 
 write_script make-backup </dev/null
@@ -18,7 +20,7 @@ ln -s bin/announce.sh bin/deploy.sh .
 sed -n '/^\$ cat import.sh/,/^\$ dex-lock/ { /^\$ /!p }' "$TOP/docs/jobs.md" >import.sh
 
 write_script has-waiter <<'END'
-dex-lock list "$1" | awk 'NR == 2 && $5 == 1 { found = 1 } END { exit !found }'
+dex-lock show "$1" | grep -q 'waiting: 1$'
 END
 
 before_rerun_last_night_s_job() {
@@ -26,7 +28,7 @@ before_rerun_last_night_s_job() {
 }
 
 before_run_only_the_newest_waiter() {
-  holding old-deploy deploy-site
+  holding old-deploy --timeout 10m deploy-site
   beside newest sh -c 'until has-waiter deploy-site; do sleep 0.2; done
     exec dex-lock run --latest deploy-site -- ./deploy.sh v43'
 }
@@ -42,8 +44,8 @@ before_order_runs_by_build_number() {
 }
 
 before_limit_the_queue() {
-  holding make build
-  beside waiter dex-lock run --waiting-max 1 build -- true
+  holding make --timeout 10m build
+  beside waiter dex-lock run --timeout 10m --waiting-max 1 build -- true
   eventually has-waiter build
 }
 

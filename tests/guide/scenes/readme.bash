@@ -1,6 +1,11 @@
-# shellcheck shell=bash
+# shellcheck source=../../lib/nightly_job.bash
+source "$TOP/tests/lib/nightly_job.bash"
+
+# At noon, the job cannot become due again between its run and the check.
+TZ=$(zone_at_noon)
+
 before_install_and_try_it() {
-  beside first dex-lock run demo -- sleep 3600
+  beside first dex-lock run --timeout 10m demo -- sleep 3600
   eventually demo_is_held
 }
 

@@ -1,8 +1,10 @@
 one_store
 stands_for /srv/locks "$PLACE/store"
+# On a stalled machine, the call can run out of time before it has seen the refusal.
+varies 'cannot be reached: Connection refused|no answer yet.*'
 
 before_take_and_release_a_lock_2() {
-  holding backup-db backup
+  holding backup-db --timeout 5m backup
 }
 
 before_raise_the_timeouts_before_a_long_step() {
