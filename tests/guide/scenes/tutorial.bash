@@ -17,6 +17,9 @@ varies '^(?:dex-lock: waiting: (?:held by .* sh, token 2|(?!held by)).*\n(?:  .*
 # A stalled server is listed with those that are down, and a stalled client may not have seen a refusal yet.
 varies '(?:  tcp://127\.0\.0\.1:7411: .*\n)?  tcp://127\.0\.0\.1:7412: .*\n  tcp://127\.0\.0\.1:7413: .*\n'
 
+# `run` names a stall of two seconds or more as a reason for the loss.
+varies 'is lost: (?:no majority of the lock servers confirmed it in time|.*this process was paused for at least .*);'
+
 # Without a stop timeout, a stall of one second at the end of the lease would change the message and the status.
 stands_for '--timeout 10 backup -- sh -c "kill' '--timeout 10 --stop-timeout 60 backup -- sh -c "kill'
 
