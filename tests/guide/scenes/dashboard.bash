@@ -19,4 +19,4 @@ listen=127.0.0.1:$("$TOP/tests/lib/free-port")
 stands_for 127.0.0.1:7480 "$listen"
 export no_proxy=127.0.0.1
 one_store
-command dex-lock run backup -- true
+command dex-lock run --timeout 5m backup -- true

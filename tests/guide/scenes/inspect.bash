@@ -1,10 +1,12 @@
 # shellcheck shell=bash
 # Two locks are held, one of them has a waiter, one is reserved, and the last run of a fourth has failed.
 
-# These commands skip a slow server unless they get --patience, and top needs a terminal.
+# These commands skip a slow server unless they get --patience, and top needs a terminal. With a long timeout, a
+# release waits for stalled servers.
 dex-lock() {
   case $1 in
     list | show | history | status | doctor) command dex-lock "$@" --patience "$PATIENCE" ;;
+    run) command dex-lock run --timeout 5m "${@:2}" ;;
     top) last_screen_of_top ;;
     *) command dex-lock "$@" ;;
   esac
@@ -22,7 +24,12 @@ has_waiter() {
   [ "$(dex-lock show deploy | grep -c 'waiting: 1$')" -ge 2 ]
 }
 
+all_vote() {
+  init-lock 2>/dev/null && [ "$(dex-lock status | grep -c ': up, voting$')" = 3 ]
+}
+
 three_servers
+eventually all_vote
 write_script deploy.sh <<<'exit 0'
 write_script send-report <<<'exit 0'
 dex-lock run --quiet deploy -- deploy.sh
@@ -31,8 +38,8 @@ write_script send-report <<<'exit 3'
 dex-lock run --quiet report -- send-report || [ $? = 3 ]
 dex-lock reserve --quiet staging --as pr-42 --for 2h --note 'load test'
 holding backup.sh --timeout 5m db/backup
-holding deploy.sh deploy
-beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run deploy -- deploy.sh
+holding deploy.sh --timeout 5m deploy
+beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run --timeout 5m deploy -- deploy.sh
 eventually has_waiter
 
 # A holder has no heartbeat until its first renewal.

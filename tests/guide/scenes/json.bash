@@ -4,16 +4,34 @@
 dex-lock() {
   case $1 in
     list | show | history | status | doctor | check) command dex-lock "$@" --patience "$PATIENCE" ;;
+    run) command dex-lock run --timeout 5m "${@:2}" ;;
+    once | value | break | freeze | unfreeze | handover | migrate | reconfigure)
+      eventually succeeds "$@"
+      cat "$PLACE/errors" >&2
+      cat "$PLACE/output"
+      ;;
+    failover) cat "$PLACE/package" ;;
     *) command dex-lock "$@" ;;
   esac
+}
+
+# These commands give up on a stalled server, and are safe to repeat.
+succeeds() {
+  command dex-lock "$@" >"$PLACE/output" 2>"$PLACE/errors"
+}
+
+# run does not wait long for its schedule to be stored, so it may have to be started again.
+has_schedule() {
+  dex-lock run --schedule "$schedule" backup -- make-backup && dex-lock show backup | grep '^  schedule:' >/dev/null
 }
 
 has_waiter() {
   dex-lock show "$1" | grep -q 'waiting: 1$'
 }
 
+# The page shows this answer, because a later one could miss a stalled server or supervisor.
 package_runs() {
-  dex-lock failover status --json >"$PLACE/package" && grep -q '"state": *"running"' "$PLACE/package"
+  command dex-lock failover status --json >"$PLACE/package" && grep -q '"alive": *true.*"state": *"running"' "$PLACE/package"
 }
 
 stop_supervisor() {
@@ -47,10 +65,10 @@ printf -v schedule '%(%-M %-H)T * * *' $((EPOCHSECONDS - 6 * 3600))
 stands_for '"7 3 * * *"' "\"$schedule\""
 write_script make-backup <<<'exit 0'
 write_script deploy.sh <<<'exit 0'
-dex-lock run --schedule "$schedule" backup -- make-backup
+eventually has_schedule
 dex-lock run deploy -- deploy.sh
-holding deploy.sh deploy
-beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run deploy -- deploy.sh
+holding deploy.sh --timeout 5m deploy
+beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run --timeout 5m deploy -- deploy.sh
 eventually has_waiter deploy
 
 before_check() {
@@ -63,12 +81,13 @@ before_once() {
 }
 
 before_value() {
-  dex-lock run import -- dex-lock value import --set 1000
+  dex-lock run import -- sh -c 'until dex-lock value import --set 1000; do sleep 0.2; done'
 }
 
 before_break_freeze_unfreeze_handover_and_migrate() {
-  get-lock --owner stuck report 300
-  get-lock --owner me sync 300
+  # get-lock waits three steps for the server.
+  get-lock --owner stuck report 600 0 60
+  get-lock --owner me sync 600 0 60
   queue_for_sync
   mkdir "$PLACE/new"
   echo "dir:$PLACE/new-store" >"$PLACE/new/lock_servers"
@@ -81,7 +100,7 @@ queue_for_sync() {
   write_script sync.sh <<END
 until [ -e "$PLACE/sync.sh.go" ] || [ ! -d "$PLACE" ]; do sleep 0.2; done
 END
-  beside sync.sh env DEXLOCK_STATE="$PLACE/host-b" dex-lock run sync -- sync.sh
+  beside sync.sh env DEXLOCK_STATE="$PLACE/host-b" dex-lock run --timeout 5m sync -- sync.sh
   eventually has_waiter sync
 }
 
@@ -97,7 +116,7 @@ before_reconfigure() {
 before_failover_status() {
   configured "$first"
   mkdir "$DEXLOCK_CONF/failover"
-  : >"$DEXLOCK_CONF/failover/web.conf"
+  printf '%s\n' 'timeout = 300' 'status_timeout = 120' >"$DEXLOCK_CONF/failover/web.conf"
   cat >"$DEXLOCK_CONF/failover/web" <<END
 #!/bin/sh
 case \$1 in

@@ -4,6 +4,8 @@
 dex-lock() {
   case $1 in
     check | status) command dex-lock "$@" --patience "$PATIENCE" ;;
+    run) command dex-lock run --timeout 5m "${@:2}" ;;
+    metrics) eventually metrics_in_time && cat "$PLACE/metrics" ;;
     health) eventually health_in_time "${@:2}" && cat "$PLACE/health" ;;
     *) command dex-lock "$@" ;;
   esac
@@ -14,12 +16,24 @@ health_in_time() {
   command dex-lock health "$@" "$metrics" >"$PLACE/health" 2>&1
 }
 
+# metrics has no --patience, and omits the jobs if the server is slow.
+metrics_in_time() {
+  command dex-lock metrics >"$PLACE/metrics" 2>/dev/null && grep -q '^dexlock_job_deadline.*"backup"' "$PLACE/metrics"
+}
+
+# run does not wait long for its schedule to be stored, so it may have to be started again.
+has_schedule() { # LOCK COMMAND
+  dex-lock show "$1" --patience "$PATIENCE" | grep '^  schedule:' >/dev/null && return
+  dex-lock run --schedule "$schedule" "$1" -- "$2"
+  return 1
+}
+
 curl() {
   eventually command curl --fail "$@"
 }
 
 journalctl() {
-  cat "$PLACE/a.err"
+  cat "$PLACE/log"
 }
 
 system_configuration
@@ -38,7 +52,10 @@ varies 'duration=[\d.]+s'
 write_script make-backup <<<'exit 0'
 write_script import-orders <<<'exit 7'
 dex-lock run --schedule "$schedule" backup -- make-backup
-dex-lock run --schedule "$schedule" import -- import-orders || [ $? = 7 ]
+eventually grep -q 'released lock=backup' "$PLACE/a.err"
+cp "$PLACE/a.err" "$PLACE/log"
+eventually has_schedule backup make-backup
+eventually has_schedule import import-orders
 
 # This block needs a server that is down, so it has a group of its own.
 before_get_warnings_as_well() {
@@ -50,8 +67,8 @@ before_get_warnings_as_well() {
   done
   mkdir "$DEXLOCK_CONF"
   echo "${addresses[*]}" >"$DEXLOCK_CONF/lock_servers"
-  dex-lock run --schedule "$schedule" backup -- make-backup
   eventually all_vote
+  eventually has_schedule backup make-backup
   kill "${PID[d]}"
   status_of d >/dev/null
 }
@@ -63,8 +80,4 @@ all_vote() {
 before_check_a_job_that_has_no_schedule() {
   export DEXLOCK_CONF=$PLACE/conf DEXLOCK_STATE=$PLACE/state
   dex-lock run report -- true
-}
-
-before_read_a_server_s_log() {
-  eventually grep -q 'released lock=backup' "$PLACE/a.err"
 }

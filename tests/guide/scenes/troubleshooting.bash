@@ -2,10 +2,18 @@
 # Two of three servers are down. The examples that need a working lock use a directory instead.
 
 dex-lock() {
-  case $1 in
-    status | doctor) command dex-lock "$@" --patience "$PATIENCE" ;;
+  case $* in
+    status* | doctor*) command dex-lock "$@" --patience "$PATIENCE" ;;
+    history*) status_of operator >/dev/null && command dex-lock "$@" --patience "$PATIENCE" ;;
+    'run --try'*) eventually answered_in_time "$@" && cat "$PLACE/answer" ;;
     *) command dex-lock "$@" ;;
   esac
+}
+
+# --try waits only a few seconds, and then also lists the servers that are merely slow.
+answered_in_time() {
+  command dex-lock "$@" >"$PLACE/answer" 2>&1
+  ! grep -qE 'no answer yet|waiting:|not confirmed' "$PLACE/answer"
 }
 
 use_servers() {
@@ -29,12 +37,10 @@ for name in b c; do
   status_of "$name" >/dev/null
 done
 write_script make-backup <<<'exit 0'
-# The error also lists the first server if it is slow.
-varies '(?:  tcp://lock1.*\n)?  tcp://lock2'
 
 before_the_lock_is_not_free() {
   use_directory
-  holding deploy.sh deploy
+  holding deploy.sh --timeout 10m deploy
 }
 
 before_too_few_lock_servers_are_reachable() {
@@ -42,13 +48,18 @@ before_too_few_lock_servers_are_reachable() {
   use_servers
 }
 
-# The job plays the operator who breaks its lock.
+# The operator is not part of the job, because run could kill it before it has written the history.
 before_a_job_has_lost_its_lock() {
   use_directory
   write_script make-backup <<'END'
-dex-lock break backup --token "$DEXLOCK_TOKEN" >/dev/null 2>&1
+touch "$PLACE/backup.runs"
 exec sleep 3600
 END
+  write_script operator <<'END'
+until [ -e "$PLACE/backup.runs" ]; do sleep 0.2; done
+until dex-lock break backup --token 1 || [ ! -d "$PLACE" ]; do sleep 0.2; done
+END
+  beside operator operator
 }
 
 before_two_jobs_hold_the_same_lock() {

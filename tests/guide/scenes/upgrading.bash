@@ -1,4 +1,12 @@
 # shellcheck shell=bash
+# These commands report a stalled server as unreachable unless they get --patience.
+dex-lock() {
+  case $1 in
+    status | doctor) command dex-lock "$@" --patience "$PATIENCE" ;;
+    *) command dex-lock "$@" ;;
+  esac
+}
+
 three_servers
 
 all_vote() {
