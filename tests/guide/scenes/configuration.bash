@@ -13,7 +13,7 @@ varies 'only user \S+'
 before_one_machine_several_users_2() {
   system_configuration
   configured "dir:$PLACE/locks"
-  sudo init-lock
+  eventually sudo init-lock
 }
 
 before_list_the_lock_servers() {
@@ -21,7 +21,13 @@ before_list_the_lock_servers() {
   three_servers
 }
 
+# A client that stalls as it exits can skip saving its state.
+saves_its_use() {
+  dex-lock run backup -- true && grep -qs '^group ' "$DEXLOCK_STATE/state/seen/backup"
+}
+
 before_when_the_configuration_is_missing() {
-  dex-lock run backup -- true
+  eventually init-lock
+  eventually saves_its_use
   unset DEXLOCK_CONF
 }

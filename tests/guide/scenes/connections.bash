@@ -15,7 +15,7 @@ configured "$(id -un)"@host{1..3}
 stands_for locks@host "$(id -un)@host"
 # A login can take longer than the default patience.
 stands_for 'dex-lock status' "dex-lock status --patience $PATIENCE"
-init-lock
+eventually init-lock
 : >"$PLACE/host3/authorized_keys"
 
 before_connection_reuse_2() {

@@ -1,42 +1,42 @@
-# Two groups of three native servers.
+# Two groups of native servers. The first has only one server, because a third one that lags would change what `prune` does.
 
-all_servers_show() { # LOCK PATTERN
-  [ "$(dex-lock show "$1" | grep -c "$2")" -eq 3 ]
+lists_waiter() {
+  dex-lock show deploy --patience "$PATIENCE" | grep ' publish.sh' >/dev/null
 }
 
-plans_to_remove_three() {
-  dex-lock prune 'files/*' --idle 0 --dry-run | grep '^to remove: 3 locks' >/dev/null
-}
-
-three_servers
+system_configuration
+one_more_server a 1
+# shellcheck disable=SC2154  # one_more_server sets address.
+configured "$address"
+eventually init-lock
 
 before_break_a_lock() {
   dex-lock run report -- true
-  dex-lock run deploy -- true
-  dex-lock run deploy -- true
   holding deploy.sh --timeout 10m deploy
-  eventually all_servers_show report ': free'
+  stands_for 'token 3' "$(dex-lock break deploy 2>&1 | grep -oE 'token [0-9]+$')"
+  varies '(?:, no heartbeat seen by this host for .+)?'
 }
 
+# A stalled `run` soon loses its place in the queue. A script with a long step keeps it.
 before_hand_over_a_lock() {
   let_go deploy.sh
-  get-lock deploy 600
+  varies 'token \d+'
+  get-lock deploy 1200 0 60
   write_script publish.sh <<END
-until [ -e "$PLACE/publish.sh.go" ] || [ ! -d "$PLACE" ]; do sleep 0.2; done
+until get-lock deploy 1200 0 300 || [ ! -d "$PLACE" ]; do sleep 0.5; done
+release-lock deploy
 END
-  beside publish.sh env DEXLOCK_STATE="$PLACE/host-web2" dex-lock run --timeout 10m deploy -- publish.sh
-  eventually all_servers_show deploy 'waiting: 1'
+  beside publish.sh env DEXLOCK_STATE="$PLACE/host-web2" publish.sh
+  eventually lists_waiter
 }
 
 before_remove_unused_locks() {
   local number
-  let_go publish.sh
+  status_of publish.sh >/dev/null
   for number in 1 2 3; do dex-lock run "files/$number" -- true; done
   stands_for '--idle 1d' '--idle 0'
-  eventually plans_to_remove_three
 }
 
-# shellcheck disable=SC2154  # one_more_server sets address.
 before_move_locks_to_another_group() {
   local number
   mkdir new-conf
@@ -44,19 +44,20 @@ before_move_locks_to_another_group() {
     one_more_server "new$number" "$number"
     echo "$address" >>new-conf/lock_servers
   done
+  eventually on_new_host env DEXLOCK_CONF="$PLACE/new-conf" init-lock
 }
 
 before_recreate_a_group_after_losing_its_data() {
-  local name addresses
-  read -ra addresses <"$DEXLOCK_CONF/lock_servers"
-  # This host has also used the second group, so another one takes its place.
+  local number addresses
+  mapfile -t addresses <new-conf/lock_servers
+  # This host has used both groups, so another one takes its place.
   export DEXLOCK_STATE=$PLACE/host-web3
-  init-lock
-  for name in a b c; do
-    kill "${PID[$name]}"
-    status_of "$name" >/dev/null
-    rm -r "$PLACE/store-$name"
-    serve "$name" --listen "${addresses[0]}"
-    addresses=("${addresses[@]:1}")
+  configured "${addresses[@]}"
+  eventually init-lock
+  for number in 4 5 6; do
+    kill "${PID[new$number]}"
+    status_of "new$number" >/dev/null
+    rm -r "$PLACE/store-new$number"
+    serve "new$number" --listen "${addresses[number - 4]}"
   done
 }

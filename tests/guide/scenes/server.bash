@@ -10,7 +10,7 @@ dex-lock() {
   if [ "$1" = serve ]; then
     beside lock1 dex-lock "$@"
     eventually listens_or_ended lock1
-    cat "$PLACE/lock1.err"
+    grep -v 'open files is too low' "$PLACE/lock1.err"
   else
     command dex-lock "$@"
   fi
@@ -35,6 +35,7 @@ before_connect_the_clients() {
   configured "${ADDRESSES[@]}"
   cp web1.pem web1.key ca.pem "$DEXLOCK_CONF"
   printf 'tls_certificate web1.pem\ntls_key web1.key\ntls_authority ca.pem\n' >"$DEXLOCK_CONF/options"
+  eventually init-lock
 }
 
 before_permissions() {

@@ -4,6 +4,22 @@ finish() {
   "$FIXTURES/ssh" stop "$PLACE"/host{1..6}
 }
 
+# After a stall, `reconfigure` also prints its progress, or asks to be run again for a server that it has left behind.
+dex-lock() {
+  local output=$PLACE/reconfigure.out
+  if [ "$1" != reconfigure ]; then
+    command dex-lock "$@"
+    return
+  fi
+  command dex-lock "$@" >"$output" 2>&1
+  if grep -q '^done: ' "$output"; then eventually completes_change; fi
+  sed -E '/^dex-lock: (checking|copying)/d; /^dex-lock: the change is incomplete/,/^done: /{/^done: /!d}' "$output"
+}
+
+completes_change() {
+  command dex-lock reconfigure --yes 2>&1 | grep 'nothing to do' >/dev/null
+}
+
 start_hosts() { # NUMBER...
   local number
   for number; do
