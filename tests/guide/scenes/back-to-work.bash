@@ -7,6 +7,10 @@ ln -s "$DEXLOCK_CONF" dex-lock/conf
 ln -s "$(cd "$DEXLOCK_BIN/../libexec/dex-lock/compat" && pwd)"/dex-* dex-lock/
 eventually dex-lock run --try warm-up -- true 2>/dev/null
 
+# A grant that is confirmed too late is released, and repeated with the next token.
+varies 'token \d\b'
+varies 'term \d, seq \d, previous \S+'
+
 # An SSH lock server has its store in the home directory.
 before_try_the_commands_by_hand_4() {
   mkdir server-conf

@@ -17,9 +17,13 @@ for number in 1 2 3; do
   stands_for "etcd$number:2379" "${endpoints[number - 1]}"
 done
 unset "${!ETCDCTL_@}"
-export ETCDCTL_ENDPOINTS=${endpoints[0]} ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
-# The first token depends on etcd's revision.
-varies 'token \d{1,3}\b'
+export ETCDCTL_ENDPOINTS=${endpoints[0]}
+DOCTOR_SHOWS="endpoint ${endpoints[0]}: etcd 3"
+
+# etcdctl starts a command's timeout before it reads the environment, so these must be options.
+etcdctl() {
+  command etcdctl --dial-timeout 60s --command-timeout 60s "$@"
+}
 
 before_see_the_locks_with_etcdctl() {
   dex-lock run backup -- true

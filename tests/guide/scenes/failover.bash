@@ -1,28 +1,47 @@
 # shellcheck shell=bash disable=SC2154  # The page sets $supervisor.
 # Hosts are state directories with their own DEXLOCK_HOST, and every package is a script. The reader is on host a.
 
+# shellcheck source=repeat.bash
+source "$TOP/tests/guide/scenes/repeat.bash"
+
 three_servers
 mkdir "$DEXLOCK_CONF/failover"
 export DEXLOCK_HOST=a DEXLOCK_STATE=$PLACE/host-a
 SUPERVISORS=()
 
 # `status` also shows states that last only a moment, and a supervisor that is slow to report. The page shows the
-# result, so this wrapper repeats that command until the hosts have settled. An outage is shown as it is.
+# result, so this wrapper repeats that command until the hosts have settled. During the outage, it waits for the
+# remaining server to reply.
 write_script dex-lock <<END
 [ "\$1 \$2" = 'failover status' ] || exec "$DEXLOCK_BIN/dex-lock" "\$@"
-while text=\$("$DEXLOCK_BIN/dex-lock" "\$@" 2>&1) || [ ! -e "$PLACE/outage" ]; do
-  printf '%s\n' "\$text" | is-settled && break
+while text=\$("$DEXLOCK_BIN/dex-lock" "\$@" 2>&1) || true; do
+  if [ -e "$PLACE/outage" ]; then
+    case \$text in *'1 of 3 lock servers'*refused*refused*) break ;; esac
+  elif printf '%s\n' "\$text" | is-settled; then
+    break
+  fi
   sleep 0.2
 done
 printf '%s\n' "\$text"
 END
 write_script is-settled <<'EOF'
 awk 'NR == 1 { next }
+  !/:[0-9][0-9]( +watchdog .*)?$/ { changing = 1 }
   / running +[abc] +running +2/ { running[$1]++; next }
   / running +[abc] +standby(, waits: this host cannot take over)? +2/ { running[$1] += 0; next }
   !/ stopped +[abc] +standby, waits +2/ { changing = 1 }
   END { for (package in running) if (running[package] != 1) changing = 1; exit changing || NR < 2 }'
 EOF
+
+# These actions are refused, or print a notice, while a supervisor or a server is stalled.
+dex-lock() {
+  case $2 in
+    move | stop | start) repeat_until '^$' command dex-lock "$@" ;;
+    check-conf) repeat_until '^package worker: fine. +no watchdog' command dex-lock "$@" ;;
+    run) exec dex-lock "$@" ;; # The page runs this in the background, and needs its process ID.
+    *) command dex-lock "$@" ;;
+  esac
+}
 
 write_script workerctl <<'END'
 up=$PLACE/up-${DEXLOCK_NAME#*/}-$DEXLOCK_HOST

@@ -16,6 +16,7 @@ server=$("$FIXTURES/kubernetes" start "$PLACE/cluster" 0)
 stands_for https://k8s.example.com:6443 "$server"
 sed '/^current-context:/s/test/production/; /^contexts:/,/^users:/s/name: test/name: production/' \
   "$PLACE/cluster/admin.kubeconfig" >"$KUBECONFIG"
+DOCTOR_SHOWS='Kubernetes v1.*may get, list'
 # This is the age of a Lease.
 varies '\b\d+[sm](?:\d+s)?\b'
 
@@ -25,6 +26,10 @@ write_script migrate.sh <<<'echo migrating'
 ln -s bin/migrate.sh migrate.sh
 
 before_see_the_locks_with_kubectl() {
+  # A release that has timed out leaves its holder in the Lease.
+  until [ -z "$(kubectl get leases --namespace locks -l dex-lock/kind=lock -o 'jsonpath={.items[*].spec.holderIdentity}')" ]; do
+    dex-lock run migrate -- true
+  done
   holding backup backup
 }
 

@@ -2,6 +2,7 @@
 # The agent uses the local store.
 
 varies '"version":"[^"]+"'
+varies '"(?:token|nightly)":\d'
 varies '"(?:pid|remaining_ms|deadline_ms)":\d+'
 
 # The agent exits once the page has closed its input.

@@ -19,4 +19,5 @@ rm "$PLACE/conf/lock_servers"
 
 before_recover_from_lost_objects() {
   "$FIXTURES/s3" damage "$PLACE/minio" my-bucket delete-root
+  STATUS_SHOWS='all locks are blocked'
 }
