@@ -1,5 +1,8 @@
 # The commands in the guide print what its pages show. README.md explains how.
 
+# The programs with sanitizers print the same, but are too slow for the times in the examples.
+# bats file_tags=plain
+
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 
@@ -30,6 +33,7 @@ needs_server() {
   follow readme README.md
 }
 
+# bats test_tags=long
 @test "json" {
   follow json docs/reference/json.md
 }
@@ -66,6 +70,7 @@ needs_server() {
   follow recipes
 }
 
+# bats test_tags=long
 @test "inspect" {
   follow inspect
 }
@@ -78,38 +83,47 @@ needs_server() {
   follow dashboard
 }
 
+# bats test_tags=long
 @test "troubleshooting" {
   follow troubleshooting
 }
 
+# bats test_tags=long
 @test "configuration" {
   follow configuration
 }
 
+# bats test_tags=long
 @test "server" {
   follow server
 }
 
+# bats test_tags=long
 @test "operations" {
   follow operations
 }
 
+# bats test_tags=long
 @test "servers" {
   follow servers
 }
 
+# bats test_tags=long
 @test "connections" {
   follow connections
 }
 
+# bats test_tags=long
 @test "shell-client" {
   follow shell-client
 }
 
+# bats test_tags=long
 @test "failover" {
   follow failover
 }
 
+# bats test_tags=long
 @test "back-to-work" {
   follow back-to-work
 }
@@ -118,25 +132,30 @@ needs_server() {
   follow library
 }
 
+# bats test_tags=long
 @test "upgrading" {
   follow upgrading
 }
 
+# bats test_tags=long
 @test "etcd" {
   needs_server etcd
   follow etcd
 }
 
+# bats test_tags=long
 @test "postgresql" {
   needs_server postgresql
   follow postgresql
 }
 
+# bats test_tags=long
 @test "kubernetes" {
   needs_server kubernetes
   follow kubernetes
 }
 
+# bats test_tags=long
 @test "s3" {
   needs_server s3
   follow s3
