@@ -18,6 +18,9 @@ constexpr std::chrono::milliseconds kLocalPoll{20};
 constexpr std::chrono::milliseconds kRemotePoll{100};
 constexpr std::chrono::milliseconds kPushedPoll{500};
 
+constexpr std::chrono::milliseconds kPostponementPerPosition{10};
+constexpr std::chrono::milliseconds kLongestPostponement{4000};
+
 // The count alone does not tell: in etcd it begins at the revision.
 bool shows_second_grant(const std::optional<State>& state) {
   return state && record_of(*state).count > 1 && record_of(*state).last;
@@ -335,7 +338,21 @@ void LockDriver::on_timer() {
   if (!session_.waits_for_fast_quorum()) {  // A late server is no sign of another holder.
     watch();
   }
-  carry_out(session_.on_wake(input_time()));
+  if (!postpone_poll()) {
+    carry_out(session_.on_wake(input_time()));
+  }
+}
+
+// Many waiters could otherwise fill the backlog faster than the servers empty it, and the releases
+// of this process would expire in it. The waiters near the head try again soonest.
+bool LockDriver::postpone_poll() {
+  if (!session_.in_line() || cluster_.load().has_room() || session_.rank() < kQueueHead) {
+    return false;
+  }
+  const auto position = static_cast<std::int64_t>(session_.rank());
+  timer_.set_after(std::min(position * kPostponementPerPosition, kLongestPostponement));
+  wakes_at_ = {};  // The next reply or notification sets the timer again.
+  return true;
 }
 
 }  // namespace dexlock

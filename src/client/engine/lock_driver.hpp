@@ -92,6 +92,7 @@ class LockDriver final : private GroupFollower {
   void watch();
   void schedule_timer();
   void on_timer();
+  [[nodiscard]] bool postpone_poll();
 
   Cluster& cluster_;
   std::string name_;

@@ -55,6 +55,24 @@ TEST_F(AdmissionTest, AReleaseDoesNotWaitForTheAcquisitionsOfABurst) {
   EXPECT_LT(held(), 200U);
 }
 
+class ManyPollers : public OverloadTest {};
+
+// These waiters cannot sleep, and their limit keeps them from waiting inside the process.
+TEST_F(ManyPollers, DoNotKeepTheirOwnProcessFromReleasing) {
+  for (Server* server : servers) {
+    server->act_as_released_version();
+  }
+  traffic.per_request = 20ms;
+  Process& process = slow_client();
+  const LeaseRequest& holder = await(request(process, {.name = "job", .timeout = 2min}));
+  for (int waiter = 0; waiter < 600; ++waiter) {
+    request(process, {.name = "job"}, {.waiting_max = 1000});
+  }
+  advance(80s);
+  const Result<void> released = holder.lease->release(15s);
+  EXPECT_TRUE(released) << released.error().text;
+}
+
 TEST_F(AdmissionTest, ARequestThatHasNotStartedCanTimeOutOrBeStopped) {
   request_many(200, 10min);
   LeaseRequest& limited = request(*process, {.name = "limited", .wait = 1s});

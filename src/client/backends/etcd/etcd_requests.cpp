@@ -127,11 +127,14 @@ void EtcdRequests::start(const WorkPtr& work) {
 // After a failure, each request reads for itself, so that their timeouts do not add up.
 void EtcdRequests::resume_after_read(const std::string& name, bool has_failed) {
   const auto behind = behind_read_.extract(name);
-  for (const WorkPtr& next : behind.mapped()) {
+  for (const auto alive = alive_.watch(); const WorkPtr& next : behind.mapped()) {
     if (has_failed) {
-      post([this, next] { advance(next, next->acceptor.start()); });
+      advance(next, next->acceptor.start());
     } else {
-      post([this, next] { start(next); });
+      start(next);
+    }
+    if (!*alive) {
+      return;
     }
   }
 }
@@ -270,10 +273,11 @@ void EtcdRequests::finish(const WorkPtr& work, Reply reply) {
       post([this, next] { start(next); });
     }
   }
-  if (work->shares_read) {
-    resume_after_read(work->acceptor.keys().name, fault != nullptr);
-  }
+  const bool has_failed = fault != nullptr;
   work->handler(std::move(reply));
+  if (*alive && work->shares_read) {
+    resume_after_read(work->acceptor.keys().name, has_failed);
+  }
   if (*alive && !gone.empty()) {
     post([this, gone] { on_gone_(gone); });
   }
