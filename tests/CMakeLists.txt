@@ -183,10 +183,16 @@ endforeach()
 set_tests_properties(groups.reconfigure_large groups.prune released.jobs PROPERTIES TIMEOUT 5400)
 
 set(store_kinds directory native ssh ssh-dex-lock etcd postgresql kubernetes s3)
+# This scenario can keep every processor busy for minutes, so it runs on one store at a time.
+set(longest_queue "a queue that is longer than the store can keep")
 foreach(kind ${store_kinds})
-  add_test(NAME scenarios.${kind} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind})
+  add_test(NAME scenarios.${kind} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind} --except ${longest_queue})
   set_tests_properties(scenarios.${kind} PROPERTIES
     LABELS scenarios TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}" COST 990)
+  if(NOT DEXLOCK_SANITIZE AND NOT kind STREQUAL ssh)
+    long_test(long-queue.${kind} long-queues 3600 ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind} ${longest_queue})
+    set_tests_properties(long-queue.${kind} PROPERTIES RUN_SERIAL ON)
+  endif()
   if(NOT DEXLOCK_SANITIZE)
     # The two halves of the table can run side by side.
     set(table options-${kind} 5400 ${CMAKE_CURRENT_SOURCE_DIR}/stores/run ${kind})
