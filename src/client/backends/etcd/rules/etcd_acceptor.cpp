@@ -22,8 +22,9 @@ constexpr std::chrono::seconds kSleeperLifetime{30};
 
 std::int64_t lease_seconds_of(const Post& post, bool is_sleeper) {
   const auto ttl = std::chrono::ceil<std::chrono::seconds>(post.ticket.ttl).count();
-  return std::max<std::int64_t>(std::max<std::int64_t>(1, ttl) * kTicketLeases,
-                                is_sleeper ? kSleeperLifetime.count() : 0);
+  // Nobody removes the tickets of dead sleepers before they reach the head, so this lease is short.
+  return is_sleeper ? std::max(ttl, kSleeperLifetime.count())
+                    : std::max<std::int64_t>(1, ttl) * kTicketLeases;
 }
 
 Post as_stored(Post post, bool is_sleeper) {
@@ -182,7 +183,10 @@ EtcdAcceptor::Output EtcdAcceptor::evaluate(const EtcdSight& seen, bool fresh) {
   Output output;
   if (const auto* post = std::get_if<Post>(&request_)) {
     const bool is_sleeper = seen.is_sleeper(*post);
-    output.txn = posting_txn(place_, seen, as_stored(*post, is_sleeper), lost_ > 0);
+    // Only this reply gives a sleeper its position among the programs that arrived with it.
+    const bool arrives = is_sleeper && memory_->posted_at == 0 &&
+                         !seen.ticket_revisions.contains(post->ticket.claim.client.text);
+    output.txn = posting_txn(place_, seen, as_stored(*post, is_sleeper), lost_ > 0 || arrives);
     if (output.txn->ranges.empty()) {
       next_ = seen;
     }

@@ -209,7 +209,7 @@ EtcdTxn making_txn(const EtcdPlace& place) {
 }
 
 EtcdTxn posting_txn(const EtcdPlace& place, const EtcdSight& seen, const Post& post,
-                    bool has_lost) {
+                    bool must_read) {
   EtcdTxn txn = reading_txn(place);
   const std::string& client = post.ticket.claim.client.text;
   const std::string key = place.keys.ticket(client);
@@ -221,8 +221,7 @@ EtcdTxn posting_txn(const EtcdPlace& place, const EtcdSight& seen, const Post& p
     txn.deletes.push_back({.key = key});
   } else {
     txn.puts.push_back({.key = key, .value = ticket_text(post.ticket), .term = EtcdTerm::ticket});
-    const bool is_first = !seen.ticket_revisions.contains(client);
-    if (!has_lost && (is_first ? !seen.has_long_queue() : seen.is_sleeper(post))) {
+    if (!must_read && (!seen.ticket_revisions.contains(client) || seen.is_sleeper(post))) {
       txn.ranges.clear();
     }
   }

@@ -40,10 +40,9 @@ struct EtcdPlace {
 [[nodiscard]] EtcdTxn making_txn(const EtcdPlace& place);
 
 // A waiter has just read the lock when it posts its first ticket, or when it polls in its sleep.
-// Such a post therefore reads nothing, unless it has lost a race. A first ticket in a long queue
-// does read, because only that reply gives its position among the waiters that arrived with it.
+// Such a post therefore reads nothing, unless `must_read` is set.
 [[nodiscard]] EtcdTxn posting_txn(const EtcdPlace& place, const EtcdSight& seen, const Post& post,
-                                  bool has_lost);
+                                  bool must_read);
 
 [[nodiscard]] EtcdTxn beating_txn(const EtcdPlace& place, const EtcdSight& seen,
                                   const Heartbeat& heartbeat);

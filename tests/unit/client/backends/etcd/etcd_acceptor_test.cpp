@@ -505,10 +505,9 @@ TEST_F(EtcdAcceptorTest, RenewsATicketBehindManyOthersAndShowsTheFirst) {
   const auto posting = newcomer.start();
   ASSERT_TRUE(posting.txn);
   EXPECT_EQ(posting.txn->puts.at(0).value, ticket_text(ticket(kLast + 1, 1)));
-  seen.revision = 10;
-  seen.ranges[2].push_back({posting.txn->puts[0].key, posting.txn->puts[0].value, 10});
-  EXPECT_EQ(std::get<Answer>(newcomer.on_outcome(seen).reply.value()).state.queue,
-            (QueueSummary{kLast + 1, kLast + 1, kLast}));
+  EXPECT_EQ(
+      std::get<Answer>(newcomer.on_outcome({true, seen.cluster, 10, {}}).reply.value()).state.queue,
+      (QueueSummary{kLast + 1, kLast + 1, kLast}));
 }
 
 class EtcdLongQueue : public EtcdAcceptorTest {
@@ -555,6 +554,13 @@ TEST_F(EtcdLongQueue, ASleepersTicketOutlastsItsSleepAndIsPostedWithoutARead) {
   const auto reply = sleeper.on_outcome({true, kCluster, 10, {}}).reply;
   EXPECT_EQ(std::get<Answer>(reply.value()).state.queue,
             (QueueSummary{kLength, kLength, kQueueHead}));
+}
+
+TEST_F(EtcdLongQueue, OnlyTheFirstSleeperOfAProgramReadsItsPosition) {
+  read(kLength);
+  EXPECT_FALSE(serve(refresh(kLength + 1)).start().txn.value().ranges.empty());
+  memory_->posted_at = 8;
+  EXPECT_TRUE(serve(refresh(kLength + 2)).start().txn.value().ranges.empty());
 }
 
 TEST_F(EtcdLongQueue, TheHeadAndGetLockLoopsKeepTheirOwnLifetimes) {
