@@ -4,8 +4,12 @@ site_name: dex-lock
 use_directory_urls: false
 theme:
   name: material
+  custom_dir: packaging/site-theme
   font: false  # The theme would load fonts from another site.
   features: [toc.integrate]  # This leaves more room for the output of commands.
+plugins:
+  - search:
+      separator: '[\s,;=]+'  # An option with a dash in its name is one word.
 
 nav:
   - Overview: README.md
