@@ -47,6 +47,7 @@ write_ahead() {
   mkdir ahead
   cat >ahead/dex-lock <<END
 #!/bin/sh
+export BATS_RUN_TMPDIR='$BATS_RUN_TMPDIR'
 exec '$TOP/tests/lib/at-time' "\$(date -d "+\$AHEAD seconds" '+%F %T')" '$DEXLOCK_BIN/dex-lock' "\$@"
 END
   chmod +x ahead/dex-lock

@@ -84,13 +84,12 @@ END
   beside holder dex-lock run --timeout 5 job -- sh -c 'touch begun; until [ -e end ]; do sleep 0.05; done'
   eventually test -e begun
   for jump in +10y -10y; do
-    run -124 on_host b env FAKETIME_DONT_FAKE_MONOTONIC=1 DONT_FAKE_MONOTONIC=1 \
-      faketime -f "$jump" dex-lock run --wait 6 job -- touch ran
+    run -124 on_host b "$BATS_TEST_DIRNAME/../lib/fake-time" -f "$jump" dex-lock run --wait 6 job -- touch ran
   done
   [ ! -e ran ]
   touch end
   [ "$(status_of holder)" = 0 ]
-  on_host b env FAKETIME_DONT_FAKE_MONOTONIC=1 faketime -f +10y dex-lock run --try job -- touch ran
+  on_host b "$BATS_TEST_DIRNAME/../lib/fake-time" -f +10y dex-lock run --try job -- touch ran
   [ -e ran ]
 }
 

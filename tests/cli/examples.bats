@@ -74,15 +74,14 @@ exec_start() {
   write_script make-report <<<'echo "$DEXLOCK_DUE" >>reports'
   made_here "$TOP/examples/systemd/nightly-report.service"
   calendar=$(sed -n 's/^OnCalendar=//p' "$TOP/examples/systemd/nightly-report.timer")
-  export TZ=Europe/Helsinki FAKETIME_DONT_FAKE_MONOTONIC=1 # This zone skips and repeats the hour after 03:00.
-  # The year is in the future, because libfaketime would otherwise delay the timers of dex-lock.
+  export TZ=Europe/Helsinki # This zone skips and repeats the hour after 03:00.
   for day in 2037-03-{29,30} 2037-10-25; do
     due=$(systemd-analyze calendar --base-time "$day 00:00 UTC" "$calendar" | sed -n 's/.*(in UTC): //p')
     [[ $due == *" $day "* ]]
     date -u -d "$due" +%FT%TZ >>expected
-    faketime "$due" sh -c "$(exec_start nightly-report.service)"
+    "$TOP/tests/lib/fake-time" "$due" sh -c "$(exec_start nightly-report.service)"
     # A host that boots in the evening catches up, and must not use the next day's run.
-    on_host b faketime "$day 21:00 UTC" sh -c "$(exec_start nightly-report.service)"
+    on_host b "$TOP/tests/lib/fake-time" "$day 21:00 UTC" sh -c "$(exec_start nightly-report.service)"
   done
   diff expected reports
 }
