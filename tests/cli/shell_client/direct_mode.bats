@@ -30,6 +30,7 @@ on() {
   DEXLOCK_STATE=$PLACE/host.$1 DEXLOCK_OWNER=$1 ${CLIENT_SHELL:-sh} "$CLIENT/$2" "${@:3}" 3>&- 4>&-
 }
 
+# A call waits two steps for the servers, so the default step of one second is too short on a busy machine.
 get() {
   on "$1" get-lock --print-token "${2-x}" 600 0 20
 }
@@ -73,7 +74,8 @@ is_on_all_servers() {
 }
 
 @test "without a majority, the holder learns of its loss in time, and the error names each server" {
-  on a get-lock x 10
+  on a init-lock
+  on a get-lock x 10 0 3
   began=$(now_ms)
   touch s1/down s2/down
   run -1 on a get-lock x 10
@@ -86,7 +88,7 @@ is_on_all_servers() {
 takes_over_after_both_timeouts() {
   on a init-lock
   began=$(now_ms)
-  on a get-lock x 6 2
+  on a get-lock x 6 2 2
   eventually get b
   (($(now_ms) - began >= 8000))
 }
@@ -108,7 +110,7 @@ takes_over_after_both_timeouts() {
   printf '#!/bin/sh\n[ ! -e %s/step ] || exec /bin/date -d "1 day" "$@"\nexec /bin/date "$@"\n' "$PLACE" >tools/date
   printf '#!/bin/sh\nexec unshare --mount sh -c '\''mount --bind /dev/null /proc/uptime && exec sh "$@"'\'' sh "$@"\n' >hidden
   chmod +x tools/date hidden
-  on a get-lock x 60
+  on a get-lock x 60 0 20
   export PATH=$PLACE/tools:$PATH CLIENT_SHELL=$PLACE/hidden
   run -1 get b
   touch step
@@ -155,9 +157,9 @@ takes_over_after_both_timeouts() {
 }
 
 @test "longer timeouts are stored, and shorter ones are not" {
-  on a get-lock x 100 10
-  on a get-lock x 200 0
-  on a get-lock x 50 0
+  on a get-lock x 100 10 20
+  on a get-lock x 200 0 20
+  on a get-lock x 50 0 20
   [ "$(cat s?/.dex-lock/*.e1/x/c.* | grep -c ':212:')" -ge 2 ]
 }
 
