@@ -107,14 +107,6 @@ set_tests_properties(conformance.kubernetes conformance.s3 PROPERTIES
   LABELS conformance TIMEOUT 600 ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin
   SKIP_REGULAR_EXPRESSION "is not (installed|built)")
 
-# The store program also has to work with the limits of other systems.
-foreach(system cygwin hp-ux esxi)
-  set(shell $<IF:$<STREQUAL:${system},esxi>,busybox,dash>)
-  add_test(NAME conformance.${system} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/platforms/stand-ins/stand-in ${system}
-           $<TARGET_FILE:conformance_tests> --gtest_filter=Homes/*/${shell}:*/ShellStoreRaces.*/${shell})
-  set_tests_properties(conformance.${system} PROPERTIES LABELS conformance TIMEOUT 600 SKIP_RETURN_CODE 77)
-endforeach()
-
 # Only these files get the path, so that ccache can reuse all others in another checkout.
 set_source_files_properties(unit/protocol/timing_test.cpp unit/failover/released_test.cpp
   unit/store/embedded_epochs_test.cpp stores/conformance/files_session_test.cpp
@@ -141,6 +133,13 @@ function(long_test name label seconds)
   set_tests_properties(${name} PROPERTIES
     LABELS ${label} TIMEOUT ${seconds} SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 endfunction()
+
+# The store program also has to work with the limits of other systems. platforms.other_systems checks the main rules.
+foreach(system cygwin hp-ux esxi)
+  set(shell $<IF:$<STREQUAL:${system},esxi>,busybox,dash>)
+  long_test(conformance.${system} conformance 600 ${CMAKE_CURRENT_SOURCE_DIR}/platforms/stand-ins/stand-in ${system}
+            $<TARGET_FILE:conformance_tests> --gtest_filter=Homes/*/${shell}:*/ShellStoreRaces.*/${shell})
+endforeach()
 
 bats_tests(cli 600)
 add_test(NAME cli.serve_by_epoll COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-bats ${CMAKE_CURRENT_SOURCE_DIR}/cli/serve_connections.bats)
@@ -230,7 +229,7 @@ set_tests_properties(chaos.soak PROPERTIES RUN_SERIAL ON)
 set_tests_properties(chaos.direct chaos.etcd PROPERTIES PROCESSORS 2)
 
 # Mishaps on every kind of server and through every entry point. These tests need root.
-add_test(NAME mishaps.table COMMAND env DEXLOCK_LONG= ${CMAKE_CURRENT_SOURCE_DIR}/stores/mishaps/table)
+add_test(NAME mishaps.table COMMAND env DEXLOCK_LONG= ${CMAKE_CURRENT_SOURCE_DIR}/stores/mishaps/table --third)
 set_tests_properties(mishaps.table PROPERTIES LABELS mishaps TIMEOUT 5400 SKIP_RETURN_CODE 77 ENVIRONMENT "${programs}")
 long_test(mishaps.whole_table mishaps 5400 ${CMAKE_CURRENT_SOURCE_DIR}/stores/mishaps/table)
 # The whole table keeps every processor busy, so other tests would miss their deadlines.

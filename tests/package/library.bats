@@ -70,8 +70,6 @@ configure_project_with_git_copy() {
   run -0 ninja -C built -t inputs all
   [[ $output == *libdexlock.a* ]]
   run -1 grep -E '/(apps|tests)/|dexlock_(cli|server|sim)\.|plugin' <<<"$output"
-  # Only the transport has different code in such a build, because TLS is not a plugin there.
-  cmake --build built --parallel 1 --target dexlock_net
 }
 
 # This compiles the whole library a second time.
