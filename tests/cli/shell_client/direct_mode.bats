@@ -35,6 +35,12 @@ get() {
   on "$1" get-lock --print-token "${2-x}" 600 0 20
 }
 
+# A reply that takes over half of the timeout is useless, so a script on a busy machine has to call again.
+try_short_lease() { # TIMEOUT STOP_TIMEOUT STEP
+  began=$(now_ms)
+  on a get-lock x "$@"
+}
+
 holders_on_servers() {
   cat s?/.dex-lock/*.e1/x/c.* | grep -cv ':-:0:' || true
 }
@@ -75,7 +81,7 @@ is_on_all_servers() {
 
 @test "without a majority, the holder learns of its loss in time, and the error names each server" {
   on a init-lock
-  on a get-lock x 10 0 3
+  eventually try_short_lease 10 0 3
   began=$(now_ms)
   touch s1/down s2/down
   run -1 on a get-lock x 10
@@ -87,8 +93,7 @@ is_on_all_servers() {
 
 takes_over_after_both_timeouts() {
   on a init-lock
-  began=$(now_ms)
-  on a get-lock x 6 2 2
+  eventually try_short_lease 6 2 2
   eventually get b
   (($(now_ms) - began >= 8000))
 }
