@@ -78,6 +78,13 @@ bool GroupLoad::has_room() const {
   });
 }
 
+bool GroupLoad::has_short_backlog() const {
+  return holds_for_majority([](const GroupServer& server) {
+    const RequestWindows& windows = server.requests.windows();
+    return windows.backlog(Traffic::ordinary).size() < windows.size(Traffic::ordinary);
+  });
+}
+
 bool GroupLoad::keeps_up_with_renewals() const {
   return holds_for_majority([](const GroupServer& server) {
     return server.requests.windows().backlog(Traffic::renewal).empty();

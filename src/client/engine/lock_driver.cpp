@@ -344,13 +344,23 @@ void LockDriver::on_timer() {
 }
 
 // Many waiters could otherwise fill the backlog faster than the servers empty it, and the releases
-// of this process would expire in it. The waiters near the head try again soonest.
+// of this process would expire in it. The waiters near the head try again soonest. A poll also
+// refreshes the ticket, so it becomes urgent after a quarter of the ticket's shortest lifetime, and
+// then waits only while the backlog is long.
 bool LockDriver::postpone_poll() {
+  const std::optional<SteadyTime> urgent_at = std::exchange(poll_urgent_at_, std::nullopt);
   if (!session_.in_line() || cluster_.load().has_room() || session_.rank() < kQueueHead) {
     return false;
   }
+  const SteadyTime now = cluster_.runtime().steady_now();
+  if (urgent_at && now >= *urgent_at && cluster_.load().has_short_backlog()) {
+    return false;
+  }
+  const auto lease = std::chrono::floor<std::chrono::milliseconds>(lease_);
+  poll_urgent_at_ = urgent_at.value_or(now + claim_lease(lease) / 2);
   const auto position = static_cast<std::int64_t>(session_.rank());
-  timer_.set_after(std::min(position * kPostponementPerPosition, kLongestPostponement));
+  const SteadyTime next = now + std::min(position * kPostponementPerPosition, kLongestPostponement);
+  timer_.set(now < *poll_urgent_at_ ? std::min(next, *poll_urgent_at_) : next);
   wakes_at_ = {};  // The next reply or notification sets the timer again.
   return true;
 }

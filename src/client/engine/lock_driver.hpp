@@ -8,6 +8,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/engine/cluster.hpp"
@@ -107,8 +108,9 @@ class LockDriver final : private GroupFollower {
   Session session_;
   std::shared_ptr<const Requester> asker_;  // of the present members
   Timer timer_;
-  Nanoseconds wakes_at_{};  // The timer was set for this time on the boot clock.
-  Alive alive_;             // last: it ends first
+  Nanoseconds wakes_at_{};                    // The timer was set for this time on the boot clock.
+  std::optional<SteadyTime> poll_urgent_at_;  // This is set while a poll is postponed.
+  Alive alive_;                               // last: it ends first
 };
 
 [[nodiscard]] WallTime wall_time_of(const Runtime& runtime);

@@ -73,6 +73,33 @@ TEST_F(ManyPollers, DoNotKeepTheirOwnProcessFromReleasing) {
   EXPECT_TRUE(released) << released.error().text;
 }
 
+// The servers cannot answer every poll, but they can refresh every ticket in time.
+TEST_F(ManyPollers, KeepTheirTicketsWhileTheServersAreBusy) {
+  servers = start_group(3, ServerType::ssh);
+  for (Server* server : servers) {
+    server->install_program();
+  }
+  Process& process = slow_client();
+  for (const char* name : {"a", "b", "c"}) {
+    await(request(process, {.name = name, .timeout = 2min}));
+    for (int waiter = 0; waiter < 60; ++waiter) {
+      request(process, {.name = name}, {.waiting_max = 1000});
+    }
+  }
+  advance(5s);
+  traffic.per_request = 4ms;
+  traffic.requests.clear();
+  advance(20s);
+  const auto count_posts = [&](bool removals) {
+    return std::ranges::count_if(traffic.requests, [&](const Request& one) {
+      const auto* post = std::get_if<Post>(&one);
+      return post != nullptr && post->remove == removals;
+    });
+  };
+  EXPECT_GT(count_posts(false), 500);
+  EXPECT_EQ(count_posts(true), 0);
+}
+
 TEST_F(AdmissionTest, ARequestThatHasNotStartedCanTimeOutOrBeStopped) {
   request_many(200, 10min);
   LeaseRequest& limited = request(*process, {.name = "limited", .wait = 1s});
