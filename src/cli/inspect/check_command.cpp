@@ -66,9 +66,10 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
                      "period or the default of an hour; for a job without its own, it ends when "
                      "the next run is due")
           ->type_name("DURATION");
-  app.add_flag("--warnings", out.warnings,
-               "exit with 1 if a run was missed in the last hour although a later one succeeded, "
-               "if a run has lasted for over a day, or if a lock server is down");
+  app.add_flag(
+      "--warnings", out.warnings,
+      "exit with 1 if a run was missed in the last 70 minutes although a later one succeeded, "
+      "if a run has lasted for over a day, or if a lock server is down");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
