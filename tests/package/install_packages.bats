@@ -8,7 +8,7 @@ setup() {
   export STAND_IN=$BATS_TEST_TMPDIR DPKG_ROOT=$BATS_TEST_TMPDIR/root
   mkdir -p "$BIN" "$DPKG_ROOT/usr/sbin"
   local tool
-  for tool in dirname grep tr tee chmod rm env cp; do
+  for tool in dirname awk grep tr tee chmod rm env cp; do
     ln -s "$(command -v "$tool")" "$BIN/$tool"
   done
   : >"$STAND_IN/calls"
@@ -26,7 +26,7 @@ apt_offers() {
   printf '%s\n' "$@" >"$STAND_IN/archive"
   : >"$STAND_IN/lists"
   stand_in dpkg-query 'grep -qxF "$3" "$STAND_IN/installed" && printf installed'
-  stand_in apt-cache '! grep -qxF "$2" "$STAND_IN/lists" || echo "  Candidate: 1.0"'
+  stand_in apt-cache 'for name; do ! grep -qxF "$name" "$STAND_IN/lists" || printf "%s:\n  Candidate: 1.0\n" "$name"; done'
   stand_in apt-get 'echo "apt-get $*" >>"$STAND_IN/calls"; cp "$STAND_IN/archive" "$STAND_IN/lists"'
 }
 
