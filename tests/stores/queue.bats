@@ -60,6 +60,20 @@ load store.bash
   "$BATS_TEST_DIRNAME/long-queue" --every-position 70
 }
 
+# The waiters that are far back sleep for up to ten seconds, so most of them poll during the outage.
+# bats test_tags=long,plain
+@test "a queue of 100 outlasts an outage" {
+  needs queue
+  beside queue "$BATS_TEST_DIRNAME/long-queue" --hold-until recovered 100
+  eventually holds_or_ended queue
+  stop_servers
+  run ! on_new_host dex-lock run --wait 8 other -- true
+  start_servers
+  touch recovered
+  wait_for 600 test -s queue.status
+  ends_with 0 queue
+}
+
 # docs/reference/limits.md gives the longest queue of each store. Only that of a native server is longer, and
 # ../cli/overload.bats tests it.
 # bats test_tags=long,plain
