@@ -20,9 +20,13 @@ start_holder() { # OPTION...
   eventually grep -q running holder.out
 }
 
+an_hour_later() { # COMMAND...
+  on_host other "$BATS_TEST_DIRNAME/../lib/fake-time" --all-clocks -f +1h "$@"
+}
+
 take_over() { # NAME
   run -1 on_host other get-lock --owner rival "$1"
-  on_host other faketime -f +1h get-lock --owner rival "$1"
+  an_hour_later get-lock --owner rival "$1"
 }
 
 @test "run exits with 122 if a renewal shows that one of its leases had expired" {
@@ -30,7 +34,7 @@ take_over() { # NAME
   stop_between_writes "${PID[holder]}"
   take_over y
   # The record now names another holder as the last one, so only the history shows the expiry.
-  on_host other faketime -f +1h release-lock --owner rival y
+  an_hour_later release-lock --owner rival y
   kill -CONT "${PID[holder]}"
   [ "$(status_of holder)" -eq 122 ]
   grep -q 'the lease on lock y had already expired' holder.err
