@@ -3,6 +3,13 @@
 # `ctest -j` is safe.
 include(GoogleTest)
 
+# gtest_program leaves out the tests that match these filters. They are added further down, as long tests.
+set(whole_years LongScheduledYear.Hourly:LongScheduledYear.EveryFiveMinutesIn*Half)
+set(injected_bugs */Planted*.*)
+set(tools_in_other_shells bash mksh ksh93 yash posh zsh)
+list(TRANSFORM tools_in_other_shells PREPEND Shells/ShellStoreTools.EverythingWorks*/)
+list(JOIN tools_in_other_shells : tools_in_other_shells)
+
 # gtest_program(NAME LABEL DIRECTORY SECONDS FOLDER...) builds NAME_tests from tests/DIRECTORY/*_test.cpp and links it
 # with the libraries of the given source folders.
 # SECONDS is a time limit that even a machine five times slower than ours never reaches.
@@ -27,7 +34,7 @@ function(gtest_program name label directory seconds)
   gtest_discover_tests(${program}
     DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    TEST_FILTER -*/kubernetes:*/s3:LongScheduledYear.Hourly:LongScheduledYear.EveryFiveMinutesIn*Half
+    TEST_FILTER -*/kubernetes:*/s3:${whole_years}:${injected_bugs}:${tools_in_other_shells}
     PROPERTIES LABELS ${label} TIMEOUT ${seconds}
                ENVIRONMENT DEXLOCK_BIN=${PROJECT_BINARY_DIR}/bin)
 endfunction()
@@ -141,6 +148,13 @@ foreach(system cygwin hp-ux esxi)
             $<TARGET_FILE:conformance_tests> --gtest_filter=Homes/*/${shell}:*/ShellStoreRaces.*/${shell})
 endforeach()
 
+long_test(conformance.tools_in_other_shells conformance 1200
+          $<TARGET_FILE:conformance_tests> --gtest_filter=${tools_in_other_shells})
+if(NOT DEXLOCK_SANITIZE)
+  # These check the simulator's judges one by one. On every change, sim.planted checks that its bugs are found at all.
+  long_test(sim.injected_bugs sim 1500 $<TARGET_FILE:sim_tests> --gtest_filter=${injected_bugs})
+endif()
+
 bats_tests(cli 600)
 add_test(NAME cli.serve_by_epoll COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run-bats ${CMAKE_CURRENT_SOURCE_DIR}/cli/serve_connections.bats)
 set_tests_properties(cli.serve_by_epoll PROPERTIES
@@ -202,7 +216,7 @@ endforeach()
 if(DEXLOCK_PLATFORM STREQUAL linux AND NOT DEXLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(platforms/posix)
 endif()
-# They build everything once more, and say so unless DEXLOCK_LONG is set; but `library` builds the library alone.
+# The tests that build everything once more run only with DEXLOCK_LONG.
 bats_tests(package 5400)
 set_tests_properties(package.deb package.static PROPERTIES LABELS "package;package-files")
 
@@ -244,10 +258,9 @@ set_tests_properties(machines.jobs machines.failover machines.watchdogs PROPERTI
 
 add_executable(direct_model sim/model/direct.cpp)
 target_link_libraries(direct_model PRIVATE dexlock_settings)
-add_test(NAME model.direct COMMAND sh -c "exec \"$0\" 2 $((\${DEXLOCK_LONG:-0} ? 2 : 1)) 2" $<TARGET_FILE:direct_model>)
-set_tests_properties(model.direct PROPERTIES LABELS model TIMEOUT 900)
-add_test(NAME model.lease COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sim/model/run)
-set_tests_properties(model.lease PROPERTIES LABELS model TIMEOUT 900 SKIP_RETURN_CODE 77)
+# The models share no code with the product, so its changes cannot affect them.
+long_test(model.direct model 900 $<TARGET_FILE:direct_model> 2 2 2)
+long_test(model.lease model 900 ${CMAKE_CURRENT_SOURCE_DIR}/sim/model/run)
 
 # The simulator as a program: some seeds, every planted error, the small worlds searched completely.
 add_test(NAME sim.run COMMAND dex-lock-sim run --seed 1 --count 1000)

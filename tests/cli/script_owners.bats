@@ -1,4 +1,5 @@
-# How scripts own locks. Every test runs against both clients and the direct mode, under every shell.
+# How scripts own locks. Every test runs against both clients and the direct mode, under four shells, or eight in the
+# long run.
 #
 # A shell runs the test's scripts, and also the shell client itself.
 
@@ -7,7 +8,8 @@ bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
 
-SHELLS=(dash bash busybox mksh ksh93 yash posh zsh)
+SHELLS=(dash bash busybox ksh93)
+[ -z "${DEXLOCK_LONG-}" ] || SHELLS+=(mksh yash posh zsh)
 # The direct mode shares the code for owners, so it gets the other shells only in the long run.
 DIRECT_SHELLS=${DEXLOCK_LONG:+${SHELLS[*]}}
 

@@ -1,6 +1,7 @@
 # The library in builds of others: a shared one, installed; and as a part of a project that has it from git.
 
 bats_require_minimum_version 1.5.0
+# bats file_tags=long
 load ../lib/place.bash
 load ../lib/consumer.bash
 
@@ -73,7 +74,6 @@ configure_project_with_git_copy() {
 }
 
 # This compiles the whole library a second time.
-# bats test_tags=long
 @test "a project that has it from git links and runs" {
   configure_project_with_git_copy
   cmake --build built --parallel 2 --target cron_job

@@ -388,7 +388,7 @@ TEST_F(LongScheduledYear, EveryFiveMinutesInSpring) {
   simulate(every_five_minutes(8, {}), kSummer - 8h, kSummer + 8h);
 }
 
-TEST_F(ScheduledYear, EveryFiveMinutesWithAGracePeriodInAutumn) {
+TEST_F(LongScheduledYear, EveryFiveMinutesWithAGracePeriodInAutumn) {
   simulate(every_five_minutes(8, 12min), kWinter - 8h, kWinter + 8h);
 }
 
