@@ -151,7 +151,7 @@ endforeach()
 long_test(conformance.tools_in_other_shells conformance 1200
           $<TARGET_FILE:conformance_tests> --gtest_filter=${tools_in_other_shells})
 if(NOT DEXLOCK_SANITIZE)
-  # These check the simulator's judges one by one. On every change, sim.planted checks that its bugs are found at all.
+  # These test the checkers of the simulator and of the exhaustive search. CI runs only sim.planted, which is faster.
   long_test(sim.injected_bugs sim 1500 $<TARGET_FILE:sim_tests> --gtest_filter=${injected_bugs})
 endif()
 
