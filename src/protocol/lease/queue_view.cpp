@@ -176,9 +176,18 @@ std::vector<Ticket> QueueView::others(bool left_behind) const {
   }
   // A majority has been looked at since then.
   const Instant complete = nth_latest(looked_, majority(looked_.size()));
+  // A silent server never confirms a removal, which would then be repeated with every poll.
+  const auto is_on_answering_server = [&](const Seen& seen) {
+    for (std::size_t server = 0; server < looked_.size(); ++server) {
+      if (seen.on[server] && elapsed_for_observer(looked_[server], complete) < seen.ticket.ttl) {
+        return true;
+      }
+    }
+    return false;
+  };
   for (const auto& [client, seen] : seen_) {
     if (client != me_ && is_left_behind(seen, complete) == left_behind &&
-        (left_behind || !is_incomplete(seen))) {
+        (left_behind ? is_on_answering_server(seen) : !is_incomplete(seen))) {
       tickets.push_back(seen.ticket);
     }
   }

@@ -73,31 +73,52 @@ TEST_F(ManyPollers, DoNotKeepTheirOwnProcessFromReleasing) {
   EXPECT_TRUE(released) << released.error().text;
 }
 
-// The servers cannot answer every poll, but they can refresh every ticket in time.
-TEST_F(ManyPollers, KeepTheirTicketsWhileTheServersAreBusy) {
-  servers = start_group(3, ServerType::ssh);
-  for (Server* server : servers) {
-    server->install_program();
-  }
-  Process& process = slow_client();
-  for (const char* name : {"a", "b", "c"}) {
-    await(request(process, {.name = name, .timeout = 2min}));
-    for (int waiter = 0; waiter < 60; ++waiter) {
-      request(process, {.name = name}, {.waiting_max = 1000});
+// These servers cannot answer every poll.
+class PollersOnBusyServers : public OverloadTest {
+ protected:
+  // Returns the holder of the last lock.
+  const LeaseRequest& fill_queues(int locks, int waiters, Nanoseconds per_request) {
+    servers = start_group(3, ServerType::ssh);
+    for (Server* server : servers) {
+      server->install_program();
     }
+    Process& process = slow_client();
+    const LeaseRequest* holder = nullptr;
+    for (int lock = 0; lock < locks; ++lock) {
+      const std::string name = "n" + std::to_string(lock);
+      holder = &await(request(process, {.name = name, .timeout = 2min}));
+      for (int waiter = 0; waiter < waiters; ++waiter) {
+        request(process, {.name = name}, {.waiting_max = 1000});
+      }
+    }
+    advance(5s);
+    traffic.per_request = per_request;
+    traffic.requests.clear();
+    return *holder;
   }
-  advance(5s);
-  traffic.per_request = 4ms;
-  traffic.requests.clear();
-  advance(20s);
-  const auto count_posts = [&](bool removals) {
+
+  [[nodiscard]] std::ptrdiff_t count_posts(bool removals) const {
     return std::ranges::count_if(traffic.requests, [&](const Request& one) {
       const auto* post = std::get_if<Post>(&one);
       return post != nullptr && post->remove == removals;
     });
-  };
+  }
+};
+
+TEST_F(PollersOnBusyServers, KeepTheirTickets) {
+  fill_queues(3, 60, 4ms);
+  advance(20s);
   EXPECT_GT(count_posts(false), 500);
   EXPECT_EQ(count_posts(true), 0);
+}
+
+// Some of these tickets expire, and the last reply of the hung server lists them forever.
+TEST_F(PollersOnBusyServers, DoNotRepeatRemovalsForAHungServer) {
+  const LeaseRequest& holder = fill_queues(5, 30, 6500us);
+  servers[2]->set_hung(true);
+  advance(25s);
+  EXPECT_LT(count_posts(true), count_posts(false));
+  EXPECT_TRUE(holder.lease->release(1500ms));
 }
 
 TEST_F(AdmissionTest, ARequestThatHasNotStartedCanTimeOutOrBeStopped) {

@@ -46,6 +46,18 @@ TEST(QueueView, WhoHasNotRenewedForTheLifeOfItsTicketIsLeftBehind) {
   EXPECT_EQ(waiting(view), "a");
 }
 
+TEST(QueueView, ATicketOnASilentServerIsRemovedOnlyWhenThatServerAnswersAgain) {
+  QueueView view(3);
+  view.saw(2, {ticket("a", 1, 5)}, {});
+  const Instant later{milliseconds(2000), milliseconds(2000)};
+  view.saw(0, {}, later);
+  view.saw(1, {}, later);
+  EXPECT_EQ(waiting(view), "");
+  EXPECT_TRUE(view.left_behind().empty());
+  view.saw(2, {ticket("a", 1, 5)}, later);
+  EXPECT_EQ(view.left_behind().size(), 1U);
+}
+
 // What one process has seen counts for the next one of that host.
 TEST(QueueView, ATicketThatAnotherProcessSawLongAgoIsLeftBehind) {
   const Instant later{milliseconds(2000), milliseconds(2000)};
