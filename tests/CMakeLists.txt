@@ -79,6 +79,9 @@ if(DEXLOCK_UNIT_TESTS)
   unit_tests_of(server server)
   unit_tests_of(client client server test_aws)
   target_sources(client_tests PRIVATE unit/server_fixture.cpp)
+  # Without optimization, the long run of this model takes about twice as long.
+  set_source_files_properties(unit/client/backends/ssh/login_budget_test.cpp PROPERTIES
+    COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
   unit_tests_of(failover failover server)
   unit_tests_of(cli cli)
 

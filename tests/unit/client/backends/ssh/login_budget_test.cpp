@@ -188,6 +188,9 @@ class RandomEvents {
     const bool was_up = sshd.state == Sshd::State::up;
     sshd.state = was_up ? static_cast<Sshd::State>(random_() % 3) : Sshd::State::up;
     sshd.charge(std::exchange(sshd.abandoned, 0) * 1s, now_);
+    if (sshd.state == Sshd::State::down) {
+      sshd.paid_at = {};  // An sshd keeps the debts only in its memory.
+    }
     // The exception for a needed server assumes that the key is not removed during a pause.
     if (was_up && sshd.state != Sshd::State::paused && now_ - resumed_at_ > 10s) {
       sshd.knows_key = random_() % 3 != 0;
