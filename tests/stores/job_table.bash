@@ -323,7 +323,8 @@ check() {
   EVENT=$1
   shift
   if [ -n "${TEST_OPTION_PAIRS-}" ]; then
-    [ -s "$table" ] || all_rows | grep -E -- "$TEST_OPTION_PAIRS" >"$table"
+    [ -s "$table" ] || all_rows | grep -E -- "$TEST_OPTION_PAIRS" >"$table" ||
+      { echo "no pair of options matches $TEST_OPTION_PAIRS" >&2 && return 1; }
     mapfile -t rows <"$table"
     set -- "${rows[@]}"
   fi
