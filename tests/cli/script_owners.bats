@@ -8,8 +8,7 @@ bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
 
-SHELLS=(dash bash busybox ksh93)
-[ -z "${DEXLOCK_LONG-}" ] || SHELLS+=(mksh yash posh zsh)
+read -ra SHELLS <<<"dash bash busybox ksh93 ${DEXLOCK_LONG:+mksh yash posh zsh}"
 # The direct mode shares the code for owners, so it gets the other shells only in the long run.
 DIRECT_SHELLS=${DEXLOCK_LONG:+${SHELLS[*]}}
 
