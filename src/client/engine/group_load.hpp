@@ -30,7 +30,7 @@ class GroupLoad {
 
   [[nodiscard]] bool may_still_answer() const;
   [[nodiscard]] bool has_room() const;  // This is about requests other than renewals.
-  // Returns true if the requests that wait for that room would not fill another window.
+  // Returns true if the backlog of requests other than renewals is smaller than their window.
   [[nodiscard]] bool has_short_backlog() const;
   [[nodiscard]] bool keeps_up_with_renewals() const;
   // Returns true if no request with an ID below `asked` is in flight or in the renewal backlog.
