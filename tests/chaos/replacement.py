@@ -184,7 +184,7 @@ class Operator:
         change["moving"] = now()
         yield from self._reconfigure(draw, client, other, manner)
         if suitable:
-            yield from self._unfreeze(client, [*BUSY_LOCKS, *idle])
+            yield from self._unfreeze(client, idle)
         if loss == "returned":
             lost.start()
         if lost and lost not in members:
@@ -213,16 +213,19 @@ class Operator:
             yield True
         return idle
 
-    def _unfreeze(self, client, locks):
-        """Reopens those of `locks` that the change froze because another server failed while one was damaged."""
+    def _unfreeze(self, client, idle):
+        """Reopens the locks that the change froze because another server failed while one was damaged.
+
+        If the change was interrupted, only some members may have a frozen copy, and `show` can miss it. The workload
+        settles that for the busy locks. Nobody writes the `idle` ones, so they are always unfrozen."""
         frozen = []
-        for lock in locks:
+        for lock in BUSY_LOCKS:
             if "found this lock damaged" in (yield from self._output(client, "show", lock)):
                 frozen.append(lock)
         until = time.monotonic() + (FROZEN_FOR if frozen else 0)
         while time.monotonic() < until:
             yield True
-        for lock in frozen:
+        for lock in frozen + idle:
             yield from self._output(client, "unfreeze", lock)
 
     @staticmethod

@@ -16,6 +16,10 @@ teardown() {
   cluster_teardown
 }
 
+has_frozen_copy() { # SERVER
+  grep -qa 'found.*this.*lock.*damaged' "store-$1"/records/*
+}
+
 # paused_before_sealing: a change from a, b and c to d, e and f is decided, and its requests to seal are delayed
 paused_before_sealing() {
   local name
@@ -134,6 +138,39 @@ paused_before_sealing() {
   [ "$(status_of change)" = 0 ]
   run -1 grep frozen change.out change.err
   [ "$(operator dex-lock value import)" = offset-1000 ]
+}
+
+@test "unfreeze reopens a lock that an interrupted change has frozen only on a member that is down" {
+  up a b c d
+  listed conf a b c
+  dex-lock run import -- dex-lock value import --set offset-1000
+  # This change gives every server a copy of the lock.
+  listed new a b c d
+  operator dex-lock reconfigure --yes
+  listed new a b c
+  operator dex-lock reconfigure --yes
+  lost a
+  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
+  up a e
+  # Without c, only one copy is readable. The command is killed when it has loaded the frozen lock into a.
+  lost c
+  for name in b e; do delaying "slow$name" "$name" load; done
+  listed new a slowb slowe
+  beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
+  eventually test -e slowb.sock.delayed -a -e slowe.sock.delayed
+  eventually has_frozen_copy a
+  kill -KILL "${PID[change]}" "${PID[slowb]}" "${PID[slowe]}"
+  # A client completes the change with c, so the other members get an open copy.
+  up c
+  listed new a b e
+  operator dex-lock run other -- true
+  lost a
+  run -0 operator dex-lock show import
+  [[ $output != *damaged* ]]
+  operator dex-lock unfreeze import
+  up a
+  lost b
+  operator dex-lock run --try import -- true
 }
 
 @test "run --try gives up on a change that takes long" {
