@@ -1,4 +1,4 @@
-# Checks the locks in the samples that versions 0.3.0 and 0.5.0 have written, which are the same for every kind of store.
+# Checks the locks in the samples that versions 0.3.0, 0.5.0 and 0.6.0 have written, which are the same for every kind of store.
 # shellcheck shell=bash disable=SC2154  # bats and place.bash or cluster.bash set these variables.
 
 released_token() {
@@ -32,4 +32,11 @@ locks_of_fifth_release_are_complete() { # LAST-OF-BACKUP SECOND-OF-CRASHED
   run -2 dex-lock check --succeeded-within 1h crashed
   [[ $output == *"the run with token $2 (root@web1 pid "*" sh) crashed"* ]]
   dex-lock failover status web | grep -q '^web *running, maintenance *web1 .* 2026-12-30'
+}
+
+# Checks the locks in the samples that version 0.6.0 has written.
+locks_of_sixth_release_are_complete() { # LAST-TOKEN
+  dex-lock list | grep -Eq '^held +(held|lapsed) +1 .*root@web1'
+  [ "$(dex-lock value import)" = offset-1000 ]
+  [ "$(released_token nightly)" = $(($1 + 1)) ]
 }

@@ -1,8 +1,9 @@
-# The shell clients of 0.4.0 and 0.5.0, and the files that they left on a client, a gateway and a native server.
+# The shell clients of 0.4.0, 0.5.0 and 0.6.0, and the files that they left on a client, a gateway and a native server.
 #
-# In both samples, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
+# In each sample, the owner "script" holds the lock "first" through s2. Its hold on "moved" has been transferred from s2
 # to s1. In the first sample, the lock "handed" has been handed over to a job, so its record lists boot IDs. In the
-# second, the owner has released "done", and has been granted "unanswered" without a reply.
+# second, the owner has released "done", and has been granted "unanswered" without a reply. In the third, it has raised
+# the stop timeout of "raised" from 10 to 30 seconds.
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
 load ../lib/served.bash
@@ -36,7 +37,9 @@ restore_client_state() {
     sed -i -E "s| [0-9]{9} | $(($(date +%s) - $(date -ud 2021-01-01 +%s))) |; s|boot=\S+|boot=$boot|; s|/srv/conf|$CLIENT/conf|" "$file"
   done
   [ ! -e "$base/released" ] || sed -i "s/^web1@/$(uname -n)@/" "$base/released"
-  [ "$(uname -n)" = web1 ] || mv "$base/web1@name.script" "$base/$(uname -n)@name.script"
+  for file in "$base"/web1@*; do
+    [ "$(uname -n)" = web1 ] || mv "$file" "$base/$(uname -n)@${file##*@}"
+  done
 }
 
 # shellcheck disable=SC2034  # The function client uses SHELL_CLIENT.
@@ -59,6 +62,12 @@ check_upgraded_holds() {
   done
 }
 
+# The gateways then answer every request with the file "reply".
+replay_replies() {
+  write_script replay <<<'[ "$1" = -V ] || cat "$PLACE/reply"'
+  CLIENT_ENV+=(DEXLOCK_SSH=replay)
+}
+
 @test "the client of 0.4.0 acquires, transfers and releases through today's gateways" {
   use_sample 1
   check_released_client
@@ -66,6 +75,11 @@ check_upgraded_holds() {
 
 @test "the client of 0.5.0 acquires, transfers and releases through today's gateways" {
   use_sample 2
+  check_released_client
+}
+
+@test "the client of 0.6.0 acquires, transfers and releases through today's gateways" {
+  use_sample 3
   check_released_client
 }
 
@@ -86,10 +100,20 @@ check_upgraded_holds() {
   get-lock --owner rival unanswered
 }
 
+@test "holds of 0.6.0 continue after the upgrade, and keep a raised stop timeout" {
+  use_sample 3
+  check_upgraded_holds
+  has_times raised 86400 30
+  # This reply lacks the stop timeout, so the client can only take it from its own state.
+  replay_replies
+  grep -v '^dex-lock-stop ' "$SAMPLE/replies/held" >reply
+  run -1 client get-lock raised 86400 60
+  [[ $output == *'cannot raise TIMEOUT and TIMEOUT2 from 86400 s and 30 s'* ]]
+}
+
 @test "the client understands the replies of a gateway of 0.5.0" {
   use_sample 2
-  write_script replay <<<'[ "$1" = -V ] || cat "$PLACE/reply"'
-  CLIENT_ENV+=(DEXLOCK_SSH=replay)
+  replay_replies
   cp "$SAMPLE/replies/busy" reply
   run -1 client get-lock --verbose first
   [[ $output == *'held by root@web1 pid 19362 gen.sh, token 1'* ]]
@@ -98,8 +122,48 @@ check_upgraded_holds() {
   [[ $output == *'cannot request the lock refused through any gateway'* ]]
 }
 
+@test "the client understands the replies of a gateway of 0.6.0" {
+  use_sample 3
+  replay_replies
+  cp "$SAMPLE/replies/warning" reply
+  run -1 client get-lock dead
+  [[ $output == *'held by root@web1 pid 12445 gen.sh, token 1'*'the holder has stopped renewing it'* ]]
+  cp "$SAMPLE/replies/held" reply
+  [ "$(client get-lock --print-token raised 86400 60)" = 1 ]
+  # The reply has a shorter stop timeout than the client has requested.
+  run -1 client get-lock raised 86400 60
+  [[ $output == *'cannot raise TIMEOUT and TIMEOUT2 from 86400 s and 30 s'* ]]
+  cp "$SAMPLE/replies/unraised" reply
+  run -1 client get-lock raised 86400 60
+  [[ $output == 'get-lock: cannot raise TIMEOUT and TIMEOUT2 from 1 d and 30 s to 1 d and 1 min'* ]]
+}
+
 @test "a lock that was handed over keeps its holder and its token" {
   use_sample 1
   dex-lock list | grep -q '^handed  *held  *2 .*root@web1'
   run -1 get-lock --owner rival handed
+}
+
+# The sample has three stores, and the state of the owner "script", which holds "held" and has released "db/main".
+@test "the stores and the hold of the direct mode of 0.6.0 continue after the upgrade" {
+  local server
+  tar -xzf "$BATS_TEST_DIRNAME/direct-1.tar.gz" --no-same-owner
+  SAMPLE=$PLACE/direct-1
+  for server in s1 s2 s3; do
+    mkdir "$server"
+    mv "$SAMPLE/$server" "$server/.dex-lock"
+  done
+  configured s1 s2 s3
+  direct_gateways
+  echo none >"$CLIENT/conf/gateways"
+  CLIENT_ENV+=("LOCAL_SERVERS=$PLACE" "DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server")
+  # This call has no saved state, so it reads everything from the stores.
+  run -1 client get-lock --verbose --owner rival held 600 0 60
+  [[ $output == *'held by root@web1 pid 15221 gen.sh, token 2'* ]]
+  mv "$CLIENT/saved-state" state-of-rival
+  restore_client_state
+  [ "$(get held)" = 2 ]
+  [ "$(get db/main)" = 4 ]
+  client release-lock held
+  [ "$(client get-lock --print-token --owner rival held 600 0 60)" = 3 ]
 }

@@ -239,6 +239,33 @@ second_epoch_is_complete() {
   lock-server-init "$(server_home 1)/locks"
 }
 
+# Makes a local process the only SSH server. Its home directory is s1.
+local_server() {
+  export LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server
+  mkdir s1
+  configured s1
+}
+
+@test "plain files of version 0.6.0 on Cygwin" {
+  unshare --mount true || skip "a stand-in needs root and mount namespaces"
+  local_server
+  released files-mutex-1 s1/.dex-lock
+  export DEXLOCK_SSH="$BATS_TEST_DIRNAME/../platforms/stand-ins/stand-in cygwin $DEXLOCK_SSH"
+  TMPDIR=$PLACE locks_of_sixth_release_are_complete 3 3>&- 4>&-
+  [ "$(<s1/.dex-lock/format)" = 'dex-lock files-mutex 1' ]
+}
+
+# The installation's own directory has an empty store that is marked as moved. The files of "nightly" are at version 2,000,000,001.
+@test "plain files of version 0.6.0 next to an installation, with a version above two billion" {
+  local_server
+  released files-1-installation s1/suite
+  echo suite/dex-lock >conf/remote_path
+  locks_of_sixth_release_are_complete 4
+  compgen -G 's1/suite/dex-lock.locks/dex-lock-store/*.e1/nightly/p.200000000[2-9].*'
+  [ "$(<s1/suite/dex-lock/format)" = 'dex-lock moved 1' ]
+  [ ! -e s1/suite/dex-lock/proposed ]
+}
+
 @test "etcd keys of version 0.5.0 with schedules and outcomes" {
   restore_keys etcd-1-schedules 7f0badb906a0ed37 30
   locks_of_fifth_release_are_complete 7 19
