@@ -34,6 +34,7 @@ start_renewed_job() {
   [ "$(status_of next)" = 0 ]
 }
 
+# bats test_tags=plain
 @test "a runner with a fast clock is refused while the job runs, and takes over after its death despite wait" {
   write_ahead
   start_renewed_job
@@ -45,6 +46,7 @@ start_renewed_job() {
   RUN=2 ahead 150 step three main wait=0
 }
 
+# bats test_tags=plain
 @test "a second start does not win, even if its clock says that the first has expired" {
   write_ahead
   step web main mode=start

@@ -183,6 +183,7 @@ teardown() {
   [[ $output == *'the key is disabled'* ]]
 }
 
+# bats test_tags=plain
 @test "a runner with a fast clock takes neither a running job's reservation nor a deployment of its pipeline" {
   write_ahead
   write_script deploy.sh <<<'touch working; until [ -e finish ]; do sleep 0.1; done'

@@ -29,6 +29,7 @@ take_over() { # NAME
   an_hour_later get-lock --owner rival "$1"
 }
 
+# bats test_tags=plain
 @test "run exits with 122 if a renewal shows that one of its leases had expired" {
   start_holder --timeout 20 --also y x
   stop_between_writes "${PID[holder]}"
@@ -41,6 +42,7 @@ take_over() { # NAME
   [ -e lost ]
 }
 
+# bats test_tags=plain
 @test "run exits with 122 if its release shows that the lease had expired" {
   start_holder --timeout 600 x
   take_over x
