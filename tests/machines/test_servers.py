@@ -101,7 +101,8 @@ class Servers(Lab):
             guest.boot()
             for load in loads:
                 newcomer = Client(self, "%s-%s" % (load.name, cut), load.client.servers)
-                self.assertIn("reserved as test", newcomer.run("show", cut))
+                # An emulated guest that has just booted can need more than the default ten seconds for a login.
+                self.assertIn("reserved as test", newcomer.run("show", cut, "--patience", "120"))
         for load in loads:
             load.await_jobs(3)
             load.stop()
