@@ -118,6 +118,10 @@ class Failover(Lab):
         self.start_cluster()
         began = self.a.set_network(False)
         self.check_takeover(began)
+        for package in PACKAGES:
+            last_report = self.journal.find("a", package, "WORKS")[-1][0]
+            print("%s had stopped on a after %.1f s" % (package, last_report - began))
+        self.assertEqual([], self.journal.find("a", "SHUTDOWN"), "the watchdog reset a before its packages had stopped")
         self.a.set_network(True)
         self.await_state(self.a, "standby")
         self.check_takeover(began)
