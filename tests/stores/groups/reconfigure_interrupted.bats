@@ -16,6 +16,22 @@ teardown() {
   cluster_teardown
 }
 
+# damaged_on_a: a, b and c are the group, and the copy of the lock import on a is damaged
+damaged_on_a() {
+  up a b c d
+  listed conf a b c
+  dex-lock run import -- dex-lock value import --set offset-1000
+  # This change gives every server a copy of the lock.
+  listed new a b c d
+  operator dex-lock reconfigure --yes
+  listed new a b c
+  operator dex-lock reconfigure --yes
+  kill "${PID[a]}"
+  status_of a
+  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
+  up a
+}
+
 has_frozen_copy() { # SERVER
   grep -qa 'found.*this.*lock.*damaged' "store-$1"/records/*
 }
@@ -117,18 +133,7 @@ paused_before_sealing() {
 }
 
 @test "a lock that is damaged on one server waits for a slow server's copy instead of being frozen" {
-  up a b c d
-  listed conf a b c
-  dex-lock run import -- dex-lock value import --set offset-1000
-  # This change gives every server a copy of the lock.
-  listed new a b c d
-  operator dex-lock reconfigure --yes
-  listed new a b c
-  operator dex-lock reconfigure --yes
-  kill "${PID[a]}"
-  status_of a
-  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
-  up a
+  damaged_on_a
   delaying slowc c sealed
   listed new a b slowc
   beside change env DEXLOCK_CONF="$PLACE/new" dex-lock reconfigure --yes
@@ -141,17 +146,8 @@ paused_before_sealing() {
 }
 
 @test "unfreeze reopens a lock that an interrupted change has frozen only on a member that is down" {
-  up a b c d
-  listed conf a b c
-  dex-lock run import -- dex-lock value import --set offset-1000
-  # This change gives every server a copy of the lock.
-  listed new a b c d
-  operator dex-lock reconfigure --yes
-  listed new a b c
-  operator dex-lock reconfigure --yes
-  lost a
-  LC_ALL=C sed -i 's/offset-1000/offset-9000/g' store-a/records/data.mdb
-  up a e
+  damaged_on_a
+  up e
   # Without c, only one copy is readable. The command is killed when it has loaded the frozen lock into a.
   lost c
   for name in b e; do delaying "slow$name" "$name" load; done
@@ -167,7 +163,8 @@ paused_before_sealing() {
   lost a
   run -0 operator dex-lock show import
   [[ $output != *damaged* ]]
-  operator dex-lock unfreeze import
+  run -0 operator dex-lock unfreeze import
+  [[ $output != *"was not frozen"* ]]
   up a
   lost b
   operator dex-lock run --try import -- true
