@@ -64,6 +64,31 @@ END
   [ -e "$BATS_TEST_TMPDIR/second" ]
 }
 
+@test "a command that gives up during its logins to three addresses does not block the next one" {
+  unshare --mount true || skip "the test needs a mount namespace"
+  printf '127.0.0.%s three.test\n' 1 2 3 >"$BATS_TEST_TMPDIR/hosts"
+  # Only the last address works, and its login lasts until the first command has exited.
+  cat >"$BATS_TEST_TMPDIR/ssh" <<END
+#!/bin/sh
+case " \$* " in
+  *' -G '*) printf 'hostname three.test\nport 22\n'; exit ;;
+  *' -O '*) exit 255 ;;
+  *' HostName=127.0.0.3 '*) touch "$BATS_TEST_TMPDIR/third" ;;
+  *) exec timeout 100 sh -c 'while [ -d "$BATS_TEST_TMPDIR" ]; do sleep 1; done' ;;
+esac
+until [ -e "$BATS_TEST_TMPDIR/exited" ]; do sleep 0.1; done
+exec ${DEXLOCK_SSH:-ssh} -o HostName=127.0.0.1 -o HostKeyAlias=s1 "\$@"
+END
+  chmod +x "$BATS_TEST_TMPDIR/ssh"
+  # shellcheck disable=SC2016
+  local with_hosts=(within 60 unshare --mount sh -c 'mount --bind "$0" /etc/hosts && exec "$@"' "$BATS_TEST_TMPDIR/hosts")
+  within 60 dex-lock run x -- true
+  DEXLOCK_SSH=$BATS_TEST_TMPDIR/ssh run -1 "${with_hosts[@]}" dex-lock status --patience 8
+  [ -e "$BATS_TEST_TMPDIR/third" ]
+  touch "$BATS_TEST_TMPDIR/exited"
+  DEXLOCK_SSH=$BATS_TEST_TMPDIR/ssh "${with_hosts[@]}" dex-lock status --patience 20
+}
+
 @test "a slow login is not repeated at an address for which ssh would choose another key" {
   unshare --mount true || skip "the test needs a mount namespace"
   printf '127.0.0.1 two.test\n127.0.0.2 two.test\n' >"$BATS_TEST_TMPDIR/hosts"

@@ -143,6 +143,7 @@ LoginDecision LoginLedger::request(LoginRequest request, UniqueFd& report) {
   request.key_written = budget_.history().refused.empty() ? std::nullopt : newest_key();
   const std::string id = random_hex(kLoginIdBytes);
   LoginDecision decision = budget_.request(request, id, login_clock());
+  remove_finished_reports(before);
   if (!file_.empty() && budget_.history() != before &&
       !write_state_file(file_, history_text(budget_.history()))) {
     file_.clear();  // An outdated file must not replace what this object knows.
@@ -180,7 +181,6 @@ void LoginLedger::collect_reports() {
       const ssize_t got = ::recv(own->second.get(), text.data(), text.size(), MSG_DONTWAIT);
       if (got >= 0) {
         ended.push_back({login_clock(), login.id, text.substr(0, static_cast<std::size_t>(got))});
-        own_reports_.erase(own);
       }
       continue;
     }
@@ -194,12 +194,21 @@ void LoginLedger::collect_reports() {
       const LoginTime at =
           text.empty() ? login.began + login.limit : written_at(path).value_or(LoginTime::max());
       ended.push_back({std::min(std::max(at, login.began), login_clock()), login.id, text});
-      ::unlink(path.c_str());
     }
   }
   std::ranges::sort(ended, {}, &Ended::at);
   for (const Ended& login : ended) {
     budget_.finish(login.id, login_outcome(login.text), login.at, login.text);
+  }
+}
+
+// A login can also finish without its report, when it expires or another address wins.
+void LoginLedger::remove_finished_reports(const LoginHistory& before) {
+  for (const PendingLogin& login : before.pending) {
+    if (std::ranges::count(budget_.history().pending, login) == 0 &&
+        own_reports_.erase(login.id) == 0 && !file_.empty()) {
+      ::unlink(report_file(login.id).c_str());
+    }
   }
 }
 

@@ -36,6 +36,7 @@ class LoginLedger {
  private:
   [[nodiscard]] bool lock(UniqueFd& fd, LoginUrgency urgency);
   void collect_reports();
+  void remove_finished_reports(const LoginHistory& before);
   [[nodiscard]] std::optional<LoginTime> newest_key() const;
   [[nodiscard]] UniqueFd open_report(const std::string& id);
   [[nodiscard]] std::filesystem::path report_file(const std::string& id) const;

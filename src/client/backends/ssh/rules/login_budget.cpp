@@ -171,7 +171,7 @@ void LoginBudget::finish(std::string_view id, LoginOutcome outcome, LoginTime at
       std::erase_if(history_.refused, [&](const RefusedCredentials& refused) {
         return refused.credentials == login.credentials;
       });
-      return;
+      return drop_other_addresses(login, at);
     case LoginOutcome::not_started:
       return;
     case LoginOutcome::not_listening:
@@ -195,6 +195,17 @@ void LoginBudget::finish(std::string_view id, LoginOutcome outcome, LoginTime at
       return note_refusal(login, kConnectionCharge, at, error_text);
     case LoginOutcome::credentials_refused:
       return note_refusal(login, kKeyCharge, at, error_text);
+  }
+}
+
+// The command that started these logins may have exited, and then it cannot report the losers.
+void LoginBudget::drop_other_addresses(const PendingLogin& winner, LoginTime at) {
+  const auto dropped = std::erase_if(history_.pending, [&winner](const PendingLogin& login) {
+    return login.credentials == winner.credentials &&
+           (login.is_other_address || winner.is_other_address);
+  });
+  if (dropped > 0) {
+    charge(static_cast<std::int64_t>(dropped) * kConnectionCharge, at);
   }
 }
 

@@ -117,6 +117,7 @@ class LoginBudget {
                                                        LoginTime now) const;
   [[nodiscard]] bool has_turn(const LoginRequest& request, LoginTime now) const;
   [[nodiscard]] bool can_afford(const LoginRequest& request, LoginTime now) const;
+  void drop_other_addresses(const PendingLogin& winner, LoginTime at);
   void charge(LoginTime amount, LoginTime at);
   void note_answer(LoginTime at);
   void note_stall(const PendingLogin& login);

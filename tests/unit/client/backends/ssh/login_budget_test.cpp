@@ -125,6 +125,25 @@ TEST_F(LoginBudgetTest, AnotherAddressWithoutAnSshdDoesNotEndAStall) {
   EXPECT_EQ(budget.history().unanswered, 1);
 }
 
+TEST_F(LoginBudgetTest, ASuccessAtOneAddressDropsTheLoginsAtTheOthers) {
+  for (const int winner : {1, 2, 3}) {
+    budget = LoginBudget();
+    started = 0;
+    for (const bool is_other_address : {false, true, true}) {
+      ASSERT_EQ(ask({.is_other_address = is_other_address}).kind, Kind::proceed);
+    }
+    end(winner, accepted);
+    EXPECT_TRUE(budget.history().pending.empty()) << winner;
+    EXPECT_EQ(budget.history().paid_at, now + 2s) << winner;
+  }
+}
+
+TEST_F(LoginBudgetTest, ASuccessAtOneAddressSaysNothingAboutAnotherKey) {
+  ASSERT_EQ(ask({.credentials = "a"}).kind, Kind::proceed);
+  log_in(accepted, {.credentials = "b", .is_other_address = true});
+  EXPECT_EQ(budget.history().pending.size(), 1U);
+}
+
 TEST_F(LoginBudgetTest, TheLoginsOfStoppedProcessesExpire) {
   log_in(accepted);
   for (int login = 0; login < 3; ++login) {
