@@ -57,7 +57,8 @@ std::string history_text(const LoginHistory& history) {
   for (const PendingLogin& login : history.pending) {
     text << "pending " << login.id << ' ' << std::quoted(login.credentials) << ' '
          << std::quoted(login.shared_name) << ' ' << login.began.count() << ' '
-         << login.limit.count() << ' ' << login.is_other_address << '\n';
+         << login.limit.count() << ' ' << login.is_other_address << ' ' << std::quoted(login.race)
+         << '\n';
   }
   for (const RefusedCredentials& refused : history.refused) {
     text << "refused " << std::quoted(refused.credentials) << ' ' << refused.count << ' '
@@ -92,7 +93,7 @@ LoginHistory parse_history(const std::string& text, LoginTime now) {
   while (fields && !(fields >> std::ws).eof()) {
     if (word() == "pending") {
       history.pending.push_back(
-          {word(), word(), word(), time(now + kSoon), time(kLongest), number(1) == 1});
+          {word(), word(), word(), time(now + kSoon), time(kLongest), number(1) == 1, word()});
     } else {
       history.refused.push_back(
           {word(), count(), time(kSoon), time(now + kSoon), time(now + kSoon), word()});

@@ -10,12 +10,14 @@
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "net/tcp_connector.hpp"
+#include "os/platform/machine.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::chrono::seconds kLoginRaceDelay{3};
 constexpr std::size_t kRacedAddressesMax = 3;
+constexpr std::size_t kRaceIdBytes = 6;
 
 std::vector<std::string> first_addresses(const std::string& host, const std::string& family) {
   std::vector<std::string> addresses;
@@ -33,7 +35,9 @@ std::vector<std::string> first_addresses(const std::string& host, const std::str
 }  // namespace
 
 LoginRace::LoginRace(LoginContext& context, SshLogin::Handlers winner)
-    : context_(context), winner_(std::move(winner)), timer_(context.loop) {}
+    : context_(context), winner_(std::move(winner)), timer_(context.loop) {
+  context_.race = random_hex(kRaceIdBytes);
+}
 
 void LoginRace::start() { add_login().start(SshLogin::Route::usual); }
 

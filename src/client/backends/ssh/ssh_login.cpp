@@ -98,6 +98,7 @@ void SshLogin::ask_budget() {
                                .urgency = context_.urgency(),
                                .limit = context_.usual_limit,
                                .is_other_address = route_ == Route::other_address,
+                               .race = context_.race,
                                .was_refused = context_.was_refused},
                               report_);
   switch (decision.kind) {

@@ -34,6 +34,7 @@ struct LoginContext {
   std::function<std::string()> payload;  // Returns the first input of the remote command.
   std::function<LoginUrgency()> urgency;
   std::chrono::seconds usual_limit{};
+  std::string race{};  // This identifies the current LoginRace.
   bool was_refused = false;
   bool has_connected = false;  // Any further login replaces a connection that has worked.
 };

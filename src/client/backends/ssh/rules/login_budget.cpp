@@ -71,7 +71,8 @@ LoginDecision LoginBudget::request(const LoginRequest& request, std::string id, 
                               .shared_name = request.shared_name,
                               .began = now,
                               .limit = limit,
-                              .is_other_address = request.is_other_address});
+                              .is_other_address = request.is_other_address,
+                              .race = request.race});
   return {
       .kind = LoginDecision::Kind::proceed, .limit = limit, .is_in_doubt = !history_.is_trusted};
 }
@@ -201,8 +202,7 @@ void LoginBudget::finish(std::string_view id, LoginOutcome outcome, LoginTime at
 // The command that started these logins may have exited, and then it cannot report the losers.
 void LoginBudget::drop_other_addresses(const PendingLogin& winner, LoginTime at) {
   const auto dropped = std::erase_if(history_.pending, [&winner](const PendingLogin& login) {
-    return login.credentials == winner.credentials &&
-           (login.is_other_address || winner.is_other_address);
+    return login.race == winner.race && (login.is_other_address || winner.is_other_address);
   });
   if (dropped > 0) {
     charge(static_cast<std::int64_t>(dropped) * kConnectionCharge, at);

@@ -51,6 +51,7 @@ struct LoginRequest {
   LoginUrgency urgency = LoginUrgency::wanted;
   LoginTime limit{};              // The caller would wait this long for a usual server.
   bool is_other_address = false;  // The caller's first login is still pending.
+  std::string race{};             // A caller's logins to several addresses share this ID.
   bool has_started = false;       // The login is only being recorded, so it always proceeds.
   bool was_refused = false;       // This very caller has been refused.
   std::optional<LoginTime> key_written{};  // A key file was last changed at this time.
@@ -72,6 +73,7 @@ struct PendingLogin {
   LoginTime began{};
   LoginTime limit{};
   bool is_other_address = false;
+  std::string race;
   friend bool operator==(const PendingLogin&, const PendingLogin&) = default;
 };
 

@@ -130,7 +130,7 @@ TEST_F(LoginBudgetTest, ASuccessAtOneAddressDropsTheLoginsAtTheOthers) {
     budget = LoginBudget();
     started = 0;
     for (const bool is_other_address : {false, true, true}) {
-      ASSERT_EQ(ask({.is_other_address = is_other_address}).kind, Kind::proceed);
+      ASSERT_EQ(ask({.is_other_address = is_other_address, .race = "a"}).kind, Kind::proceed);
     }
     end(winner, accepted);
     EXPECT_TRUE(budget.history().pending.empty()) << winner;
@@ -138,10 +138,13 @@ TEST_F(LoginBudgetTest, ASuccessAtOneAddressDropsTheLoginsAtTheOthers) {
   }
 }
 
-TEST_F(LoginBudgetTest, ASuccessAtOneAddressSaysNothingAboutAnotherKey) {
-  ASSERT_EQ(ask({.credentials = "a"}).kind, Kind::proceed);
-  log_in(accepted, {.credentials = "b", .is_other_address = true});
-  EXPECT_EQ(budget.history().pending.size(), 1U);
+TEST_F(LoginBudgetTest, ASuccessAtOneAddressKeepsTheLoginsOfOtherCallers) {
+  log_in(accepted);
+  ASSERT_EQ(ask({.race = "a"}).kind, Kind::proceed);
+  ASSERT_EQ(ask({.race = "b"}).kind, Kind::proceed);
+  log_in(accepted, {.is_other_address = true, .race = "a"});
+  ASSERT_EQ(budget.history().pending.size(), 1U);
+  EXPECT_EQ(budget.history().pending[0].race, "b");
 }
 
 TEST_F(LoginBudgetTest, TheLoginsOfStoppedProcessesExpire) {
