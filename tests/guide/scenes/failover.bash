@@ -27,6 +27,7 @@ END
 write_script is-settled <<'EOF'
 awk 'NR == 1 { next }
   !/:[0-9][0-9]( +watchdog .*)?$/ { changing = 1 }
+  / running, maintenance / { next }
   / running +[abc] +running +2/ { running[$1]++; next }
   / running +[abc] +standby(, waits: this host cannot take over)? +2/ { running[$1] += 0; next }
   !/ stopped +[abc] +standby, waits +2/ { changing = 1 }
@@ -36,8 +37,8 @@ EOF
 # These actions are refused, or print a notice, while a supervisor or a server is stalled.
 dex-lock() {
   case $2 in
-    move | stop | start) repeat_until '^$' command dex-lock "$@" ;;
-    check-conf) repeat_until '^package worker: fine. +no watchdog' command dex-lock "$@" ;;
+    move | stop | start | maintenance | forget) repeat_until '^$' command dex-lock "$@" ;;
+    check-conf) repeat_until "^package $3: fine. +no watchdog" command dex-lock "$@" ;;
     run) exec dex-lock "$@" ;; # The page runs this in the background, and needs its process ID.
     *) command dex-lock "$@" ;;
   esac
@@ -94,6 +95,12 @@ before_run_your_own_service_with_a_script() {
 
 before_run_your_own_service_with_a_script_2() {
   eventually grep -qs 'running, was starting' worker.log
+}
+
+before_remove_a_host() {
+  kill "${PID[web-c]}"
+  status_of web-c >/dev/null
+  SUPERVISORS=(web-a web-b)
 }
 
 # Host a has no watchdog setting, because a test cannot use a real device.
