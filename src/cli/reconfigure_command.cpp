@@ -136,16 +136,23 @@ void report_damaged_locks(const Reconfigured& done) {
   }
 }
 
-int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool json) {
+int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, bool is_from_minority,
+                  bool json) {
   for (const std::string& trouble : done.troubles) {
     complain("the change is incomplete; fix the problem below and run the command again | " +
              trouble);
   }
   report_damaged_locks(done);
+  if (is_from_minority) {
+    complain(
+        "keep the lost servers off until every client has the new lock_servers, because they could "
+        "grant the same locks to clients with the old list; if one returns, run dex-lock retire");
+  }
   return print(json ? plan_json(plan, &done)
                     : fmt::format("done: epoch {}, {} locks, unavailable for {}. Update "
-                                  "lock_servers on the other clients when convenient\n",
-                                  done.epoch, done.locks, shown_time(done.pause)));
+                                  "lock_servers on the other clients {}\n",
+                                  done.epoch, done.locks, shown_time(done.pause),
+                                  is_from_minority ? "now" : "when convenient"));
 }
 
 // Prints the plan, asks for confirmation, and carries the change out.
@@ -183,7 +190,8 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
   }
   const auto done = (*change)->run();
   progress.clear();
-  return done ? report_result(plan, *done, json) : failed_by(done.error());
+  return done ? report_result(plan, *done, options.from_minority.has_value(), json)
+              : failed_by(done.error());
 }
 
 }  // namespace

@@ -189,6 +189,29 @@ END
   [ "$(with_new token_of_run)" = 3 ]
 }
 
+@test "--all moves the free locks before it waits for a held one" {
+  [ "$(token_of_run)" = 1 ]
+  get-lock --owner me backup 600
+  beside mover dex-lock migrate --all --to new --wait 600
+  eventually grep -q 'switch your clients to the new configuration' mover.err
+  with_new dex-lock run --wait 30 job -- true
+  release-lock --owner me backup
+  [ "$(status_of mover)" -eq 0 ]
+}
+
+@test "a client with the old list is told that one of its servers was retired" {
+  for one in 1 2 3; do serve "$one" --listen "unix:$PLACE/s$one"; done
+  echo "unix:$PLACE/s1 unix:$PLACE/s2 unix:$PLACE/s3" >old/lock_servers
+  [ "$(token_of_run)" = 1 ]
+  dex-lock migrate --all --to new
+  kill -KILL -- "-${PID[1]}"
+  status_of 1 >/dev/null
+  serve empty --listen "unix:$PLACE/s1"
+  with_new dex-lock retire "unix:$PLACE/s1"
+  run ! dex-lock status
+  [[ $output == *"$PLACE/s1 was retired with dex-lock retire"* ]]
+}
+
 @test "a frozen lock that cannot move yet is granted to nobody on the new servers" {
   get-lock --owner me job 600
   dex-lock freeze job --note 'disk swap'

@@ -251,7 +251,8 @@ hourly_at() { # TIME COMMAND [OPTION]...
   mkdir second third
   echo "dir:$PLACE/store2" >second/lock_servers
   echo "dir:$PLACE/store3" >third/lock_servers
-  dex-lock migrate --to second backup
+  run -0 dex-lock migrate --to second backup
+  [[ $output == *"run dex-lock check with the new configuration"* ]]
   run -3 dex-lock check --all
   DEXLOCK_CONF=$PLACE/third dex-lock reconfigure --yes --from "dir:$PLACE/store2"
   DEXLOCK_CONF=$PLACE/third run -2 at_time '01-06 12:00:00' dex-lock check --all

@@ -278,6 +278,11 @@ Result<ChangeOutcome> LockMove::take_steps() {
     }
     done.holders = shown_holders(record);
   }
+  if (left.schedule.is_present() && !std::exchange(run_.has_warned_of_schedules, true)) {
+    warn(
+        "the old lock servers no longer report the scheduled jobs that have moved, so run dex-lock "
+        "check with the new configuration too");
+  }
   return done;
 }
 

@@ -29,6 +29,7 @@ struct MigrationRun {
   Remarks& remarks;
   MigrationSide from;
   MigrationSide to;
+  bool has_warned_of_schedules = false;
 
   // Connects to both groups, and fails if they are the same.
   [[nodiscard]] Result<Migration> identify();
@@ -52,6 +53,8 @@ class LockMove {
   // Closes the lock on the new servers until it has moved. Returns false if there is nothing to
   // move, because the lock is in a third group.
   [[nodiscard]] Result<bool> begin();
+  // Returns true if begin() found a holder on the old servers.
+  [[nodiscard]] bool is_held() const { return !source_.is_free(); }
   // Freezes the lock on the old servers before its move begins, and waits until it has no holder.
   [[nodiscard]] Result<void> pause();
   // Undoes pause(), unless the move has begun since.

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -111,6 +112,8 @@ class GroupMove {
     return begin_each(names);
   }
 
+  [[nodiscard]] bool was_held(const std::string& name) const { return held_.contains(name); }
+
  private:
   Result<std::vector<std::string>> close_source(const OnPruned& on_pruned) {
     return close_to_new_names(run_.from.runtime(), run_.from.context(), where_to(migration_),
@@ -215,12 +218,16 @@ class GroupMove {
     std::vector<std::string> moving;
     std::size_t handled = 0;
     for (const std::string& name : names) {
-      const auto moves = LockMove(run_, name).begin();
+      LockMove lock(run_, name);
+      const auto moves = lock.begin();
       if (!moves) {
         return failure_of_lock(name, moves.error());
       }
       if (*moves) {
         moving.push_back(name);
+      }
+      if (lock.is_held()) {
+        held_.insert(name);
       }
       if (run_.options.on_progress) {
         run_.options.on_progress(++handled, names.size());
@@ -256,6 +263,7 @@ class GroupMove {
   LockOutlines targets_;
   std::string closed_to_;  // This is empty unless the new servers refuse new names.
   std::set<std::string> paused_;
+  std::set<std::string> held_;
 };
 
 // Closes the lock with a package's settings on the new servers. Returns false if there are no
@@ -334,13 +342,16 @@ Result<std::vector<std::string>> begin_migration(Runtime& runtime, const ClientC
                                                  Remarks& remarks) {
   MigrationRun run{options, remarks, {runtime, source, remarks}, {runtime, target, remarks}};
   TRY_ASSIGN(const auto migration, run.identify());
-  TRY_ASSIGN(auto names, GroupMove(run, migration).begin());
+  GroupMove group(run, migration);
+  TRY_ASSIGN(auto names, group.begin());
   // From here on, the new servers are the right ones for every lock.
   if (const auto noted = note_group_moved(source.paths, migration.from, migration.to); !noted) {
     remarks.warnings.push_back(noted.error().text);
   }
-  std::ranges::sort(names, {},
-                    [](const std::string& name) { return std::pair(package_role(name), name); });
+  // Clients wait for every lock that has not moved, so a long job must not delay the free ones.
+  std::ranges::sort(names, {}, [&group](const std::string& name) {
+    return std::tuple(package_role(name), group.was_held(name), name);
+  });
   return names;
 }
 

@@ -7,6 +7,15 @@
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock {
+namespace {
+
+std::string retired_server_text(const std::string& server) {
+  return server +
+         " was retired with dex-lock retire, so this list of lock servers is outdated. Copy the "
+         "current list from another client";
+}
+
+}  // namespace
 
 std::optional<Epoch> ServerIdentity::voted_before(const Group& next) const {
   if (!proposed || proposed->id != next.id) {
@@ -290,6 +299,10 @@ void Assembly::check_membership(std::size_t index) {
                    "dex-lock reconfigure, or remove it from lock_servers");
     return;
   }
+  if (server.identity->proposed && is_retirement_marker(*server.identity->proposed)) {
+    report(true, retired_server_text(names_[index]));
+    return;
+  }
   if (server.identity->proposed) {
     report(true, names_[index] + " is about to join a different group (" +
                      server.identity->proposed->id + ") than the other listed servers (" +
@@ -486,8 +499,7 @@ std::vector<GroupStep> Assembly::form() {
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     if (const auto& proposed = servers_[index].identity->proposed;
         proposed && is_retirement_marker(*proposed)) {
-      report(true, names_[index] + " was retired with dex-lock retire, so this list of lock " +
-                       "servers is outdated. Copy the current list from another client");
+      report(true, retired_server_text(names_[index]));
       return {};
     }
   }

@@ -26,6 +26,7 @@ goes_on() {
   run -0 operator dex-lock reconfigure --dry-run --from-minority "$group"
   [[ $output == *job* ]]
   run -0 operator dex-lock reconfigure --yes --from-minority "$group" --longest-timeout 5
+  [[ $output == *"keep the lost servers off"* && $output != *"when convenient"* ]]
   run -0 operator dex-lock status
   [[ $output == *"3 of 3 lock servers reachable: a majority"* ]]
   # Once the lease of the first one is over.
