@@ -148,7 +148,7 @@ std::vector<DueTime> Schedule::due_times_until(DueTime moment, DueTime from, Cou
     }
   };
   local_days day(floor<days>(moment.time_since_epoch() + zone_.offset_at(moment)) + days(1));
-  for (days searched{}; searched < kDueSearchMax; ++searched, --day) {
+  for (days searched{}; searched < kDueSearchMax; ++searched, day -= days{1}) {
     // As in find(), the search has a day to spare.
     const bool is_last_day = times.size() >= (has_reached_start ? count.least : count.most);
     if (cron_.matches(day)) {
