@@ -79,6 +79,7 @@ END
 @test "a wall clock that is ten years ahead or behind changes nothing" {
   needs_linux "a clock that counts sleep"
   command -v faketime >/dev/null || skip "faketime is not installed"
+  needs_preloading libfaketime
   one_store
   # shellcheck disable=SC2016
   beside holder dex-lock run --timeout 5 job -- sh -c 'touch begun; until [ -e end ]; do sleep 0.05; done'

@@ -68,6 +68,7 @@ exec_start() {
 @test "the timer fires exactly when its service is due, also on the nights when the clocks change" {
   command -v systemd-analyze >/dev/null || skip "systemd-analyze is not installed"
   command -v faketime >/dev/null || skip "faketime is not installed"
+  needs_preloading libfaketime
   local calendar day due
   one_store
   # shellcheck disable=SC2016

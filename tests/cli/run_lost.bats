@@ -90,7 +90,8 @@ nobody_is_left() {
   freeze_store "$DEXLOCK_STATE/store"
   eventually grep -q 'x is lost' holder.err
   eventually nobody_is_left
-  eventually grep -q 'cannot check whether the command has stopped: Too many open files' holder.err
+  # glibc and musl describe the error differently.
+  eventually grep -qE 'cannot check whether the command has stopped: (Too many open files|No file descriptors available)' holder.err
   runs holder
   prlimit --pid "${PID[holder]}" --nofile=64:
   [[ $(status_of holder) == 12[12] ]]

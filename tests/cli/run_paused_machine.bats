@@ -7,6 +7,7 @@ load ../lib/place.bash
 setup() {
   place_setup
   needs_linux "faketime"
+  needs_preloading libfaketime
   command -v faketime >/dev/null || skip "needs faketime"
   one_store
 }

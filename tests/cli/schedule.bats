@@ -6,6 +6,7 @@ load ../lib/schedule.bash
 
 setup() {
   place_setup
+  needs_preloading libfaketime
   one_store
 }
 

@@ -9,3 +9,8 @@ needs_linux() {
 needs_real_processor() {
   [ -z "${DEXLOCK_EMULATED-}" ] || skip "needs $1, which an emulator prevents"
 }
+
+# needs_preloading LIBRARY: skips the test when the program is static, because LD_PRELOAD then has no effect.
+needs_preloading() {
+  [ -z "${DEXLOCK_STATIC-}" ] || skip "needs $1, which a static program cannot load"
+}

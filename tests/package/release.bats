@@ -131,6 +131,7 @@ has_notices() { # FILE
   mount -t tmpfs tmpfs "$COPIES" && can_copy || skip "no overlay can be mounted here; needs root"
   mkdir -p "$COPIES/changed/srv"
   cp "$FILES"/dex-lock-static_*_"$(dpkg --print-architecture)".deb "$FILES"/python3-dexlock_*.deb "$COPIES/changed/srv"
+  on_copy rm -rf /etc/dex-lock /var/lib/dex-lock # The copy must not inherit this machine's use of dex-lock.
   on_copy sh -ec 'dpkg --install --no-triggers /srv/*.deb; dpkg --install --no-triggers /srv/*.deb; mkdir /srv/bin
     ln -s /usr/bin/dex-lock /srv/bin'
   run -0 on_copy env -i PATH=/srv/bin dex-lock run x /usr/bin/printenv DEXLOCK_TOKEN
