@@ -118,7 +118,7 @@ EOF
 
 # bats test_tags=plain
 @test "what a sentinel has started just before it stalled is killed before the lock is released" {
-  ldd "$(command -v dex-lock)" >/dev/null 2>&1 || skip "a static program loads no library"
+  needs_preloading "a test library"
   # The sentinel's first message reports the start, and is the only one of this size that begins with a zero.
   cat >stall.c <<'EOF'
 #include <signal.h>

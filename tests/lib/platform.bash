@@ -12,5 +12,5 @@ needs_real_processor() {
 
 # needs_preloading LIBRARY: skips the test when the program is static, because LD_PRELOAD then has no effect.
 needs_preloading() {
-  [ -z "${DEXLOCK_STATIC-}" ] || skip "needs $1, which a static program cannot load"
+  ldd "$(command -v dex-lock)" >/dev/null 2>&1 || skip "needs $1, which a static program cannot load"
 }
