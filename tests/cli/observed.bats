@@ -162,9 +162,13 @@ has_an_empty_log() {
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock" "unix:$PLACE/c.sock"
   get-lock --owner me job 600
   eventually has_an_empty_log a  # else that may be what hangs: all changes so far are written at leisure
-  beside disk strace -f -qq -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=1000000000 \
+  beside disk strace -f -qq -o syncs -e trace=fdatasync -e inject=fdatasync:delay_enter=1000000000 \
     -p "${PID[a]}"
   eventually is_traced a
+  # The request that hangs needs a client that stays connected, because the server does not count the requests of
+  # a client that has left. A health check also writes, so no page is requested until the sync has begun.
+  beside holder dex-lock run nightly -- sleep 600
+  eventually grep -q fdatasync syncs
   get-lock --owner me other 600
   eventually has_health 503 'has not responded for'
   shows healthy 0
@@ -173,9 +177,9 @@ has_an_empty_log() {
   [ "$(metric connections_limit)" = 10000 ]
   run -1 get-lock --owner you other 600
   release-lock --owner me other
-  kill -KILL "${PID[disk]}"
+  kill -KILL "${PID[disk]}" "${PID[holder]}"
   eventually has_health 200 ok
-  shows requests_waiting 0
+  eventually shows requests_waiting 0
   run -1 get-lock --owner you job 600
 }
 
