@@ -36,6 +36,19 @@ teardown() {
   done
 }
 
+@test "the guide shows every action of failover in a console block" {
+  local action actions
+  actions=$(dex-lock failover --help | sed -nE '/^actions:/,/^$/ { /same as/d; s/^  ([a-z-]+) .*/\1/p }')
+  [ "$(wc -l <<<"$actions")" -ge 11 ]
+  sed -n '/^ *```console/,/^ *```$/s/^ *\$ / /p' "$TOP"/docs/*.md >typed
+  for action in $actions; do
+    grep -qE "dex-lock failover $action( |$)" typed || {
+      echo "no page of the guide shows failover $action"
+      false
+    }
+  done
+}
+
 @test "the pages of the commands are what the program writes" {
   mkdir commands
   dex-lock manual --markdown commands
