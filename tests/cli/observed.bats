@@ -161,13 +161,16 @@ has_an_empty_log() {
   serve c --listen "unix:$PLACE/c.sock"
   configured "unix:$PLACE/a.sock" "unix:$PLACE/b.sock" "unix:$PLACE/c.sock"
   get-lock --owner me job 600
+  # The other servers are a majority, so this one may handle that client only after it has left.
+  eventually shows 'connections_total{transport="unix"}' 1
+  eventually shows 'connections{transport="unix"}' 0
   eventually has_an_empty_log a  # else that may be what hangs: all changes so far are written at leisure
   beside disk strace -f -qq -o syncs -e trace=fdatasync -e inject=fdatasync:delay_enter=1000000000 \
     -p "${PID[a]}"
   eventually is_traced a
   # The request that hangs needs a client that stays connected, because the server does not count the requests of
   # a client that has left. A health check also writes, so no page is requested until the sync has begun.
-  beside holder dex-lock run nightly -- sleep 600
+  beside holder dex-lock run --no-cgroup nightly -- sleep 600
   eventually grep -q fdatasync syncs
   get-lock --owner me other 600
   eventually has_health 503 'has not responded for'
