@@ -93,7 +93,8 @@ import dexlock, subprocess, time
 with dexlock.Lock("x") as lock:
     try:
         print("held", flush=True)
-        time.sleep(3600)
+        while True:
+            time.sleep(0.1)  # Python handles a signal that arrives just before a sleep only when the sleep ends.
     finally:
         tried = subprocess.run(["dex-lock", "run", "--try", "x", "true"], stderr=subprocess.DEVNULL)
         lock.check()
