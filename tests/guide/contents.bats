@@ -23,30 +23,28 @@ teardown() {
   done < <(grep -rlE '^ *```console' "$TOP/README.md" "$TOP/docs" --exclude-dir=internals)
 }
 
-@test "the guide shows every command in a console block" {
-  local command commands
-  commands=$(dex-lock --help --all | sed -nE '/^examples:/q; s/^  ([a-z-]+)  .*/\1/p')
-  [ "$(wc -l <<<"$commands")" -ge 38 ]
+# Fails unless a console block of the guide has each command. Standard input lists them, one on each line.
+guide_shows() {
+  local command
   sed -n '/^ *```console/,/^ *```$/s/^ *\$ / /p' "$TOP"/docs/*.md >typed
-  for command in $commands; do
+  while read -r command; do
     grep -qE "$(if [[ $command != *lock* ]]; then echo dex-lock; fi) $command( |$)" typed || {
       echo "no page of the guide shows $command"
-      false
+      return 1
     }
   done
 }
 
+@test "the guide shows every command in a console block" {
+  dex-lock --help --all | sed -nE '/^examples:/q; s/^  ([a-z-]+)  .*/\1/p' >commands
+  [ "$(wc -l <commands)" -ge 38 ]
+  guide_shows <commands
+}
+
 @test "the guide shows every action of failover in a console block" {
-  local action actions
-  actions=$(dex-lock failover --help | sed -nE '/^actions:/,/^$/ { /same as/d; s/^  ([a-z-]+) .*/\1/p }')
-  [ "$(wc -l <<<"$actions")" -ge 11 ]
-  sed -n '/^ *```console/,/^ *```$/s/^ *\$ / /p' "$TOP"/docs/*.md >typed
-  for action in $actions; do
-    grep -qE "dex-lock failover $action( |$)" typed || {
-      echo "no page of the guide shows failover $action"
-      false
-    }
-  done
+  dex-lock failover --help | sed -nE '/^actions:/,/^$/ { /same as/d; s/^  ([a-z-]+) .*/failover \1/p }' >actions
+  [ "$(wc -l <actions)" -ge 11 ]
+  guide_shows <actions
 }
 
 @test "the pages of the commands are what the program writes" {
