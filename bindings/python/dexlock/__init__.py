@@ -17,7 +17,7 @@ from ._reservations import (Reservation, list_reservations, list_reservations_as
 from ._rlock import RLock
 from ._value import StoredValue, read_value, read_value_async
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 __all__ = [
     "AlreadyDone", "AsyncLock", "Busy", "Deadlock", "Error", "Leader", "LineFull", "Lock", "Lost", "NoMajority",
