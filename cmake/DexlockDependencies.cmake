@@ -18,9 +18,18 @@ macro(dexlock_lacks what package)
   string(APPEND dexlock_missing "  ${what} (${package})\n")
 endmacro()
 
+# dexlock_find_header(VARIABLE HEADER [FIND_PATH_OPTION...]) also records the header for tests/lint/packages.
+set(DEXLOCK_FOUND_HEADERS "" CACHE INTERNAL "")
+macro(dexlock_find_header variable header)
+  find_path(${variable} ${header} ${ARGN} NO_CACHE)
+  if(${variable})
+    set_property(CACHE DEXLOCK_FOUND_HEADERS APPEND PROPERTY VALUE ${${variable}}/${header})
+  endif()
+endmacro()
+
 # dexlock_needs_header(VARIABLE HEADER WHAT PACKAGE [FIND_PATH_OPTION...])
 macro(dexlock_needs_header variable header what package)
-  find_path(${variable} ${header} ${ARGN} NO_CACHE)
+  dexlock_find_header(${variable} ${header} ${ARGN})
   if(${variable})
     list(APPEND DEXLOCK_DEPENDENCY_INCLUDES ${${variable}})
   else()
@@ -55,6 +64,12 @@ else()
   if(NOT dexlock_has_cxx23)
     dexlock_lacks("a compiler with std::expected and std::stop_token; set CXX and remove the build directory" g++)
   endif()
+endif()
+# A newer clang has new warnings, which must not stop a contributor's tests.
+if(DEXLOCK_WERROR AND DEXLOCK_CLANG AND NOT CMAKE_CXX_COMPILER_VERSION MATCHES "^19[.]"
+   AND NOT "$ENV{DEXLOCK_STRICT}" STREQUAL 1)
+  message(NOTICE "dex-lock: warnings are not errors, because clang ${CMAKE_CXX_COMPILER_VERSION} is not version 19")
+  set(DEXLOCK_WERROR OFF)
 endif()
 find_package(Threads REQUIRED)
 
@@ -105,7 +120,7 @@ endif()
 
 set(URING_LIBRARY "")
 if(DEXLOCK_PLATFORM STREQUAL linux AND (DEXLOCK_URING OR NOT DEFINED DEXLOCK_URING))
-  find_path(URING_INCLUDE liburing.h NO_CACHE)
+  dexlock_find_header(URING_INCLUDE liburing.h)
   find_library(uring_file NAMES liburing.a uring NO_CACHE)
   set(uring_is_recent)
   if(URING_INCLUDE AND uring_file)
@@ -156,7 +171,7 @@ if(PROJECT_IS_TOP_LEVEL AND DEXLOCK_ETCD AND NOT DEXLOCK_STATIC AND NOT DEXLOCK_
   if(NOT TARGET protobuf::libprotobuf-lite)
     find_package(Protobuf QUIET)
   endif()
-  find_path(DEXLOCK_NGHTTP2_HEADER nghttp2/nghttp2.h)
+  dexlock_find_header(DEXLOCK_NGHTTP2_HEADER nghttp2/nghttp2.h)
   find_library(DEXLOCK_NGHTTP2_LIBRARY nghttp2)
   if(TARGET protobuf::protoc AND TARGET protobuf::libprotobuf-lite AND DEXLOCK_NGHTTP2_HEADER AND DEXLOCK_NGHTTP2_LIBRARY)
     set(DEXLOCK_HAS_ETCD ON)
@@ -172,7 +187,7 @@ macro(dexlock_adapter_needs name library header package)
   string(TOUPPER DEXLOCK_LIB${library} found)
   set(DEXLOCK_HAS_${adapter} OFF)
   if(PROJECT_IS_TOP_LEVEL AND DEXLOCK_${adapter})
-    find_path(${found}_HEADER ${header} PATH_SUFFIXES postgresql pgsql NO_CACHE)
+    dexlock_find_header(${found}_HEADER ${header} PATH_SUFFIXES postgresql pgsql)
     find_library(${found} ${library} NO_CACHE)
     if(${found} AND ${found}_HEADER)
       set(DEXLOCK_HAS_${adapter} ON)
@@ -203,9 +218,14 @@ if(DEXLOCK_TESTS)
 endif()
 
 if(dexlock_missing)
+  set(kind build)
+  if(DEXLOCK_TESTS)
+    set(kind quick)
+  endif()
   message(FATAL_ERROR
     "dex-lock cannot be built, because these dependencies are missing (Debian's packages are in parentheses):\n"
     "${dexlock_missing}"
-    "Run packaging/install-packages, which installs them or prints the command for your system. If they are installed "
-    "in another place, add that place to CMAKE_PREFIX_PATH.")
+    "`packaging/install-packages ${kind}` installs them on Debian and Ubuntu. If it has already run, install the "
+    "packages above with `apt-get install` or your system's package manager. If they are installed in another place, "
+    "add that place to CMAKE_PREFIX_PATH.")
 endif()

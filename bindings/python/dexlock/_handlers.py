@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import _signal  # type: ignore[import]  # The wrappers in `signal` are slow, and discard any ValueError.
+import _signal  # type: ignore  # The wrappers in `signal` are slow, and discard any ValueError.
 import sys
 from types import FrameType
 from typing import List
