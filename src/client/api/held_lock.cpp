@@ -172,6 +172,7 @@ class HeldLock final : public AsyncLease {
  private:
   void write(WriteQueue::Send send, TimeLimit limit, Completion<void> done) {
     callbacks_ = ProgramCallbacks::possible;  // `done` may belong to the program.
+    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
     post([send, limit, done](LeaseKeeper& keeper) { keeper.writes().add(send, limit, done); });
   }
 
@@ -210,6 +211,7 @@ void request_and_hand_over(std::unique_ptr<HeldLock> lock, const std::stop_token
       done(std::unexpected(granted.error()));
     }
   });
+  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
 }
 
 }  // namespace

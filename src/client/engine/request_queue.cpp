@@ -102,6 +102,7 @@ void RequestQueue::request(std::shared_ptr<const Requester> requester,
 void RequestQueue::change_watch(const LockAndClient& key, bool starts) {
   context_.watches.at(key).is_started[server_] = starts;
   enqueue({.watch = std::make_unique<WatchChange>(key, starts)}, nullptr);
+  // NOLINTNEXTLINE(*.NewDeleteLeaks): The request's unique_ptr frees the change.
 }
 
 void RequestQueue::enqueue(PendingRequest&& pending, const Request* request) {

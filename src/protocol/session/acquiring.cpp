@@ -152,6 +152,7 @@ NextStep Acquiring::propose_grant(Instant now, Attempts& attempts, const Contend
   const bool takes_turn = is_queued || contender.place().has_ticket();
   Operation operation = grant_operation(now, attempts, contender,
                                         takes_turn ? acquire_in_turn : acquire_unless_waited_for);
+  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   operation.joins_queue = is_queued;
   operation.insists = std::exchange(insists_, false);
   operation.intent = operation.insists ? Intent::plain : Intent::acquire;

@@ -243,6 +243,7 @@ void EtcdCalls::sign_in() {
                           on_signed_in();
                         }
                       }));
+    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   };
   start(call);
 }

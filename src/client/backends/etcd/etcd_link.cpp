@@ -129,6 +129,7 @@ class EtcdLink final : public Link {
     } else {
       post([this, handler = std::move(handler)] { handler(other_group_fault(options_.shown)); });
     }
+    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   }
 
   void change_group(const GroupStep& step, GroupHandler handler) override {
@@ -242,6 +243,7 @@ class EtcdLink final : public Link {
                           PruneRequest> auto& /*refused*/,
               const ToldHandler& handler) {
     post([this, handler] { handler(cannot_tell()); });
+    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   }
 
   void answer(const Ping& /*asked*/, const ToldHandler& handler) {

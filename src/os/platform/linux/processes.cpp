@@ -69,7 +69,8 @@ pid_t create_child(Spawning& spawning) {
     }
   }
   // Copying the memory would cost more than everything else that starts a program.
-  // NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.vfork,clang-analyzer-unix.Vfork)
+  // posix_spawn() cannot run the caller's function in the child.
+  // NOLINTNEXTLINE(bugprone-unsafe-functions,*.insecureAPI.vfork,*.unix.Vfork)
   const pid_t pid = spawning.options.waits_for_exec ? ::vfork() : ::fork();
   if (pid == 0) {
     run_child(spawning, false);
