@@ -40,3 +40,17 @@ locks_of_sixth_release_are_complete() { # LAST-TOKEN
   [ "$(dex-lock value import)" = offset-1000 ]
   [ "$(released_token nightly)" = $(($1 + 1)) ]
 }
+
+# Checks the scheduled job and the reservations in the samples of version 0.6.0.
+jobs_of_sixth_release_are_complete() { # LAST-OF-BACKUP
+  run dex-lock check --json backup # Its exit status depends on today's date.
+  [[ $output == *'"expression":"7 3 * * *"'*'"grace_ms":5400000'* ]]
+  dex-lock once backup 2027-01-01T03:07:00Z
+  dex-lock history backup | grep -q 'failed  *exit 3 on web1'
+  [ "$(released_token backup)" = $(($1 + 1)) ]
+  # The end time of this reservation has passed, so it is listed only because it is a renewed one.
+  dex-lock list | grep -q '^preview  *reserved .*as job-83'
+  released_token --as job-83 preview
+  run -124 dex-lock reserve staging --as pipeline-81 --note 'release 4.2 start-db' --unless-stamped start-
+  dex-lock reserve staging --as pipeline-81 --note 'release 4.2 start-web' --unless-stamped start-
+}

@@ -239,6 +239,17 @@ second_epoch_is_complete() {
   lock-server-init "$(server_home 1)/locks"
 }
 
+# The round of "busy" is just above 2^31, and the round of "worn" is just above 2^61.
+@test "a native store of version 0.6.0 with large rounds, jobs and reservations, whose server was killed" {
+  released lmdb-2-rounds "$PLACE/store-a"
+  serve a --listen "unix:$PLACE/a.sock"
+  configured "unix:$PLACE/a.sock"
+  [ "$(released_token busy)" = 3 ]
+  [ "$(released_token worn)" = 3 ]
+  jobs_of_sixth_release_are_complete 2
+  lock-server-init "$PLACE/store-a"
+}
+
 # Makes a local process the only SSH server. Its home directory is s1.
 local_server() {
   export LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$BATS_TEST_DIRNAME/../lib/local-server
@@ -264,6 +275,28 @@ local_server() {
   compgen -G 's1/suite/dex-lock.locks/dex-lock-store/*.e1/nightly/p.200000000[2-9].*'
   [ "$(<s1/suite/dex-lock/format)" = 'dex-lock moved 1' ]
   [ ! -e s1/suite/dex-lock/proposed ]
+}
+
+# The sample has one refused login, and a pending login whose report is a second refusal. Only both together cause a pause.
+@test "the SSH logins that version 0.6.0 has recorded still count" {
+  local ledger credentials sample=logins-1/0801fa71a996b2721b1c8e5c
+  released logins-1 "$PLACE/logins-1"
+  write_script refuse <<<'touch "$PLACE/tried"; echo "me@s1: Permission denied (publickey)." >&2; exit 255'
+  export DEXLOCK_SSH=refuse
+  configured s1
+  # The file's name, its header and the digest of the credentials depend on the host, so a first login provides them.
+  run -78 get-lock --owner me a 600 0 60
+  ledger=$(compgen -G "$DEXLOCK_STATE/state/ssh/*.lock")
+  ledger=${ledger%.lock}
+  credentials=$(awk -F '"' 'NF > 1 { print $2; exit }' "$ledger")
+  rm tried "$ledger".*
+  sed -i 1q "$ledger"
+  # The sample's times move a minute into the future, so that the pause outlasts a slow test.
+  sed -E "1d; s/a3417cd70f1be2bfc274cf44/$credentials/; s/\b123[0-9]{4}\b/$(($(now_ms) + 60000))/g" "$sample" >>"$ledger"
+  cp "$sample.c4d9686b70e4" "$ledger.c4d9686b70e4"
+  run -78 get-lock --owner me a 600 0 60
+  [[ $output == *'locks@s1: Permission denied'*'waits 20 s between attempts'* ]]
+  [ ! -e tried ]
 }
 
 @test "etcd keys of version 0.5.0 with schedules and outcomes" {
@@ -296,6 +329,16 @@ restore_table() { # SAMPLE SYSTEM-IDENTIFIER
   dex-lock list | grep -q '^twice  *free .*failed with exit status 1 on web1.*last success: 2026-12-29'
   dex-lock doctor | grep -q 'blocks all locks for 15 min'
   [ "$(released_token --timeout 15min long)" = 2 ]
+}
+
+# Its root has the format 2, because it was restored into the second epoch and its failovers are declared lossless.
+@test "a restored table of version 0.6.0 with jobs and reservations" {
+  restore_table postgresql-2.sql 7725760823374904507
+  configured "$URL?max_timeout=40s"
+  jobs_of_sixth_release_are_complete 1099780063235
+  [ "$(released_token unused)" -gt $((2 ** 40 + 5)) ]
+  run dex-lock doctor --clock-time 0
+  [[ $output == *'failover is declared lossless'* ]]
 }
 
 @test "the Leases of a Kubernetes namespace" {
