@@ -186,6 +186,7 @@ std::optional<Propose> Acquiring::propose_eviction(SessionStep& step, Attempts& 
       [victim = basis->victim](const Record& base, const AcquireSpec& spec, const auto& waiting) {
         return evict(base, victim, spec, waiting);
       });
+  // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   operation.intent = Intent::evict;
   operation.victim = basis->victim.token;
   operation.beat = basis->beat;
