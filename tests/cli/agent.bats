@@ -147,6 +147,24 @@ is_free() {
   [ "$(status_of one)" = 1 ]
 }
 
+# After a slow reply, the agent is willing to wait for longer than the minute after which the release itself fails.
+# bats test_tags=long
+@test "it exits with 1 if a slow server never confirms the last release" {
+  serve only --listen "unix:$PLACE/only.sock"
+  configured "unix:$PLACE/only.sock"
+  begin one
+  ask one '"id":1,"do":"acquire","name":"x","timeout_ms":600000'
+  told one '"held","id":1'
+  kill -STOP "${PID[only]}"
+  ask one '"id":2,"do":"acquire","name":"y","timeout_ms":600000'
+  sleep 6 # This is the delay of the reply.
+  kill -CONT "${PID[only]}"
+  told one '"held","id":2'
+  kill -STOP "${PID[only]}"
+  end_input one
+  [ "$(status_of one)" = 1 ]
+}
+
 @test "the signals that a terminal sends to all processes of a program do not end its locks" {
   one_store
   begin one

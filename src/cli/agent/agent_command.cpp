@@ -98,7 +98,7 @@ class AgentLoop {
         limit = limit_for_releases(kAgentEndLimit);
       }
     }
-    return locks_.left() == 0;
+    return locks_.left() == 0 && !locks_.last_release_failed();
   }
 
  private:

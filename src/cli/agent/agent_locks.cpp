@@ -503,7 +503,10 @@ void AgentLocks::end() {
     }
   }
   for (const AgentId id : held_ones) {
-    give_back(id, kEndLimit, [](const Result<void>&) {});
+    give_back(id, kEndLimit, [this](const Result<void>& released) {
+      // A lock that was already lost needs no release.
+      last_release_failed_ |= !released && released.error().code != Errc::lease_lost;
+    });
   }
 }
 

@@ -55,6 +55,8 @@ class AgentLocks {
   [[nodiscard]] std::size_t left() const {
     return locks_.size() + reads_ + reservations_.names() + reservations_.unreserving();
   }
+  // Returns true if end() has given up on a lock, which then stays held until its lease expires.
+  [[nodiscard]] bool last_release_failed() const { return last_release_failed_; }
 
  private:
   struct Lock {
@@ -134,6 +136,7 @@ class AgentLocks {
   std::size_t guarded_ = 0;  // This counts the locks with `reports_exit`.
   bool exiting_ = false;
   bool ending_ = false;
+  bool last_release_failed_ = false;
 };
 
 }  // namespace dexlock
