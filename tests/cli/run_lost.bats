@@ -41,6 +41,8 @@ nobody_is_left() {
   [ -z "$left" ] || ! echo "still running: $left"
 }
 
+# The command must be killed in the last 0.6 seconds of its lease.
+# bats test_tags=timed
 @test "a command that ignores TERM is asked, then killed before the lease ends: 121" {
   beside holder dex-lock run --timeout=15 x -- deaf
   eventually ticking
@@ -56,7 +58,8 @@ nobody_is_left() {
   grep -q 'x is lost' holder.err
 }
 
-# bats test_tags=plain
+# The command must be killed in the last second of its stop timeout.
+# bats test_tags=plain,timed
 @test "a command that is killed in time gets 121 although listing the machine's processes is slow" {
   needs_linux "a subreaper"
   # One listing takes longer than the second between SIGKILL and the end of the stop timeout.
@@ -97,6 +100,8 @@ nobody_is_left() {
   [[ $(status_of holder) == 12[12] ]]
 }
 
+# The command must be killed in the last half second of its lease.
+# bats test_tags=timed
 @test "a command is stopped in time although nobody reads the complaint" {
   mkfifo words
   # A reader that reads nothing, and a pipe that is full.
@@ -154,6 +159,8 @@ END
   get-lock --owner b x
 }
 
+# The command must be killed in the last 0.6 seconds of its lease.
+# bats test_tags=timed
 @test "a stopped command is stopped for good as well" {
   # Without vfork: a shell that starts something at that moment would wait for what is stopped, and
   # not stop itself.
@@ -185,6 +192,8 @@ END
   ((last < over))
 }
 
+# The status is 121 only if the command is killed in the last 0.2 seconds of its lease.
+# bats test_tags=timed
 @test "a guardian that was stopped beyond its lease does not tell of success, and its command did not have any" {
   write_script short <<'END'
 echo running

@@ -138,9 +138,9 @@ END
 }
 
 @test "the lease is renewed while the command runs" {
-  beside holder dex-lock run --timeout=2 x -- sh -c 'echo running; until [ -e enough ]; do sleep 0.05; done'
+  beside holder dex-lock run --timeout=6 x -- sh -c 'echo running; until [ -e enough ]; do sleep 0.05; done'
   eventually grep -q running holder.out
-  end=$(($(now_ms) + 4000))
+  end=$(($(now_ms) + 12000))
   while (($(now_ms) < end)); do
     run -1 get-lock --owner b x
   done

@@ -40,7 +40,7 @@ EOF
 }
 
 @test "a command works for longer than the timeout as long as its lock is renewed" {
-  run -0 dex-lock run --timeout 2 job -- sh -c 'sleep 5; dex-lock remaining >/dev/null && echo "$?"'
+  run -0 dex-lock run --timeout 6 job -- sh -c 'sleep 15; dex-lock remaining >/dev/null && echo "$?"'
   [ "$output" = 0 ]
 }
 

@@ -178,6 +178,8 @@ EOF
 }
 
 # Work that goes on while nobody looks is stopped although the command itself has ended meanwhile.
+# The daemon ignores SIGTERM, so it must be killed in the last 0.4 seconds of the stop timeout.
+# bats test_tags=timed
 @test "what a command has left when it ended beyond the lease ends as well: 121" {
   # shellcheck disable=SC2016  # for that shell
   beside holder dex-lock run --timeout 2 --stop-timeout 6 job -- \
@@ -241,7 +243,7 @@ END
   another_user
   cat >"$PLACE/numbers" <<'EOF'
 source "$1"
-as_other dex-lock run --no-cgroup --timeout 2 --max-run 1 job -- sh -c '
+as_other dex-lock run --no-cgroup --timeout 8 --max-run 4 job -- sh -c '
   setsid ./become --reuid 0 sh -c "echo \$\$ >left; exec sleep 1000" &
   until [ -s left ]; do sleep 0.01; done
   echo $$ >command

@@ -108,6 +108,8 @@ stop_after_start() {
   eventually grep -q ready stopped.out
 }
 
+# The status is 121 only if the command is killed in the last half second of its stop timeout.
+# bats test_tags=timed
 @test "a command that was killed in time while its run was paused is not reported as late" {
   stop_after_start --timeout=8 --stop-timeout=2 x -- sh -c 'echo ready; exec sleep 600'
   tries_until_held 0 get-lock --owner b x 30

@@ -219,6 +219,8 @@ two_hosts() {
   grep -q 'did not act when the lease expired' web-a.err
 }
 
+# The supervisor must stop the package within the stop timeout of two seconds.
+# bats test_tags=timed
 @test "new settings give a lease that is held no more time" {
   two_hosts
   package web 'timeout = 120'

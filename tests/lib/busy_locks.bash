@@ -1,6 +1,9 @@
 # Helpers for tests of locks with large round numbers, on the servers a, b and c. Load place.bash first.
 # shellcheck shell=bash
 
+# shellcheck source=agreement.bash
+source "${BASH_SOURCE[0]%/*}/agreement.bash"
+
 # age_lock ROUND SERVER...: the free lock "busy" is at this round on these servers.
 age_lock() {
   local server
@@ -8,10 +11,12 @@ age_lock() {
   for server in "${@:2}"; do "${BASH_SOURCE[0]%/*}/age-lock" busy "$1" "$PLACE/$server.sock"; done
 }
 
-# A release returns before the last server has stored it.
+# A release returns before the last server has stored it. A server that was slow to connect may even have missed the whole
+# run, so another run gives it a new chance.
 is_free_on_all() {
-  dex-lock doctor --clock-time 0 >"$PLACE/doctor.out" || true
-  [ "$(grep -c ' 0 behind other servers' "$PLACE/doctor.out")" = 3 ]
+  ! all_servers_agree busy || return 0
+  dex-lock run busy -- sleep 0.5 || exit
+  return 1
 }
 
 stop_server() {

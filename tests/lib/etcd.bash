@@ -73,7 +73,7 @@ etcd_teardown() {
 }
 
 ctl() {
-  ETCDCTL_API=3 etcdctl --endpoints "$endpoints" "$@" 3>&-
+  ETCDCTL_API=3 etcdctl --endpoints "$endpoints" --dial-timeout 20s --command-timeout 20s "$@" 3>&-
 }
 
 leader() {

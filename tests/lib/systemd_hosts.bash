@@ -22,7 +22,7 @@ systemd_setup() {
   GROUPS_AT=$(awk '$3 == "cgroup2" { print $2; exit }' /proc/mounts)
   [ -n "$GROUPS_AT" ] || skip "no control groups of version 2 here"
   cluster_setup
-  GROUP=$GROUPS_AT/dex-lock-test-$$
+  GROUP=$GROUPS_AT$(sed -n 's/^0:://p' /proc/self/cgroup)/dex-lock-test-$$
   mkdir "$GROUP" 2>/dev/null || skip "no control group can be made here"
   # The lock server keeps no account of processes that it cannot see.
   serve one --listen "unix:$PLACE/one.sock"

@@ -51,6 +51,14 @@ write_private() { # FILE TEXT
   (umask 077 && echo "$2" >"$1")
 }
 
+# Lets `./test --disturb` make this process lag. It does nothing on a test host that cannot see the control groups.
+register_server() {
+  [ -w "${TEST_LAG_GROUP-}" ] || return 0
+  local group=$TEST_LAG_GROUP/server.$EPOCHREALTIME.$BASHPID
+  mkdir "$group"
+  echo 0 >"$group/cgroup.procs"
+}
+
 # Starts a process in the background. It does not get the descriptors 3 and 4, because bats waits until they are closed.
 launch() { # DIR COMMAND...
   "${@:2}" </dev/null >>"$1/log" 2>&1 3>&- 4>&- &

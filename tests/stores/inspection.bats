@@ -17,11 +17,11 @@ load store.bash
   esac
   [ "$(dex-lock list --json | json '[(lock["name"], lock["held"]) for lock in d["locks"]]')" = \
     '[["A/free", false], ["job", true]]' ]
-  run -0 dex-lock show job
+  run -0 dex-lock show --patience 120 job
   [[ $output == *"held by"*"pid ${PID[holder]} "*"token $((token + 1))"* ]]
   run -0 dex-lock check A/free --succeeded-within 26h
   run -2 dex-lock check never-used --succeeded-within 26h
-  run -0 dex-lock show never-used
+  run -0 dex-lock show --patience 120 never-used
   [[ $output == *": free"* ]]
   run -0 --separate-stderr dex-lock history --json job
   [ "$(json '" ".join("%(token)d %(how)s" % hold for hold in d["holds"])' <<<"$output")" = \
@@ -36,6 +36,6 @@ load store.bash
 @test "history keeps the newest holds of a busy lock" {
   needs history
   for _ in {1..25}; do last=$(dex-lock run job -- printenv DEXLOCK_TOKEN); done
-  run -0 dex-lock history --json job
+  run -0 dex-lock history --patience 120 --json job
   [ "$(json '[hold["token"] for hold in d["holds"][:3]]' <<<"$output")" = "[$last, $((last - 1)), $((last - 2))]" ]
 }

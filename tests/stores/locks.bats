@@ -78,6 +78,8 @@ load store.bash
   [ "$(dex-lock history --json job | json 'd["holds"][-1]["how"]')" = broken ]
 }
 
+# The release can prove the break only if every server replies within 0.3 seconds.
+# bats test_tags=timed
 @test "a holder that releases a broken lock gets one error" {
   run -0 within "$PATIENCE" python3 -c '
 import subprocess, dexlock

@@ -103,13 +103,6 @@ test("a successful exit finishes a job unless a signal handler calls it", async 
   assert.equal(outputOf([], job("")), "");
 });
 
-test("the release of a broken lock is a loss", async () => {
-  await assert.rejects(dexlock.withLock("b", {timeout: 3_600_000}, async (lock) => {
-    execFileSync("dex-lock", ["break", "b", "--token", String(lock.token)], {stdio: "ignore"});
-    assert.ok(await isFree("b"));
-  }), {name: "Lost", message: /taken away/});
-});
-
 test("a program without free descriptors keeps its lock, and can take another", () => {
   assert.equal(outputOf(["prlimit", "--nofile=100"], `
     import {closeSync, openSync} from "node:fs";

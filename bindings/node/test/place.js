@@ -7,11 +7,13 @@ import {join} from "node:path";
 import {createInterface} from "node:readline";
 import {after, before} from "node:test";
 import {setTimeout as sleep} from "node:timers/promises";
+import {fileURLToPath} from "node:url";
 
 import {agent} from "../agent.cjs";
 
 const PATIENCE = 120_000; // ms; what takes milliseconds has failed by then on any machine
 const PACKAGE = new URL("../dexlock.js", import.meta.url);
+const SERVER = fileURLToPath(new URL("../../../tests/servers/native", import.meta.url));
 
 const started = [];
 const servers = [];
@@ -42,8 +44,7 @@ export function usePlace() {
     const sockets = ["a", "b", "c"].map((name) => join(place, `${name}.sock`));
     writeFileSync(join(place, "lock_servers"), sockets.map((socket) => `unix:${socket}`).join(" "));
     for (const socket of sockets) {
-      servers.push(start("dex-lock", ["serve", "--store", `${socket}.store`, "--listen", `unix:${socket}`],
-        {stdio: "ignore"}));
+      servers.push(start(SERVER, ["run", `${socket}.store`, "--listen", `unix:${socket}`], {stdio: "ignore"}));
       servers.at(-1).unref(); // Node.js 18.18 runs after() only once the event loop is empty.
     }
     await eventually(() => sockets.every(existsSync));

@@ -16,6 +16,7 @@ import dexlock._agent as agent_module
 
 PATIENCE = 120.0  # seconds; what takes milliseconds has failed by then on any machine
 PACKAGE = pathlib.Path(__file__).resolve().parent.parent
+SERVER = PACKAGE.parents[1] / "tests/servers/native"
 
 
 def eventually(true: Callable[[], Any]) -> None:
@@ -43,7 +44,7 @@ class PlaceTest(unittest.TestCase):
         sockets = ["%s/%s.sock" % (directory.name, name) for name in "abc"]
         (self.place / "lock_servers").write_text(" ".join("unix:" + socket for socket in sockets))
         for socket in sockets:
-            self.start_server(["dex-lock", "serve", "--store", socket + ".store", "--listen", "unix:" + socket])
+            self.start_server([str(SERVER), "run", socket + ".store", "--listen", "unix:" + socket])
         for socket in sockets:
             eventually(pathlib.Path(socket).exists)
         self.addCleanup(self.end_agent)  # it has the environment of this test
@@ -78,6 +79,9 @@ class PlaceTest(unittest.TestCase):
 
     def signal_agent(self, number: signal.Signals) -> None:
         os.kill(agent_module.agent()._process.pid, number)
+
+    def break_lock(self, name: str, token: int) -> None:
+        subprocess.run(["dex-lock", "break", name, "--token", str(token)], check=True, capture_output=True)
 
     def signal_servers(self, number: signal.Signals) -> None:
         for server in self.servers:

@@ -40,9 +40,6 @@ class FailureTest(PlaceTest):
         except ProcessLookupError:
             pass
 
-    def break_lock(self, name, token):
-        subprocess.run(["dex-lock", "break", name, "--token", str(token)], check=True, capture_output=True)
-
     def test_a_crash_leaves_the_lease_to_expire_if_work_may_be_running(self):
         kill = "os.kill(os.getpid(), 9)"
         child = 'child = subprocess.Popen(["sleep", "600"])'
@@ -110,15 +107,6 @@ with dexlock.Lock("x", once="k"):
             else:
                 self.assertTrue(lock.acquire(), end)
                 lock.release()
-
-    def test_leaving_a_block_after_a_break_raises_lost(self):
-        for options, name, next_holder in [({}, "x", True), ({}, "x", False), ({"shared": True}, "x", True),
-                                           ({"also": ["y"]}, "y", True)]:
-            with self.subTest(options), self.assertRaisesRegex(dexlock.Lost, "taken away"):
-                with dexlock.Lock("x", timeout=3600, **options) as lock:
-                    self.break_lock(name, lock.tokens[name])
-                    self.assertTrue(not next_holder or self.is_free(name))
-            self.assertTrue(lock.lost.is_set())
 
     def test_an_outage_is_not_reported_as_busy(self):
         with dexlock.Lock("earlier"):

@@ -37,7 +37,7 @@ monitor_of() {
   htsp_is "beta 2 # beta" htsp alpha web
   run -0 call alpha dex-show web
   [[ ${lines[0]} == "here: holder beta, term 2, "* ]]
-  [[ $output == *"s1: held, last token 2"* ]]
+  [[ $output == *s[123]": held, last token 2"* ]] # Any one server can be behind.
 }
 
 @test "a longer T2 applies to the lock that is held" {

@@ -29,20 +29,15 @@ target_link_libraries(posix_tests PRIVATE dexlock_posix dexlock_test_settings de
 target_compile_options(posix_tests PRIVATE -O0)
 target_precompile_headers(posix_tests REUSE_FROM dexlock_test_headers)
 
-# posix_test(NAME COMMAND...) adds the test posix.NAME. Most of them run only with `ctest -C Long`.
+# posix_test(NAME COMMAND... [FILES file...]) adds the test posix.NAME. Most of them run only with `ctest -C Long`.
 function(posix_test name)
-  if(NOT name MATCHES "^(unit|limits|port|cli[.](one_shot|run_tree|run_signals))$")
-    set(only CONFIGURATIONS Long)
-  endif()
-  add_test(NAME posix.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-linux ${ARGN} ${only})
-  set(environment DEXLOCK_BIN=${top}/bin DEXLOCK_PLATFORM=posix PYTHONDONTWRITEBYTECODE=1
-                  PYTHONPATH=${PROJECT_SOURCE_DIR}/bindings/python:${PROJECT_SOURCE_DIR}/bindings/python/tests)
-  set_tests_properties(posix.${name} PROPERTIES LABELS posix TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
+  planned_test(posix.${name} posix 3600 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/without-linux ${ARGN}
+    ENVIRONMENT DEXLOCK_BIN=${top}/bin DEXLOCK_PLATFORM=posix PYTHONDONTWRITEBYTECODE=1
+                PYTHONPATH=${python}:${python}/tests)
 endfunction()
 
-set(tests ${PROJECT_SOURCE_DIR}/tests)
 posix_test(unit $<TARGET_FILE:posix_tests>)
-posix_test(limits ${tests}/run-bats ${CMAKE_CURRENT_SOURCE_DIR}/limits.bats)
+posix_test(limits ${DEXLOCK_RUN_TEST} ${CMAKE_CURRENT_SOURCE_DIR}/limits.bats FILES ${CMAKE_CURRENT_SOURCE_DIR}/limits.bats)
 posix_test(port ${tests}/verify-port ${top}/bin/dex-lock)
 file(GLOB files RELATIVE ${tests} CONFIGURE_DEPENDS ${tests}/cli/*.bats ${tests}/cli/*/*.bats ${tests}/stores/*/*.bats
      ${tests}/released/*.bats)
@@ -54,17 +49,16 @@ foreach(file ${files})
   if(name MATCHES "^cli[.](owner|script_owners)$" OR NOT name MATCHES "^cli[.]")
     set(allowed --lenient)
   endif()
-  posix_test(${name} ${allowed} ${tests}/run-bats ${tests}/${file})
+  posix_test(${name} ${allowed} ${DEXLOCK_RUN_TEST} ${tests}/${file} FILES ${tests}/${file})
 endforeach()
 foreach(kind ${store_kinds})
   posix_test(scenarios.${kind} --lenient ${tests}/stores/run ${kind} --all)
 endforeach()
 foreach(file ${python_tests})
-  string(REGEX REPLACE "test_(.*)[.]py" "\\1" name ${file})
+  string(REGEX REPLACE ".*/test_(.*)[.]py" "\\1" name ${file})
   posix_test(python_${name} python3 -m unittest --verbose test_${name})
 endforeach()
 foreach(file ${node_tests})
   get_filename_component(name ${file} NAME_WE)
-  posix_test(node_${name} --lenient node --test ${PROJECT_SOURCE_DIR}/bindings/node/${file})
+  posix_test(node_${name} --lenient node --test ${file})
 endforeach()
-set_tests_properties(posix.cli.run_tree PROPERTIES COST 900)  # It mostly waits, so it must not be the last to start.

@@ -28,7 +28,7 @@
 #include "store/embedded_store.hpp"
 #include "stores/conformance/shell_session.hpp"
 #include "unit/scratch_directory.hpp"
-#include "unit/server_fixture.hpp"
+#include "unit/source_tree.hpp"
 
 namespace dexlock::testing {
 

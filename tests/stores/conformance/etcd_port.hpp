@@ -29,7 +29,7 @@
 #include "client/backends/etcd/etcd_link.hpp"
 #include "client/runtime/system_runtime.hpp"
 #include "stores/conformance/link_client.hpp"
-#include "unit/server_fixture.hpp"
+#include "unit/source_tree.hpp"
 
 namespace dexlock::testing {
 

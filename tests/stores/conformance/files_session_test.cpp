@@ -6,6 +6,7 @@
 #include "protocol/record/lock_name.hpp"
 #include "stores/conformance/acceptor_homes.hpp"
 #include "stores/conformance/shell_store_fixture.hpp"
+#include "unit/source_tree.hpp"
 
 namespace dexlock::testing::files_session_test {
 namespace {
@@ -168,8 +169,9 @@ TEST_F(FilesSessionEpochs, WhoFindsItsEpochEndedLeavesNobodyTheConnection) {
 }
 
 TEST_F(FilesSessionEpochs, AStoreOfTheFirstReleaseFollows) {
-  const std::string command =
-      "tar -xzf " DEXLOCK_SOURCES "/tests/released/files-1.tar.gz -C " + scratch_.path().native();
+  const std::string command = "tar -xzf " +
+                              dexlock::testing::source_path("tests/released/files-1.tar.gz") +
+                              " -C " + scratch_.path().native();
   ASSERT_EQ(std::system(command.c_str()), 0);  // NOLINT: of this test
   Server server(scratch_.path() / "files-1");
   ASSERT_TRUE(server.greeting().proposed);

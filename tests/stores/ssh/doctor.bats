@@ -5,7 +5,7 @@ setup() {
   load ../../lib/ssh_locks.bash
   locks_setup
   init-lock x
-  get-lock x 30
+  hold_on_all_servers x
 }
 
 teardown() {
@@ -59,7 +59,7 @@ says() {
     : >"$content"
   done
   echo 'exec sleep 1d' | server_profile 3
-  run -1 within 60 dex-lock doctor --clock-time 0 --patience 2
+  run -1 within 60 dex-lock doctor --clock-time 0 --patience 8
   says fail locks "s1: 1 of 1 cannot be read: .*damaged"
-  says warn server "s3: .*within 2 s"
+  says warn server "s3: .*within 8 s"
 }

@@ -69,10 +69,10 @@ follow_instructions() {
 
 @test "a store that was there first wins, and the archive may be missing on some servers" {
   unpack full 1
-  on 1 get-lock job 600
+  on 1 get-lock job 600 0 20
   on 1 init-lock other
   unpack full 2
-  run -1 on 2 get-lock job 600
+  run -1 on 2 get-lock job 600 0 20
   run -0 on 2 dex-lock status
   [[ $output == *'3 of 3 lock servers reachable'* ]]
   [ -d "$(server_home 1)/suite/dex-lock.locks" ]
@@ -96,7 +96,7 @@ follow_instructions() {
 
 @test "a second group in the installation's own directory is refused" {
   unpack full 1 2 3
-  on 1 get-lock job 600
+  on 1 get-lock job 600 0 20
   local server suite
   SSHD_REMOTE_PATH=older write_conf "$PLACE/older" s1 s2 s3
   DEXLOCK_CONF=$PLACE/older DEXLOCK_STATE=$PLACE/older-state init-lock
@@ -104,14 +104,14 @@ follow_instructions() {
     suite=$(server_home "$server")
     cp -a "$suite/older/." "$suite/suite/dex-lock"
   done
-  run -78 on 2 get-lock job 600
+  run -78 on 2 get-lock job 600 0 20
   [[ $output == *'there are two stores'* ]]
 }
 
 # get_in PATH OWNER
 get_in() {
   echo "$1" >conf/remote_path
-  DEXLOCK_CONF=$PLACE/conf DEXLOCK_STATE=$PLACE/state-$2 DEXLOCK_OWNER=$2 get-lock "$job" 600 3>&- 4>&-
+  DEXLOCK_CONF=$PLACE/conf DEXLOCK_STATE=$PLACE/state-$2 DEXLOCK_OWNER=$2 get-lock "$job" 600 0 20 3>&- 4>&-
 }
 
 @test "every spelling of an installation's path leads to one store, also after its link has changed" {
@@ -146,7 +146,7 @@ get_in() {
     pid=$!
     DEXLOCK_CONF=$PLACE/older DEXLOCK_STATE=$PLACE/older-$servers run "$DEXLOCK_RELEASED_BIN/dex-lock" init
     wait "$pid"
-    on 1 get-lock job 600
+    on 1 get-lock job 600 0 20
     DEXLOCK_CONF=$PLACE/older DEXLOCK_STATE=$PLACE/older-$servers run ! "$DEXLOCK_RELEASED_BIN/dex-lock" run --wait 2s job -- touch ran
     [ ! -e ran ]
   done
@@ -171,5 +171,5 @@ get_in() {
   local read_only=(unshare --mount sh -c 'mount --bind -o ro "$0" "$0" && exec "$@"')
   run -78 "${read_only[@]}" "$suite" "$suite/dex-lock/bin/init-lock"
   [[ $output == *"its locks belong in $suite/dex-lock.locks, which this account cannot create"* ]]
-  "${read_only[@]}" "$suite/dex-lock" "$suite/dex-lock/bin/get-lock" job
+  "${read_only[@]}" "$suite/dex-lock" "$suite/dex-lock/bin/get-lock" job 600 0 20
 }

@@ -50,11 +50,13 @@ carries_on() {
 }
 
 @test "a server whose file of the lock was emptied abstains and is named" {
-  get-lock x 30
+  hold_on_all_servers x
   for content in "$(server_home 1)"/locks/*/x/c.*; do
     : >"$content"
   done
   carries_on
+  # show-lock does not wait for a slow server, unless it needs that server for a majority.
+  sshd_stop 3
   run show-lock x
   [[ $output == *"s1: "*"damaged"* ]]
 }

@@ -33,63 +33,63 @@ refused() {
 }
 
 @test "remote_path with a byte-order mark, in quotes, with a comment, with \$HOME: the directory that is meant" {
-  get-lock x
+  get-lock x 600 0 15
   local text
   for text in $'\xef\xbb\xbflocks\r\n' '"locks"' 'locks # the place' "'~/locks' # ours"; do
-    run -1 with_path "$text" other get-lock x
+    run -1 with_path "$text" other get-lock x 600 0 15
   done
   # shellcheck disable=SC2016
-  run -1 with_path '$HOME/locks' other get-lock x
+  run -1 with_path '$HOME/locks' other get-lock x 600 0 15
 }
 
 @test "remote_path with slashes in its comment, on lock servers that are new" {
-  with_path 'new # see https://example.org/locks' one get-lock x
-  run -1 with_path 'new' two get-lock x
+  with_path 'new # see https://example.org/locks' one get-lock x 600 0 15
+  run -1 with_path 'new' two get-lock x 600 0 15
 }
 
 @test "remote_path that no lock server can have" {
-  run --separate-stderr with_path 'remote_path=/srv/locks' other get-lock x
+  run --separate-stderr with_path 'remote_path=/srv/locks' other get-lock x 600 0 15
   refused "remote_path=/srv/locks" "write only the directory"
-  run --separate-stderr with_path 'C:\locks' other get-lock x
+  run --separate-stderr with_path 'C:\locks' other get-lock x 600 0 15
   refused "a Windows path"
   printf '/\0s\0r\0v\0' >"$DEXLOCK_CONF/remote_path"
-  run --separate-stderr within 60 get-lock x
+  run --separate-stderr within 60 get-lock x 600 0 15
   refused "remote_path" "is saved as UTF-16; save it as UTF-8"
 }
 
 @test "a store that older versions made elsewhere: both places are named, nobody else gets its locks, and they can be moved" {
-  with_path './"locks"' old get-lock x 60
-  run --separate-stderr with_path '"locks"' new get-lock x
+  with_path './"locks"' old get-lock x 600 0 15
+  run --separate-stderr with_path '"locks"' new get-lock x 600 0 15
   refused "refers to './locks'" "read it as './\"locks\"'. Older clients may still be using the store there" "older versions"
-  run --separate-stderr with_path 'locks' right get-lock x
+  run --separate-stderr with_path 'locks' right get-lock x 600 0 15
   refused "refers to './locks'" "read it as './\"locks\"'. Older clients may still be using the store there" "older versions"
 
   remedy=${stderr#*\`}
   for server in 1 2 3; do
     (cd "$(server_home "$server")" && eval "${remedy%%\`*}")
   done
-  run -1 with_path '"locks"' new get-lock x
-  run -1 with_path 'locks' right get-lock x
-  with_path 'locks' old get-lock x 60
-  run -78 with_path './"locks"' older get-lock x
+  run -1 with_path '"locks"' new get-lock x 600 0 15
+  run -1 with_path 'locks' right get-lock x 600 0 15
+  with_path 'locks' old get-lock x 600 0 15
+  run -78 with_path './"locks"' older get-lock x 600 0 15
 }
 
 @test "where the right directory is in use, older versions cannot make a store beside it" {
-  with_path $'\xef\xbb\xbflocks' new get-lock x
-  run --separate-stderr with_path $'"./\xef\xbb\xbflocks"' old get-lock x
+  with_path $'\xef\xbb\xbflocks' new get-lock x 600 0 15
+  run --separate-stderr with_path $'"./\xef\xbb\xbflocks"' old get-lock x 600 0 15
   refused "File exists"
-  run -1 with_path 'locks' right get-lock x
+  run -1 with_path 'locks' right get-lock x 600 0 15
 }
 
 @test "stores in both directories: neither is used until one is removed" {
-  get-lock x
-  with_path '"locks # the place"' old get-lock x
-  run --separate-stderr with_path 'locks # the place' new get-lock x
+  get-lock x 600 0 15
+  with_path '"locks # the place"' old get-lock x 600 0 15
+  run --separate-stderr with_path 'locks # the place' new get-lock x 600 0 15
   refused "'./locks'" "'./locks # the place'" "stop all jobs that use the locks"
   for server in 1 2 3; do
     rm -r "$(server_home "$server")/locks # the place"
   done
-  run -1 with_path 'locks # the place' new get-lock x
+  run -1 with_path 'locks # the place' new get-lock x 600 0 15
 }
 
 # told_once DIRECTORY CMD...: says that the locks in DIRECTORY are not those of before; then never again.
@@ -104,11 +104,11 @@ told_once() {
 }
 
 @test "remote_path is changed on one host: it says that others can hold the same lock, once" {
-  with_path locks one get-lock x
+  with_path locks one get-lock x 600 0 15
   told_once changed dex-lock run x -- true
-  told_once again get-lock x
+  told_once again get-lock x 600 0 15
   told_once third init-lock x
-  run -0 --separate-stderr with_path ./locks/ one get-lock another
+  run -0 --separate-stderr with_path ./locks/ one get-lock another 600 0 15
   [[ $stderr != *"a different set of locks"* ]]
 }
 
@@ -121,18 +121,23 @@ all_log_in_to() {
 }
 
 @test "a cd in a login script does not give a new host other locks" {
-  get-lock x 300
+  get-lock x 600 0 15
   all_log_in_to 'cd app'
-  run -1 --separate-stderr on_host new get-lock x
+  run -1 --separate-stderr on_host new get-lock x 600 0 15
   [ -z "$stderr" ]
-  [ "$(server_home 1)/app/locks" -ef "$(server_home 1)/locks" ]
+  # The command has used a majority of the servers.
+  local home linked=0
+  for home in "$SSHD_DIR"/[123]/home; do
+    [ ! "$home/app/locks" -ef "$home/locks" ] || linked=$((linked + 1))
+  done
+  ((linked >= 2))
 }
 
 @test "a cd does not change the store of a server that has dex-lock, even behind a forced command" {
   all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH"
-  get-lock x 300
+  get-lock x 600 0 15
   all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH; cd app"
-  run -1 --separate-stderr on_host new get-lock x
+  run -1 --separate-stderr on_host new get-lock x 600 0 15
   [ -z "$stderr" ]
 
   local home
@@ -150,7 +155,7 @@ all_log_in_to() {
     dex-lock acceptor --stdio "$(server_home "$server")/locks" </dev/null
   done
   all_log_in_to "PATH=$DEXLOCK_BIN:\$PATH"
-  with_path app/locks old get-lock x 300
-  run --separate-stderr on_host new get-lock x
+  with_path app/locks old get-lock x 600 0 15
+  run --separate-stderr on_host new get-lock x 600 0 15
   refused "may have put the locks in $(server_home 1)/app/locks"
 }

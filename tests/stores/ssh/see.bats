@@ -23,11 +23,11 @@ long_name() {
   for group in "$(server_home 1)"/locks/*.e1; do
     mkdir "$group/not%zz"
   done
-  run -0 dex-lock list --json
+  run -0 dex-lock list --patience 60 --json
   [ "$(json '[(l["name"], l["held"], l["shown_by"] > 1) for l in d["locks"]]' <<<"$output")" = \
     "[[\"db/main\", true, true], [\"$(long_name 1)\", false, true]]" ]
   [ "$(json 'd["troubles"]' <<<"$output")" = "[]" ]
-  run -0 dex-lock list 'db/*' --json
+  run -0 dex-lock list --patience 60 'db/*' --json
   [ "$(json 'len(d["locks"])' <<<"$output")" = 1 ]
 }
 
@@ -37,14 +37,14 @@ long_name() {
   export DEXLOCK_STATE=$BATS_TEST_TMPDIR/new
   run -0 dex-lock status
   [[ $output == *"no group yet; it is formed when you first use a lock"* ]]
-  run -0 dex-lock show x
+  run -0 dex-lock show --patience 60 x
   [[ $output == *"s2: free"* ]]
-  run -0 dex-lock list
+  run -0 dex-lock list --patience 60
   run -2 dex-lock check x --succeeded-within 26h --patience 120
   run -0 --separate-stderr dex-lock doctor --clock-time 0
   run ls -d "$SSHD_DIR"/[123]/home/locks
   [ "$status" -ne 0 ]
-  get-lock x 30
+  get-lock x 600 0 20
   rm -r "$SSHD_DIR"/[12]/home/locks
   run -1 dex-lock status
   [[ $output == *"2 of 3 lock servers have lost their stores (s1, s2)"* ]]
@@ -62,7 +62,7 @@ long_name() {
   on_host other dex-lock status >"$BATS_TEST_TMPDIR/seen" 2>&1 &
   looker=$!
   wait_for 60 test -e "$home/waits"
-  on_host new get-lock x 30
+  on_host new get-lock x 600 0 20
   touch "$home/go"
   wait "$looker"
   grep -q '3 of 3 lock servers' "$BATS_TEST_TMPDIR/seen"
@@ -70,7 +70,7 @@ long_name() {
 }
 
 @test "status shows files, how they are synced, and the room on the disk" {
-  get-lock x 30
+  get-lock x 600 0 20
   run -0 dex-lock status --json
   [ "$(json 'all(s["store"] == "files" and s["votes"] and s["sync"] != "none" for s in d["servers"])' \
     <<<"$output")" = true ]
@@ -90,37 +90,37 @@ long_name() {
 }
 
 @test "servers that are dark, stopped, or hang after the login are given up and named" {
-  get-lock x 30
+  hold_on_all_servers x
   sshd_dark 1
-  run -0 within 60 dex-lock status --patience 2
+  run -0 within 60 dex-lock status --patience 7
   [[ ${lines[-1]} == "2 of 3 lock servers reachable: a majority" ]]
   [[ $output == *"s1: unreachable"* ]]
   sshd_light 1
   echo 'exec sleep 1d' | server_profile 3
   sshd_stop 2
-  run -1 within 60 dex-lock status --patience 2
+  run -1 within 60 dex-lock status --patience 7
   [[ $output == *"s2: unreachable"*"s3: unreachable"* ]]
-  run -1 --separate-stderr within 60 dex-lock list --patience 2
+  run -1 --separate-stderr within 60 dex-lock list --patience 7
   [[ $output == *"x "*"held"* ]]
 }
 
 @test "a damaged lock on one server is named, and shown as the others know it" {
-  get-lock x 30
+  hold_on_all_servers x
   for content in "$(server_home 1)"/locks/*/x/c.*; do
     : >"$content"
   done
-  run -0 --separate-stderr dex-lock list
+  run -0 --separate-stderr dex-lock list --patience 60
   [[ $output == *"x "*"held"* ]]
   [[ $stderr == *"s1: "*"damaged"* ]]
-  run -0 dex-lock show --json x
+  run -0 dex-lock show --patience 60 --json x
   [ "$(json 'd["servers"][0]["lock"], d["servers"][1]["lock"]["held"]' <<<"$output")" = "(None, True)" ]
 }
 
 @test "history is not kept there, and says so; the record tells of the present and the last holder" {
-  get-lock x 30
+  get-lock x 600 0 20
   release-lock x
-  get-lock x 30
-  run -0 --separate-stderr dex-lock history --json x
+  get-lock x 600 0 20
+  run -0 --separate-stderr dex-lock history --patience 60 --json x
   [ "$(json '[(h["token"], h["how"], h["from_ms"]) for h in d["holds"]]' <<<"$output")" = \
     '[[2, "holding", null], [1, "released", null]]' ]
   [[ $stderr == *"s1: this server does not keep a history"* ]]

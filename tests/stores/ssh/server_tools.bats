@@ -29,7 +29,7 @@ copying_mv() {
 }
 
 @test "servers with a copying mv stop voting, and reconfigure moves held locks off all of them" {
-  [ "$(get-lock --print-token held 600)" = 1 ]
+  [ "$(get-lock --print-token held 600 0 20)" = 1 ]
   copying_mv 1
   dex-lock run --try other -- true
   run dex-lock status
@@ -45,7 +45,7 @@ copying_mv() {
 
   write_conf "$DEXLOCK_CONF" s4
   dex-lock reconfigure --yes
-  [ "$(get-lock --print-token held 600)" = 1 ]
+  [ "$(get-lock --print-token held 600 0 20)" = 1 ]
   write_conf "$DEXLOCK_CONF" s1 s2 s3
   run -1 on_host other get-lock held
   on_host other dex-lock run --try other -- true

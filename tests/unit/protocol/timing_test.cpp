@@ -9,6 +9,7 @@
 
 #include "protocol/lease/outage.hpp"
 #include "protocol/record/record_text.hpp"
+#include "unit/source_tree.hpp"
 
 namespace dexlock::timing_test {
 namespace {
@@ -188,7 +189,7 @@ generates this page from them, and fails if the page is out of date.
 }
 
 TEST(Timing, TheTableInTheDocumentationIsTheOneComputedHere) {
-  const std::string path = DEXLOCK_SOURCES "/docs/reference/timing.md";
+  const std::string path = dexlock::testing::source_path("docs/reference/timing.md");
   if (std::getenv("DEXLOCK_WRITE_TIMING_MD") != nullptr) {
     std::ofstream(path) << table();
   }

@@ -22,7 +22,7 @@
 #include "client/backends/ssh/greeting.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "net/line_process.hpp"
-#include "unit/server_fixture.hpp"
+#include "unit/source_tree.hpp"
 
 namespace dexlock::ssh_errors_test {
 namespace {
