@@ -161,6 +161,17 @@ waiting_or_ended() {
   judge journal
 }
 
+@test "a replaceable waiter is superseded although a server has died since the grant" {
+  init-lock
+  beside m dex-lock run --timeout 10m site -- sh -c 'echo ready; exec sleep 1d'
+  eventually grep -q ready m.out
+  kill -KILL "${PID[c]}"
+  on_host n beside n dex-lock run --verbose --replaceable site -- true
+  eventually waiting_or_ended n
+  on_host o beside o dex-lock run --replace site -- true
+  [ "$(status_of n)" -eq 120 ]
+}
+
 @test "of those that come to replace, the newest is next and the others end" {
   local name
   beside m dex-lock run site -- sh -c 'echo ready; until [ -e enough ]; do sleep 0.05; done'

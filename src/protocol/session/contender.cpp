@@ -1,11 +1,28 @@
 #include "protocol/session/contender.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "protocol/record/quorum.hpp"
 #include "protocol/record/reservation.hpp"
 
 namespace dexlock {
+namespace {
+
+// Returns true if a majority confirms that `state` has the latest request of a newer job, or that
+// there is none. That can be known even if too few servers answer to confirm the whole record.
+bool confirms_newer_job(const std::vector<std::optional<State>>& states, const State& state) {
+  const auto agrees = [&](const std::optional<State>& other) {
+    if (!other || !record_of(state).newer) {
+      return other && !record_of(*other).newer;
+    }
+    return !other->copied && other->accepted == state.accepted && other->value == state.value;
+  };
+  return std::cmp_greater_equal(std::ranges::count_if(states, agrees), majority(states.size()));
+}
+
+}  // namespace
 
 Contender::Contender(SessionSetup setup)
     : setup_(std::move(setup)),
@@ -37,6 +54,9 @@ void Contender::note(const ReceivedReply& reply, Instant now) {
   if (const Answer* answer = reply.answer()) {
     place_.saw(reply.server, answer->state, view_, now);
     view_.saw(reply.server, answer->state, now);
+    if (setup_.replaceable && !newer_job_ && confirms_newer_job(view_.states(), answer->state)) {
+      note_newer_job(record_of(answer->state));
+    }
   }
 }
 

@@ -67,7 +67,7 @@ class Contender {
   LockView view_;
   PlaceInLine place_;
   WallTime wall_time_{};
-  std::optional<OpId> newer_job_;  // It has no value until a chosen record has been seen.
+  std::optional<OpId> newer_job_;  // It has no value until a majority has confirmed one.
 };
 
 }  // namespace dexlock

@@ -211,5 +211,37 @@ TEST_F(SessionAgreeTest, AWaiterMakesWayForWhoeverIsNewer) {
   EXPECT_EQ(cluster.count<Released>(b), 1U);
 }
 
+// The two remaining servers are not a fast quorum, so they cannot confirm the holder's grant.
+TEST_F(SessionAgreeTest, AWaiterThatCannotConfirmTheGrantIsStillSuperseded) {
+  cluster.fast_ballots = true;
+  for (const std::string round : {"first", "second"}) {  // The second finds an old request.
+    cluster.server(2).up = true;
+    cluster.release(asks("before" + round));
+    cluster.run_for(seconds(2));
+    const auto holder = asks("a" + round);
+    ASSERT_TRUE(cluster.holds(holder));
+    cluster.server(2).up = false;
+    const auto waiter = asks("b" + round);
+    cluster.run_for(seconds(1));
+    EXPECT_EQ(cluster.count<Superseded>(waiter), 0U) << round;
+    plea("newer" + round, true);
+    cluster.run_for(seconds(2));
+    EXPECT_EQ(cluster.count<Superseded>(waiter), 1U) << round;
+    cluster.server(2).up = true;
+    cluster.release(holder);
+    cluster.run_for(seconds(2));
+  }
+}
+
+TEST_F(SessionAgreeTest, AnOldRequestThatTheFirstServerMissedSupersedesNoWaiter) {
+  asks("a");
+  cluster.server(0).up = false;
+  plea("newer", true);
+  cluster.server(0).up = true;
+  const auto waiter = asks("b");
+  cluster.run_for(seconds(2));
+  EXPECT_EQ(cluster.count<Superseded>(waiter), 0U);
+}
+
 }  // namespace
 }  // namespace dexlock::session_agree_test
