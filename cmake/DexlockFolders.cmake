@@ -36,7 +36,8 @@ endif()
 set(DEXLOCK_UNFUZZED)
 if(DEXLOCK_FUZZ)
   set(DEXLOCK_UNFUZZED
-      -fno-sanitize-coverage=func,bb,edge,indirect-calls,trace-cmp,inline-8bit-counters,pc-table,stack-depth)
+      -fno-sanitize-coverage=func,bb,edge,indirect-calls,trace-cmp,inline-8bit-counters,pc-table,stack-depth
+      -Wno-unused-command-line-argument)  # The list below has no effect on such code.
   target_compile_options(dexlock_settings INTERFACE
     -fsanitize-coverage-ignorelist=${PROJECT_SOURCE_DIR}/cmake/fuzzer-ignorelist.txt)
 endif()

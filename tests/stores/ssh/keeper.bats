@@ -111,7 +111,7 @@ END
 @test "show and show-lock leave their connections, and find those of each other" {
   init-lock x # a connection to a server without a store is not kept
   no_keeper
-  dex-lock show x
+  dex-lock show --patience 60 x # Only a login that has finished is kept.
   wait_for 180 kept
   first=$(connections)
   show-lock x
