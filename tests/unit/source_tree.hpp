@@ -3,7 +3,7 @@
 
 #include <string>
 
-namespace dexlock::testing {
+namespace dexlock {
 
 // Returns the absolute path for one that is relative to the top of the tree.
 std::string source_path(const std::string& relative);
@@ -11,4 +11,4 @@ std::string source_path(const std::string& relative);
 // Returns the path of the program for a kind of server, such as "etcd".
 std::string server_fixture(const std::string& kind);
 
-}  // namespace dexlock::testing
+}  // namespace dexlock

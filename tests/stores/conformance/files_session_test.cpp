@@ -169,9 +169,8 @@ TEST_F(FilesSessionEpochs, WhoFindsItsEpochEndedLeavesNobodyTheConnection) {
 }
 
 TEST_F(FilesSessionEpochs, AStoreOfTheFirstReleaseFollows) {
-  const std::string command = "tar -xzf " +
-                              dexlock::testing::source_path("tests/released/files-1.tar.gz") +
-                              " -C " + scratch_.path().native();
+  const std::string command = "tar -xzf " + source_path("tests/released/files-1.tar.gz") + " -C " +
+                              scratch_.path().native();
   ASSERT_EQ(std::system(command.c_str()), 0);  // NOLINT: of this test
   Server server(scratch_.path() / "files-1");
   ASSERT_TRUE(server.greeting().proposed);

@@ -66,7 +66,7 @@ Text report_again(const std::string& text) {
 
 // Returns the kind and the text of each line.
 std::vector<std::pair<std::string, std::string>> sample_lines(const std::string& name) {
-  std::ifstream file(dexlock::testing::source_path("tests/released/" + name));
+  std::ifstream file(source_path("tests/released/" + name));
   std::vector<std::pair<std::string, std::string>> lines;
   std::string kind;
   std::string text;
@@ -257,8 +257,7 @@ TEST(Released, TheTraceOfAGuardIsRead) {
 TEST(Released, TheTraceOfAGuardHasTheStopCommands) {
   const ScratchDirectory directory;
   const auto boot = read_small("/proc/sys/kernel/random/boot_id", 64);
-  const auto sample =
-      read_small(dexlock::testing::source_path("tests/released/guard-trace-2"), 1024);
+  const auto sample = read_small(source_path("tests/released/guard-trace-2"), 1024);
   ASSERT_TRUE(boot && sample);
   static_cast<void>(directory.write("guard-trace", *boot + sample->substr(sample->find('\n') + 1)));
   const auto trace = read_trace(directory.path());

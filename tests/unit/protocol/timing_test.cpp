@@ -189,7 +189,7 @@ generates this page from them, and fails if the page is out of date.
 }
 
 TEST(Timing, TheTableInTheDocumentationIsTheOneComputedHere) {
-  const std::string path = dexlock::testing::source_path("docs/reference/timing.md");
+  const std::string path = source_path("docs/reference/timing.md");
   if (std::getenv("DEXLOCK_WRITE_TIMING_MD") != nullptr) {
     std::ofstream(path) << table();
   }

@@ -381,8 +381,7 @@ TEST_F(EmbeddedEpochsTest, SurviveTheEndOfAProcessAtAnyStep) {
 TEST_F(EmbeddedEpochsTest, FollowAStoreOfTheFirstRelease) {
   acceptor_.reset();
   for (const std::string name : {"lmdb-1", "lmdb-2"}) {
-    const std::string command = "tar -xzf " +
-                                dexlock::testing::source_path("tests/released/" + name) +
+    const std::string command = "tar -xzf " + source_path("tests/released/" + name) +
                                 ".tar.gz -C " + scratch_.path().native();
     ASSERT_EQ(std::system(command.c_str()), 0);  // NOLINT: of this test
     const auto store = try_open(scratch_.path() / name);

@@ -161,7 +161,7 @@ class Sshd {
               std::to_string(port_) + "\n  IdentityFile " + path("login_key") +
               "\n  UserKnownHostsFile " + path("known") +
               "\n  GlobalKnownHostsFile /dev/null\n  IdentitiesOnly yes\n  IdentityAgent none\n");
-    const std::string fixture = ::dexlock::testing::server_fixture("ssh");
+    const std::string fixture = server_fixture("ssh");
     run({fixture, "create", directory_, std::to_string(port_), "ForceCommand none"});
     auto started =
         LineProcess::start(io_, {fixture, "run", directory_, "-E", path("sshd.log")}, {});
