@@ -170,7 +170,7 @@ in_line() {
 }
 
 @test "--on-acquire dies with the lock: 121, and --on-lost is told" {
-  beside holder dex-lock run --timeout 2 --on-acquire 'echo >begun; exec sleep 1000' \
+  beside holder dex-lock run --timeout 8 --stop-timeout 60 --on-acquire 'echo >begun; exec sleep 1000' \
     --on-lost 'echo told >told' job -- touch ran
   eventually test -e begun
   rm -rf "$PLACE/store"
@@ -185,7 +185,7 @@ trap 'echo "asked to stop" >>"$PLACE/order"; exit 1' TERM
 echo >"$PLACE/begun"
 while :; do sleep 0.05; done
 EOF
-  beside holder dex-lock run --timeout 3 --on-degraded 'echo degraded >>order; exec sleep 1000' \
+  beside holder dex-lock run --timeout 8 --stop-timeout 60 --on-degraded 'echo degraded >>order; exec sleep 1000' \
     --on-lost 'echo lost >>order' job -- works
   eventually test -e begun
   rm -rf "$PLACE/store"

@@ -31,6 +31,8 @@ has_closed_output() {
   [ "$(status_of holder)" -eq 0 ]
 }
 
+# The command of a paused run must be killed in the last 0.12 seconds of its lease.
+# bats test_tags=timed
 @test "who reads the output hears the end of a command whose lock is lost" {
   beside holder sh -c 'exec dex-lock run --timeout 3 x -- sh -c "echo begun; exec sleep 1000" >output'
   eventually grep -qx begun reader.out
@@ -66,7 +68,7 @@ held() {
 }
 
 @test "what a hook says after the command belongs to the output" {
-  beside holder sh -c 'exec dex-lock run --timeout 2 --on-lost "echo told" x -- sh -c "echo begun; exec sleep 1000" >output'
+  beside holder sh -c 'exec dex-lock run --timeout 8 --stop-timeout 60 --on-lost "echo told" x -- sh -c "echo begun; exec sleep 1000" >output'
   eventually grep -qx begun reader.out
   rm -rf "$PLACE/state/store"
   [ "$(status_of holder)" -eq 121 ]

@@ -61,6 +61,8 @@ sentinel_of() {
   get-lock --owner me job
 }
 
+# The daemon must be killed in the last 0.4 seconds of the stop timeout.
+# bats test_tags=timed
 @test "when the lock is lost a daemon that ignores TERM is killed before anybody else may start" {
   beside holder dex-lock run --timeout 3 --stop-timeout 5 job -- with_daemon
   eventually test -s ready
@@ -307,15 +309,16 @@ own_group() {
 }
 
 @test "a command has a control group of its own, which goes with it" {
-  local group
+  local group stale
   own_group
-  mkdir "$group/dex-lock.999999999" # left by a run that was killed
-  touch -d '1 hour ago' "$group/dex-lock.999999999"
+  stale=$group/dex-lock.999999999
+  mkdir "$stale" # left by a run that was killed
+  touch -d '1 hour ago' "$stale"
   beside holder dex-lock run job -- with_daemon
   eventually test -s ready
   group=$(sed -n 's/^0:://p' "/proc/$(cat daemon)/cgroup")
   [[ $group == */dex-lock."${PID[holder]}" ]]
-  [ -z "$(find /sys/fs/cgroup -maxdepth 2 -name dex-lock.999999999)" ]
+  [ ! -e "$stale" ]
   kill -KILL "${PID[holder]}"
   eventually daemon_is_gone
   run -0 dex-lock run --wait 60 job -- cat /proc/self/cgroup

@@ -23,6 +23,8 @@ fed() {
   [[ $(meals) =~ ^ff+V$ ]] # the first one, of the check before, is overwritten
 }
 
+# The command must stop in the last 0.4 seconds of its lease.
+# bats test_tags=timed
 @test "when the lock is lost it is fed no more, and disarmed once nothing of the command is left" {
   beside holder "${WITH[@]}" dex-lock run --timeout 4 --watchdog device job -- sleep 1000
   eventually fed

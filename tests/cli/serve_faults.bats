@@ -316,6 +316,8 @@ in_line() {
   dex-lock show-lock job | grep -q "waiting: $1"
 }
 
+# The command must stop within its stop timeout of one second.
+# bats test_tags=timed
 @test "where servers vanish without a word one is done without, and two cost a holder its lock in time" {
   own_network
   serve_inside a 7411

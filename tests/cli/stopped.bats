@@ -80,6 +80,8 @@ clock_shows() {
   (($(now_ms) >= $1))
 }
 
+# The command must be killed in the last 0.4 seconds of its lease.
+# bats test_tags=timed
 @test "the command of a run that is stopped ends before anybody else has the lock" {
   write_script ticks <<'END'
 echo $$ >ticks.pid

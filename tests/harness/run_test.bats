@@ -72,6 +72,14 @@ run_file() { # [NAME=VALUE...]
   [[ $output == *"1..2"* ]]
 }
 
+@test "an interrupted case shows its logs, and finishes its teardown" {
+  printf '%s\n' "teardown() { sleep 0.5; touch '$PWD/finished'; }" '@test "hangs" {' \
+    'echo stuck >"$BATS_TEST_TMPDIR/server.err"; kill $(ps -o ppid= $(ps -o sid= $$)); while :; do :; done; }' >cases.bats
+  run -143 run_file
+  [[ $output == *"case 1 was interrupted"*stuck* ]]
+  [ -e finished ]
+}
+
 @test "a disturbed test is paused" {
   needs_control_group
   DEXLOCK_DISTURB=1 run -0 run-test --limit 60 python3 -c '

@@ -14,7 +14,7 @@ age_lock() {
 # A release returns before the last server has stored it. A server that was slow to connect may even have missed the whole
 # run, so another run gives it a new chance.
 is_free_on_all() {
-  ! all_servers_agree busy || return 0
+  if all_servers_agree busy && [[ $(dex-lock show busy) == 'lock busy is free'* ]]; then return; fi
   dex-lock run busy -- sleep 0.5 || exit
   return 1
 }

@@ -60,23 +60,23 @@ monitor_of() {
 @test "calls are silent, and with verbose they say why" {
   run -0 call alpha dex-init web 20 5
   [ "$output" = "" ]
-  run wait_for 180 call alpha dex-lock web 40 5 3
+  run wait_for 180 call alpha dex-lock web 600 5 20
   [ "$output" = "" ]
-  run -1 call beta dex-lock web 40 5 3 0
+  run -1 call beta dex-lock web 600 5 20 0
   [ "$output" = "" ]
-  verbose=1 run -1 --separate-stderr call beta dex-lock web 40 5 3 0
+  verbose=1 run -1 --separate-stderr call beta dex-lock web 600 5 20 0
   [ "$output" = "" ]
   [[ $stderr == *"dex-lock: held by "* ]]
-  verbose=1 run -0 --separate-stderr call alpha dex-lock web 40 5 3
+  verbose=1 run -0 --separate-stderr call alpha dex-lock web 600 5 20
   [ "$output" = "" ]
   [[ $stderr == *"dex-lock: held with token 1"* ]]
   run -0 call alpha dex-release web 20 5
   [ "$output" = "" ]
   sshd_stop 1
   sshd_stop 2
-  run -1 call alpha dex-lock web 40 5 3 0
+  run -1 call alpha dex-lock web 600 5 20 0
   [ "$output" = "" ]
-  verbose=1 run -1 call alpha dex-lock web 40 5 3 0
+  verbose=1 run -1 call alpha dex-lock web 600 5 20 0
   [[ $output == *"too few lock servers "*" (2 of 3 needed)"* ]]
 }
 

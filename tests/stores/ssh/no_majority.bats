@@ -29,6 +29,8 @@ teardown() {
   [ "$(grep -vc '^  ' <<<"$stderr")" = 1 ] # one message, with the servers on indented lines
 }
 
+# The command must stop in the last 0.6 seconds of its lease.
+# bats test_tags=timed
 @test "run stops its command when the majority goes, before the lease is over" {
   # shellcheck disable=SC2016  # expanded by the inner shell
   dex-lock run --timeout 6 x -- sh -c 'echo $$ >"$0"; exec sleep 1d' "$BATS_TEST_TMPDIR/pid" \

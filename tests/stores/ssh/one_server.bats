@@ -55,6 +55,8 @@ carries_on() {
     : >"$content"
   done
   carries_on
+  run dex-lock show --patience 60 x
+  [[ $output == *"s1: "*"damaged"* ]]
   # show-lock does not wait for a slow server, unless it needs that server for a majority.
   sshd_stop 3
   run show-lock x

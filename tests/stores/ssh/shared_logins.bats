@@ -24,6 +24,7 @@ logins() {
   echo $(($(grep -c 'Accepted publickey' "$SSHD_DIR/1/log") - BEFORE))
 }
 
+# A client logs in again if a connection is silent for two or three seconds, so the cases that count logins are timed.
 has_logins() {
   [ "$(logins)" -eq "$1" ]
 }
@@ -62,6 +63,7 @@ holders_succeed() {
   [ ! -s errors ]
 }
 
+# bats test_tags=timed
 @test "jobs that start together or in a row log in once" {
   start_holders 8
   holders_succeed
@@ -70,6 +72,7 @@ holders_succeed() {
   has_logins 1
 }
 
+# bats test_tags=timed
 @test "status makes a login of its own, and DEXLOCK_KEEPER_IDLE=0 turns sharing off" {
   job
   dex-lock status
@@ -78,6 +81,7 @@ holders_succeed() {
   has_logins 3
 }
 
+# bats test_tags=timed
 @test "more jobs than MaxSessions allows need only a few more logins" {
   start_holders 22
   [ "$(logins)" -le 6 ]
@@ -92,6 +96,7 @@ holders_succeed() {
   holders_succeed
 }
 
+# bats test_tags=timed
 @test "holders survive the loss of the shared login" {
   start_holders 3 --timeout 20
   kill -KILL "$(masters)"
@@ -101,6 +106,7 @@ holders_succeed() {
 }
 
 # At a reboot, systemd signals all processes of a login session once, and waits until none is left.
+# bats test_tags=timed
 @test "a job that has to log in again for its release leaves no master behind" {
   start_holders 1
   kill -TERM "$(masters)"
@@ -109,6 +115,7 @@ holders_succeed() {
   wait_for 20 has_no_master
 }
 
+# bats test_tags=timed
 @test "release-lock leaves no master or keeper behind" {
   DEXLOCK_KEEPER_IDLE=0 get-lock x 30
   release-lock x
@@ -116,6 +123,7 @@ holders_succeed() {
   wait_for 20 has_no_master  # A keeper's session would keep the master alive.
 }
 
+# bats test_tags=timed
 @test "a shared login whose server has stopped is replaced" {
   job
   # shellcheck disable=SC2046
@@ -126,6 +134,7 @@ holders_succeed() {
   has_logins 3
 }
 
+# bats test_tags=timed
 @test "a shared login ends when it is idle, and takes no new command after an hour" {
   export DEXLOCK_KEEPER_IDLE=3
   job
@@ -135,6 +144,7 @@ holders_succeed() {
   wait_for 60 has_no_master
 }
 
+# bats test_tags=timed
 @test "another agent, other options and another service each get their own login" {
   job
   SSH_AUTH_SOCK=$PWD/agent job
@@ -144,6 +154,7 @@ holders_succeed() {
   has_logins 4
 }
 
+# bats test_tags=timed
 @test "the user's own master is used, and none is created at the user's ControlPath" {
   printf 'Host *\n  ControlMaster auto\n  ControlPath %s/own\n' "$PWD" >>"$SSHD_DIR/ssh_config"
   ssh -F "$SSHD_DIR/ssh_config" -f -N s1 3>&- 4>&-
@@ -158,6 +169,7 @@ holders_succeed() {
   [ ! -e own ]
 }
 
+# bats test_tags=timed
 @test "a login through a jump host outlives the command that has made it" {
   printf 'Host s1\n  ProxyJump s2\n' >>"$SSHD_DIR/ssh_config"
   job
