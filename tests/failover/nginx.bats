@@ -45,9 +45,12 @@ END
   eventually answers 'a first'
 }
 
-# No process of it is left on HOST.
+# No server process is left on HOST. The agent's script is also named nginx, so this compares the executables.
 no_nginx() {
-  ! of "$1" | xargs --no-run-if-empty ps -o comm= -p | grep -qx nginx
+  local pid
+  for pid in $(of "$1"); do
+    [ ! "/proc/$pid/exe" -ef "$NGINX" ] || ! ps -f -p "$pid" || return
+  done
 }
 
 @test "move: the next host serves the same pages" {
@@ -58,6 +61,7 @@ no_nginx() {
   dex-lock failover move web --to b
   eventually answers 'b second'
   no_nginx a
+  not no_nginx b
   dex-lock failover move web --to a
   eventually answers 'a second'
   no_nginx b

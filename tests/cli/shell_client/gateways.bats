@@ -194,7 +194,9 @@ has_ended() {
 @test "the directory of a killed call does not block an owner after its process ID is reused" {
   get
   state=$(echo "$CLIENT"/saved-state/*/*/lock.x)
-  mkdir "$state=1.$$" "$state=1"
+  beside stranger sleep 1d
+  eventually grep -qx sleep "/proc/${PID[stranger]}/comm"
+  mkdir "$state=1.$$" "$state=${PID[stranger]}"
   get
 }
 
