@@ -97,11 +97,12 @@ is_being_observed() {
   [ "$number" -ge 0 ] && { [ "$stamp" != "${stamp#u}" ] || [ "$number" -le $((its_seconds + its_seconds / 8 + 10)) ]; }
 }
 
-# observe POINTER VALUE records a reply, and sets $waits if this process has to time it.
+# observe POINTER VALUE records a reply, and sets $waits if this process has to time it. It fails if the view stays outdated.
 observe() {
   read_view && read_stamp
   if [ "$pointer" = "$1" ] && { is_available || is_being_observed; }; then return 0; fi
-  note "$cache/view.$store.$key" "$1 $stamp $2" && read_view
+  note "$cache/view.$store.$key" "$1 $stamp $2" || return
+  read_view
   case $stamp in w*) is_available || waits=$pointer ;; esac
 }
 
@@ -119,6 +120,9 @@ wait_until_ripe() {
 
 # A store can accept a delayed proposal that was meant for the one that it has replaced, so the proposal must name it.
 is_member() { case ,${proposed##*:}, in *",$store,"*) ;; *) return 1 ;; esac; }
+
+# refuse STATUS TEXT ends the call because of a problem on this host.
+refuse() { printf 'dex-lock: %s\n' "$2" >&2; exit "$1"; }
 
 # Sets $request for the action $1, and $written to the value that it would store.
 choose_request() {
@@ -140,7 +144,11 @@ choose_request() {
     undo) ! is_own || written=$its_token:-:0:$its_previous:- ;;
     release) ! is_own || written=$its_token:-:0:$its_who:- ;;
   esac
-  [ -z "$written" ] || request="C $active $key $pointer $connection 0 lock $written"
+  [ -n "$written" ] || return 0
+  # Other clients would take a lease without an ID or a duration for a free server, and could never replace an invalid value.
+  case $1:${written#*:} in claim:-:* | renew:-:* | claim:*:0:*:* | renew:*:0:*:*) false ;; *) is_value "$pointer" "$written" ;; esac ||
+    refuse 74 "cannot store the invalid value $written; the state in $base is damaged, so stop the scripts that use it, and remove it"
+  request="C $active $key $pointer $connection 0 lock $written"
 }
 
 # Sets $outcome to written, read, connected or failed, and in the last case also $code and $text.
@@ -160,8 +168,8 @@ read_answer() {
       dex-lock:1:error:*) code=78 text=${line#* error * } && return ;;
       1:*) case $request:$2 in
         C*:ok) case $3 in *-"$connection".0) outcome=written && observe "$3" "$written" ;; esac ;;
-        [CG]*:-) outcome='read' && observe - 0:-:0:-:- ;;
-        [CG]*:=) ! is_value "$3" "$5" || { outcome='read' && observe "$3" "$5"; } ;;
+        [CG]*:-) observe - 0:-:0:-:- && outcome='read' ;;
+        [CG]*:=) is_value "$3" "$5" && observe "$3" "$5" && outcome='read' ;;
         F*:=) outcome=connected proposed=$3:$4:$5 ;;
         A*:ok) outcome=connected active=$3 && note "$cache/server.$entry" "$store $proposed $active" ;;
         N:ok) outcome=connected ;;
@@ -181,9 +189,9 @@ read_answer() {
 
 is_value() {
   case $1 in *[!0-9a-f.-]*) return 1 ;; esac
-  case $2 in *:*:*:*:*:*) return 1 ;; ?*:?*:?*:?*:?*) set -- "${2%:*:*}" ;; *) return 1 ;; esac
+  case $2 in *:*:*:*:*:* | *[!A-Za-z0-9._@+%:-]*) return 1 ;; ?*:?*:?*:?*:?*) set -- "${2%:*:*}" ;; *) return 1 ;; esac
   case ${1%%:*}${1##*:} in *[!0-9]*) return 1 ;; esac
-  case ${1#*:} in -:* | ?????????????????[1-9][0-9][0-9][0-9][0-9][0-9][0-9]:*) ;; *) return 1 ;; esac
+  case ${1#*:} in -:*) ;; *[!0-9a-f:]*) return 1 ;; ?????????????????[1-9][0-9][0-9][0-9][0-9][0-9][0-9]:*) ;; *) return 1 ;; esac
 }
 
 limit_login() {
@@ -467,9 +475,39 @@ release_directly() {
   no_majority
 }
 
-without_comments() { sed -e '/^ *#/d' -e "s/  *# [^'\"]*\$//" -e 's/^ *//' "$store_sources/$1.sh"; }
-# shellcheck disable=SC2046
-on_one_line() { printf '%s ' $(without_comments "$1"); }
+# read_source NAME sets $text to a part of the store program, without its comments. If a part were missing, the rest
+# could still run, and might choose another store.
+read_source() {
+  { text=$(sed -e '/^ *#/d' -e "s/  *# [^'\"]*\$//" -e 's/^ *//' "$store_sources/$1.sh") && [ -n "$text" ]; } ||
+    refuse 78 "cannot read $store_sources/$1.sh; check that the sed command works, and unpack the whole archive of the shell client"
+}
+
+read_source_as_line() {
+  read_source "$1"
+  # shellcheck disable=SC2086
+  set -- $text
+  text="$*"
+}
+
+read_store_program() {
+  read_source tools && store_program=$text
+  read_source store && store_program=$store_program$newline$text
+  read_source_as_line locate && locate_program=$text
+  read_source_as_line systems && locate_program="$locate_program $text"
+  read_source_as_line create && create_lesson=$text
+  read_source_as_line group && group_lesson=$text
+}
+
+# Sets $key to the lock's name on the servers. Any other key would be another lock.
+encode_name() {
+  key='' rest=$name
+  while part=${rest%%[!a-z0-9_-]*} && key=$key$part && rest=${rest#"$part"} && [ -n "$rest" ]; do
+    part=${rest%"${rest#?}"} && rest=${rest#?}
+    part=$(printf %02x "'$part")
+    case $part in [2-7][0-9a-f]) key=$key%$part ;; *) refuse 78 'cannot encode the lock name; check that the printf command works' ;; esac
+  done
+  [ ${#key} -le 200 ] || refuse 64 'the lock name is too long for the direct mode; shorten it'
+}
 
 # This replaces the function in get-lock, which runs it in the background and kills it when the call's time is up.
 exec_gateway() {
@@ -478,19 +516,13 @@ exec_gateway() {
   [ "$limit" -lt 7 ] && number=1 || number=-2
   deadline=$((sent + limit + (delay + 999) / 1000 + number)) round=0 members='' has_failed='' needs_all='' awaits_all=''
   previous=- cache=${prefix}direct
-  # shellcheck disable=SC2046
-  set -- $( (od -An -N10 -tx1 /dev/urandom || hexdump -n10 -e '10/1 " %02x"' /dev/urandom) 2>/dev/null)
-  randomness=$(printf %s ${1+"$@"}) connection=$randomness
-  [ ${#randomness} -eq 20 ] || { echo 'dex-lock: the direct mode needs /dev/urandom, and od or hexdump' >&2 && exit 78; }
-  key='' rest=$name
-  while [ -n "$rest" ]; do
-    part=${rest%%[!a-z0-9_-]*} && rest=${rest#"$part"} && key=$key$part${rest:+$(printf '%%%02x' "'$rest")} && rest=${rest#?}
-  done
-  [ ${#key} -le 200 ] || { echo 'dex-lock: the lock name is too long for the direct mode; shorten it' >&2 && exit 64; }
+  case $call:$attempt in acquire:- | restart:-) false ;; *) draw_bytes 10 ;; esac ||
+    refuse 78 'cannot draw a random ID; the direct mode needs /dev/urandom, and an od or hexdump that works'
+  randomness=$drawn connection=$drawn
+  encode_name
   case $user$host$owner_command in *[!A-Za-z0-9._@+-]*) who=unknown ;; *) who=$user@$host%20pid%20$owner_pid%20$owner_command ;; esac
-  mkdir -p -- "$cache" || exit 74
-  store_program=$(without_comments tools && without_comments store) locate_program=$(on_one_line locate && on_one_line systems)
-  create_lesson=$(on_one_line create) group_lesson=$(on_one_line group)
+  mkdir -p -- "$cache" || refuse 74 "cannot create $cache; free disk space, or set DEXLOCK_STATE"
+  read_store_program
   seconds=$((timeout + stop_timeout + (timeout + stop_timeout) / 100))
   [ "$program" != init-lock ] || awaits_all=1
   if [ -z "$group" ] || [ "$program" = init-lock ]; then find_group; fi
@@ -505,5 +537,6 @@ exec_gateway() {
 explain_failure() {
   may_have_acted=''
   [ ! -f "$scratch/wrote" ] || may_have_acted=1
+  [ "$code" != late ] || sleep 0 2>/dev/null || code=78 text='cannot wait for the servers; check that the sleep command works'
   case $code in 64 | 7[478]) ;; late) leave_shared_connection late && code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
 }

@@ -266,6 +266,86 @@ SCRIPT
   [[ $output == *'needs SSH servers'* ]]
 }
 
+# break_tool NAME STATUS [PATTERN] makes a tool exit without output if its arguments match. Only `broken` uses that tool.
+break_tool() {
+  mkdir -p tools
+  printf '#!/bin/sh\ncase "$*" in %s) exit %s ;; esac\nexec %s "$@"\n' "${3-*}" "$2" "$(type -P "$1")" >"tools/$1"
+  chmod +x "tools/$1"
+}
+
+broken() {
+  PATH=$PLACE/tools:$PATH "$@"
+}
+
+@test "a claim is refused if its ID cannot be drawn, and an od may omit leading zeros" {
+  echo s1 >conf/lock_servers
+  break_tool hexdump 1
+  break_tool od 1 '*-N9*'
+  run -78 broken get a
+  [[ $output == *'cannot draw a random ID'* ]]
+  printf '#!/bin/sh\n%s "$@" | sed "s/^ ../ a/"\n' "$(type -P od)" >tools/od
+  [ "$(broken get a)" = 1 ]
+  run -1 get b
+}
+
+@test "if a tool fails or prints nothing, a call either holds the lock alone or reports an error" {
+  local fault
+  echo s1 >conf/lock_servers
+  for fault in {cat,date,id,ls,od,sed,tr,uname}.{0,1} {mkdir,mv,rm,rmdir,sleep}.1; do
+    echo "the tool and its status: $fault"
+    rm -rf tools
+    break_tool "${fault%.*}" "${fault#*.}"
+    run broken get "$fault" "$fault"
+    if [ "$status" -eq 0 ]; then
+      run -1 get rival "$fault"
+      [ "$(get "$fault" "$fault")" = 1 ]
+    else
+      [[ $status == 7[48] ]]
+      [[ $output == *"${fault%.*} "*command* || $fault:$output == mv.1:*'cannot write'* ]]
+    fi
+  done
+}
+
+@test "a tool that fails only once does not lead to another store or another lock" {
+  local code
+  echo s1 >conf/lock_servers
+  mkdir -p s1/.dex-lock.locks/dex-lock-store
+  get a x.y
+  for code in 0 1; do
+    break_tool sed "$code" '*/locate.sh'
+    run -78 broken get b x.y
+    [[ $output == *'the sed command'* ]]
+  done
+  rm tools/sed
+  command -v mksh >/dev/null || skip "the test needs mksh, which has no built-in printf"
+  for code in 0 1; do
+    break_tool printf "$code" '*%02x\ ?.*'
+    CLIENT_SHELL=mksh run -78 broken get b x.y
+    [[ $output == *'the printf command'* ]]
+  done
+}
+
+@test "a release is not confirmed if the client cannot record what it has read" {
+  echo s1 >conf/lock_servers
+  get a
+  rm host.a/*/*/view.*
+  break_tool mv 1 '*/view.*'
+  run -1 broken on a release-lock x
+  on a release-lock x
+  get b
+}
+
+@test "a damaged ID in the client's state is never stored" {
+  echo s1 >conf/lock_servers
+  get a
+  run -1 get b
+  on a release-lock x
+  sed -i '2s/^./:/' host.b/*/*/lock.x
+  run -74 get b
+  [[ $output == *'cannot store the invalid value'* ]]
+  [ "$(get a)" = 2 ]
+}
+
 # bats test_tags=long
 @test "it works under every shell, and a login that hangs does not keep the caller's pipe open" {
   on a init-lock

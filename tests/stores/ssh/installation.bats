@@ -132,6 +132,74 @@ get_in() {
   done
 }
 
+one_local_server() {
+  export LOCAL_SERVERS=$PLACE DEXLOCK_SSH=$BATS_TEST_DIRNAME/../../lib/local-server
+  job=job
+  mkdir -p s1 conf
+  echo s1 >conf/lock_servers
+}
+
+install_in() {
+  mkdir -p "s1/$1/bin" && touch "s1/$1/bin/get-lock"
+}
+
+# is_refused_for NEW OLD also checks that the refusal creates nothing, and that its remedy keeps the lock.
+is_refused_for() {
+  local before
+  before=$(find s1 -maxdepth 2 | sort)
+  run -78 get_in "$1" upgraded
+  [[ $output == *"already has locks ($PLACE/s1/$2)"*'keep the earlier path in remote_path'* ]]
+  [ "$(find s1 -maxdepth 2 | sort)" = "$before" ]
+  run -1 get_in "$2" waiter
+}
+
+# check_next_release OLD NEW
+check_next_release() {
+  local is_unpacked
+  for is_unpacked in false true; do
+    rm -rf s1/* state-*
+    if "$is_unpacked"; then install_in "$1"; fi
+    get_in "$1" holder
+    is_refused_for "$PLACE/s1/$2" "$1"
+    install_in "$2"
+    if "$is_unpacked"; then rm -r "s1/$1"; fi
+    is_refused_for "$2/" "$1"
+  done
+  mkdir -p "s1/$2.locks/dex-lock-store"
+  get_in "$2" separate
+  # Both stores exist now, so neither is refused.
+  run -1 get_in "$1" first
+  run -1 get_in "$2" second
+}
+
+@test "the full client refuses a new store for the next release, but never an existing one" {
+  one_local_server
+  check_next_release dex-lock-0.{6,7}.0-linux-x86_64
+}
+
+@test "the shell client refuses a new store for the next release, but never an existing one" {
+  one_local_server
+  echo none >conf/gateways
+  PATH=$BATS_FILE_TMPDIR/shell/bin:$PATH check_next_release dex-lock-sh-0.{6,7}.0
+}
+
+@test "the next release is also refused under another name, behind a link and with a subdirectory" {
+  one_local_server
+  mkdir s1/suite
+  tar -xzf "$BATS_TEST_DIRNAME/../../released/files-1-installation.tar.gz" -C s1/suite --strip-components 1
+  get_in suite/dex-lock holder
+  install_in suite/new
+  ln -s suite/new s1/current
+  is_refused_for suite/new suite/dex-lock
+  is_refused_for current suite/dex-lock
+  get_in suite/plain unrelated
+  # This store is in the release's own directory, where 0.6.0 creates it on a server without the archive.
+  mv s1/suite/plain s1/suite/dex-lock-sh-0.6.0
+  run -1 get_in suite/dex-lock-sh-0.6.0 existing
+  get_in dex-lock-sh-0.6.0/locks inner
+  is_refused_for "$PLACE/s1/dex-lock-sh-0.7.0/locks" dex-lock-sh-0.6.0/locks
+}
+
 # bats test_tags=long
 @test "released clients that race with new ones refuse an installation, and never hold its locks" {
   released_programs

@@ -55,6 +55,29 @@ share_with_target() {
   test ! -d "$one" || is_same_directory "$one" "$place.locks" ||
     die unusable "there are two stores for one installation, in $place.locks and $one, so a lock could have two holders. Stop all jobs, then remove the one that they do not use"; };
 
+# Adds to $releases the remote_path of each of these stores that has locks which this account could use.
+note_releases() {
+  set -f; for file do if test -w "$file" && has_group "$file"; then file=${file%.locks/dex-lock-store};
+    case "$releases," in *", $file,"*) ;; *) releases="$releases, $file";; esac; fi; done; };
+
+# Looks for the locks of other releases next to the path $1.  A server may lack either archive, so a directory also counts
+# as a release if it only has the name of one.
+find_releases() {
+  outer=$1 inner=;
+  test -f "$1/bin/get-lock" || while :; do
+    case ${outer##*/} in dex-lock-*[0-9].[0-9]*.[0-9]*) break;; "$outer") return 0;; esac;
+    inner=/${outer##*/}$inner outer=${outer%/*}; done;
+  set +f; note_releases "${outer%/*}"/*"$inner.locks/dex-lock-store" "${outer%/*}"/dex-lock-*[0-9].[0-9]*.[0-9]*"$inner"; };
+
+# Each archive unpacks to a directory with its version in the name, so an upgrade can change remote_path by accident.
+refuse_new_release() {
+  if test -d "$beside" || is_store "$root" || is_store "$place"; then return 0; fi; releases=;
+  if test -h "$place" && outer=$(cd -P "$place" 2> /dev/null && pwd -P); then
+    test ! -d "$outer.locks/dex-lock-store" || return 0; find_releases "$outer"; fi;
+  find_releases "$place";
+  test -z "$releases" ||
+    die unusable "$place would get new locks, but another installation already has locks (${releases#, }), so a lock could have two holders. After an upgrade, keep the earlier path in remote_path, even if that installation is gone. If you want separate locks, create the directory $beside on each server"; };
+
 # An installation of dex-lock gets its store next to it, where an upgrade does not delete it.  That place depends only on the
 # path, so every account finds it.  Released clients refuse an installation, but they create a store while it is missing.
 # Such a store is disabled if it has no group yet, so that it never gets one.
@@ -62,7 +85,7 @@ leave_installation() {
   case $root in /*) place=$root;; *) place=${HOME:-$PWD}/${root#./};; esac;
   while :; do case $place in */) place=${place%/};; */.) place=${place%/.};; *) break;; esac; done;
   case $place in */..) place=$(cd -P "$place" 2> /dev/null && pwd -P) || return 0;; esac; beside=$place.locks/dex-lock-store;
-  test -f "$place/bin/get-lock" || test -d "$beside" || return 0;
+  refuse_new_release; test -f "$place/bin/get-lock" || test -d "$beside" || return 0;
   read_line "$place/format"; if test "$line" != 'dex-lock moved 1' && { is_store "$root" || is_store "$place"; }; then
     has_group "$beside" || return 0;
     { ! has_group "$root" && ! has_group "$place"; } ||

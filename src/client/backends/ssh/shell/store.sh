@@ -52,7 +52,8 @@ serve_nothing() {                             # to those who only look
 # shellcheck disable=SC3013  # A shell without -ef only needs locate.sh more often.
 is_located() {                                # This fails if locate.sh or systems.sh may be needed.
   test "$kind$older_root" = files && test -d /proc/sys/kernel && has : && test ! -e "${root%/}.locks" || return
-  test -e "$root/proposed" || test -e "$root/history" || { test "$misread${root%%/*}" = '' && test ! -e "$root/bin"; } || return
+  test -e "$root/proposed" || test -e "$root/history" || { test "$misread${root%%/*}" = '' && test ! -e "$root/bin" &&
+    test "$root" = "${root#*/dex-lock-*[0-9].[0-9]*.[0-9]}"; } || return
   case $root in .*) test "$PWD" = "${HOME-}" || test "$root" -ef "${HOME-}/$root";; esac; }
 is_located 2> /dev/null || { echo dex-lock-locate; read -r line || exit; eval "$line"; }
 nothing=; test "$looks" != 1 || test -e "$root/format" || test -e "$root/incarnation" || nothing=1
