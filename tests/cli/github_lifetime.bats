@@ -57,6 +57,8 @@ start_renewed_job() {
   [ "$(reservation since_ms)" = "$since" ]
 }
 
+# The first renewal must arrive before the reservation expires, after six seconds.
+# bats test_tags=timed
 @test "a released program still renews a reservation and starts a deployment" {
   imitate_released_program
   start_renewed_job

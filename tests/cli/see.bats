@@ -252,7 +252,7 @@ has_beat() {
 }
 
 @test "a killed holder whose lease is over is not shown as if it held on: by the age of its heartbeat" {
-  beside holder dex-lock run --timeout 2 job -- sleep 600
+  beside holder dex-lock run --timeout 8 job -- sleep 600
   eventually has_beat
   held_on
   kill -KILL "${PID[holder]}"
@@ -260,7 +260,7 @@ has_beat() {
   eventually lapsed
   lapsed_in_words
   run -0 dex-lock list --json job
-  [ "$(json 'd["locks"][0]["holders"][0]["heartbeat_age_ms"] >= 2000' <<<"$output")" = true ]
+  [ "$(json 'd["locks"][0]["holders"][0]["heartbeat_age_ms"] >= 8000' <<<"$output")" = true ]
   [ "$(json 'd["locks"][0]["held"]' <<<"$output")" = true ]
   get-lock --owner me job 30
   held_on

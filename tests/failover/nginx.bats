@@ -33,9 +33,11 @@ http {
 }
 END
   done
+  # Without a status page, the agent's validate-all fails, and a standby soon reports that it cannot take over.
   printf '%s\n' 'pace = 0.5' 'timeout = 6' 'stop_timeout = 5' \
     "agent = ocf:heartbeat:IPaddr2 ip=$VIRTUAL cidr_netmask=24 nic=eth0 arp_count=1" \
-    "agent = ocf:heartbeat:nginx configfile=/run/nginx.conf httpd=$NGINX" >"$PLACE/conf/failover/web.conf"
+    "agent = ocf:heartbeat:nginx configfile=/run/nginx.conf httpd=$NGINX status10url=http://$VIRTUAL/page" \
+    >"$PLACE/conf/failover/web.conf"
   watch_address "$VIRTUAL"
   supervise a web
   eventually is running a web

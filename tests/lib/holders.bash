@@ -69,5 +69,5 @@ check_arrival_order() {
   run -119 next_token --waiting-max 4 job
   end_holder first
   for number in 1 2 4 5; do ends_with 0 "$number"; done
-  [ "$(tr -d '\n' <order)" = 1245 ]
+  printf '%s\n' 1 2 4 5 | diff - order
 }

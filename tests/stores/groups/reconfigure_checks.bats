@@ -165,7 +165,7 @@ in_use_by_default() {
   touch ssh
   sshd_setup 2
   listed conf s1
-  get-lock --owner me "long$(printf '%0160d' 0)" 600
+  get-lock --owner me "long$(printf '%0160d' 0)" 600 0 20
   rm "$(server_home 1)"/locks/*.e1/long*/c.*
   listed new s2
   run -1 operator dex-lock reconfigure --yes --from s1

@@ -82,7 +82,7 @@ is_renewed_since() {
   [ ! -s waiter.out ]
   end_holder holder
   ends_with 0 waiter
-  [ "$(<waiter.out)" -eq 2 ]
+  echo 2 | diff - waiter.out
 }
 
 @test "after its row is deleted, a lock waits out its holder and continues with a higher token" {

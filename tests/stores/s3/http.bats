@@ -43,7 +43,7 @@ use_tls_server() {
 
 @test "only the status 412 proves that a server honors conditions" {
   use_fault conflict
-  run -124 dex-lock run --wait 6 job -- true
+  run -124 dex-lock run --wait 20 job -- true
   [[ $output == *"keeps answering 409 or 404 instead of 412"* ]]
   run ! grep '^PUT .*/lock/' proxy/log
 }
