@@ -119,6 +119,7 @@ struct Scenario {
   Nanoseconds wipe_every{};
 
   Nanoseconds reconfigure_every{};  // Each operator pauses about this long between two changes.
+  bool retires = false;             // A client looks for former members among all servers.
   std::size_t idle_locks = 0;       // Nobody uses these, but each change must preserve them.
   std::size_t idle_value_bytes = 0;
   bool late_followers = false;  // One client learns of each change late, and cannot renew after it.

@@ -181,6 +181,12 @@ void Server::lose() {
   crash();
 }
 
+void Server::come_back() {
+  sim_.trace([&] { return name_ + " comes back"; });
+  is_lost_ = false;
+  start();
+}
+
 void Server::set_hung(bool is_hung) {
   sim_.trace([&] { return name_ + (is_hung ? " hangs" : " continues"); });
   is_hung_ = is_hung;

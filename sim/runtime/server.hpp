@@ -53,6 +53,8 @@ class Server {
   void start();
   // The server crashes and never starts again.
   void lose();
+  // A server that was given up starts again after all.
+  void come_back();
   // A hung server keeps its connections, and reads from them when it continues.
   void set_hung(bool is_hung);
   void set_full(bool is_full) { disk_.is_full = is_full; }

@@ -42,7 +42,11 @@ void Rescuer::on_own_timer() {
   }
   adopt(host_.spawn());
   process_->run([this, &process = *process_] {
-    stage_ == Stage::healthy ? raise_tokens(process) : recover(process);
+    if (stage_ == Stage::recovered) {
+      await_retirement(process);
+    } else {
+      stage_ == Stage::healthy ? raise_tokens(process) : recover(process);
+    }
   });
 }
 
@@ -113,12 +117,36 @@ void Rescuer::recover(Process& process) {
     return;
   }
   note("has recovered the group");
-  stage_ = Stage::done;
+  for (Server* server : members_) {
+    if (std::ranges::count(survivors_, server) == 0 && chance(700'000)) {
+      returning_.push_back(server);
+    }
+  }
+  stage_ = returning_.empty() ? Stage::done : Stage::recovered;
   sim_.counts.add(Seen::recoveries);
   if (const auto loss = idle_lock_.find_loss(list_)) {
     sim_.findings.add(sim_.now(), "membership", "after the recovery, " + *loss);
   }
   announce_(list_);
+}
+
+// A whole majority that came back at once could grant locks until a client has seen both sides.
+void Rescuer::await_retirement(Process& process) {
+  Server& server = *returning_.back();
+  last_error_ = server.name() + " has come back, and still votes";
+  server.come_back();
+  const auto inspector = make_inspector(process, host_.context_for(addresses_of(list_)), {});
+  static_cast<void>(inspector->lock(kLockName));
+  for (const std::string& problem : inspector->check_lost_servers()) {
+    note(problem);
+  }
+  const auto& group = server.identity().proposed;
+  if (!group || std::ranges::count(group->members, server.identity().incarnation) == 0) {
+    sim_.counts.add(Seen::retirements);
+    returning_.pop_back();
+    stage_ = returning_.empty() ? Stage::done : stage_;
+    next_step_ = within(kAtOnce);
+  }
 }
 
 }  // namespace dexlock::sim

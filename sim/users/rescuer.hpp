@@ -1,6 +1,7 @@
 // Plays out the loss of a majority, and the operator's `reconfigure --from-minority`. The survivors
 // go down first, so that they miss grants and often a raise of the tokens. They return when the
-// other servers are lost.
+// other servers are lost. After the recovery, the lost servers may come back one at a time, and
+// the operator runs `status` until each is retired.
 //
 // Threads: none.
 #pragma once
@@ -21,7 +22,7 @@ class Rescuer final : public User {
   bool is_satisfied() const override { return stage_ == Stage::done; }
 
  private:
-  enum class Stage { healthy, survivors_down, majority_lost, done };
+  enum class Stage { healthy, survivors_down, majority_lost, recovered, done };
 
   std::optional<Nanoseconds> own_timer() const override;
   void on_own_timer() override;
@@ -32,6 +33,7 @@ class Rescuer final : public User {
   void raise_tokens(Process& process);
   void lose_majority();
   void recover(Process& process);
+  void await_retirement(Process& process);
 
   const Fleet::Servers members_;
   const std::string group_;
@@ -39,6 +41,7 @@ class Rescuer final : public User {
   Reconfigurer::Announce announce_;
   Fleet::Servers survivors_;
   Fleet::Servers list_;
+  Fleet::Servers returning_;
   Stage stage_ = Stage::healthy;
   Nanoseconds next_step_{};
   std::string last_error_;

@@ -10,6 +10,7 @@
 #include "sim/users/epoch_raiser.hpp"
 #include "sim/users/membership_audit.hpp"
 #include "sim/users/reconfigurer.hpp"
+#include "sim/users/retirer.hpp"
 
 namespace dexlock::sim {
 namespace {
@@ -77,6 +78,7 @@ Scenario draw_membership_mix(std::uint64_t seed, const MixLimits& limits) {
     need_bulk(scenario, happens(random, 50'000));
   }
   scenario.reconfigure_every = between(random, scenario.lease / 10, scenario.lease);
+  scenario.retires = happens(random, 200'000);
   return scenario;
 }
 
@@ -107,6 +109,9 @@ void MembershipWorld::add_users() {
   if (sim_.plant == Plant::none && happens(sim_.random, 250'000)) {
     users_.push_back(std::make_unique<EpochRaiser>(
         sim_.add_host(addresses_of(members_)), [this] { return addresses_of(fleet_->members()); }));
+  }
+  if (sim_.scenario.retires) {
+    users_.push_back(std::make_unique<Retirer>(sim_.add_host(addresses_of(members_))));
   }
   Host& latecomer = sim_.add_host(list_for_host());
   hide_usual_names(latecomer);

@@ -146,7 +146,8 @@ int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, boo
   if (is_from_minority) {
     complain(
         "keep the lost servers off until every client has the new lock_servers, because they could "
-        "grant the same locks to clients with the old list; if one returns, run dex-lock retire");
+        "grant the same locks to clients with the old list; if one returns, run dex-lock status "
+        "to retire it");
   }
   return print(json ? plan_json(plan, &done)
                     : fmt::format("done: epoch {}, {} locks, unavailable for {}. Update "

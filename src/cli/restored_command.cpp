@@ -21,7 +21,8 @@ int restored_command(std::span<const std::string> words) {
       "continue in a higher range. Run it before the clients can connect. On PostgreSQL, clients "
       "also wait out max_timeout before they acquire any lock. If the table is missing, run it on "
       "a host that has used the locks, so that the group keeps its ID. On etcd and S3, stop all "
-      "jobs first, and follow docs/etcd.md or docs/s3.md.",
+      "jobs first, and follow docs/etcd.md or docs/s3.md. Other lock servers must never be "
+      "restored. On those, --above only raises the tokens of a group that you have recreated.",
       "dex-lock restored");
   app.group("Manage locks and servers");
   app.footer(R"(examples:
@@ -44,9 +45,9 @@ int restored_command(std::span<const std::string> words) {
   }
   if (!yes) {
     complain(
-        "on PostgreSQL, this ends every lease and blocks all locks for max_timeout; on etcd, it "
-        "only raises the tokens, so stop all jobs first; on S3, stop all jobs too, and expect all "
-        "locks to be blocked for the longest timeout in use");
+        "on PostgreSQL, this ends every lease and blocks all locks for max_timeout; on S3, stop "
+        "all jobs first, and expect all locks to be blocked for the longest timeout in use; on "
+        "etcd and other lock servers, it only raises the tokens, so stop all jobs first");
     if (!is_confirmed("nothing was changed")) {
       return static_cast<int>(ExitStatus::usage);
     }

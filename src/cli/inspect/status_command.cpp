@@ -96,7 +96,10 @@ int status_command(std::span<const std::string> words) {
   if (!inspector) {
     return inspector.error();
   }
-  const ServersStatus sight = (*inspector)->servers();
+  ServersStatus sight = (*inspector)->servers();
+  for (const std::string& problem : (*inspector)->check_lost_servers()) {
+    sight.problems.push_back(problem);
+  }
   const int said = print(look.json ? json_answer(sight) + '\n' : text_of(sight));
   return said != 0 ? said
                    : static_cast<int>(sight.has_majority() ? ExitStatus::ok : ExitStatus::not_held);

@@ -17,6 +17,7 @@
 #include "client/admin/first_use_check.hpp"
 #include "client/admin/host_examination.hpp"
 #include "client/admin/lock_scan.hpp"
+#include "client/admin/lost_servers.hpp"
 #include "client/admin/round_limit_check.hpp"
 #include "client/admin/server_sights.hpp"
 #include "client/host/clock_rate.hpp"
@@ -38,7 +39,7 @@ class ServersExamination {
   ServersExamination(const ExamineOptions& options, BlockingQueries& queries, TellDiagnosis tell)
       : options_(options), queries_(queries), tell_(std::move(tell)) {}
 
-  void run() {
+  void run(const GroupMembers& saved) {
     queries_.connect();
     rates_.resize(queries_.size());  // The group may have grown since the list was written.
     WriteProbe write_probe;
@@ -52,6 +53,7 @@ class ServersExamination {
     if (capabilities(0).times_its_calls && sight_.reachable() > 0 && queries_.timeout_cause(0)) {
       queries_.connect();  // The store's own checks may explain why the write has hung.
     }
+    LostServerCheck lost_servers(queries_, saved);
     const auto began = queries_.runtime().now().boot;
     sample_clocks(&ClockRate::add_first);
     tell_servers();
@@ -71,6 +73,7 @@ class ServersExamination {
       sample_clocks(&ClockRate::add_last);
     }
     tell_clocks();
+    std::ranges::for_each(lost_servers.diagnoses(), tell_);
   }
 
  private:
@@ -385,7 +388,7 @@ void examine_servers(Runtime& runtime, const Config& config,
   BlockingQueries queries(
       runtime, config, memory,
       {.answer = options.patience, .connect = 2 * options.patience, .is_strict = true});
-  ServersExamination(options, queries, tell).run();
+  ServersExamination(options, queries, tell).run(memory ? memory->members() : GroupMembers());
 }
 
 }  // namespace dexlock

@@ -9,6 +9,7 @@
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lock_sights.hpp"
+#include "client/admin/lost_servers.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/admin/server_sights.hpp"
 #include "dexlock/inspection.hpp"
@@ -125,6 +126,10 @@ class ClusterInspector final : public JobInspector {
     sight.holds = merged_holds(kept, one.lock);
     sight.servers = std::move(one.servers);
     return sight;
+  }
+
+  std::vector<std::string> check_lost_servers() override {
+    return LostServerCheck(queries_, memory_.members()).problems();
   }
 
   void wait(std::chrono::milliseconds length) override { queries_.pause(length); }

@@ -35,6 +35,10 @@ class JobInspector : public Inspector {
   // Returns what the connections and the latest call of locks() show about the servers.
   [[nodiscard]] virtual StoreFacts store_facts() const = 0;
 
+  // Retires the servers that have returned after a recovery, and returns a line for each. Call it
+  // after a reading, which finds the group.
+  [[nodiscard]] virtual std::vector<std::string> check_lost_servers() = 0;
+
   [[nodiscard]] JobFacts facts_of(const std::string& name) const {
     const auto found = job_facts().find(name);
     return found == job_facts().end() ? JobFacts() : found->second;

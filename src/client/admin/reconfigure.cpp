@@ -18,6 +18,7 @@
 #include "client/admin/admin.hpp"
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_survey.hpp"
+#include "client/admin/lost_servers.hpp"
 #include "client/admin/member_change.hpp"
 #include "client/admin/present_group.hpp"
 #include "client/admin/sealed_cleanup.hpp"
@@ -221,6 +222,12 @@ class MemberChange final : public Reconfiguration {
       }
       return std::unexpected(planned.error());
     }
+    // This finishes a recovery that was interrupted.
+    if (!plan_.changes) {
+      if (const auto stored = publish_lost_servers(runtime_, context_, group_); !stored) {
+        plan_.notes.push_back(stored.error().text);
+      }
+    }
     planned_at_ = runtime_.steady_now();
     for (const ChangeReport& earlier : completed) {
       if (earlier.pause.count() > 0) {
@@ -255,6 +262,9 @@ class MemberChange final : public Reconfiguration {
       target_.pause(plan_.wait);
     }
     TRY(all_is_as_seen());
+    if (options_.from_minority) {
+      note_lost_servers(next);
+    }
     // Those who are left cannot decide; who typed the group's id has.
     TRY_ASSIGN(const auto decided,
                options_.from_minority ? Result<Group>(next)
@@ -279,6 +289,9 @@ class MemberChange final : public Reconfiguration {
     if (auto noted = context_.memory.remember_group(next); !noted) {
       report->troubles.push_back(noted.error().text);
     }
+    if (const auto stored = publish_lost_servers(runtime_, context_, next); !stored) {
+      report->troubles.push_back(stored.error().text);
+    }
     const bool copied_by_another = report->locks == 0 && plan_.locks > 0;
     if (copied_by_another) {
       report->locks = plan_.locks;
@@ -290,6 +303,19 @@ class MemberChange final : public Reconfiguration {
       drop_sealed_records(runtime_, context_.config, next);
     }
     return done;
+  }
+
+  // The group cannot store anything yet, and the command may be interrupted before it can.
+  void note_lost_servers(const Group& next) const {
+    std::set<std::string> lost;
+    for (const auto& addresses : {context_.memory.members().lost(next.id),
+                                  shown_names(before_->config), group_.addresses}) {
+      lost.insert(addresses.begin(), addresses.end());
+    }
+    for (const std::string& address : next.addresses) {
+      lost.erase(address);
+    }
+    context_.memory.members().note_lost(next.id, {lost.begin(), lost.end()});
   }
 
   // Returns true if a server of the new list has moved past `change` since the plan was made.

@@ -120,16 +120,19 @@ Result<void> declare_restored(Runtime& runtime, const ClientContext& context, st
   if (method == Restore::raises_epoch) {
     return raise_restored_epoch(runtime, context, above);
   }
-  if (method == Restore::unsupported) {
+  if (method == Restore::unsupported && above == 0) {
     return fail(Errc::bad_config,
-                "dex-lock restored is only for a PostgreSQL database, an etcd cluster or an S3 "
-                "bucket; for other lock servers, see docs/operations.md");
+                "these lock servers cannot be restored from a backup; recreate the group as "
+                "docs/operations.md describes, then pass --above to raise its tokens");
   }
   // Half of all epochs remain for later changes.
   constexpr std::uint64_t kAboveMax = make_token(Epoch{kEpochMax / 2}, 0).value;
   if (above > kAboveMax) {
     return fail(Errc::bad_argument, "--above must be at most " + std::to_string(kAboveMax) +
                                         "; give the highest token that has been granted");
+  }
+  if (method == Restore::unsupported) {
+    return raise_epoch(runtime, context, Epoch{(above >> kTokenCountBits) + 2});
   }
   // If the backup is older than the table, the group continues under the ID that hosts remember.
   const std::string group = context.memory.group().value_or("");

@@ -23,8 +23,10 @@ GroupDiscovery::GroupDiscovery(ServerList& servers, RequestContext& requests,
       requests_(requests),
       handlers_(std::move(handlers)),
       completion_(servers.runtime(), options.complete_change),
+      former_members_(servers.runtime(), servers.config()),
       search_(
           servers, completion_, options.listed, options.known_epoch,
+          [this](const ServerEntry& entry, const auto& store) { retire_if_former(entry, store); },
           [this](const MemberSearch::Found& found) { on_found(found); },
           [this] { on_search_settled(); }),
       timer_(servers.runtime(), [this] { on_timer(); }) {
@@ -162,6 +164,11 @@ void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting
   server.connection.note_greeting(greeting);
   server.requests.on_greeting();
   server.replacement.reset();
+  for (std::size_t other = 0; other < servers_.size(); ++other) {
+    if (const ConnectionState& state = servers_[other].state; state.connected) {
+      retire_if_former(servers_.config().servers[other], state.greeting->identity);
+    }
+  }
   const bool awaits_voter = has_moved_ && has_reported_ready_ && servers_.voters() == 0;
   take_steps(servers_.assembly_.on_identity(index, identity));
   if (awaits_voter && !servers_.is_moving() && servers_.voters() > 0) {
@@ -178,6 +185,14 @@ void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting
   }
   if (!servers_.is_moving() && (server.state.connected || servers_.has_majority())) {
     server.requests.fail_held_back();
+  }
+}
+
+void GroupDiscovery::retire_if_former(const ServerEntry& entry, const ServerIdentity& store) {
+  for (const GroupServer& witness : servers_) {
+    if (witness.state.greeting && needs_retiring(store, witness.state.greeting->identity)) {
+      former_members_.visit(entry, witness.state.greeting->identity);
+    }
   }
 }
 

@@ -12,6 +12,7 @@
 
 #include "client/config/client_context.hpp"
 #include "client/engine/cluster_options.hpp"
+#include "client/engine/former_members.hpp"
 #include "client/engine/member_search.hpp"
 #include "client/engine/single_address_check.hpp"
 #include "client/engine/subscribers.hpp"
@@ -53,6 +54,7 @@ class GroupDiscovery final : private QueueOwner {
   void replace_dead_connections(SteadyTime since, SteadyTime::duration length);
   void cancel_probes() { search_.stop(); }
   [[nodiscard]] Subscribers<GroupFollower>& followers() { return followers_; }
+  [[nodiscard]] FormerMembers& former_members() { return former_members_; }
 
   // Returns true if on_ready has been called, and the group is still known.
   [[nodiscard]] bool has_reported_group() const { return has_reported_ready_ && servers_.group(); }
@@ -78,6 +80,7 @@ class GroupDiscovery final : private QueueOwner {
 
   void make_servers();
   void on_greeting(std::size_t index, const LinkGreeting& greeting);
+  void retire_if_former(const ServerEntry& entry, const ServerIdentity& store);
   void on_link_failed(std::size_t index, Error why);
   void on_down(std::size_t index, Error why, bool has_timed_out = false);
   [[nodiscard]] bool is_needed(std::size_t index) const;
@@ -101,6 +104,7 @@ class GroupDiscovery final : private QueueOwner {
   RequestContext& requests_;
   Handlers handlers_;
   ChangeCompletion completion_;
+  FormerMembers former_members_;
   MemberSearch search_;
   std::unique_ptr<SingleAddressCheck> address_check_;
   Subscribers<GroupFollower> followers_;

@@ -23,7 +23,7 @@ bool has_address(const std::vector<ServerEntry>& entries, const std::string& add
 
 MemberSearch::MemberSearch(const ServerList& servers, const ChangeCompletion& completion,
                            std::vector<ServerEntry> listed, std::optional<Epoch> known_epoch,
-                           std::function<void(const Found&)> on_found,
+                           OnAnswer on_answer, std::function<void(const Found&)> on_found,
                            std::function<void()> on_settled)
     : servers_(servers),
       completion_(completion),
@@ -34,9 +34,10 @@ MemberSearch::MemberSearch(const ServerList& servers, const ChangeCompletion& co
       probes_(
           servers.runtime(), servers.config(),
           {.on_found =
-               [this, on_found = std::move(on_found)](const ServerEntry& entry,
-                                                      const ServerIdentity& found,
-                                                      SteadyTime::duration took) {
+               [this, on_answer = std::move(on_answer), on_found = std::move(on_found)](
+                   const ServerEntry& entry, const ServerIdentity& found,
+                   SteadyTime::duration took) {
+                 on_answer(entry, found);
                  if (const auto index = servers_.is_moving() ? std::nullopt : place_for(found)) {
                    on_found({*index, entry, found.incarnation, took});
                  }

@@ -25,10 +25,14 @@ class MemberSearch {
     SteadyTime::duration took;  // The handshake took this long.
   };
 
+  // This receives every store that answers, whether or not it is a member.
+  using OnAnswer = std::function<void(const ServerEntry&, const ServerIdentity&)>;
+
   // `listed` is the configured list, and `known_epoch` is the epoch in which this host replaced it.
   MemberSearch(const ServerList& servers, const ChangeCompletion& completion,
                std::vector<ServerEntry> listed, std::optional<Epoch> known_epoch,
-               std::function<void(const Found&)> on_found, std::function<void()> on_settled);
+               OnAnswer on_answer, std::function<void(const Found&)> on_found,
+               std::function<void()> on_settled);
 
   void add_known_addresses(const std::vector<ServerEntry>& entries);
   // Probes the unused addresses while a member is missing, and stops probing otherwise.

@@ -18,9 +18,9 @@ using Addresses = std::vector<std::string>;
 
 constexpr std::size_t kFileBytesMax = std::size_t{16} * 1024;
 
-std::optional<Addresses> read(const StatePath& file) {
+std::optional<Addresses> read(const StatePath& file, std::size_t most = kServersMax) {
   const auto text = file.read_terminated(kFileBytesMax);
-  const auto lines = text ? split_fields(*text, '\n', kServersMax) : std::nullopt;
+  const auto lines = text ? split_fields(*text, '\n', most) : std::nullopt;
   return lines ? std::optional(Addresses(lines->begin(), lines->end())) : std::nullopt;
 }
 
@@ -71,6 +71,19 @@ void GroupMembers::note(const Group& group, bool moved) const {
   if (moved || confirmed || !of(group.id)) {
     write(list_file_.parent() / (group.id + ".servers"),
           moved || confirmed ? group.addresses : listed_);
+  }
+}
+
+Addresses GroupMembers::lost(const std::string& group) const {
+  return read(list_file_.parent() / (group + ".lost"), 16 * kServersMax).value_or(Addresses());
+}
+
+void GroupMembers::note_lost(const std::string& group, const Addresses& addresses) const {
+  const StatePath file = list_file_.parent() / (group + ".lost");
+  if (addresses.empty()) {
+    file.remove();
+  } else {
+    write(file, addresses);
   }
 }
 

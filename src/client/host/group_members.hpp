@@ -36,6 +36,11 @@ class GroupMembers {
   // The same, once.
   [[nodiscard]] std::optional<std::string> news() const;
 
+  [[nodiscard]] const std::vector<std::string>& listed() const { return listed_; }
+  // These keep the addresses that a recovery gives up, until the group has stored them.
+  [[nodiscard]] std::vector<std::string> lost(const std::string& group) const;
+  void note_lost(const std::string& group, const std::vector<std::string>& addresses) const;
+
  private:
   [[nodiscard]] StatePath beside(std::string_view ending) const;
 

@@ -54,10 +54,30 @@ before_recreate_a_group_after_losing_its_data() {
   export DEXLOCK_STATE=$PLACE/host-web3
   configured "${addresses[@]}"
   eventually init-lock
+  stands_for /srv/data "$PLACE/data"
+  dex-lock guard --name deploy --token 268435460 "$PLACE/data" -- true
+  mkdir "$DEXLOCK_CONF/failover"
+  write_script web-service <<END
+case \$1 in
+  start) touch "$PLACE/web-started" ;;
+  status) [ -e "$PLACE/web-started" ] ;;
+esac
+END
+  echo "script = $(command -v web-service)" >"$DEXLOCK_CONF/failover/web.conf"
+  dex-lock failover stop web
   for number in 4 5 6; do
     kill "${PID[new$number]}"
     status_of "new$number" >/dev/null
     rm -r "$PLACE/store-new$number"
     serve "new$number" --listen "${addresses[number - 4]}"
   done
+}
+
+web_stands_by() {
+  dex-lock failover status | grep 'standby, waits' >/dev/null
+}
+
+before_recreate_a_group_after_losing_its_data_6() {
+  beside supervisor dex-lock failover run web
+  eventually web_stands_by && [ ! -e "$PLACE/web-started" ]
 }

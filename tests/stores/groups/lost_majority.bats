@@ -98,3 +98,17 @@ half_done() {
   listed new a b c
   goes_on "$before"
 }
+
+@test "restored --above lets a recreated group pass a guard that has seen higher tokens" {
+  up a b c
+  listed conf a b c
+  eventually init-lock
+  for token in 7 2250700302057477; do
+    dex-lock guard --name job --token "$token" data -- true
+    run -121 dex-lock run job -- dex-lock guard data -- true
+    run -78 dex-lock restored --yes
+    [[ $output == *"cannot be restored from a backup"* ]]
+    dex-lock restored --yes --above "$token"
+    dex-lock run job -- dex-lock guard data -- true
+  done
+}
