@@ -23,7 +23,7 @@
 namespace dexlock {
 namespace {
 
-// After this time, the user's keys or ssh's configuration may have changed.
+// After this time, the user's keys or the server's DNS records may have changed.
 constexpr std::chrono::seconds kSharedLoginAgeMax{3600};
 constexpr std::chrono::seconds kSlowestReaper{10};
 constexpr std::size_t kSharedNameLength = 16;
@@ -82,16 +82,21 @@ std::chrono::seconds SharedLogin::idle_time() { return shared_idle_time; }
 SharedLogin::SharedLogin(std::filesystem::path directory, std::string name)
     : directory_(std::move(directory)), name_(std::move(name)) {}
 
-// A master ends with the service or container that has started it, and inherits its priority.
 // Another program than ssh may not understand the options for sharing.
+bool SharedLogin::is_enabled() {
+  return shared_idle_time.count() != 0 && variable("DEXLOCK_SSH").empty();
+}
+
+// A master ends with the service or container that has started it, and inherits its priority.
 std::optional<SharedLogin> SharedLogin::open(std::filesystem::path directory,
-                                             const std::string& credentials) {
-  if (shared_idle_time.count() == 0 || directory.empty() || !variable("DEXLOCK_SSH").empty()) {
+                                             const std::string& credentials,
+                                             const std::string& destination) {
+  if (directory.empty() || destination.empty()) {
     return std::nullopt;
   }
   const std::string context =
-      fmt::format("{} {} {} {} {}", credentials, variable("PATH"), variable("INVOCATION_ID"),
-                  namespace_name("pid"), ::getpriority(PRIO_PROCESS, 0));
+      fmt::format("{} {} {} {} {} {}", credentials, destination, variable("PATH"),
+                  variable("INVOCATION_ID"), namespace_name("pid"), ::getpriority(PRIO_PROCESS, 0));
   return SharedLogin(std::move(directory), sha256_hex(context).substr(0, kSharedNameLength));
 }
 

@@ -31,9 +31,12 @@ class SharedLogin {
     std::chrono::seconds age{};
   };
 
-  // Returns nothing if this process does not share its logins.
+  // Returns false if this process does not share its logins.
+  [[nodiscard]] static bool is_enabled();
+  // `destination` is an SshDestination's digest. Returns nothing if it or `directory` is empty.
   [[nodiscard]] static std::optional<SharedLogin> open(std::filesystem::path directory,
-                                                       const std::string& credentials);
+                                                       const std::string& credentials,
+                                                       const std::string& destination);
 
   [[nodiscard]] std::optional<Master> find() const;
   // Returns false if a master that this process started would be killed, or would stay a zombie.

@@ -406,6 +406,32 @@ std::vector<std::string> ssh_session_argv(std::vector<std::string> argv,
                                             "ProxyCommand=false", "-o", "SendEnv=*", "-T"});
 }
 
+// Of its own options, ssh passes only -F on to the ssh for a jump host.
+std::vector<std::string> ssh_jump_argv(const std::vector<std::string>& argv, std::string jumps) {
+  std::vector<std::string> jump{argv.front()};
+  for (auto word = argv.begin() + 1; word < argv.end() - kFinalWords; ++word) {
+    if (const auto at = word->find_first_of(kOptionsWithValue); at != std::string::npos) {
+      const char letter = (*word)[at];
+      const std::string value = at + 1 == word->size() ? *++word : word->substr(at + 1);
+      if (letter == 'F') {
+        jump.insert(jump.end(), {"-F", value});
+      }
+    }
+  }
+  if (const auto comma = jumps.rfind(','); comma != std::string::npos) {
+    jump.insert(jump.end(), {"-J", jumps.substr(0, comma)});
+    jumps.erase(0, comma + 1);
+  }
+  if (const auto last = jumps.find_last_of(":]@");
+      last != std::string::npos && jumps[last] == ':') {
+    jump.insert(jump.end(), {"-p", jumps.substr(last + 1)});
+    jumps.erase(last);
+  }
+  std::erase_if(jumps, [](char c) { return c == '[' || c == ']'; });
+  jump.insert(jump.end(), {"--", jumps, argv.back()});
+  return jump;
+}
+
 bool prevents_sharing(const std::vector<std::string>& sshopt) {
   for (std::size_t i = 0; i < sshopt.size(); ++i) {
     const std::string& word = sshopt[i];

@@ -62,7 +62,7 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
                                           std::chrono::seconds connect_timeout,
                                           std::chrono::seconds silence_limit = {});
 
-// These three take the result of ssh_argv(). The options go last, because the last -S counts.
+// These four take the result of ssh_argv(). The options go last, because the last -S counts.
 [[nodiscard]] std::vector<std::string> with_ssh_options(std::vector<std::string> argv,
                                                         const std::vector<std::string>& options);
 // After its login, this command also leaves a master connection that lasts for `idle` without use.
@@ -72,6 +72,9 @@ Result<std::vector<std::string>> ssh_argv(const SshTarget& target,
 // This command only opens a session on that master. It never logs in by itself.
 [[nodiscard]] std::vector<std::string> ssh_session_argv(std::vector<std::string> argv,
                                                         const std::string& socket);
+// This command logs in to the last jump host as ssh would. `jumps` is ProxyJump from `ssh -G`.
+[[nodiscard]] std::vector<std::string> ssh_jump_argv(const std::vector<std::string>& argv,
+                                                     std::string jumps);
 // Returns true if `sshopt` has options of its own for sharing connections, or names a file by a
 // relative path. A master runs in another directory.
 [[nodiscard]] bool prevents_sharing(const std::vector<std::string>& sshopt);

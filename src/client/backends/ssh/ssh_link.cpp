@@ -27,6 +27,7 @@
 #include "client/backends/ssh/keeper/keeper_message.hpp"
 #include "client/backends/ssh/login_race.hpp"
 #include "client/backends/ssh/shell/store_text.hpp"
+#include "client/backends/ssh/ssh_destination.hpp"
 #include "client/backends/ssh/ssh_handshake.hpp"
 #include "client/host/local_paths.hpp"
 #include "net/line_process.hpp"
@@ -46,7 +47,7 @@ constexpr std::size_t kUniqueBytes = 12;
 constexpr std::size_t kWriterBytes = 6;
 
 // What another call may be left with: a server that answers none of so many requests hangs. One
-// that has not greeted for so long will not, and after an hour ssh's configuration, or the store
+// that has not greeted for so long will not, and after an hour the server's address, or the store
 // program, may be another one.
 constexpr std::size_t kExpectedMax = 16;
 constexpr std::chrono::seconds kUngreetedAgeMax{30};
@@ -76,7 +77,7 @@ std::string payload(const SshLinkOptions& options, std::string unique, bool look
                         .looks = looks});
 }
 
-// Equal only for calls that would connect in the same way to the same place.
+// Calls with the same key run the same command. adopt_kept() compares their destinations.
 std::string pool_key(const std::vector<std::string>& argv, const SshLinkOptions& options) {
   return sha256_hex(call_context({"HOME", "PATH", "USER"}, argv) + '\0' +
                     payload(options, {}, false));
@@ -148,15 +149,21 @@ class SshLink final : public ConversationLink {
     }
     context_->usual_limit =
         std::chrono::ceil<std::chrono::seconds>(handlers_.call_delay->limit(kConnectTimeout));
-    if (!take_kept(*command(kConnectTimeout, silence_limit()))) {
-      new_race().start();
+    if (options_.pool == nullptr && !shares_login()) {
+      connect_to({});
+      return;
     }
+    take_kept();
+    query_.emplace(loop_, *argv, [this](const SshDestination& found) { connect_to(found); });
+    query_->start();
   }
 
   void close() override {
     forget();
     greeting_.clear();
     race_.reset();
+    query_.reset();
+    kept_.reset();
   }
 
   bool on_overdue() override {
@@ -167,6 +174,10 @@ class SshLink final : public ConversationLink {
   }
 
   [[nodiscard]] std::string instead_of_greeting() const override {
+    if (query_ && !race_) {
+      return "; ssh is still reading its configuration, so check its Match exec and "
+             "CanonicalizeHostname settings";
+    }
     if (process() == nullptr) {
       return race_ ? explain_login_wait(options_.target) : "";
     }
@@ -177,7 +188,7 @@ class SshLink final : public ConversationLink {
     if (race_) {
       race_->avoid_master();
     }
-    if (auto connection = fit_for_others()) {
+    if (auto connection = kept_ ? std::move(kept_) : fit_for_others()) {
       options_.pool->keep(key_, std::move(*connection));
     }
     close();
@@ -209,19 +220,32 @@ class SshLink final : public ConversationLink {
 
   void make_context(const std::vector<std::string>& argv) {
     const auto paths = local_paths();
-    const auto directory = paths ? paths->state_dir / "ssh" : std::filesystem::path();
+    directory_ = paths ? paths->state_dir / "ssh" : std::filesystem::path();
     const std::string credentials =
         short_digest(call_context({"HOME", "SSH_AUTH_SOCK", "KRB5CCNAME"}, argv));
-    const bool shares = options_.may_share_login && !prevents_sharing(options_.ssh_options);
     context_.emplace(LoginContext{
         .loop = loop_,
-        .ledger = {paths ? directory / ledger_name(options_.target) : directory,
+        .ledger = {paths ? directory_ / ledger_name(options_.target) : directory_,
                    key_files(options_.ssh_options)},
         .credentials = credentials,
-        .shared = shares ? SharedLogin::open(directory, credentials) : std::nullopt,
         .command = [this](auto limit) { return *command(limit, std::max(silence_limit(), limit)); },
         .payload = [this] { return payload(options_, random_hex(kUniqueBytes), options_.looks); },
         .urgency = [this] { return urgency(); }});
+  }
+
+  [[nodiscard]] bool shares_login() const {
+    return options_.may_share_login && SharedLogin::is_enabled() &&
+           !prevents_sharing(options_.ssh_options);
+  }
+
+  void connect_to(const SshDestination& destination) {
+    context_->destination = destination;
+    context_->shared =
+        shares_login() ? SharedLogin::open(directory_, context_->credentials, destination.digest)
+                       : std::nullopt;
+    if (!adopt_kept()) {
+      new_race().start();
+    }
   }
 
   LoginRace& new_race() {
@@ -239,14 +263,26 @@ class SshLink final : public ConversationLink {
 
   [[nodiscard]] LineProcess* process() const { return race_ ? race_->leader().process() : nullptr; }
 
-  bool take_kept(const std::vector<std::string>& argv) {
-    if (options_.pool == nullptr) {
+  // This cannot wait for the destination, because is_from_pool() is read right after open().
+  void take_kept() {
+    if (options_.pool != nullptr) {
+      key_ = pool_key(*command(kConnectTimeout, silence_limit()), options_);
+      if (auto kept = options_.pool->take(key_)) {
+        kept_.emplace(std::move(*kept));
+        is_from_pool_ = true;
+      }
+    }
+  }
+
+  // A connection to another destination is closed.
+  bool adopt_kept() {
+    auto kept = std::move(kept_);
+    kept_.reset();
+    const std::string& destination = context_->destination.digest;
+    if (!kept || destination.empty() || !kept->rest.starts_with(destination)) {
       return false;
     }
-    key_ = pool_key(argv, options_);
-    auto kept = options_.pool->take(key_);
-    is_from_pool_ = kept.has_value();
-    const auto before = kept ? parse_unfinished(kept->rest) : std::nullopt;
+    const auto before = parse_unfinished(kept->rest.substr(destination.size()));
     if (!before || !new_race().adopt(*kept)) {
       return false;
     }
@@ -262,8 +298,8 @@ class SshLink final : public ConversationLink {
     if (options_.looks && (!conversation_ || !has_store_)) {
       return std::nullopt;  // others want one to be made
     }
-    if (options_.pool == nullptr || process() == nullptr || !unfinished ||
-        unfinished->expected.size() > kExpectedMax) {
+    if (options_.pool == nullptr || process() == nullptr || context_->destination.digest.empty() ||
+        !unfinished || unfinished->expected.size() > kExpectedMax) {
       return std::nullopt;
     }
     SshLogin& login = race_->leader();
@@ -275,7 +311,7 @@ class SshLink final : public ConversationLink {
     }
     auto connection = login.detach();
     if (connection) {
-      connection->rest = unfinished_text(*unfinished);
+      connection->rest = context_->destination.digest + unfinished_text(*unfinished);
       connection->greeting = conversation_ ? greeting_ : std::string(kNotGreeted);
     }
     return connection;
@@ -400,6 +436,9 @@ class SshLink final : public ConversationLink {
   Unfinished before_;
   std::optional<GreetingFinder> finder_;
   std::optional<LoginContext> context_;
+  std::filesystem::path directory_;     // This has the ledger and the sockets of shared logins.
+  std::optional<KeptConnection> kept_;  // This stays unused until the destination is known.
+  std::optional<SshDestinationQuery> query_;
   std::optional<LoginRace> race_;
 };
 

@@ -60,32 +60,24 @@ void SshLogin::take_step() {
     ask_budget();
   } else if (const auto master = context_.shared->find()) {
     join(*master);
-  } else if (settings_) {
-    ask_budget();
   } else {
-    read_settings();
+    consider_master();
+    ask_budget();
   }
 }
 
 // The user's own master comes first, because it may be the only way to log in without a prompt.
-void SshLogin::read_settings() {
-  settings_.emplace();
-  const auto on_settings = [this](const SshSettings& settings) {
-    settings_ = settings;
-    // Behind proxies, one host name can mean different servers.
-    if (!settings.value("hostname").empty() && !settings.has_proxy()) {
-      context_.ledger.resolve(settings.value("hostname"), settings.value("port"));
-    }
-    may_start_master_ = !settings.value("hostname").empty() && !settings.depends_on_caller() &&
-                        ::access(settings.value("controlpath").c_str(), F_OK) != 0;
-    take_step();
-  };
-  if (context_.shared->may_start()) {
-    query_ = SshSettings::query(context_.loop, context_.command(context_.usual_limit), on_settings);
+void SshLogin::consider_master() {
+  if (std::exchange(has_considered_master_, true) || !context_.shared->may_start()) {
+    return;
   }
-  if (!query_) {
-    ask_budget();
+  const SshSettings& settings = context_.destination.settings;
+  // Behind proxies, one host name can mean different servers.
+  if (!settings.has_proxy()) {
+    context_.ledger.resolve(settings.value("hostname"), settings.value("port"));
   }
+  may_start_master_ =
+      !settings.depends_on_caller() && ::access(settings.value("controlpath").c_str(), F_OK) != 0;
 }
 
 void SshLogin::ask_budget() {
@@ -129,7 +121,8 @@ void SshLogin::log_in(const LoginDecision& decision) {
     return;
   }
   // A master discards the errors of its proxy, which the user needs after a failure.
-  const bool shares = may_start_master_ && !(decision.is_in_doubt && settings_->has_proxy());
+  const bool shares =
+      may_start_master_ && !(decision.is_in_doubt && context_.destination.settings.has_proxy());
   socket_ = shares ? context_.shared->prepare().value_or("") : "";
   role_ = socket_.empty() ? Role::separate : Role::master;
   began_ = boot_time();

@@ -17,7 +17,7 @@
 #include "client/backends/connection_pool.hpp"
 #include "client/backends/ssh/login_ledger.hpp"
 #include "client/backends/ssh/shared_login.hpp"
-#include "client/backends/ssh/ssh_settings.hpp"
+#include "client/backends/ssh/ssh_destination.hpp"
 #include "net/line_process.hpp"
 #include "os/alive.hpp"
 
@@ -28,7 +28,8 @@ struct LoginContext {
   boost::asio::io_context& loop;
   LoginLedger ledger;
   std::string credentials;
-  std::optional<SharedLogin> shared;
+  std::optional<SharedLogin> shared{};
+  SshDestination destination{};  // This is empty unless a connection may be reused.
   // Returns ssh's arguments for a login that waits this long for the server.
   std::function<std::vector<std::string>(std::chrono::seconds)> command;
   std::function<std::string()> payload;  // Returns the first input of the remote command.
@@ -84,7 +85,7 @@ class SshLogin {
   enum class Role { separate, master, session };
 
   void take_step();
-  void read_settings();
+  void consider_master();
   void ask_budget();
   void join(const SharedLogin::Master& master);
   void log_in(const LoginDecision& decision);
@@ -100,10 +101,9 @@ class SshLogin {
   std::vector<std::string> options_;
   Role role_ = Role::separate;
   int sharing_tries_left_ = 0;
-  std::optional<SshSettings> settings_;  // These are read before a master is started.
+  bool has_considered_master_ = false;
   bool may_start_master_ = false;
   std::string socket_;
-  std::unique_ptr<LineProcess> query_;
   std::unique_ptr<LineProcess> process_;
   UniqueFd report_;
   bool is_logging_in_ = false;

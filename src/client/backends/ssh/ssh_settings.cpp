@@ -32,6 +32,14 @@ std::string SshSettings::value(const std::string& name) const {
   return found == values_.end() || found->first != name ? "" : found->second;
 }
 
+std::string SshSettings::text() const {
+  std::string lines;
+  for (const auto& [name, setting] : values_) {
+    lines.append(name).append(" ").append(setting).append("\n");
+  }
+  return lines;
+}
+
 bool SshSettings::has_proxy() const {
   return values_.contains("proxyjump") || values_.contains("proxycommand");
 }

@@ -26,6 +26,8 @@ class SshSettings {
 
   // Returns the first value of a setting, or an empty string.
   [[nodiscard]] std::string value(const std::string& name) const;
+  // Returns all settings, one on each line.
+  [[nodiscard]] std::string text() const;
   [[nodiscard]] bool has_proxy() const;
   // Returns true if a setting depends on the working directory or on a variable.
   [[nodiscard]] bool depends_on_caller() const;
