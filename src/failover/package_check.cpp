@@ -9,6 +9,7 @@
 #include <set>
 
 #include "failover/agent_metadata.hpp"
+#include "failover/command_check.hpp"
 #include "failover/package_places.hpp"
 #include "failover/program_output.hpp"
 #include "failover/rules/is_host.hpp"
@@ -141,6 +142,11 @@ void check_others(const PackageSettings& settings, const PackageView& view, cons
     if (other.name != host && other.alive && other.report.digest != digest_of(settings)) {
       findings.problems.push_back("its settings or scripts differ from those on " + other.name);
     }
+    // Even this host's supervisor may have another user and PATH than this command.
+    if (other.alive && !other.report.error.empty()) {
+      findings.notes.push_back("the supervisor on " + other.name +
+                               " reports: " + other.report.error);
+    }
   }
   for (const std::string& preferred : settings.prefer) {
     const auto is_it = [&](const HostView& other) { return is_host(preferred, other.name); };
@@ -205,6 +211,10 @@ PackageFindings check_package(const PackageSettings& settings, const PackageView
       case ResourceKind::unit:
         break;  // The units were reviewed when the settings were loaded.
     }
+  }
+  findings.warnings = command_warnings(settings);
+  for (std::string& note : partly_checked_commands(settings)) {
+    findings.notes.push_back(std::move(note));
   }
   for (std::string& problem : unmet_dependencies(settings, views)) {
     findings.problems.push_back(std::move(problem));

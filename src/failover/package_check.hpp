@@ -13,8 +13,9 @@
 namespace dexlock {
 
 struct PackageFindings {
-  std::vector<std::string> problems;  // it would not do what is meant
-  std::vector<std::string> notes;     // worth knowing
+  std::vector<std::string> problems;    // it would not do what is meant
+  std::vector<std::string> notes;       // worth knowing
+  std::vector<std::string> warnings{};  // These are doubts, which do not prevent a start.
 };
 
 // Explains why the package's 'together', 'apart' and 'after' settings can never be met. `views` is

@@ -18,6 +18,7 @@
 #include "failover/agent_metadata.hpp"
 #include "failover/children.hpp"
 #include "failover/cluster_watch.hpp"
+#include "failover/command_check.hpp"
 #include "failover/event_log.hpp"
 #include "failover/guard_trace.hpp"
 #include "failover/package_driver.hpp"
@@ -113,6 +114,7 @@ class Supervisor {
       go_on_with_load();
       review_units_again();
       check_standby();
+      commands_.advance(options_.settings);
       order_shutdown();
       place();
       report();
@@ -193,6 +195,9 @@ class Supervisor {
       own.error = standby_.obstacle();
     } else if (own.error.empty()) {
       own.error = missing_promotion(options_.settings);
+    }
+    for (const std::string& warning : commands_.warnings()) {
+      own.error += (own.error.empty() ? "" : "; ") + warning;
     }
     if (const auto report = outlook_.report(options_.settings.name, std::move(own))) {
       watch_->report(*report);
@@ -283,6 +288,7 @@ class Supervisor {
     options_.settings = *settings;
     options_.settings.units = units;
     standby_.reset();
+    commands_.reset();
     watch_->regard(others_in(options_.settings));
     package_.new_settings();
     if (has_new_lease) {
@@ -386,6 +392,7 @@ class Supervisor {
   std::optional<UnitSurvey> survey_;
   nanoseconds survey_at_ = boot_time() + survey_pause();
   StandbyCheck standby_{children_};
+  CommandCheck commands_{children_};
   ShutdownOrder order_{options_.settings.name, children_};
   std::int64_t state_since_ = std::time(nullptr);
   pid_t checked_guard_ = 0;

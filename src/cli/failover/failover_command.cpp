@@ -384,8 +384,13 @@ int check_packages(const FailoverOptions& options) {
       complain("package " + name + ": " + problem);
       status = static_cast<int>(ExitStatus::configuration);
     }
+    for (const std::string& warning : findings.warnings) {
+      complain(fmt::format("package {}: warning: {}", name, warning));
+    }
     if (findings.problems.empty()) {
-      std::string text = fmt::format("package {}: fine\n", name);
+      std::string text =
+          fmt::format("package {}: {}\n", name,
+                      findings.warnings.empty() ? "fine" : "usable, but has warnings");
       for (const std::string& note : findings.notes) {
         text += "  " + shown_text(note) + '\n';
       }
