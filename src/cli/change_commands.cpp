@@ -355,7 +355,7 @@ int handover_command(std::span<const std::string> words) {
 
 namespace {
 
-int migrate_each(const std::vector<std::string>& names, MigrationOptions& options,
+int migrate_each(const std::vector<std::string>& names, bool are_typed, MigrationOptions& options,
                  const Telling& telling) {
   int worst = static_cast<int>(ExitStatus::ok);
   ProgressLine progress;
@@ -364,12 +364,21 @@ int migrate_each(const std::vector<std::string>& names, MigrationOptions& option
   };
   Remarks remarks;
   migrate_locks(
-      options, names, remarks, [&](const std::string& name, const Result<ChangeOutcome>& outcome) {
-        if (!outcome || !outcome->done || telling.verbose || telling.json) {
+      options, names, remarks, [&](const std::string& name, Result<ChangeOutcome> outcome) {
+        const std::string doubt =
+            outcome && outcome->done ? std::exchange(outcome->reason, {}) : "";
+        const bool warns = are_typed && !doubt.empty();
+        if (!outcome || !outcome->done || warns || telling.verbose || telling.json) {
           progress.clear();
         }
         worst = std::max(worst, told(name, outcome, std::exchange(remarks, {}),
                                      name + " was not moved: ", name + " has moved; ", telling));
+        if (warns) {
+          complain(
+              fmt::format("warning: lock {} {}; check its name, because a lock that has not moved "
+                          "can have a holder in each group",
+                          name, doubt));
+        }
       });
   return worst;
 }
@@ -451,7 +460,7 @@ struct Moving {
                       "your clients to the new configuration",
                       names.size()));
     }
-    const int status = migrate_each(names, options, telling);
+    const int status = migrate_each(names, !all, options, telling);
     if (!all && status == static_cast<int>(ExitStatus::ok)) {
       complain(std::string("clients can still create other locks on the old lock servers; ") +
                (can_migrate_all(options) ? "to prevent that, run migrate with --all"

@@ -41,6 +41,18 @@ token_of_run() {
   [ "$(with_new token_of_run)" = 4 ]
 }
 
+@test "a name that was never used moves with a warning, unless --all has found it" {
+  dex-lock run deploy -- true
+  for _ in first again; do
+    run -0 --separate-stderr dex-lock migrate --json --to new delpoy deploy
+    [[ $stderr == *"warning: lock delpoy has never been used on the old lock servers"*"check its name"* ]]
+    [[ $stderr != *"lock deploy"* && $output != *"never been used"* ]]
+  done
+  run -124 dex-lock run --try delpoy -- true
+  run -0 dex-lock migrate --to new --all
+  [[ $output != *"never been used"* ]]
+}
+
 @test "a reservation cannot be ended while the lock is moving, and can be afterward" {
   dex-lock reserve job --as deploy
   DEXLOCK_AS=deploy get-lock --owner me job 60

@@ -107,6 +107,8 @@ Result<ChangeOutcome> LockMove::move() {
   return ChangeOutcome{.done = true, .holders = shown_holders(target_)};
 }
 
+bool LockMove::was_used() const { return has_own_state(source_); }
+
 Result<void> LockMove::check() {
   TRY(read_both());
   return source_.gate.state == GateState::moved ? Result<void>() : check_destination();

@@ -45,6 +45,8 @@ class LockMove {
   [[nodiscard]] Result<ChangeOutcome> move();
   // Returns true if the lock had once moved away from the new servers.
   [[nodiscard]] bool is_returning() const { return is_returning_; }
+  // Returns true if move() found any state on the old servers.
+  [[nodiscard]] bool was_used() const;
 
   // The remaining methods serve a move of all locks.
 

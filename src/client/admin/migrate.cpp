@@ -292,6 +292,9 @@ Result<ChangeOutcome> move_with_settings(MigrationRun& run, const std::string& n
   LockMove lock(run, name);
   TRY_ASSIGN(auto outcome, lock.move());
   is_returning = lock.is_returning();
+  if (outcome.done && !lock.was_used()) {
+    outcome.reason = "has never been used on the old lock servers, or was pruned";
+  }
   if (!outcome.done || !has_settings) {
     return outcome;
   }
