@@ -45,20 +45,20 @@ both_are_refused() {
 }
 
 @test "no connection through a ProxyCommand is reused" {
-  configure "ProxyCommand xargs -a $PWD/port busybox nc 127.0.0.1"
-  port 1 >port
+  configure "ProxyCommand xargs -a $PWD/chosen busybox nc 127.0.0.1"
+  port 1 >chosen
   leave_connections
-  port 2 >port
+  port 2 >chosen
   both_are_refused
 }
 
 @test "no connection through a wrapper in DEXLOCK_SSH is reused" {
   configure
-  echo "exec ssh -p \$(cat $PWD/port) \"\$@\"" >wrapper
+  echo "exec ssh -p \$(cat $PWD/chosen) \"\$@\"" >wrapper
   export DEXLOCK_SSH="sh $PWD/wrapper"
-  port 1 >port
+  port 1 >chosen
   leave_connections
-  port 2 >port
+  port 2 >chosen
   both_are_refused
 }
 
