@@ -9,6 +9,7 @@ const {isMainThread} = require("node:worker_threads");
 const {requireSameClock, uptime} = require("./clock.cjs");
 const {DexLockError, checked} = require("./errors.cjs");
 const {PROTOCOL, cannotRun, chooseProgram} = require("./program.cjs");
+const {StartVariables} = require("./variables.cjs");
 
 /** @typedef {{event: string} & Record<string, any>} AgentEvent */
 /** @typedef {(event: AgentEvent) => void} OnEvent */
@@ -39,6 +40,7 @@ class Agent {
   ended = false;
   eventsReceived = 0;
   process;
+  variables = new StartVariables();
   /** @type {Socket | null | undefined} */
   #input;
   /** @type {Socket | null | undefined} */
@@ -96,7 +98,7 @@ class Agent {
    */
   ask(request, told) {
     const id = this.#lines + 1;
-    const line = `${JSON.stringify({id, ...request})}\n`;
+    const line = `${JSON.stringify({id, ...request, warn_local: true})}\n`;
     if (Buffer.byteLength(line) > LINE_MAX) {
       throw new DexLockError(
         `the request is too long for dex-lock agent: ${Buffer.byteLength(line)} bytes`, "bad_argument");
@@ -254,6 +256,8 @@ class Agent {
       this.#pid = event.pid ?? this.process.pid;
       if (event.protocol !== PROTOCOL) {
         this.#kill(`dex-lock agent uses protocol ${event.protocol}, not ${PROTOCOL}; upgrade dex-lock or this package`);
+      } else {
+        this.variables.watch(event.variables ?? []);
       }
     } else if (event.event === "renewed") {
       for (const [lock, deadline] of event.deadlines) {
@@ -305,6 +309,8 @@ let current;
 function agent() {
   if (current === undefined || current.ended) {
     current = new Agent();
+  } else {
+    current.variables.warnOfChanges();
   }
   return current;
 }

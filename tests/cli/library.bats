@@ -25,9 +25,9 @@ teardown() {
 
 @test "pkg-config: a program is compiled with what it prints, and finds the lock held" {
   compiled "$INSTALLED" -o bin/job
-  run -0 job
+  DEXLOCK_LOCAL=1 run -0 job
   [ "$output" = "making the report, token 1" ]
-  run -0 dex-lock run nightly-report -- job
+  DEXLOCK_LOCAL=1 run -0 dex-lock run nightly-report -- job
   [[ $output == "not now: "* ]]
 }
 
@@ -68,11 +68,12 @@ teardown() {
 
 @test "the library goes into a shared object" {
   compiled "$INSTALLED" -shared -fPIC -o job.so
-  run -0 python3 -c 'import ctypes; ctypes.CDLL("./job.so").main()'
+  DEXLOCK_LOCAL=1 run -0 python3 -c 'import ctypes; ctypes.CDLL("./job.so").main()'
   [ "$output" = "making the report, token 1" ]
 }
 
 @test "the worker, the semaphore and the coroutines do what they say" {
+  export DEXLOCK_LOCAL=1
   run -0 "$BUILT/worker"
   [ "${lines[2]}" = "step 3 with token 1" ]
   run -0 "$BUILT/semaphore"

@@ -5,19 +5,20 @@ load ../lib/place.bash
 
 WARNING="warning: the locks are stored in /var/tmp, of which this service has a private copy"
 
-# `machine` is a container with its own /var/lib and /var/tmp, which last for the whole test. `unit SETTINGS` runs a
-# command in a sandbox inside it.
+# `machine` is a container with its own /var/lib, /var/tmp and /dev/shm, which last for the whole test.
+# `unit SETTINGS` runs a command in a sandbox inside it.
 setup() {
   place_setup
   needs_linux "mount namespaces"
   unshare --pid --fork --mount-proc true 2>/dev/null || skip "needs root"
   [[ $PLACE:$DEXLOCK_BIN != *:/var/* && $PLACE != /var/* ]] || skip "the test hides /var"
   unset DEXLOCK_STATE INVOCATION_ID
-  mkdir lib tmp
+  mkdir lib tmp shm
   write_script machine <<'END'
 exec unshare --pid --fork --kill-child --mount-proc sh -ec '
   mount --bind "$PLACE/lib" /var/lib
   mount --bind "$PLACE/tmp" /var/tmp
+  mount --bind "$PLACE/shm" /dev/shm
   "$@"; exit' sh "$@"
 END
   write_script unit <<'END'
@@ -79,6 +80,16 @@ with dexlock.Lock("job"):
   machine dex-lock run job -- true
   run -0 machine unit private dex-lock run job -- true
   [ -z "$output" ]
+}
+
+@test "two hardened units with separate locks warn, although no job has run outside them" {
+  run -0 machine unit strict dex-lock run job -- true
+  [ -z "$output" ]
+  run -0 machine unit private dex-lock run job -- true
+  [[ $output == *"warning: this user's other jobs store their locks in /var/tmp"* ]]
+  rm shm/* # This is what a reboot does.
+  run -0 machine unit strict dex-lock run job -- true
+  [[ $output == *"this user also has locks in /var/lib/dex-lock/"*"set DEXLOCK_STATE"* ]]
 }
 
 @test "DEXLOCK_LOCAL, shared locks and a container cause no warning" {

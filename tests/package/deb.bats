@@ -91,10 +91,10 @@ need_copy() {
   [ "$output" = /usr/share/man/man1/dex-lock-run.1.gz ]
   on_copy sh -ec 'cd /srv && g++ -std=c++23 -O0 -o job \
     /usr/share/doc/libdexlock-dev/examples/cron_job.cpp $(pkg-config --cflags --libs dexlock)'
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state2 /srv/job
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state2 DEXLOCK_LOCAL=1 /srv/job
   [ "$output" = "making the report, token 1" ]
   on_copy sh -ec 'cmake -S /usr/share/doc/libdexlock-dev/examples -B /srv/built -G Ninja && cmake --build /srv/built'
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state2 /srv/built/cron_job
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state2 DEXLOCK_LOCAL=1 /srv/built/cron_job
   [ "$output" = "making the report, token 2" ]
 }
 
@@ -137,7 +137,7 @@ need_copy() {
   need_copy
   cp "$DEBS"/python3-dexlock_*.deb "$COPIES/changed/srv"
   on_copy sh -ec 'dpkg --install /srv/*.deb >/dev/null'
-  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state \
+  run -0 on_copy env -i PATH=/usr/bin:/bin HOME=/srv DEXLOCK_STATE=/srv/state DEXLOCK_LOCAL=1 \
     python3 /usr/share/doc/python3-dexlock/examples/worker.py
   [ "${lines[2]}" = "row 3 with token 1" ]
 }

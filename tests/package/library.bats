@@ -37,8 +37,13 @@ teardown() {
   examples_built "$INSTALLED" built
   export LD_LIBRARY_PATH
   LD_LIBRARY_PATH=$(dirname "$(find "$INSTALLED" -name libdexlock.so)")
-  run -0 ./job
+  DEXLOCK_LOCAL=1 run -0 ./job
   [ "$output" = "making the report, token 1" ]
+  mkdir "$INSTALLED/conf"
+  echo "dir:$PLACE/listed" >"$INSTALLED/conf/lock_servers"
+  run -0 ./job
+  rm -r "$INSTALLED/conf"
+  [[ $output == *"ignores $INSTALLED/conf/lock_servers"* ]]
   finds_plugins "$INSTALLED" ./job built/cron_job
 }
 
@@ -77,7 +82,7 @@ configure_project_with_git_copy() {
 @test "a project that has it from git links and runs" {
   configure_project_with_git_copy
   cmake --build built --parallel 2 --target cron_job
-  run -0 built/cron_job
+  DEXLOCK_LOCAL=1 run -0 built/cron_job
   [ "$output" = "making the report, token 1" ]
   unanswered tls
   run -1 built/cron_job

@@ -136,7 +136,7 @@ has_notices() { # FILE
     ln -s /usr/bin/dex-lock /srv/bin'
   run -0 on_copy env -i PATH=/srv/bin dex-lock run x /usr/bin/printenv DEXLOCK_TOKEN
   local token=$output
-  run -0 on_copy env -i PATH=/srv/bin /usr/bin/python3 -c 'import dexlock
+  run -0 on_copy env -i PATH=/srv/bin DEXLOCK_LOCAL=1 /usr/bin/python3 -c 'import dexlock
 with dexlock.Lock("x") as lock: print(lock.token)'
   [ "$output" -gt "$token" ]
   on_copy dpkg --purge --no-triggers dex-lock-static python3-dexlock

@@ -34,6 +34,7 @@ from ._handlers import is_from_handler
 from ._program import PROTOCOL, cannot_run, choose_program
 from ._request_pipe import RequestPipe
 from ._threads import call_shielded
+from ._variables import StartVariables
 
 Event = Dict[str, Any]
 OnEvent = Callable[[Event], None]
@@ -52,7 +53,7 @@ def encode_keys(keys: Dict[str, Any]) -> bytes:
 
 
 def _request_line(number: int, do: str, keys: bytes) -> bytes:
-    return b'{"id":%d,"do":"%b"%b}\n' % (number, do.encode(), keys)
+    return b'{"id":%d,"do":"%b"%b,"warn_local":true}\n' % (number, do.encode(), keys)
 
 
 def _start_process() -> Tuple[subprocess.Popen[bytes], int, int]:
@@ -92,6 +93,7 @@ class Agent:
         self._pinged_at = -1  # This many events had been received before the last ping.
         self._look_at = math.inf  # No lease expires before this time. Only the thread that reads events sets it.
         self._why_ended = "see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH"
+        self.variables = StartVariables()
         self._process, requests, events = _start_process()
         self._output = open_event_pipe(events)
         self._input = RequestPipe(requests)
@@ -240,6 +242,8 @@ class Agent:
         if kind == "hello" and event["protocol"] != PROTOCOL:
             self._why_ended = "it uses protocol %s, but this package needs %s" % (event["protocol"], PROTOCOL)
             self._process.kill()
+        elif kind == "hello":
+            self.variables.watch(event.get("variables", ()))
         elif kind == "renewed":
             for lock, deadline in event["deadlines"]:
                 if lock in self.deadlines:
@@ -336,6 +340,7 @@ def agent() -> Agent:
     """Returns the agent of this process. It is started if there is none."""
     running = _agent
     if running is not None and not running.ended and running.program == os.getpid():
+        running.variables.warn_of_changes()
         return running
     return call_shielded(_start_agent)
 

@@ -29,6 +29,12 @@ using std::chrono::nanoseconds;
 // If no lock could be given back for so long, the servers do not answer: the leases run out.
 constexpr milliseconds kAgentEndLimit{5'000};
 
+// This file is linked into the dex-lock program, and never into an application.
+[[maybe_unused]] const bool kIsCommandProgram = []() noexcept {
+  set_library_user(LibraryUser::command);
+  return true;
+}();
+
 // A terminal or a service manager sends them to all processes of a program, which may need its
 // locks to end well. Who types the requests by hand wants to end this.
 void leave_signals_to_program() {
@@ -63,7 +69,7 @@ class AgentLoop {
       : program_(open_exit_fd(program)),
         children_(program),
         locks_(inbox_, output_, "agent of pid " + std::to_string(program), children_) {
-    output_.put(hello_event(DEXLOCK_VERSION));
+    output_.put(hello_event(DEXLOCK_VERSION, variables_of_servers()));
   }
 
   // Until the program wants no more.
@@ -174,6 +180,9 @@ class AgentLoop {
     }
     auto request = parse_agent_request(*line);
     if (request) {
+      if (request->warns_if_local) {
+        set_library_user(LibraryUser::agent_of_application);
+      }
       locks_.obey(std::move(*request));
     } else {
       output_.put(bad_line_event(request.error().id, number, request.error().why));

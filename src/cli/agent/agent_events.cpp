@@ -75,13 +75,16 @@ TimeLeft left_of(const Lease& lease) {
           .deadline = std::chrono::floor<milliseconds>(now + sure)};
 }
 
-std::string hello_event(const std::string& version) {
-  return JsonObject()
-      .add("event", "hello")
+std::string hello_event(const std::string& version, const std::vector<std::string>& variables) {
+  JsonObject hello;
+  hello.add("event", "hello")
       .add("protocol", kProtocol)
       .add("version", version)
-      .add("pid", ::getpid())
-      .text();
+      .add("pid", ::getpid());
+  if (!variables.empty()) {
+    hello.add_json("variables", json_strings(variables));
+  }
+  return hello.text();
 }
 
 std::string plain_event(const std::string& event, AgentId id) {

@@ -26,7 +26,8 @@ struct TimeLeft {
 };
 [[nodiscard]] TimeLeft left_of(const Lease& lease);
 
-[[nodiscard]] std::string hello_event(const std::string& version);
+[[nodiscard]] std::string hello_event(const std::string& version,
+                                      const std::vector<std::string>& variables);
 // One that says no more than that it is done.
 [[nodiscard]] std::string plain_event(const std::string& event, AgentId id);
 [[nodiscard]] std::string released_event(AgentId id, const std::string& warning);

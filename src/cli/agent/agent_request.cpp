@@ -301,6 +301,7 @@ std::expected<AgentRequest, BadAgentRequest> parse_agent_request(std::string_vie
     return bad(id, "unknown request \"" + word + '"');
   }
   AgentRequest request{.id = id, .what = reader->second(keys)};
+  request.warns_if_local = keys.flag("warn_local");
   if (!keys.wrong().empty()) {
     return bad(id, keys.wrong());
   }

@@ -90,6 +90,7 @@ struct AgentRequest {
                ExitingRequest, ReserveLockRequest, UnreserveRequest, ListReservationsRequest,
                LastJobRequest>
       what;
+  bool warns_if_local = false;
 };
 
 struct BadAgentRequest {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.hpp"
+#include "client/api/library_warnings.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/config/client_context.hpp"
 #include "client/engine/quorum_status.hpp"
@@ -125,6 +126,7 @@ Result<std::unique_ptr<Lease>> Election::campaign(LeaseOptions options, std::str
 Result<std::unique_ptr<Election>> Election::observe(std::string name, OnChange on_change) {
   TRY_ASSIGN(const auto parsed, LockName::parse(name));
   TRY_ASSIGN(auto context, ClientContext::load_for(parsed.text()));
+  warn_application(context);
   return std::make_unique<Observation>(context, parsed.text(), std::move(on_change));
 }
 

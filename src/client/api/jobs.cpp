@@ -11,6 +11,7 @@
 #include "base/try.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
+#include "client/api/library_warnings.hpp"
 #include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/api/shared_source.hpp"
@@ -80,6 +81,7 @@ std::optional<Result<Record>> read_over(const std::shared_ptr<SharedEngine>& sha
 // Uses the connections of the process if it has any.
 Result<Record> read_record(const std::string& name, milliseconds limit) {
   TRY_ASSIGN(auto context, context_for_lock(name));
+  warn_application(context);
   if (const auto shared = SharedEngine::of(context, false); shared && !shared->in_callback()) {
     if (auto record = read_over(shared, name, limit)) {
       return std::move(*record);

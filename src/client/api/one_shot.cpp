@@ -8,6 +8,7 @@
 #include "base/try.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/interruptible_get_lock.hpp"
+#include "client/api/library_warnings.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/config.hpp"
 #include "client/config/data_loss_advice.hpp"
@@ -81,6 +82,9 @@ Result<GetOutcome> run_get_lock(const Interruption& interruption, const OneShotO
   const bool is_watched = interruption.start_watching && !may_have_work(call.lock.state);
   if (is_watched) {
     interruption.start_watching();
+  }
+  if (!is_monitor) {  // A monitor calls the commands for back-to-work.
+    warn_application(call.context);
   }
   CallEngine own = engine_for(call, options.keeper, remarks);
   auto outcome = own.run<GetOutcome>([&](Engine& engine, auto done) {

@@ -89,6 +89,16 @@ std::function<bool()> watch_configuration() {
   };
 }
 
+std::vector<std::string> variables_of_servers() {
+  const auto context = ClientContext::load();
+  if (!context) {
+    return {};
+  }
+  auto [names, login] = store_variables(context->present_config());
+  names.insert(names.end(), login.begin(), login.end());
+  return names;
+}
+
 bool wait_for_releases(std::chrono::milliseconds limit) {
   return wait_for_pending_releases(limit) != PendingReleases::State::awaited;
 }

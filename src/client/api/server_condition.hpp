@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "dexlock/inspection.hpp"
 #include "dexlock/lease.hpp"
@@ -38,6 +39,12 @@ namespace dexlock {
 
 // Returns a function that reports whether another valid configuration has replaced the current one.
 [[nodiscard]] std::function<bool()> watch_configuration();
+// Returns the variables that affect how the configured kinds of servers are reached.
+[[nodiscard]] std::vector<std::string> variables_of_servers();
+
+// Selects the warnings of library_warnings.hpp. The default is `application`.
+enum class LibraryUser { application, agent_of_application, command };
+void set_library_user(LibraryUser user) noexcept;
 
 // Waits until the releases in the background are confirmed, or have had as long as a release may
 // take. Returns false after `limit`.

@@ -2,7 +2,9 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <cstdlib>
 #include <future>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -51,9 +53,41 @@ struct SharedEngines {
 
 }  // namespace
 
+// An engine keeps its connections if one of these variables changes. Starting another engine
+// instead would move the locks of programs that are already deployed.
+class DestinationVariables {
+ public:
+  explicit DestinationVariables(const Config& config) {
+    for (const std::string& name : store_variables(config).destination) {
+      at_start_.emplace_back(name, value_of(name));
+    }
+  }
+
+  void warn_of_changes() const {
+    for (const auto& [name, value] : at_start_) {
+      if (value != value_of(name)) {
+        warn_once(
+            "warning: " + name +
+            " has changed, but this program's open connections still use its earlier value | "
+            "a program that starts with the new value may hold the same locks at the same time | "
+            "set the variable before the first call to dex-lock");
+      }
+    }
+  }
+
+ private:
+  static const char* value_of(const std::string& name) {
+    const char* const value = std::getenv(name.c_str());
+    return value == nullptr ? "" : value;
+  }
+
+  std::vector<std::pair<std::string, std::string>> at_start_;
+};
+
 struct SharedEngine::Core {
   explicit Core(const ClientContext& context)
-      : engine(runtime, context,
+      : variables(context.config),
+        engine(runtime, context,
                {.complete_change = start_change_completion,
                 .on_warning = warn_once,
                 .on_pending_releases = [this](PendingReleases::State state) {
@@ -68,6 +102,7 @@ struct SharedEngine::Core {
     }
   }
 
+  const DestinationVariables variables;
   std::weak_ptr<SharedEngine> handle;
   std::atomic<std::size_t> users = 0;
   SystemRuntime runtime;
@@ -86,6 +121,7 @@ std::shared_ptr<SharedEngine> SharedEngine::of(const ClientContext& context, boo
     return nullptr;
   }
   SharedEngine* const engine = shared.get();
+  engine->core_->variables.warn_of_changes();
   ++engine->core_->users;
   return {engine, [shared = std::move(shared)](SharedEngine* used) mutable {
             --used->core_->users;

@@ -10,6 +10,7 @@
 #include "base/byte_set.hpp"
 #include "base/fields.hpp"
 #include "base/try.hpp"
+#include "client/api/library_warnings.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/who_text.hpp"
@@ -34,16 +35,22 @@ struct LatestContext {
   std::shared_ptr<const LeaseContext> context GUARDED_BY(mutex);
 };
 
-// What leads to the files. A program may change it between two locks.
+// Returns the settings that select the locks. A program may change them between two locks.
 std::string surroundings() {
   constexpr std::size_t kUsualBytes = 256;
   std::string all;
   all.reserve(kUsualBytes);
   append(all, ::geteuid());
-  constexpr std::array<std::string_view, 6> kNames{
-      "DEXLOCK_CONF=", "DEXLOCK_SERVERS=", "DEXLOCK_LOCAL=", "DEXLOCK_STATE=",
-      "HOME=",         "XDG_CONFIG_HOME="};
-  static constexpr ByteSet kInitials("DHX");
+  constexpr std::array<std::string_view, 9> kNames{"DEXLOCK_CONF=",
+                                                   "DEXLOCK_SERVERS=",
+                                                   "DEXLOCK_LOCAL=",
+                                                   "DEXLOCK_STATE=",
+                                                   "HOME=",
+                                                   "XDG_CONFIG_HOME=",
+                                                   "DEXLOCK_SERVICE_ACCOUNT_DIR=",
+                                                   "KUBECONFIG=",
+                                                   "PG"};
+  static constexpr ByteSet kInitials("DHKPX");
   // One pass is much cheaper than a getenv() for each name.
   for (char** next = own_environment(); next != nullptr && *next != nullptr; ++next) {
     if (kInitials.has(**next)) {
@@ -72,6 +79,7 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
     }
   }
   TRY_ASSIGN(auto client, ClientContext::load());
+  warn_application(client);
   auto context = std::make_shared<LeaseContext>(std::move(client),
                                                 who_text(who_here(::getpid(), "")), nullptr);
   const MutexLock lock(latest.mutex);

@@ -395,6 +395,39 @@ StoreWording store_wording(const Config& config) {
              : config.servers.front().backend->wording();
 }
 
+StoreVariables store_variables(const Config& config) {
+  const auto uses = [&config](std::string_view scheme) {
+    return std::ranges::count(config.servers, find_backend(scheme), &ServerEntry::backend) > 0;
+  };
+  if (uses("ssh")) {
+    return {{"DEXLOCK_SSH"}, {"SSH_AUTH_SOCK", "KRB5CCNAME"}};
+  }
+  if (uses("postgresql")) {
+    return {{"PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGUSER", "PGSERVICE", "PGSERVICEFILE",
+             "PGSYSCONFDIR", "PGOPTIONS"},
+            {"PGPASSWORD", "PGPASSFILE", "PGSSLMODE", "PGSSLCERT", "PGSSLKEY", "PGSSLROOTCERT",
+             "KRB5CCNAME"}};
+  }
+  if (uses("kubernetes")) {
+    return {{},
+            {"KUBECONFIG", "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT",
+             "DEXLOCK_SERVICE_ACCOUNT_DIR"}};
+  }
+  StoreVariables variables;
+  if (uses("s3")) {
+    for (const std::string suffix :
+         {"ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "SESSION_TOKEN", "PROFILE", "DEFAULT_PROFILE",
+          "CONFIG_FILE", "SHARED_CREDENTIALS_FILE", "ROLE_ARN", "WEB_IDENTITY_TOKEN_FILE",
+          "CONTAINER_CREDENTIALS_RELATIVE_URI", "CONTAINER_CREDENTIALS_FULL_URI",
+          "CONTAINER_AUTHORIZATION_TOKEN", "CONTAINER_AUTHORIZATION_TOKEN_FILE", "REGION",
+          "DEFAULT_REGION", "CA_BUNDLE"}) {
+      variables.login.push_back("AWS_" + suffix);
+      variables.login.push_back("DEXLOCK_AWS_" + suffix);
+    }
+  }
+  return variables;
+}
+
 bool choose_place(Config& config) {
   return config.servers.front().backend->choose_place(config.servers.front());
 }

@@ -61,6 +61,13 @@ Result<Config> load_config(const ConfigPlaces& places);
 
 [[nodiscard]] StoreWording store_wording(const Config& config);
 
+// The environment variables that the configured kinds of servers depend on.
+struct StoreVariables {
+  std::vector<std::string> destination;  // These can make equal configurations differ in locks.
+  std::vector<std::string> login;
+};
+[[nodiscard]] StoreVariables store_variables(const Config& config);
+
 // These call the backend of the first server, because only an external store has a choice.
 bool choose_place(Config& config);
 [[nodiscard]] ChosenPlace chosen_place(const Config& config);

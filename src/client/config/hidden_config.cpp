@@ -37,6 +37,13 @@ bool have_led_to_one_group(const Config& a, const Config& b, const StatePath& st
 
 }  // namespace
 
+bool selects_other_locks(const std::filesystem::path& dir, const ConfigPlaces& places,
+                         const Config& used, const StatePath& state_dir) {
+  const auto other = read_lock_selection(dir, places.servers);
+  return other && !have_common_majority(used, *other) &&
+         !have_led_to_one_group(used, *other, state_dir);
+}
+
 std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places, const Config& used,
                                                 const StatePath& state_dir) {
   std::vector<std::string> warnings;
@@ -50,9 +57,7 @@ std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places, cons
       is_hidden = is_hidden || std::filesystem::absolute(dir, ignored) == used.source;
       continue;
     }
-    const auto hidden = read_lock_selection(dir, places.servers);
-    if (!hidden || have_common_majority(used, *hidden) ||
-        have_led_to_one_group(used, *hidden, state_dir)) {
+    if (!selects_other_locks(dir, places, used, state_dir)) {
       continue;
     }
     warnings.push_back(fmt::format(

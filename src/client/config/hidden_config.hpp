@@ -4,6 +4,7 @@
 // Threads: any; reads files.
 #pragma once
 
+#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -17,5 +18,9 @@ namespace dexlock {
 [[nodiscard]] std::vector<std::string> hidden_config_warnings(const ConfigPlaces& places,
                                                               const Config& used,
                                                               const StatePath& state_dir);
+
+// Applies that comparison to one directory. Returns false if `dir` has no configuration.
+[[nodiscard]] bool selects_other_locks(const std::filesystem::path& dir, const ConfigPlaces& places,
+                                       const Config& used, const StatePath& state_dir);
 
 }  // namespace dexlock

@@ -49,10 +49,23 @@ std::filesystem::path relocation_link(const LocalPlaces& local) {
   return *local.usual_dir / (local.machine + ".elsewhere");
 }
 
-void note_relocation(const LocalPlaces& local, const std::filesystem::path& base) {
+// A service that cannot write the usual directory leaves its link in /dev/shm, which units share.
+std::filesystem::path memory_relocation_link(const LocalPlaces& local) {
+  return local.memory_root.value_or(local.temporary_root) /
+         fmt::format("dex-lock-{}.{}.elsewhere", local.uid, local.machine);
+}
+
+bool is_own_relocation_link(const std::filesystem::path& link, const LocalPlaces& local) {
+  struct stat status {};
+  return ::lstat(link.c_str(), &status) == 0 && S_ISLNK(status.st_mode) &&
+         status.st_uid == local.uid;
+}
+
+std::optional<PrivateStore> note_relocation(const LocalPlaces& local,
+                                            const std::filesystem::path& base) {
   std::error_code error;
   if (!local.usual_dir || std::filesystem::is_symlink(relocation_link(local), error)) {
-    return;
+    return std::nullopt;
   }
   std::filesystem::path dir;
   for (const auto& part : *local.usual_dir) {
@@ -60,15 +73,32 @@ void note_relocation(const LocalPlaces& local, const std::filesystem::path& base
     ::mkdir(dir.c_str(), S_IRWXU);
   }
   std::filesystem::create_directory_symlink(base, relocation_link(local), error);
+  if (!error || !local.is_service) {
+    return std::nullopt;
+  }
+  std::filesystem::create_directory_symlink(base, memory_relocation_link(local), error);
+  // A reboot removes that link, so the other service may already have started without a warning.
+  const auto usual = *local.usual_dir / local.machine;
+  if (!std::filesystem::exists(usual / "store", error)) {
+    return std::nullopt;
+  }
+  return PrivateStore{
+      fmt::format(
+          "this service stores its locks in /var/tmp, but this user also has locks in {}, so a "
+          "service with PrivateTmp= can hold the same locks at the same time",
+          usual.native()),
+      std::string(kSharedStateRemedy)};
 }
 
 std::optional<PrivateStore> check_relocation(const LocalPlaces& local) {
   std::error_code error;
-  if (!local.usual_dir || !std::filesystem::is_symlink(relocation_link(local), error)) {
+  if (!local.usual_dir || !(std::filesystem::is_symlink(relocation_link(local), error) ||
+                            is_own_relocation_link(memory_relocation_link(local), local))) {
     return std::nullopt;
   }
   if (!private_mount_of(local.temporary_root, PrivateMounts::any)) {
     std::filesystem::remove(relocation_link(local), error);  // The locks there have been removed.
+    std::filesystem::remove(memory_relocation_link(local), error);
     return std::nullopt;
   }
   return PrivateStore{
@@ -100,8 +130,7 @@ std::optional<PrivateStore> check_local_locks(const std::filesystem::path& store
   if (!is_temporary) {
     return check_relocation(local);
   }
-  note_relocation(local, store.parent_path());
-  return std::nullopt;
+  return note_relocation(local, store.parent_path());
 }
 
 }  // namespace

@@ -1,0 +1,46 @@
+"""Warns of environment variables that have changed since the agent started.
+
+The agent keeps its environment. Starting another one would move the locks of programs that are already deployed.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import Dict, Iterable
+
+from ._handlers import reraise_if_from_handler
+
+COMMON_VARIABLES = ("DEXLOCK_SERVERS", "DEXLOCK_CONF", "DEXLOCK_LOCAL", "DEXLOCK_STATE", "DEXLOCK_PROGRAM", "HOME",
+                    "XDG_CONFIG_HOME")
+WARNING = """dex-lock: warning: %s has changed since this program's first call to dexlock, and the change is ignored
+  the program keeps its earlier locks and credentials, so a program with the new value may hold the same locks
+  set the variable before the first call, or restart the program with the new value
+"""
+
+
+class StartVariables:
+
+    def __init__(self) -> None:
+        self._at_start = {name: os.environ.get(name) for name in os.environ}  # Another thread may remove a name.
+        self._unreported: Dict[str, bool] = dict.fromkeys(COMMON_VARIABLES, True)
+
+    def watch(self, names: Iterable[str]) -> None:
+        """Adds the variables of the configured servers. Calls may have been made before the agent named them."""
+        self._unreported.update(dict.fromkeys(names, True))
+        self.warn_of_changes()
+
+    def warn_of_changes(self) -> None:
+        for name in self._unreported.copy():
+            # Only one thread can remove the name.
+            if os.environ.get(name) != self._at_start.get(name) and self._unreported.pop(name, False):
+                _print_warning(WARNING % name)
+
+
+def _print_warning(text: str) -> None:
+    """The module `warnings` is not used, because it would make a working program fail under `-W error`."""
+    try:
+        sys.stderr.write(text)
+        sys.stderr.flush()
+    except Exception:  # A program may have closed or replaced its stderr.
+        reraise_if_from_handler()

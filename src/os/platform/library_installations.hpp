@@ -1,0 +1,15 @@
+// Finds the installation of dex-lock that a program was linked against.
+//
+// Threads: any.
+#pragma once
+
+#include <filesystem>
+#include <vector>
+
+namespace dexlock {
+
+// Returns prefixes, such as /opt/dex for /opt/dex/lib/libdexlock.so. A static library is known by
+// its plugin directory in the library search path, which only glibc reports.
+[[nodiscard]] std::vector<std::filesystem::path> library_installations();
+
+}  // namespace dexlock
