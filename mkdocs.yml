@@ -79,6 +79,7 @@ nav:
           - docs/reference/agent.md
       - Stores:
           - docs/reference/servers.md
+          - docs/reference/groups.md
           - docs/reference/configuration.md
           - docs/reference/connections.md
           - docs/reference/server.md

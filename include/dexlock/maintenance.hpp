@@ -32,7 +32,8 @@ struct LockHolder {
 // why in one line.
 struct ChangeOutcome {
   bool done = false;
-  std::string reason;  // If hold_lock() is done, this is empty unless the lock has never been used.
+  // If hold_lock() or migrate_lock() is done, this is empty unless the lock has never been used.
+  std::string reason;
   std::vector<LockHolder> holders;  // afterwards
   // break_lock() and lift_hold() list the reservations that remain.
   std::vector<LockReservation> reservations{};

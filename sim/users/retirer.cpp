@@ -64,7 +64,8 @@ void Retirer::visit(Process& process, const Server& target, const ServerIdentity
     sim_.counts.add(Seen::retirements);
   }
   const ServerIdentity& after = target.identity();
-  if ((stage == FormerMembers::Stage::retired || stage == FormerMembers::Stage::harmless) &&
+  if ((stage == FormerMembers::Stage::retired || stage == FormerMembers::Stage::harmless ||
+       stage == FormerMembers::Stage::rival) &&
       witness.active && before.active && after.active && before.proposed == after.proposed &&
       objection(after, *witness.proposed).empty()) {
     sim_.findings.add(sim_.now(), "membership", target.name() + " still votes after a visit");

@@ -26,13 +26,20 @@ set -f
 warn() { printf '%s\n' "the $key command may fail, because $*"; }
 use_key() { key=$1; }
 check_syntax() {
+  case $1 in
+    *'&>'*) warn "sh may take &> as & and not wait for the program; write >FILE 2>&1" ;;
+  esac
   error=$(/bin/sh -n -c "$1" 2>&1) && return
   set -- $error
   warn "the shell rejects it ($*); correct it"
 }
 check_file() { [ -e "$1" ] || warn "$1 was not found; install it or correct the path"; }
 check_output() {
-  [ -w "$1" ] || { [ ! -e "$1" ] && [ -w "${1%/*}/" ]; } ||
+  case $1 in
+    /dev/shm/* | /dev/fd/*) ;;
+    /dev/* | /proc/* | /sys/*) [ -e "$1" ] || { check_file "$1"; return; } ;;
+  esac
+  { [ -w "$1" ] && [ ! -d "$1" ]; } || { [ ! -e "$1" ] && [ -w "${1%/*}/" ]; } ||
     warn "this user cannot write to $1; correct the path or its permissions"
 }
 is_program() { [ -f "$1" ] && [ -x "$1" ]; }
@@ -143,6 +150,10 @@ void CommandCheck::advance(const PackageSettings& settings) {
       say(settings.name + ": warning: " + warning);
     }
   }
+}
+
+std::vector<int> CommandCheck::fds() const {
+  return job_ ? std::vector<int>{job_->end_fd(), job_->output_fd()} : std::vector<int>{};
 }
 
 void CommandCheck::reset() {

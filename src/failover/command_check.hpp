@@ -30,6 +30,7 @@ class CommandCheck {
   // Call this when the settings change.
   void reset();
 
+  [[nodiscard]] std::vector<int> fds() const;
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:

@@ -94,8 +94,8 @@ class CommandScanner {
     const bool is_output = rest_.starts_with('>');
     skip("<>&| \t");
     CommandWord target = read_word();
-    if (is_output && target.is_literal && target.text.starts_with('/')) {
-      needs_.outputs.push_back(std::move(target.text));
+    if (target.is_literal && target.text.starts_with('/')) {
+      (is_output ? needs_.outputs : needs_.files).push_back(std::move(target.text));
     }
   }
 
@@ -129,6 +129,9 @@ class CommandScanner {
   void add_arguments(std::string_view program, std::span<const CommandWord> words) {
     if (is_word_among(program, {".", "source", "case", "cd", "eval", "export"})) {
       give_up();  // These change the meaning of the words that follow.
+    } else if (is_word_among(program, {"chroot", "chrt", "command", "flock", "ionice", "runuser",
+                                       "su", "systemd-run", "taskset", "xargs"})) {
+      needs_.is_complete = false;
     } else if (is_word_among(program,
                              {"sudo", "doas", "sh", "bash", "perl", "python", "python3"})) {
       const auto file =

@@ -336,6 +336,7 @@ class Supervisor {
   void start_again() {
     again_ = false;
     watch_.reset();
+    commands_.reset();
     std::vector<std::string> words = options_.own_program;
     const std::vector<char*> arguments = pointers(words);
     // What is sent meanwhile waits, blocked as it is, for the program that follows.
@@ -362,7 +363,7 @@ class Supervisor {
                          events_.output_fd()};
     const std::vector<int> none;
     for (const auto& more : {load_ ? load_->fds() : none, survey_ ? survey_->fds() : none,
-                             standby_.fds(), leave_ ? none : order_.fds()}) {
+                             standby_.fds(), commands_.fds(), leave_ ? none : order_.fds()}) {
       fds.insert(fds.end(), more.begin(), more.end());
     }
     std::vector<pollfd> watched;

@@ -36,6 +36,10 @@ status_has() {
   warns 'sh /nowhere/script' '/nowhere/script was not found'
   warns 'echo b >/nowhere/trigger' 'cannot write to /nowhere/trigger'
   warns "reset-host; echo it's over" 'the shell rejects it'
+  warns 'echo b >/proc/sysrq-triger' '/proc/sysrq-triger was not found'
+  warns 'reset-host </nowhere/input >/tmp' 'cannot write to /tmp'
+  warns 'reset-host </nowhere/input' '/nowhere/input was not found'
+  warns 'reset-host &>/dev/null' 'not wait for the program'
   warns bin/reset-host 'depends on the working directory'
   printf '#!/bin/sh\r\n' >script
   warns "$PLACE/script" 'is not an executable file'
@@ -54,7 +58,8 @@ status_has() {
     accepts "$command"
     [[ $output != *'only in part'* ]]
   done
-  for command in '$(reset-host) now' '"$TOOLS/reset" now' 'PATH=/opt absent' 'f() { :; }; f' 'case a in b | c) ;; esac'; do
+  for command in '$(reset-host) now' '"$TOOLS/reset" now' 'PATH=/opt absent' 'f() { :; }; f' \
+    'flock x absent' 'case a in b | c) ;; esac'; do
     accepts "$command"
     [[ $output == *'the fence command was checked only in part'* ]]
   done

@@ -34,19 +34,20 @@ std::set<std::string> lost_addresses(const Record& record, const std::vector<std
 
 Result<Record> read_lost_servers(BlockingQueries& queries) {
   std::vector<ShownState> states;
-  std::string error = "no lock server answered";
+  Error error{Errc::no_quorum, "no lock server answered"};
   for (const std::size_t server : queries.voters()) {
     queries.read(server, kLostServersLock, [&, server](const Reply& reply) {
       if (const auto* answer = std::get_if<Answer>(&reply)) {
         states.push_back({answer->state, false, server, queries.runtime().now()});
       } else {
-        error = std::get<Fault>(reply).text;
+        const auto& fault = std::get<Fault>(reply);
+        error = {fault.kind == FaultKind::denied ? Errc::not_permitted : Errc::no_quorum,
+                 fault.text};
       }
     });
   }
   queries.settle();
-  return states.empty() ? fail(Errc::no_quorum, error)
-                        : Result<Record>(newest_shown_record(states));
+  return states.empty() ? std::unexpected(error) : Result<Record>(newest_shown_record(states));
 }
 
 Diagnosis diagnose_lost_server(const std::string& address, const FormerMembers::Visit& visit) {
@@ -61,6 +62,11 @@ Diagnosis diagnose_lost_server(const std::string& address, const FormerMembers::
       break;
     case harmless:
       found.text = "no store at this address grants locks of an earlier epoch";
+      break;
+    case rival:
+      found.grade = Grade::fail;
+      found.text = "this former member grants locks too, because it was recovered separately";
+      found.remedy = "decide which servers to keep, then stop the others and empty their stores";
       break;
     case retired:
       found.grade = Grade::warn;
@@ -119,6 +125,7 @@ LostServerCheck::LostServerCheck(BlockingQueries& queries, const GroupMembers& s
   const ServerIdentity witness = queries.server(voters.front()).greeting->identity;
   const auto record = read_lost_servers(queries);
   read_error_ = record ? "" : record.error().text;
+  is_read_denied_ = !record && record.error().code == Errc::not_permitted;
   auto addresses = lost_addresses(record.value_or(Record()), saved.lost(witness.proposed->id));
   addresses.insert(saved.listed().begin(), saved.listed().end());
   SteadyTime::duration slowest{};
@@ -153,8 +160,9 @@ void LostServerCheck::wait() {
 std::vector<std::string> LostServerCheck::problems() {
   std::vector<std::string> lines;
   for (const Diagnosis& found : diagnoses()) {
-    if (found.grade != Grade::ok && !found.server.empty()) {
-      lines.push_back(fmt::format("{}: {}; {}", found.server, found.text, found.remedy));
+    if (found.grade != Grade::ok && !(found.server.empty() && is_read_denied_)) {
+      lines.push_back(fmt::format("{}{}{}; {}", found.server, found.server.empty() ? "" : ": ",
+                                  found.text, found.remedy));
     }
   }
   return lines;

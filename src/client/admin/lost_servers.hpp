@@ -40,6 +40,7 @@ class LostServerCheck {
   FormerMembers former_;
   SteadyTime handshakes_due_;
   std::string read_error_;
+  bool is_read_denied_ = false;  // That is usual for a monitor, so only doctor reports it.
 };
 
 }  // namespace dexlock

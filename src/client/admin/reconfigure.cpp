@@ -223,10 +223,8 @@ class MemberChange final : public Reconfiguration {
       return std::unexpected(planned.error());
     }
     // This finishes a recovery that was interrupted.
-    if (!plan_.changes) {
-      if (const auto stored = publish_lost_servers(runtime_, context_, group_); !stored) {
-        plan_.notes.push_back(stored.error().text);
-      }
+    if (!plan_.changes && !request_.raise_to) {
+      TRY(publish_lost_servers(runtime_, context_, group_));
     }
     planned_at_ = runtime_.steady_now();
     for (const ChangeReport& earlier : completed) {

@@ -79,6 +79,29 @@ Result<void> raise_restored_epoch(Runtime& runtime, const ClientContext& context
   return request_epoch(store, Where{}, Epoch{used + 1});
 }
 
+Result<void> raise_recreated_group(Runtime& runtime, const ClientContext& context,
+                                   std::uint64_t above) {
+  if (context.config.embedded_default) {
+    return fail(
+        Errc::bad_config,
+        "the tokens of the default local store cannot be raised; reset your resources instead, "
+        "which for guard means removing the file .NAME.dex-lock-token next to the resource");
+  }
+  if (above == 0) {
+    return fail(Errc::bad_config,
+                "these lock servers cannot be restored from a backup; recreate the group as "
+                "docs/operations.md describes, then pass --above to raise its tokens");
+  }
+  // A mistyped number must not start thousands of membership changes, which cannot be undone.
+  if (constexpr std::uint64_t kMost = make_token(Epoch{32 * kEpochsLeftOut}, 0).value;
+      above > kMost) {
+    return fail(Errc::bad_argument,
+                "--above must be at most " + std::to_string(kMost) +
+                    " on these lock servers; give the highest token that has been granted");
+  }
+  return raise_epoch(runtime, context, Epoch{(above >> kTokenCountBits) + 2});
+}
+
 // Runs `change` on a link of its own, which creates the table if it is missing, and ignores which
 // group this host remembers. `check` can refuse the store after the handshake.
 Result<void> change_root_key(Runtime& runtime, const Config& config,
@@ -120,19 +143,14 @@ Result<void> declare_restored(Runtime& runtime, const ClientContext& context, st
   if (method == Restore::raises_epoch) {
     return raise_restored_epoch(runtime, context, above);
   }
-  if (method == Restore::unsupported && above == 0) {
-    return fail(Errc::bad_config,
-                "these lock servers cannot be restored from a backup; recreate the group as "
-                "docs/operations.md describes, then pass --above to raise its tokens");
+  if (method == Restore::unsupported) {
+    return raise_recreated_group(runtime, context, above);
   }
   // Half of all epochs remain for later changes.
   constexpr std::uint64_t kAboveMax = make_token(Epoch{kEpochMax / 2}, 0).value;
   if (above > kAboveMax) {
     return fail(Errc::bad_argument, "--above must be at most " + std::to_string(kAboveMax) +
                                         "; give the highest token that has been granted");
-  }
-  if (method == Restore::unsupported) {
-    return raise_epoch(runtime, context, Epoch{(above >> kTokenCountBits) + 2});
   }
   // If the backup is older than the table, the group continues under the ID that hosts remember.
   const std::string group = context.memory.group().value_or("");

@@ -50,13 +50,6 @@ CallEngine::~CallEngine() {
   if (remarks_ != nullptr) {
     std::ranges::move(describe_servers(cluster, name_), std::back_inserter(remarks_->notes));
   }
-  // This host has now saved the recovered group, so its next call would not see the lost servers.
-  if (cluster.group() && may_follow_recovery(cluster.group()->epoch)) {
-    const SteadyTime end = own_->runtime.steady_now() + std::chrono::seconds(1);
-    for (const auto stage : {FormerMembers::Stage::connecting, FormerMembers::Stage::retiring}) {
-      cluster.discovery().former_members().wait_while(stage, end);
-    }
-  }
   if (!own_->pool) {
     return;
   }

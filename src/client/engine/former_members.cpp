@@ -11,13 +11,17 @@ using VisitStage = FormerMembers::Stage;
 
 constexpr std::chrono::seconds kVisitLimit{15};  // An SSH login can take this long.
 
+bool is_open_visit(const FormerMembers::Visit& visit) {
+  return visit.stage == VisitStage::connecting || visit.stage == VisitStage::retiring;
+}
+
 void end_visit(FormerMembers::Visit& visit, VisitStage stage) {
   visit.stage = stage;
   visit.link->close();
 }
 
 void fail_visit(FormerMembers::Visit& visit, const std::string& why) {
-  if (visit.stage == VisitStage::connecting || visit.stage == VisitStage::retiring) {
+  if (is_open_visit(visit)) {
     visit.error = why;
     end_visit(visit, visit.stage == VisitStage::connecting ? VisitStage::unreachable
                                                            : VisitStage::not_retired);
@@ -26,7 +30,10 @@ void fail_visit(FormerMembers::Visit& visit, const std::string& why) {
 
 void retire_if_needed(FormerMembers::Visit& visit, const ServerIdentity& store) {
   if (!needs_retiring(store, visit.witness)) {
-    end_visit(visit, VisitStage::harmless);
+    const Group& group = *visit.witness.proposed;
+    const bool is_rival =
+        store.active == group.id && !std::ranges::binary_search(group.members, store.incarnation);
+    end_visit(visit, is_rival ? VisitStage::rival : VisitStage::harmless);
     return;
   }
   visit.stage = VisitStage::retiring;
@@ -71,6 +78,10 @@ void FormerMembers::visit(const ServerEntry& entry, const ServerIdentity& witnes
          .link = runtime_.make_link(config_, 0, std::move(handlers), {.looks = true})};
   one.link->open();
   timer_.set(std::min(timer_.expiry(), one.deadline));
+}
+
+bool FormerMembers::is_busy() const {
+  return std::ranges::any_of(visits_, [](const auto& one) { return is_open_visit(one.second); });
 }
 
 void FormerMembers::expire() {

@@ -4,7 +4,7 @@
 //
 // Each visit has its own connection, because a client drops the old ones when it follows the group.
 //
-// Invariants:  a visit creates no store, and delays no request to a member.
+// Invariants:  a visit creates no store.
 // Threads:     the event loop's.
 #pragma once
 
@@ -28,7 +28,8 @@ namespace dexlock {
 
 class FormerMembers {
  public:
-  enum class Stage { connecting, unreachable, harmless, retiring, retired, not_retired };
+  // A rival votes in the same group without being a member, and is not in an earlier epoch.
+  enum class Stage { connecting, unreachable, harmless, rival, retiring, retired, not_retired };
   struct Visit {
     Stage stage = Stage::connecting;
     std::string error;  // This says why the server is unreachable or was not retired.
@@ -45,6 +46,7 @@ class FormerMembers {
   void visit(const ServerEntry& entry, const ServerIdentity& witness);
   // Drives the runtime until no visit is in `stage`, but not beyond `end`.
   void wait_while(Stage stage, SteadyTime end);
+  [[nodiscard]] bool is_busy() const;
   [[nodiscard]] const std::map<std::string, Visit>& visits() const { return visits_; }
 
  private:

@@ -14,6 +14,9 @@ constexpr std::chrono::milliseconds kHurry{1000};
 constexpr std::chrono::milliseconds kBetweenEpochs{100};
 // An address from the configuration gets at least this long to answer before it is replaced.
 constexpr std::chrono::milliseconds kLastTryLeast{500};
+constexpr std::chrono::milliseconds kRetirementWait{2000};
+constexpr std::chrono::milliseconds kUnheardServerWait{200};
+constexpr std::chrono::milliseconds kRetirementPoll{10};
 
 }  // namespace
 
@@ -191,9 +194,54 @@ void GroupDiscovery::on_greeting(std::size_t index, const LinkGreeting& greeting
 void GroupDiscovery::retire_if_former(const ServerEntry& entry, const ServerIdentity& store) {
   for (const GroupServer& witness : servers_) {
     if (witness.state.greeting && needs_retiring(store, witness.state.greeting->identity)) {
-      former_members_.visit(entry, witness.state.greeting->identity);
+      const ServerIdentity& member = witness.state.greeting->identity;
+      former_members_.visit(entry, member);
+      if (member.proposed->epoch >= epoch_after_loss(store.proposed->epoch)) {
+        hold_back_requests(member.proposed->epoch, kRetirementWait);
+      }
     }
   }
+}
+
+// A move closes the connections that have not answered yet, which may lead to lost servers. Those are more likely dead than slow, so they get less time.
+void GroupDiscovery::visit_unheard_servers(const Group& next) {
+  const auto witness = std::ranges::find_if(servers_, [&next](const GroupServer& server) {
+    const auto* identity = server.state.connected ? &server.state.greeting->identity : nullptr;
+    return identity != nullptr && identity->active == next.id && identity->proposed &&
+           identity->proposed->epoch == next.epoch;
+  });
+  if (witness == servers_.end() || !may_follow_recovery(next.epoch)) {
+    return;
+  }
+  const auto limit =
+      kUnheardServerWait + 2 * witness->state.greeted_after.value_or(kRetirementWait);
+  for (std::size_t index = 0; index < servers_.size(); ++index) {
+    const ServerEntry& entry = servers_.config().servers[index];
+    if (servers_[index].is_unheard() && std::ranges::count(next.addresses, entry.shown) == 0) {
+      former_members_.visit(entry, witness->state.greeting->identity);
+      hold_back_requests(next.epoch, std::min<SteadyTime::duration>(limit, kRetirementWait));
+    }
+  }
+}
+
+// A short call would exit before the visit has finished, and this host's next call would go straight to the recovered group. The first requests therefore wait, as they do for a slow login.
+void GroupDiscovery::hold_back_requests(Epoch recovered, SteadyTime::duration limit) {
+  const bool may_hold_leases =
+      served_epoch_.value / kEpochsLeftOut >= recovered.value / kEpochsLeftOut;
+  if (!retirement_due_ && !may_hold_leases) {
+    retirement_due_ = servers_.runtime().steady_now() + limit;
+    servers_.awaits_retirement_ = true;
+    retirement_timer_.set_after(kRetirementPoll);
+  }
+}
+
+void GroupDiscovery::await_retirement() {
+  if (former_members_.is_busy() && servers_.runtime().steady_now() < retirement_due_) {
+    retirement_timer_.set_after(kRetirementPoll);
+    return;
+  }
+  servers_.awaits_retirement_ = false;
+  take_steps({});
 }
 
 bool GroupDiscovery::is_needed(std::size_t index) const {
@@ -320,6 +368,7 @@ void GroupDiscovery::take_steps(std::vector<GroupStep> steps) {
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     if (GroupServer& server = servers_[index]; takes_requests(index)) {
       server.member = server.state.greeting->identity.incarnation;
+      served_epoch_ = servers_.has_majority() ? epoch() : served_epoch_;
       server.requests.send_unsent();
       if (!std::exchange(server.is_announced, true)) {
         followers_.notify_all([index](GroupFollower& follower) { follower.on_connected(index); });
@@ -449,6 +498,7 @@ void GroupDiscovery::move_soon(const Group& group) {
       handlers_.on_fatal(entries.error());
       return;
     }
+    visit_unheard_servers(group);
     servers_.settings_.config.servers = std::move(*entries);
     servers_.assembly_ = Assembly(group, group_digest);
     make_servers();

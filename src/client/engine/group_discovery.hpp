@@ -2,7 +2,8 @@
 // servers that have failed, and follows the group to other addresses, members and epochs. It has
 // the only timer for the connections and their queues.
 //
-// Invariants:  a server that is down or hangs delays no other server.
+// Invariants:  a server that is down or hangs delays no other server, except for one bounded
+//              wait while a lost server that has returned is being retired.
 // Threads:     the event loop's.
 #pragma once
 
@@ -54,7 +55,6 @@ class GroupDiscovery final : private QueueOwner {
   void replace_dead_connections(SteadyTime since, SteadyTime::duration length);
   void cancel_probes() { search_.stop(); }
   [[nodiscard]] Subscribers<GroupFollower>& followers() { return followers_; }
-  [[nodiscard]] FormerMembers& former_members() { return former_members_; }
 
   // Returns true if on_ready has been called, and the group is still known.
   [[nodiscard]] bool has_reported_group() const { return has_reported_ready_ && servers_.group(); }
@@ -81,6 +81,9 @@ class GroupDiscovery final : private QueueOwner {
   void make_servers();
   void on_greeting(std::size_t index, const LinkGreeting& greeting);
   void retire_if_former(const ServerEntry& entry, const ServerIdentity& store);
+  void visit_unheard_servers(const Group& next);
+  void hold_back_requests(Epoch recovered, SteadyTime::duration limit);
+  void await_retirement();
   void on_link_failed(std::size_t index, Error why);
   void on_down(std::size_t index, Error why, bool has_timed_out = false);
   [[nodiscard]] bool is_needed(std::size_t index) const;
@@ -109,12 +112,15 @@ class GroupDiscovery final : private QueueOwner {
   std::unique_ptr<SingleAddressCheck> address_check_;
   Subscribers<GroupFollower> followers_;
   Epoch announced_epoch_{0};  // This is 0 until a group is known.
+  Epoch served_epoch_{0};  // A majority has taken requests in it, so there may be leases to renew.
   bool is_address_checked_ = false;
   bool is_hurry_due_ = false;
   bool has_formed_ = false;
   bool has_moved_ = false;
   bool has_reported_ready_ = false;
   Timer timer_;
+  std::optional<SteadyTime> retirement_due_;
+  Timer retirement_timer_{servers_.runtime(), [this] { await_retirement(); }};
 };
 
 }  // namespace dexlock

@@ -70,7 +70,7 @@ class ServerList {
   // Until a move has happened, the requests are still those of the earlier epoch, so none is sent.
   [[nodiscard]] bool takes_requests(std::size_t index) const {
     return servers_[index].state.connected && assembly_.votes(index) && !is_unusable_ &&
-           !is_moving_;
+           !is_moving_ && !awaits_retirement_;
   }
   [[nodiscard]] Where place(std::size_t index) const;  // This requires takes_requests().
   [[nodiscard]] bool is_moving() const { return is_moving_; }
@@ -100,8 +100,9 @@ class ServerList {
   std::optional<std::string> remembered_;
   Assembly assembly_;
   std::deque<GroupServer> servers_;
-  bool is_moving_ = false;    // The group has other members, and a task will switch to them.
-  bool is_unusable_ = false;  // The list has an error that the user must correct.
+  bool is_moving_ = false;          // The group has other members, and a task will switch to them.
+  bool is_unusable_ = false;        // The list has an error that the user must correct.
+  bool awaits_retirement_ = false;  // See GroupDiscovery::hold_back_requests().
 };
 
 }  // namespace dexlock

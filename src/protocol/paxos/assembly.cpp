@@ -30,7 +30,8 @@ bool is_retirement_marker(const Group& proposed) {
 
 std::string start_over_advice(std::string_view steps) {
   return "stop every program that uses the locks, " + std::string(steps) +
-         ". Fencing tokens then start over, so reset the tokens that your resources have saved";
+         ". Fencing tokens then start over, so reset the tokens that your resources have saved, "
+         "or raise the new ones with dex-lock restored --above";
 }
 
 Assembly::Assembly(std::vector<std::string> names, std::optional<std::string> remembered,
@@ -214,13 +215,16 @@ std::vector<GroupStep> Assembly::complete_activation() {
 }
 
 void Assembly::report_other_group(const std::string& found, const std::string& used) {
-  report(true, "the listed servers now belong to group " + found +
-                   ", but this host last used them as group " + used +
-                   ", which other hosts may still use | if the data was lost and has not been "
-                   "recovered yet, " +
-                   loss_advice_ +
-                   " | once the new group is the right one and no job holds a lock of the old "
-                   "one, run init-lock --new-group on this host");
+  report(
+      true,
+      "the listed servers now belong to group " + found +
+          ", but this host last used them as group " + used +
+          ", which other hosts may still use | check whether an address or SSH alias now leads to "
+          "other servers | if the data was lost and has not been "
+          "recovered yet, " +
+          loss_advice_ +
+          " | once the new group is the right one and no job holds a lock of the old "
+          "one, run init-lock --new-group on this host");
 }
 
 std::string Assembly::external_loss(const std::string& used) const {

@@ -77,20 +77,30 @@ has_waiter() {
 @test "a dead shared connection to the only gateway costs neither an acquisition, a renewal nor a release" {
   share_connections
   echo s1 >"$CLIENT/conf/gateways"
-  # This relay passes on nothing more once it is stopped, but a new login starts a new one.
-  write_script relay <<'END'
-echo $$ >"$PLACE/relay"
-exec busybox nc "$@"
-END
-  echo "-o 'ProxyCommand=relay %h %p'" >>"$CLIENT/conf/sshopt"
   get warm-up
   for command in get-lock get-lock release-lock; do
-    stopped+=("$(<relay)")
-    kill -STOP "${stopped[-1]}"
+    logins=$(grep -c '^Accepted publickey' "$SSHD_DIR/1/log")
+    mapfile -t stopped < <(sshd_pids 1 | grep -vx "$(<"$SSHD_DIR/1/listener")")
+    kill -STOP "${stopped[@]}" || true # The last session may have exited meanwhile.
     client "$command" x 600
-    [ "$(<relay)" != "${stopped[-1]}" ]
+    [ "$(grep -c '^Accepted publickey' "$SSHD_DIR/1/log")" -gt "$logins" ]
   done
   is_free
+}
+
+@test "a shared connection does not outlive a changed alias, proxy or jump host" {
+  share_connections
+  echo s1 >"$CLIENT/conf/gateways"
+  echo "-F $PLACE/config" >"$CLIENT/conf/sshopt"
+  sed -i 's/^s[0-9]/*/' "$SSHD_DIR/known_hosts"
+  for route in Port 'ProxyCommand busybox nc 127.0.0.1' $'ProxyJump s2\nHost s2\nPort'; do
+    logins=$(grep -c '^Accepted publickey' "$SSHD_DIR/2/log" || true)
+    for server in 1 2; do
+      printf 'Host s1\n%s %s\n' "$route" "$(<"$SSHD_DIR/$server/port")" | cat - "$SSHD_DIR/ssh_config" >config
+      get "lock$((locks += 1))"
+    done
+    [ "$(grep -c '^Accepted publickey' "$SSHD_DIR/2/log")" -gt "$logins" ] || { echo "reused: $route" && false; }
+  done
 }
 
 @test "a process that a login script leaves behind does not delay a call" {

@@ -17,7 +17,8 @@ class MemberSearchTest : public ConnectedTest {
     completion.emplace(cluster->runtime(), nullptr);
     search.emplace(
         cluster->servers(), *completion, add_host(start_group(3)).context().config.servers,
-        std::nullopt, [this](const MemberSearch::Found&) { ++found; }, [] {});
+        std::nullopt, [](const auto&, const auto&) {},
+        [this](const MemberSearch::Found&) { ++found; }, [] {});
   }
 
   std::optional<ChangeCompletion> completion;

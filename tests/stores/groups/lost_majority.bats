@@ -103,6 +103,7 @@ half_done() {
   up a b c
   listed conf a b c
   eventually init-lock
+  run -64 dex-lock restored --yes --above 1800000000000000000
   for token in 7 2250700302057477; do
     dex-lock guard --name job --token "$token" data -- true
     run -121 dex-lock run job -- dex-lock guard data -- true

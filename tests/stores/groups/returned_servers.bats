@@ -149,3 +149,31 @@ redirects() { # SERVER
   up b
   eventually reports 'b.sock: this former member had returned' status
 }
+
+@test "a second recovery from a lost server is reported, and so is a list that cannot be checked" {
+  up a b c
+  lose_majority a b c
+  recover_to a
+  lost a
+  up b
+  on_new_host env DEXLOCK_SERVERS="$(address b)" dex-lock reconfigure --yes --from "$(addresses a b c)" \
+    --from-minority "$group" --longest-timeout 1
+  up a
+  eventually reports 'b.sock: this former member grants locks too' status
+  monitor run dex-lock/lost-servers -- dex-lock value dex-lock/lost-servers --set tpc://b
+  eventually reports 'cannot check every former member: tpc://b' status
+}
+
+# The call waits at most two seconds for the lost servers.
+# bats test_tags=timed
+@test "one short call retires the lost servers, although the recovered group is smaller" {
+  touch ssh
+  sshd_setup 3
+  lose_majority s1 s2 s3
+  recover_to s1
+  sshd_start 2
+  server_profile 1 <<<'sleep 0.6'
+  server_profile 2 <<<'sleep 0.8'
+  on_new_host dex-lock run --wait 60 job -- true
+  eventually redirects s2
+}
