@@ -140,6 +140,7 @@ class SimulatedCasStore : public CasStore {
                                 .host = process_.host().index(),
                                 .listener = {delivered(std::move(listener.on_news)),
                                              delivered(std::move(listener.on_listening))}});
+    // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   }
 
   void examine(Handler<std::vector<StoreFinding>> handler) override {

@@ -92,7 +92,7 @@ class RestoreCheck final : public ForwardingLink {
 std::unique_ptr<Link> make_checked_etcd_link(Process& process, EtcdCluster& cluster,
                                              const ServerEntry& entry, Link::Handlers handlers,
                                              const ServerLinkUse& use) {
-  const EtcdAccess access{.service = {.endpoints = entry.endpoints}};
+  EtcdAccess access{.service = {.endpoints = entry.endpoints}};
   return std::make_unique<RestoreCheck>(process, cluster,
                                         EtcdLinkOptions{.access = [access] { return access; },
                                                         .prefix = std::string(kEtcdPrefix),
