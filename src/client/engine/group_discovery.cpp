@@ -203,7 +203,8 @@ void GroupDiscovery::retire_if_former(const ServerEntry& entry, const ServerIden
   }
 }
 
-// A move closes the connections that have not answered yet, which may lead to lost servers. Those are more likely dead than slow, so they get less time.
+// A move closes the connections that have not answered yet, which may lead to lost servers. Those
+// are more likely dead than slow, so they get less time.
 void GroupDiscovery::visit_unheard_servers(const Group& next) {
   const auto witness = std::ranges::find_if(servers_, [&next](const GroupServer& server) {
     const auto* identity = server.state.connected ? &server.state.greeting->identity : nullptr;
@@ -224,7 +225,8 @@ void GroupDiscovery::visit_unheard_servers(const Group& next) {
   }
 }
 
-// A short call would exit before the visit has finished, and this host's next call would go straight to the recovered group. The first requests therefore wait, as they do for a slow login.
+// A short call would exit before the visit has finished, and this host's next call would go
+// straight to the recovered group. The first requests therefore wait, as they do for a slow login.
 void GroupDiscovery::hold_back_requests(Epoch recovered, SteadyTime::duration limit) {
   const bool may_hold_leases =
       served_epoch_.value / kEpochsLeftOut >= recovered.value / kEpochsLeftOut;
