@@ -163,6 +163,9 @@ END
   start d
   start e
   stop a
+  stop b
+  cp -R store-b before
+  start b
   configured "unix:$PLACE/b.sock" "unix:$PLACE/d.sock" "unix:$PLACE/e.sock"
   dex-lock reconfigure --yes
   healthy b
@@ -170,12 +173,19 @@ END
   eventually unhealthy c "no vote"
   start a
   configured "unix:$PLACE/a.sock" "unix:$PLACE/d.sock" "unix:$PLACE/e.sock"
-  eventually missed_change
+  eventually after_a_call unhealthy a "no longer a member"
+  # A member is never retired, even if it is still in the earlier epoch.
+  stop b
+  rm -r store-b
+  mv before store-b
+  start b
+  configured "unix:$PLACE/b.sock" "unix:$PLACE/d.sock" "unix:$PLACE/e.sock"
+  eventually after_a_call unhealthy b "missed a membership change"
 }
 
-missed_change() {
+after_a_call() { # COMMAND...
   DEXLOCK_STATE=$(mktemp -d -p "$PLACE") get-lock --owner me job 1 || true
-  unhealthy a "missed a membership change"
+  "$@"
 }
 
 fill() {

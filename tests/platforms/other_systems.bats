@@ -29,7 +29,8 @@ on_cygwin() {
   export STAND_IN_PAUSE_US=30000
   run -0 verify cygwin
   [[ $output == *'sync method: journal'* ]]
-  STAND_IN_BUG=no-mutex run -1 verify cygwin
+  # The writers must overlap, so the pause has to exceed the scheduling delays of a busy machine.
+  STAND_IN_PAUSE_US=300000 STAND_IN_BUG=no-mutex run -1 verify cygwin
   [[ $output == *$'received: a winner\n      a winner'* ]]
 }
 
