@@ -16,6 +16,8 @@ two_hosts() {
   mkdir -p "$PLACE/site"
   echo first >"$PLACE/site/page"
   for host in a b; do
+    # The agent's validate-all binds the address, which a standby does not have.
+    _in "$host" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind'
     _in "$host" tee /run/nginx.conf >"$PLACE/nginx.conf" <<END
 user root;
 worker_processes 1;
@@ -43,6 +45,7 @@ END
   eventually is running a web
   supervise b web
   eventually is standby b web
+  on b dex-lock failover check-conf web
   beside client _in_words z "$BATS_TEST_DIRNAME/page_client" "$VIRTUAL" /page "$PLACE/answers"
   eventually answers 'a first'
 }
