@@ -15,8 +15,14 @@ constexpr std::chrono::milliseconds kBetweenEpochs{100};
 // An address from the configuration gets at least this long to answer before it is replaced.
 constexpr std::chrono::milliseconds kLastTryLeast{500};
 constexpr std::chrono::milliseconds kRetirementWait{2000};
-constexpr std::chrono::milliseconds kUnheardServerWait{200};
+constexpr std::chrono::milliseconds kRetirementMargin{200};
 constexpr std::chrono::milliseconds kRetirementPoll{10};
+
+// A visit is a handshake and one step, so the witness's handshake shows how long it should take.
+SteadyTime::duration retirement_wait(const ConnectionState& witness) {
+  return std::min<SteadyTime::duration>(
+      kRetirementMargin + 2 * witness.greeted_after.value_or(kRetirementWait), kRetirementWait);
+}
 
 }  // namespace
 
@@ -197,14 +203,13 @@ void GroupDiscovery::retire_if_former(const ServerEntry& entry, const ServerIden
       const ServerIdentity& member = witness.state.greeting->identity;
       former_members_.visit(entry, member);
       if (member.proposed->epoch >= epoch_after_loss(store.proposed->epoch)) {
-        hold_back_requests(member.proposed->epoch, kRetirementWait);
+        hold_back_requests(member.proposed->epoch, retirement_wait(witness.state));
       }
     }
   }
 }
 
-// A move closes the connections that have not answered yet, which may lead to lost servers. Those
-// are more likely dead than slow, so they get less time.
+// A move closes the connections that have not answered yet, which may lead to lost servers.
 void GroupDiscovery::visit_unheard_servers(const Group& next) {
   const auto witness = std::ranges::find_if(servers_, [&next](const GroupServer& server) {
     const auto* identity = server.state.connected ? &server.state.greeting->identity : nullptr;
@@ -214,13 +219,11 @@ void GroupDiscovery::visit_unheard_servers(const Group& next) {
   if (witness == servers_.end() || !may_follow_recovery(next.epoch)) {
     return;
   }
-  const auto limit =
-      kUnheardServerWait + 2 * witness->state.greeted_after.value_or(kRetirementWait);
   for (std::size_t index = 0; index < servers_.size(); ++index) {
     const ServerEntry& entry = servers_.config().servers[index];
     if (servers_[index].is_unheard() && std::ranges::count(next.addresses, entry.shown) == 0) {
       former_members_.visit(entry, witness->state.greeting->identity);
-      hold_back_requests(next.epoch, std::min<SteadyTime::duration>(limit, kRetirementWait));
+      hold_back_requests(next.epoch, retirement_wait(witness->state));
     }
   }
 }

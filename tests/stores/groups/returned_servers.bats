@@ -177,3 +177,21 @@ redirects() { # SERVER
   on_new_host dex-lock run --wait 60 job -- true
   eventually redirects s2
 }
+
+# The call must get the lock within its wait of less than two seconds.
+# bats test_tags=timed
+@test "a retirement that hangs does not use up a short wait" {
+  up a b c
+  delaying proxy b enter
+  lose_majority a proxy c
+  recover_to a
+  rm proxy.sock
+  delaying proxy b enter
+  # The survivor answers last, so that the client already knows that the other server has returned.
+  kill -STOP "${PID[a]}"
+  beside job env DEXLOCK_STATE="$PLACE/web" dex-lock run --wait 1.9 job -- true
+  sleep 0.2
+  kill -CONT "${PID[a]}"
+  [ "$(status_of job)" = 0 ]
+  eventually test -e proxy.sock.delayed
+}
