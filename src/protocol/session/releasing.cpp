@@ -248,8 +248,20 @@ NextStep Releasing::on_outcome(SessionStep& step, Attempts& attempts, const Cont
     step.report(Closed{declined->declined, declined->base});
     return Finish{};
   }
+  limit_backoff(attempts, contender);
   attempts.back_off(step.now);
   return Stay{};
+}
+
+// On a single server, a newly accepted ballot means that the rival has finished, so a pause would
+// only leave the lock idle. A holder then pauses only for the other holders, which may release too.
+void Releasing::limit_backoff(Attempts& attempts, const Contender& contender) {
+  const State* newest = contender.view().newest();
+  if (contender.setup().servers == 1 && newest != nullptr && contender.is_listed() &&
+      std::exchange(lost_to_, newest->accepted) < newest->accepted) {
+    const auto others = static_cast<std::uint32_t>(record_of(*newest).holders.size() - 1);
+    attempts.reset_backoff(std::min(attempts.conflicts(), others));
+  }
 }
 
 NextStep Releasing::on_chosen(SessionStep& step, Attempts& attempts, GrantHistory& history,

@@ -62,8 +62,10 @@ class Releasing {
   [[nodiscard]] NextStep on_chosen(SessionStep& step, Attempts& attempts, GrantHistory& history,
                                    const Chosen& chosen) const;
   [[nodiscard]] bool has_left_without_write(const Attempts& attempts, const LockView& view) const;
+  void limit_backoff(Attempts& attempts, const Contender& contender);
 
   OpId handover_;
+  Ballot lost_to_;  // This was the accepted ballot after the latest failed attempt.
   std::optional<ReleaseEvidence> evidence_;
   std::optional<TicketRemoval> removal_;
   std::optional<SavedPlace> saved_place_;
