@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <memory>
 
-#include "client/backends/cas/rules/stored_lock.hpp"
 #include "sim/users/crowd_user.hpp"
 #include "sim/world/world.hpp"
 
@@ -28,7 +27,6 @@ class CrowdWorld final : public Base {
       pipeline->try_limit = std::chrono::seconds(5);
     }
     const bool is_one_process = happens(sim.random, 400'000);
-    waiters_per_process_ = is_one_process ? clients : 1;
     Host* host = nullptr;
     std::shared_ptr<std::weak_ptr<Process>> shared;
     for (std::size_t at = 0; at < clients; ++at) {
@@ -43,16 +41,6 @@ class CrowdWorld final : public Base {
     }
   }
 
-  // A compare-and-swap store removes dead waiters one head at a time, and they may fill its queue.
-  Nanoseconds progress_bound() const override {
-    const Simulation& sim = this->sim_;
-    const std::size_t deaths = sim.counts.of(Seen::kills) + sim.counts.of(Seen::reboots);
-    const std::size_t dead =
-        sim.scenario.cas != CasFlavor::none ? deaths * waiters_per_process_ : 0;
-    const std::size_t steps = (std::min(dead, kCasQueueMax) + kQueueHead - 1) / kQueueHead;
-    return Base::progress_bound() + std::chrono::seconds(25 * steps);
-  }
-
   std::shared_ptr<Pipeline> add_reserver() {
     Simulation& sim = this->sim_;
     const Sharing permit{Sharing::Mode::permits, 1, sim.scenario.capacity};
@@ -65,8 +53,6 @@ class CrowdWorld final : public Base {
     this->users_.push_back(std::make_unique<PipelineRunner>(host, pipeline));
     return pipeline;
   }
-
-  std::size_t waiters_per_process_ = 1;
 };
 
 }  // namespace dexlock::sim

@@ -144,6 +144,12 @@ void LockDriver::acquire(Patience patience) {
   carry_out(session_.acquire(patience, input_time(), cluster_.servers().all_up()));
 }
 
+bool LockDriver::request_last_try() {
+  const bool tries = session_.request_last_try(input_time());
+  schedule_timer();
+  return tries;
+}
+
 void LockDriver::set_paused(bool paused) {
   is_paused_ = paused;
   schedule_timer();

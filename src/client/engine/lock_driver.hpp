@@ -46,6 +46,7 @@ class LockDriver final : private GroupFollower {
   void set_paused(bool paused);
   void resume(const Saved& saved) { session_.resume(saved); }
   void acquire(Patience patience);
+  [[nodiscard]] bool request_last_try();
   void renew() { carry_out(session_.renew(input_time())); }
   void store(std::string text) { carry_out(session_.store(std::move(text), input_time())); }
   void mark_fenced(FencingToken departed) {

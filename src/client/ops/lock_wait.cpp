@@ -19,6 +19,7 @@ namespace {
 // membership change. Copying very many locks can take minutes.
 constexpr std::chrono::seconds kTryGroupLimit{16};
 constexpr TimeLimit kRefusalCheckLimit = TimeLimit::at_least(std::chrono::seconds(5));
+constexpr TimeLimit kLastTryLimit = TimeLimit::at_least(std::chrono::seconds(2));
 // A network can forget an idle connection without telling either end. A single try replaces a
 // connection after this much silence, well before its requests time out.
 constexpr std::chrono::seconds kTrySilenceLimit{2};
@@ -140,7 +141,21 @@ void LockWait::verify_refusal(Error refusal, Completion<void> done) {
 
 void LockWait::set_limit(std::chrono::milliseconds limit) {
   if (is_pending()) {
-    outcome_->expire_after(limit, [this] { return timeout_error(); });
+    limit_timer_.set_after(limit);
+  }
+}
+
+void LockWait::on_limit() {
+  if (!is_pending()) {
+    return;
+  }
+  is_in_last_try_ = request_.has_driver() && !has_outage(cluster_, request_.name()) &&
+                    request_.driver->request_last_try();
+  if (is_in_last_try_) {
+    outcome_->expire_at({cluster_, request_.name(), kLastTryLimit},
+                        [this] { return timeout_error(); });
+  } else {
+    refuse(timeout_error());
   }
 }
 
@@ -173,6 +188,9 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
   reason_is_outage_ = false;
   last_refusal_ = SteadyTime::min();
   std::string why = held_text(busy.record, options_.sharing);
+  if (why == "free") {
+    why += ", but earlier waiters come first";
+  }
   if (busy.takeover && is_held_by_stand_in(busy.record)) {
     // The time is rounded, because callers print the reason whenever it changes.
     using Steps = std::chrono::duration<std::int64_t, std::deca>;
@@ -198,6 +216,9 @@ std::string LockWait::on_busy(const Busy& busy, bool keeps_waiting) {
     std::ranges::transform(busy.record.holders, std::back_inserter(waiting.holders),
                            [](const Holder& holder) { return holder.token.value; });
     set_reason(std::move(waiting));
+  }
+  if (is_in_last_try_) {
+    refuse(timeout_error());
   }
   return why;
 }

@@ -53,6 +53,7 @@ class LockWait {
  private:
   [[nodiscard]] bool awaits_new_credentials();
   void check_connections();
+  void on_limit();
   void report(Waiting waiting) const;
   [[nodiscard]] Error timeout_error() const;
 
@@ -68,6 +69,8 @@ class LockWait {
   std::string reason_;
   bool reason_is_outage_ = false;
   bool is_stopped_ = false;
+  bool is_in_last_try_ = false;
+  Timer limit_timer_{request_.runtime, [this] { on_limit(); }};
   Timer silence_timer_{request_.runtime, [this] { check_connections(); }};
 };
 

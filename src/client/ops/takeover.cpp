@@ -192,6 +192,9 @@ void Takeover::ask_servers_if_dead(const Record& record, std::function<void(bool
 
 // A single try does not wait for a live holder, but it waits until a dead one may be evicted.
 void Takeover::extend_single_try(const Record& record, const std::string& why) {
+  if (record.is_free() && try_waits_ && request_.driver->request_last_try()) {
+    return;  // The dead holder has left silent waiters behind.
+  }
   if (record.is_free() || request_.session().is_kept_out(record)) {
     wait_.refuse({Errc::held_by_other, why});
     return;

@@ -79,6 +79,9 @@ NextStep Acquiring::begin(SessionStep& step, Attempts& attempts, Contender& cont
   may_try_fast_ = may_try_fast_ && contender.setup().fast_ballots && history.last_grant_count();
   PlaceInLine& place = contender.place();
   place.forget_ticket();
+  if (!waiter_.waits()) {
+    known_at_start_ = place.sightings();
+  }
   if (!waiter_.waits() && place.saved()) {
     step.output.save = true;
     waiter_.post(step, attempts, contender, history, place.come_back(step.now));
@@ -108,7 +111,21 @@ void Acquiring::follow(SessionStep& step, Attempts& attempts, const Contender& c
   }
 }
 
-// The operation grants the lock to this client, or to waiters that are ahead of it.
+bool Acquiring::request_last_try(Instant now, Attempts& attempts, const Contender& contender) {
+  if (!waiter_.deserves_last_try(contender, now)) {
+    return false;
+  }
+  waiter_.request_last_try();
+  attempts.shorten_pause({}, now);
+  return true;
+}
+
+bool Acquiring::takes_turn(const Contender& contender) const {
+  return !waiter_.is_in_last_try() &&
+         (waiter_.is_queued(contender) || contender.place().has_ticket());
+}
+
+// The operation grants the lock to this client, or to live waiters that are ahead of it.
 Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Contender& contender,
                                      GrantChange grant) {
   const SessionSetup& setup = contender.setup();
@@ -118,6 +135,9 @@ Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Cont
     op_ = attempts.draw_op();
     first_sent_.reset();
   }
+  TicketWatch tickets = waiter_.stall().watch();
+  tickets.add(known_at_start_);
+  grant = with_live_handovers(std::move(grant), std::move(tickets), !takes_turn(contender));
   if (const ReservationWatch& watch = contender.view().reservations(); !watch.empty()) {
     grant = after_lapsed_reservations(std::move(grant), watch, now);
   }
@@ -149,9 +169,9 @@ NextStep Acquiring::propose_grant(Instant now, Attempts& attempts, const Contend
                                   const GrantHistory& history) {
   is_evicting_ = false;
   const bool is_queued = waiter_.is_queued(contender);
-  const bool takes_turn = is_queued || contender.place().has_ticket();
-  Operation operation = grant_operation(now, attempts, contender,
-                                        takes_turn ? acquire_in_turn : acquire_unless_waited_for);
+  Operation operation =
+      grant_operation(now, attempts, contender,
+                      takes_turn(contender) ? acquire_in_turn : acquire_unless_waited_for);
   // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   operation.joins_queue = is_queued;
   operation.insists = std::exchange(insists_, false);
@@ -224,8 +244,16 @@ void Acquiring::on_notification(Instant now, Attempts& attempts, const Contender
 
 NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& contender,
                             GrantHistory& history) {
-  waiter_.sweep(step, attempts, contender);
+  waiter_.observe(contender, step.now);
   const Record& record = contender.view().record();
+  if (waiter_.is_last_try_due()) {
+    if (!waiter_.begin_last_try(step, attempts, contender)) {
+      return report_busy(step, attempts, contender, history, record);
+    }
+  } else if (waiter_.pass_dead_waiters(step, attempts, contender)) {
+    return Stay{};
+  }
+  waiter_.sweep(step, attempts, contender);
   if (contender.is_blocked_by(record) || waiter_.is_far_back(contender) ||
       (waiter_.waits() && record.gate.state == GateState::hold)) {
     return on_busy(step, attempts, contender, history, record);
@@ -236,8 +264,9 @@ NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& co
   return propose_grant(step.now, attempts, contender, history);
 }
 
-NextStep Acquiring::on_outage(SessionStep& step, Attempts& attempts) const {
+NextStep Acquiring::on_outage(SessionStep& step, Attempts& attempts) {
   if (waiter_.waits()) {
+    waiter_.on_outage();
     attempts.wait_out_outage(step);
     return Stay{};
   }
@@ -283,6 +312,9 @@ NextStep Acquiring::on_chosen(SessionStep& step, Attempts& attempts, Contender& 
   history.on_granted(mine->token, chosen);
   attempts.next_ballot().keep(chosen.sticky);
   PlaceInLine& place = contender.place();
+  if (waiter_.stall().has_dead_waiter() || (!takes_turn(contender) && contender.rank() > 0)) {
+    place.distrust_queue();
+  }
   // A one-shot call may exit before a removal is sent, so its next call removes the ticket.
   if (!place.saved()) {
     send_removal(step, attempts, place.drop_ticket());
@@ -362,6 +394,11 @@ NextStep Acquiring::on_busy(SessionStep& step, Attempts& attempts, Contender& co
 
 NextStep Acquiring::report_busy(SessionStep& step, Attempts& attempts, Contender& contender,
                                 GrantHistory& history, const Record& record) {
+  if (waiter_.is_last_try_due()) {  // This outcome belongs to an earlier attempt.
+    attempts.read(step, Read{});
+    return Stay{};
+  }
+  waiter_.observe(contender, step.now);
   attempts.reset_backoff(1);  // The round number is now known, so no retry has to be immediate.
   may_try_fast_ = false;
   const auto takeover =
@@ -371,7 +408,11 @@ NextStep Acquiring::report_busy(SessionStep& step, Attempts& attempts, Contender
   drop_expired_reservations(busy.record, contender.wall_time());
   step.report(std::move(busy));
   if (!waiter_.waits()) {
-    waiter_.sweep(step, attempts, contender);
+    // A later call takes an unused lock once all listed tickets have expired. Removing some of them
+    // now would only bring others into the list, whose lifetimes would start again.
+    if (contender.is_blocked_by(record)) {
+      waiter_.sweep(step, attempts, contender);
+    }
     if (contender.place().refused(step.now)) {
       step.output.save = true;
     }

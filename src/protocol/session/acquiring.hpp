@@ -8,7 +8,6 @@
 // Threads:     none; the owner serializes calls.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -16,6 +15,7 @@
 #include "protocol/session/attempts.hpp"
 #include "protocol/session/contender.hpp"
 #include "protocol/session/grant_history.hpp"
+#include "protocol/session/live_handover.hpp"
 #include "protocol/session/next_step.hpp"
 #include "protocol/session/waiter.hpp"
 
@@ -41,17 +41,18 @@ class Acquiring {
   void on_notification(Instant now, Attempts& attempts, const Contender& contender);
   [[nodiscard]] NextStep on_read(SessionStep& step, Attempts& attempts, Contender& contender,
                                  GrantHistory& history);
-  [[nodiscard]] NextStep on_outage(SessionStep& step, Attempts& attempts) const;
+  [[nodiscard]] NextStep on_outage(SessionStep& step, Attempts& attempts);
   void on_value_sent(SessionStep& step, GrantHistory& history, const SentValue& sent);
   [[nodiscard]] NextStep on_outcome(SessionStep& step, Attempts& attempts, Contender& contender,
                                     GrantHistory& history, const Outcome& outcome);
 
+  [[nodiscard]] bool request_last_try(Instant now, Attempts& attempts, const Contender& contender);
+
   [[nodiscard]] const Waiter& waiter() const { return waiter_; }
 
  private:
-  using GrantChange =
-      std::function<Change(const Record&, const AcquireSpec&, const std::vector<Ticket>& waiting)>;
-
+  // Returns false for a single try without a ticket, and for a last try.
+  [[nodiscard]] bool takes_turn(const Contender& contender) const;
   [[nodiscard]] Operation grant_operation(Instant now, Attempts& attempts,
                                           const Contender& contender, GrantChange grant);
   [[nodiscard]] NextStep propose_grant(Instant now, Attempts& attempts, const Contender& contender,
@@ -74,6 +75,7 @@ class Acquiring {
                                      GrantHistory& history, const Record& record);
 
   Waiter waiter_;
+  std::vector<TicketSighting> known_at_start_;  // A single try has these from earlier calls.
   Instant began_;
   OpId op_;
   std::optional<Instant> first_sent_;  // The first value with `op_` was sent after this time.

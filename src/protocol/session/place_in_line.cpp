@@ -169,6 +169,7 @@ bool PlaceInLine::lacks_position() const {
 
 void PlaceInLine::forget_ticket() {
   bypasses_ = false;
+  distrusted_.reset();
   ticket_.reset();
   heard_.reset();
   arrived_after_.reset();

@@ -20,6 +20,7 @@
 #include "protocol/session/lock_view.hpp"
 #include "protocol/session/saved.hpp"
 #include "protocol/session/session_setup.hpp"
+#include "protocol/session/ticket_watch.hpp"
 
 namespace dexlock {
 
@@ -91,6 +92,7 @@ class PlaceInLine {
   [[nodiscard]] std::vector<Ticket> others() const { return queue_.waiting(); }
   // How many are before this one, but for those that hold the lock already.
   [[nodiscard]] std::size_t rank(const Record& held) const;
+  [[nodiscard]] bool is_behind(const Ticket& other) const;
   [[nodiscard]] bool is_behind_head() const;
   // Returns true if rank() is only an upper bound, which the reply to a post will correct.
   [[nodiscard]] bool lacks_position() const;
@@ -99,13 +101,17 @@ class PlaceInLine {
   // For a question that leaves now.
   [[nodiscard]] DepartedWaiters departed(Instant now) const;
 
+  // The client has taken the lock ahead of silent waiters, so the rest of the queue may be dead
+  // too. Its release then hands the lock only to waiters that this watch finds alive.
+  void distrust_queue() { distrusted_.emplace().add(sightings()); }
+  [[nodiscard]] const std::optional<TicketWatch>& distrusted() const { return distrusted_; }
+
   // Each refresh keeps the claim time that it was sent with.
   void set_claim(std::chrono::milliseconds claim) { asker_.terms.claim = claim; }
 
  private:
   void take(std::uint32_t number, std::uint32_t refresh);
   [[nodiscard]] std::optional<Post> renew(Instant now);
-  [[nodiscard]] bool is_behind(const Ticket& other) const;
   [[nodiscard]] bool is_head_kept_out(const Record& record, WallTime wall_time) const;
   [[nodiscard]] bool bypasses_into_head() const;
   void note_successors(const State& state, const LockView& known);
@@ -124,6 +130,7 @@ class PlaceInLine {
   ServerSet heard_;  // These servers have replied since the client arrived.
   std::optional<std::uint32_t> arrived_after_;  // This was the highest number at that time.
 
+  std::optional<TicketWatch> distrusted_;
   QueueView queue_;
   std::map<ClientId, Successor> successors_;
 };

@@ -46,6 +46,9 @@ std::optional<std::vector<Ticket>> known_waiters(const Contender& contender,
   if (waiting.empty()) {
     return waiting;
   }
+  if (contender.place().distrusted()) {
+    return std::nullopt;
+  }
   waiting = without_done_jobs(std::move(waiting), base.done);
   if (history.done()) {
     waiting = without_done_jobs(std::move(waiting), {*history.done()});
@@ -66,6 +69,21 @@ std::optional<std::vector<Ticket>> known_waiters(const Contender& contender,
     return std::nullopt;
   }
   return waiting;
+}
+
+// A live waiter that gets no handover finds the lock free, and takes it in its turn.
+auto release_to_trusted(const PlaceInLine& place) {
+  std::optional<TicketWatch> watch = place.distrusted();
+  if (watch) {
+    watch->add(place.sightings());
+  }
+  return [watch = std::move(watch)](const Record& base, ReleaseSpec spec) {
+    const auto is_silent = [&](const Ticket& ticket) {
+      return watch && ticket.claim.client != spec.client && !watch->is_alive(ticket);
+    };
+    spec.waiting.erase(std::ranges::find_if(spec.waiting, is_silent), spec.waiting.end());
+    return release(base, std::move(spec));
+  };
 }
 
 struct ReleasePlan {
@@ -216,8 +234,9 @@ NextStep Releasing::propose(Instant now, Attempts& attempts, const Contender& co
       return release(base, spec);
     };
   } else {
-    operation.change = with_waiters(release, release_spec(contender, history, op),
-                                    contender.place().departed(now));
+    operation.change =
+        with_waiters(release_to_trusted(contender.place()), release_spec(contender, history, op),
+                     contender.place().departed(now));
   }
   if (evidence_) {
     evidence_->expect(op);

@@ -117,6 +117,11 @@ SessionOutput Session::acquire(Patience patience, Instant now, bool all_up) {
   return std::move(step.output);
 }
 
+bool Session::request_last_try(Instant now) {
+  auto* acquiring = std::get_if<phases::Acquiring>(&phase_);
+  return acquiring != nullptr && acquiring->request_last_try(now, attempts_, contender_);
+}
+
 SessionOutput Session::hand_over(std::optional<ClientId> successor, Instant now) {
   INVARIANT(is_at_rest());
   SessionStep step{now};
@@ -392,7 +397,7 @@ phases::NextStep Session::on_read(SessionStep& step) {
 }
 
 phases::NextStep Session::on_read_failed(SessionStep& step) {
-  if (const auto* acquiring = std::get_if<phases::Acquiring>(&phase_)) {
+  if (auto* acquiring = std::get_if<phases::Acquiring>(&phase_)) {
     return acquiring->on_outage(step, attempts_);
   }
   attempts_.wait_out_outage(step);

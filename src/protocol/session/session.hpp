@@ -63,6 +63,9 @@ class Session {
   // Retries until it reports Amended or NotAmended. The client must not hold the lock.
   [[nodiscard]] SessionOutput amend(Amendment amendment, Instant now);
 
+  // If only silent tickets keep this waiter from the lock, it passes them once, as a single try
+  // would, and reports Granted or Busy. Returns false otherwise. It may change wake_at().
+  [[nodiscard]] bool request_last_try(Instant now);
   // Ends the lease or the wait, and retries until it reports Released.
   [[nodiscard]] SessionOutput release(Instant now);
   // Releases the lock, and records in the same change that the setup's job was done at `at`.

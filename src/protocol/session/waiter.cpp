@@ -1,6 +1,8 @@
 #include "protocol/session/waiter.hpp"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "protocol/session/ticket_posts.hpp"
 
@@ -26,7 +28,7 @@ constexpr std::size_t kPositionsPerPoll = 4;
 }  // namespace
 
 bool Waiter::is_far_back(const Contender& contender) const {
-  return is_queued(contender) && contender.place().is_behind_head() &&
+  return is_queued(contender) && !is_in_last_try_ && contender.place().is_behind_head() &&
          !contender.has_reservation() && !contender.is_listed();
 }
 
@@ -38,7 +40,13 @@ std::optional<std::size_t> Waiter::position_if_far_back(const Contender& contend
 
 bool Waiter::seems_over_limit(const Contender& contender) const {
   const auto& limit = contender.setup().waiting_max;
-  return is_queued(contender) && limit && contender.rank() >= *limit;
+  if (!is_queued(contender) || !limit || contender.rank() < *limit) {
+    return false;
+  }
+  // Dead tickets on an unused lock would otherwise turn every such client away indefinitely.
+  const Record& record = contender.view().record();
+  return !stall_.is_silent() || contender.is_blocked_by(record) ||
+         record.gate.state != GateState::open;
 }
 
 bool Waiter::is_queue_full(const Contender& contender) const {
@@ -46,7 +54,7 @@ bool Waiter::is_queue_full(const Contender& contender) const {
 }
 
 Nanoseconds Waiter::delay_of_rank(const Attempts& attempts, const Contender& contender) const {
-  if (!is_queued(contender)) {
+  if (!is_queued(contender) || is_in_last_try_) {
     return Nanoseconds(0);
   }
   const Nanoseconds each = std::max(4 * attempts.round_trip(), kShortestTurn);
@@ -66,11 +74,44 @@ void Waiter::sweep(SessionStep& step, Attempts& attempts, const Contender& conte
   }
 }
 
+void Waiter::observe(const Contender& contender, Instant now) {
+  if (is_queued(contender)) {
+    stall_.observe(contender, now);
+  }
+}
+
+// A live sleeper among these tickets posts its own again, with the same number, at its next poll.
+bool Waiter::pass_dead_waiters(SessionStep& step, Attempts& attempts, const Contender& contender) {
+  const std::vector<Ticket> dead = stall_.take_dead_tickets(contender, step.now);
+  for (const Ticket& ticket : dead) {
+    const Post removal{.ticket = ticket, .remove = true};
+    &ticket == &dead.back() ? attempts.read(step, removal) : send_removal(step, attempts, removal);
+  }
+  return !dead.empty();
+}
+
+bool Waiter::deserves_last_try(const Contender& contender, Instant now) const {
+  return stall_.is_silent() && contender.view().record().gate.state == GateState::open &&
+         contender.may_acquire({}, now);
+}
+
+bool Waiter::begin_last_try(SessionStep& step, Attempts& attempts, const Contender& contender) {
+  is_in_last_try_ = std::exchange(last_try_stall_, std::nullopt) == stall_.since() &&
+                    deserves_last_try(contender, step.now);
+  if (is_in_last_try_) {  // If no client waits any longer, nothing else would remove these tickets.
+    for (const Ticket& ticket : stall_.overdue_tickets(step.now)) {
+      send_removal(step, attempts, Post{.ticket = ticket, .remove = true});
+    }
+  }
+  return is_in_last_try_;
+}
+
 void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& contender,
                               GrantHistory& history, const Record& record,
                               std::optional<Nanoseconds> takeover) {
   PlaceInLine& place = contender.place();
   free_since_.reset();
+  is_in_last_try_ = false;
   // Clients that arrive together can count each other only after their tickets have been posted.
   // The position also decides how long a waiter sleeps, and on etcd how long its ticket lasts.
   const bool needs_position =
@@ -94,19 +135,21 @@ void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& 
   }
   wait = std::max(wait, kShortestPoll);
   attempts.pause(wait + attempts.draw_jitter(wait / 4), step.now);
+  // All waiters ahead may be dead, and then no server will wake this one.
+  if (const auto left = sleeps_ ? stall_.time_left(step.now) : std::nullopt) {
+    const Nanoseconds poll = std::max(contender.setup().poll_max, contender.setup().poll_min);
+    const Nanoseconds blocked =
+        contender.is_blocked_by(record) ? takeover.value_or(kLongestSleep) : Nanoseconds(0);
+    attempts.shorten_pause(std::max({*left, blocked, poll}) + attempts.draw_jitter(poll), step.now);
+  }
 }
 
 Nanoseconds Waiter::poll_interval(const Contender& contender, const Record& record) const {
   const SessionSetup& setup = contender.setup();
   const std::size_t ahead = is_queued(contender) ? contender.rank() : 0;
   if (is_far_back(contender)) {
-    Nanoseconds sleep = std::min(
+    const Nanoseconds sleep = std::min(
         kLongestSleep, kSleepPerPosition * static_cast<std::int64_t>(std::max(ahead, kQueueHead)));
-    // If the whole head has expired, the next waiters may be dead too, and no other client is
-    // awake.
-    if (const auto expired = contender.place().left_behind(); expired.size() >= kQueueHead) {
-      sleep = std::min<Nanoseconds>(sleep, expired.front().ttl + setup.poll_max);
-    }
     return std::max(sleep, setup.poll_min);
   }
   Nanoseconds wait = setup.poll_max;
@@ -187,6 +230,7 @@ void Waiter::on_connected(SessionStep& step, Attempts& attempts, const Contender
 }
 
 void Waiter::follow() {
+  stall_ = {};
   free_since_.reset();
   sleeps_ = false;
 }

@@ -10,6 +10,7 @@
 #include "protocol/session/attempts.hpp"
 #include "protocol/session/contender.hpp"
 #include "protocol/session/grant_history.hpp"
+#include "protocol/session/queue_stall.hpp"
 
 namespace dexlock {
 
@@ -47,6 +48,23 @@ class Waiter {
   // Removes expired tickets if that is this client's job.
   void sweep(SessionStep& step, Attempts& attempts, const Contender& contender) const;
 
+  // Call this whenever a majority has just answered.
+  void observe(const Contender& contender, Instant now);
+  // The other waiters could not refresh their tickets either, so their silence means nothing.
+  void on_outage() { stall_ = {}; }
+  [[nodiscard]] const QueueStall& stall() const { return stall_; }
+  // Returns true if it has removed dead tickets ahead, and is reading the ones behind them.
+  bool pass_dead_waiters(SessionStep& step, Attempts& attempts, const Contender& contender);
+
+  // Returns true if nothing but silent tickets seems to keep this client from the lock.
+  [[nodiscard]] bool deserves_last_try(const Contender& contender, Instant now) const;
+  // The last try begins with a read, which must show that the queue still stands still.
+  void request_last_try() { last_try_stall_ = stall_.since(); }
+  [[nodiscard]] bool is_last_try_due() const { return last_try_stall_.has_value(); }
+  [[nodiscard]] bool begin_last_try(SessionStep& step, Attempts& attempts,
+                                    const Contender& contender);
+  [[nodiscard]] bool is_in_last_try() const { return is_in_last_try_; }
+
   // The lock is busy. Keeps the ticket posted, and pauses until the next read.
   void wait_for_holders(SessionStep& step, Attempts& attempts, Contender& contender,
                         GrantHistory& history, const Record& record,
@@ -74,6 +92,9 @@ class Waiter {
   std::optional<Instant> free_since_;  // The lock has been available, but other waiters come first.
   bool sleeps_ = false;                // The client is far back, and waits for a notification.
   std::optional<Poll> last_post_;
+  QueueStall stall_;
+  std::optional<Instant> last_try_stall_;  // The last try was requested during this stall.
+  bool is_in_last_try_ = false;
 };
 
 }  // namespace dexlock::phases

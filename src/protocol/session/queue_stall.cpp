@@ -1,0 +1,137 @@
+#include "protocol/session/queue_stall.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace dexlock::phases {
+namespace {
+
+// No waiter asks for more than two claim times. A store shows a longer lifetime only for sleepers.
+Nanoseconds own_lifetime(const Ticket& ticket) {
+  return std::min(ticket.ttl, 2 * ticket.terms.claim);
+}
+
+std::uint32_t heartbeat_checksum(const LockView& view) {
+  std::uint32_t sum = 0;
+  for (const Holder& holder : view.record().holders) {
+    std::uint32_t latest = 0;
+    for (const auto& state : view.states()) {
+      if (state && state->beats.contains(holder.token)) {
+        latest = std::max(latest, state->beats.at(holder.token));
+      }
+    }
+    sum += latest;
+  }
+  return sum;
+}
+
+}  // namespace
+
+void QueueStall::restart(Instant now) {
+  since_ = now;
+  has_dead_waiter_ = false;
+  last_taken_.reset();
+}
+
+void QueueStall::observe_record(const Contender& contender, Instant now) {
+  const Record& record = contender.view().record();
+  const std::uint32_t heartbeats =
+      contender.is_blocked_by(record) ? heartbeat_checksum(contender.view()) : 0;
+  const bool is_in_use = (heartbeats != 0 && heartbeats != heartbeats_) ||
+                         (since_ && record.count > grants_ + 1) ||
+                         record.gate.state != GateState::open || contender.is_kept_out(record);
+  if (is_in_use) {
+    in_use_at_ = now;
+  }
+  if (!since_ || is_in_use || record.count != grants_ || record.holders.size() != holders_) {
+    restart(now);
+    watch_ = {};
+    ahead_.clear();
+  }
+  grants_ = record.count;
+  holders_ = record.holders.size();
+  heartbeats_ = heartbeats;
+}
+
+void QueueStall::observe(const Contender& contender, Instant now) {
+  observe_record(contender, now);
+  const PlaceInLine& place = contender.place();
+  const auto is_irrelevant = [&](const Ticket& ticket) {
+    return !place.is_behind(ticket) ||
+           contender.view().record().find(ticket.claim.client) != nullptr;
+  };
+  std::vector<Ticket> ahead = place.others();
+  std::erase_if(ahead, is_irrelevant);
+  const auto was_refreshed = [this](const Ticket& ticket) {
+    return std::ranges::any_of(ahead_, [&](const Ticket& before) {
+      return before.claim.client == ticket.claim.client && before.refresh < ticket.refresh;
+    });
+  };
+  if (std::ranges::any_of(ahead, was_refreshed)) {
+    restart(now);
+    if (holders_ > 0 && heartbeats_ == 0) {  // That waiter needs more than the holders have left.
+      in_use_at_ = now;
+    }
+  }
+  for (Ticket& expired : place.left_behind()) {
+    if (!is_irrelevant(expired)) {
+      has_dead_waiter_ = true;
+      ahead.insert(std::ranges::upper_bound(ahead, expired, senior), std::move(expired));
+    }
+  }
+  ahead_ = std::move(ahead);
+
+  const TicketWatch earlier = std::exchange(watch_, {});
+  needed_ = place.asker().terms.claim;
+  for (const Ticket& ticket : ahead_) {
+    const TicketSighting* first = earlier.first_sighting(ticket.claim.client);
+    watch_.add(first != nullptr ? *first
+                                : TicketSighting{ticket.claim.client, ticket.refresh, now});
+    has_dead_waiter_ = has_dead_waiter_ || silence_of(ticket, now) >= own_lifetime(ticket);
+    needed_ = std::max(needed_, own_lifetime(ticket));
+  }
+}
+
+Nanoseconds QueueStall::silence_of(const Ticket& ticket, Instant now) const {
+  const TicketSighting* first = watch_.first_sighting(ticket.claim.client);
+  return since_ && first != nullptr
+             ? std::min(elapsed_for_observer(first->since, now), elapsed_for_observer(*since_, now))
+             : Nanoseconds(0);
+}
+
+bool QueueStall::is_silent() const {
+  return since_ && (has_dead_waiter_ || !ahead_.empty()) &&
+         std::ranges::none_of(ahead_, [this](const Ticket& one) { return watch_.is_alive(one); });
+}
+
+std::optional<Nanoseconds> QueueStall::time_left(Instant now) const {
+  if (!since_ || ahead_.empty() || in_use_at_ == now) {
+    return std::nullopt;
+  }
+  return needed_ - elapsed_for_observer(*since_, now);
+}
+
+// The lifetime of a ticket that was hidden behind the head also counts from the start of the stall.
+std::vector<Ticket> QueueStall::take_dead_tickets(const Contender& contender, Instant now) {
+  const std::optional<Nanoseconds> left = time_left(now);
+  if (!has_dead_waiter_ || !left || left->count() > 0 || !contender.may_acquire({}, now)) {
+    return {};
+  }
+  // If the last removal has had no effect, the waiter pauses before it tries again.
+  if (std::exchange(last_taken_, std::nullopt) == ahead_.back().claim.client) {
+    return {};
+  }
+  last_taken_ = ahead_.back().claim.client;
+  return ahead_;
+}
+
+std::vector<Ticket> QueueStall::overdue_tickets(Instant now) const {
+  std::vector<Ticket> overdue;
+  std::ranges::copy_if(ahead_, std::back_inserter(overdue), [&](const Ticket& ticket) {
+    return silence_of(ticket, now) >= ticket.terms.claim;
+  });
+  return overdue;
+}
+
+}  // namespace dexlock::phases
