@@ -32,7 +32,9 @@ DeadCrowd::Job& DeadCrowd::start_job(LeaseOptions options, JobOptions limits,
   });
   options.name = kLockName;
   options.timeout = sim_.scenario.lease;
-  options.stop_timeout = {};
+  if (plan_.has_readers && jobs_.size() > 1) {
+    options.sharing.mode = Sharing::Mode::shared;
+  }
   job.process->lease_source().start_acquire(
       options, std::move(limits), job.stop.get_token(),
       [this, &job, on_granted = std::move(on_granted)](Result<LeasePointer> lease) {
@@ -125,7 +127,8 @@ void DeadCrowd::on_next_job_granted(Job& job) {
   expect(took <= stalls * (2 * claim_ + std::chrono::seconds(5)),
          "dead waiters delayed the next job by " + std::to_string(took.count()) + " ms");
   // The first holder may have handed the lock to a waiter that had just died.
-  expect(job.lease->token() <= last_token_ + (next_jobs_ == 0 ? 2 : 1),
+  const std::size_t successors = plan_.has_readers ? plan_.size : 1;
+  expect(job.lease->token() <= last_token_ + 1 + (next_jobs_ == 0 ? successors : 0),
          "the lock was handed to a waiter that was never seen alive");
   ++next_jobs_;
   is_over_ = plan_.has_survivor ? served_ > 0 : next_jobs_ == 2;

@@ -33,6 +33,7 @@ class DeadCrowd {
     Fate fate = Fate::killed;
     Caller caller = Caller::waits;
     std::size_t size = 1;
+    bool has_readers = false;   // All but the first holder share the lock.
     bool has_survivor = false;  // The waiter in the middle of a dead crowd stays alive.
   };
 

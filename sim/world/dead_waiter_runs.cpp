@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "protocol/record/terms.hpp"
 #include "sim/users/dead_crowd.hpp"
 #include "sim/world/cas_world.hpp"
 #include "sim/world/etcd_world.hpp"
@@ -23,6 +24,7 @@ DeadCrowd::Plan draw_crowd_plan(std::uint64_t seed, const MixLimits& limits) {
     plan.has_survivor = happens(random, 200'000);
     if (!plan.has_survivor) {
       plan.caller = static_cast<DeadCrowd::Caller>(random.below(kCrowdCallers.size()));
+      plan.has_readers = plan.size < kHoldersMax && happens(random, 300'000);
     }
   }
   plan.size = limits.clients != 0 ? limits.clients : plan.size;
@@ -38,6 +40,7 @@ Scenario draw_crowd_servers(std::uint64_t seed, const MixLimits& limits) {
   scenario.notifies = drawn.notifies;
   scenario.fast_ballots = drawn.fast_ballots;
   scenario.commit_max = std::chrono::milliseconds(1);
+  scenario.idle = std::chrono::hours(1);
   scenario.lease = std::chrono::seconds(30);
   scenario.queues = scenario.ordered = true;
   return scenario;
@@ -75,7 +78,8 @@ std::string dead_waiters_text(std::uint64_t seed, const MixLimits& limits) {
   return "feature=dead-waiters crowd=" + std::to_string(plan.size) +
          " fate=" + kCrowdFates.at(static_cast<std::size_t>(plan.fate)) +
          " caller=" + kCrowdCallers.at(static_cast<std::size_t>(plan.caller)) +
-         (plan.has_survivor ? " survivor=1 " : " ") + mix_text(draw_crowd_servers(seed, limits));
+         (plan.has_readers ? " readers=1" : "") + (plan.has_survivor ? " survivor=1 " : " ") +
+         mix_text(draw_crowd_servers(seed, limits));
 }
 
 }  // namespace dexlock::sim

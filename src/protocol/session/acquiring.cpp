@@ -6,7 +6,10 @@
 #include "protocol/paxos/choose.hpp"
 #include "protocol/paxos/group.hpp"
 #include "protocol/record/agreement.hpp"
+#include "protocol/record/job_client.hpp"
+#include "protocol/record/quorum.hpp"
 #include "protocol/record/reservation.hpp"
+#include "protocol/record/ticket_lists.hpp"
 #include "protocol/session/received_handover.hpp"
 #include "protocol/session/ticket_posts.hpp"
 
@@ -81,6 +84,9 @@ NextStep Acquiring::begin(SessionStep& step, Attempts& attempts, Contender& cont
   place.forget_ticket();
   if (!waiter_.waits()) {
     known_at_start_ = place.sightings();
+    std::erase_if(known_at_start_, [&](const TicketSighting& seen) {
+      return elapsed_for_observer(seen.since, step.now) > 2 * contender.setup().terms.claim;
+    });
   }
   if (!waiter_.waits() && place.saved()) {
     step.output.save = true;
@@ -92,7 +98,7 @@ NextStep Acquiring::begin(SessionStep& step, Attempts& attempts, Contender& cont
 
 NextStep Acquiring::attempt(SessionStep& step, Attempts& attempts, const Contender& contender,
                             const GrantHistory& history) {
-  if (std::exchange(retries_, false)) {
+  if (std::exchange(retries_, false) && !must_yield(contender, step.now)) {
     return propose_grant(step.now, attempts, contender, history);
   }
   attempts.read(step, Read{});
@@ -125,6 +131,36 @@ bool Acquiring::takes_turn(const Contender& contender) const {
          (waiter_.is_queued(contender) || contender.place().has_ticket());
 }
 
+TicketWatch Acquiring::live_waiters(const Contender& contender, Instant now) const {
+  TicketWatch watch = waiter_.stall().watch();
+  watch.add(known_at_start_);
+  if (const auto number = contender.place().arrived_after();
+      number && now.boot - began_.boot < contender.setup().terms.claim / 2) {
+    watch.trust_above(*number);
+  }
+  return watch;
+}
+
+// A proposal would be declined, and its prepare would only disturb the first waiter's own proposal.
+bool Acquiring::must_yield(const Contender& contender, Instant now) const {
+  const LockView& view = contender.view();
+  const Record& record = view.record();
+  if (!waiter_.is_queued(contender) || !takes_turn(contender) || !record.is_free() ||
+      !record.reservations.empty() || record.gate.state != GateState::open || view.any_lists_me()) {
+    return false;
+  }
+  const std::vector<Ticket> waiting = without_done_jobs(contender.place().others(), record.done);
+  if (waiting.empty()) {
+    return false;
+  }
+  const Ticket& first = waiting.front();
+  const auto listing = std::ranges::count_if(
+      view.states(), [&](const auto& state) { return state && shows(state->tickets, first); });
+  return std::cmp_greater_equal(listing, majority(view.states().size())) &&
+         contender.place().is_behind(first) && !live_waiters(contender, now).is_alive(first) &&
+         heirs(record, {first, contender.place().asker()}).size() == 1;
+}
+
 // The operation grants the lock to this client, or to live waiters that are ahead of it.
 Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Contender& contender,
                                      GrantChange grant) {
@@ -135,9 +171,8 @@ Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Cont
     op_ = attempts.draw_op();
     first_sent_.reset();
   }
-  TicketWatch tickets = waiter_.stall().watch();
-  tickets.add(known_at_start_);
-  grant = with_live_handovers(std::move(grant), std::move(tickets), !takes_turn(contender));
+  grant =
+      with_live_handovers(std::move(grant), live_waiters(contender, now), !takes_turn(contender));
   if (const ReservationWatch& watch = contender.view().reservations(); !watch.empty()) {
     grant = after_lapsed_reservations(std::move(grant), watch, now);
   }
@@ -261,6 +296,9 @@ NextStep Acquiring::on_read(SessionStep& step, Attempts& attempts, Contender& co
   if (waiter_.wait_for_turn(step, attempts, contender, history)) {
     return Stay{};
   }
+  if (must_yield(contender, step.now)) {
+    return report_busy(step, attempts, contender, history, record);
+  }
   return propose_grant(step.now, attempts, contender, history);
 }
 
@@ -312,7 +350,7 @@ NextStep Acquiring::on_chosen(SessionStep& step, Attempts& attempts, Contender& 
   history.on_granted(mine->token, chosen);
   attempts.next_ballot().keep(chosen.sticky);
   PlaceInLine& place = contender.place();
-  if (waiter_.stall().has_dead_waiter() || (!takes_turn(contender) && contender.rank() > 0)) {
+  if (waiter_.stall().has_dead_waiter() || place.rank(chosen.value) > 0) {
     place.distrust_queue();
   }
   // A one-shot call may exit before a removal is sent, so its next call removes the ticket.

@@ -53,6 +53,9 @@ class Acquiring {
  private:
   // Returns false for a single try without a ticket, and for a last try.
   [[nodiscard]] bool takes_turn(const Contender& contender) const;
+  [[nodiscard]] TicketWatch live_waiters(const Contender& contender, Instant now) const;
+  // Returns true if the lock is free, but a waiter that may be dead has to take it first.
+  [[nodiscard]] bool must_yield(const Contender& contender, Instant now) const;
   [[nodiscard]] Operation grant_operation(Instant now, Attempts& attempts,
                                           const Contender& contender, GrantChange grant);
   [[nodiscard]] NextStep propose_grant(Instant now, Attempts& attempts, const Contender& contender,

@@ -92,6 +92,8 @@ class PlaceInLine {
   [[nodiscard]] std::vector<Ticket> others() const { return queue_.waiting(); }
   // How many are before this one, but for those that hold the lock already.
   [[nodiscard]] std::size_t rank(const Record& held) const;
+  // Returns the highest number that the queue had when this client arrived.
+  [[nodiscard]] std::optional<std::uint32_t> arrived_after() const { return arrived_after_; }
   [[nodiscard]] bool is_behind(const Ticket& other) const;
   [[nodiscard]] bool is_behind_head() const;
   // Returns true if rank() is only an upper bound, which the reply to a post will correct.

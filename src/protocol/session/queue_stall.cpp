@@ -37,7 +37,7 @@ void QueueStall::restart(Instant now) {
 void QueueStall::observe_record(const Contender& contender, Instant now) {
   const Record& record = contender.view().record();
   const std::uint32_t heartbeats =
-      contender.is_blocked_by(record) ? heartbeat_checksum(contender.view()) : 0;
+      contender.may_acquire({}, now) ? 0 : heartbeat_checksum(contender.view());
   const bool is_in_use = (heartbeats != 0 && heartbeats != heartbeats_) ||
                          (since_ && record.count > grants_ + 1) ||
                          record.gate.state != GateState::open || contender.is_kept_out(record);
@@ -47,11 +47,27 @@ void QueueStall::observe_record(const Contender& contender, Instant now) {
   if (!since_ || is_in_use || record.count != grants_ || record.holders.size() != holders_) {
     restart(now);
     watch_ = {};
-    ahead_.clear();
   }
   grants_ = record.count;
   holders_ = record.holders.size();
   heartbeats_ = heartbeats;
+}
+
+bool QueueStall::note_refreshes(const std::vector<Ticket>& ahead, Instant now) {
+  const auto client_of = [](const Ticket& one) -> const ClientId& { return one.claim.client; };
+  std::erase_if(refreshed_, [&](const auto& entry) {
+    const auto ticket = std::ranges::find(ahead, entry.first, client_of);
+    return ticket == ahead.end() || elapsed_for_observer(entry.second, now) >= ticket->terms.claim;
+  });
+  bool has_refresh = false;
+  for (const Ticket& ticket : ahead) {
+    const auto before = std::ranges::find(ahead_, ticket.claim.client, client_of);
+    if (before != ahead_.end() && before->refresh < ticket.refresh) {
+      refreshed_[ticket.claim.client] = now;
+      has_refresh = true;
+    }
+  }
+  return has_refresh;
 }
 
 void QueueStall::observe(const Contender& contender, Instant now) {
@@ -63,15 +79,10 @@ void QueueStall::observe(const Contender& contender, Instant now) {
   };
   std::vector<Ticket> ahead = place.others();
   std::erase_if(ahead, is_irrelevant);
-  const auto was_refreshed = [this](const Ticket& ticket) {
-    return std::ranges::any_of(ahead_, [&](const Ticket& before) {
-      return before.claim.client == ticket.claim.client && before.refresh < ticket.refresh;
-    });
-  };
-  if (std::ranges::any_of(ahead, was_refreshed)) {
+  if (note_refreshes(ahead, now)) {
     restart(now);
-    if (holders_ > 0 && heartbeats_ == 0) {  // That waiter needs more than the holders have left.
-      in_use_at_ = now;
+    if (holders_ > 0 && !contender.is_blocked_by(contender.view().record())) {
+      in_use_at_ = now;  // That waiter needs more than the holders have left.
     }
   }
   for (Ticket& expired : place.left_behind()) {
@@ -101,8 +112,7 @@ Nanoseconds QueueStall::silence_of(const Ticket& ticket, Instant now) const {
 }
 
 bool QueueStall::is_silent() const {
-  return since_ && (has_dead_waiter_ || !ahead_.empty()) &&
-         std::ranges::none_of(ahead_, [this](const Ticket& one) { return watch_.is_alive(one); });
+  return since_ && (has_dead_waiter_ || !ahead_.empty()) && refreshed_.empty();
 }
 
 std::optional<Nanoseconds> QueueStall::time_left(Instant now) const {

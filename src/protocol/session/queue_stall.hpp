@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -29,7 +30,7 @@ class QueueStall {
   // Returns the tickets ahead that have been silent for their claim time.
   [[nodiscard]] std::vector<Ticket> overdue_tickets(Instant now) const;
 
-  // Returns true if no waiter ahead has been seen alive since the lock was last used.
+  // Returns true if no waiter ahead has been seen alive within its claim time.
   [[nodiscard]] bool is_silent() const;
   // Returns true if a ticket has expired during this stall.
   [[nodiscard]] bool has_dead_waiter() const { return has_dead_waiter_; }
@@ -38,6 +39,8 @@ class QueueStall {
 
  private:
   void observe_record(const Contender& contender, Instant now);
+  // Returns true if one of the tickets has been refreshed since the last observation.
+  bool note_refreshes(const std::vector<Ticket>& ahead, Instant now);
   void restart(Instant now);
   [[nodiscard]] Nanoseconds silence_of(const Ticket& ticket, Instant now) const;
 
@@ -45,6 +48,7 @@ class QueueStall {
   std::optional<Instant> in_use_at_;  // This observation showed a live holder, or several grants.
   bool has_dead_waiter_ = false;
   TicketWatch watch_;
+  std::map<ClientId, Instant> refreshed_;  // These waiters ahead were last seen alive then.
   std::optional<ClientId> last_taken_;
 
   // These are from the latest observation.

@@ -1,10 +1,11 @@
-// Tells live waiters from silent ones. A waiter counts as alive once its ticket has a higher refresh
-// number than it had when the watch first saw it.
+// Tells live waiters from silent ones. A waiter counts as alive once its ticket has a higher
+// refresh number than it had when the watch first saw it.
 //
 // Threads: none; the owner serializes calls.
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <vector>
 
 #include "protocol/lease/queue_view.hpp"
@@ -24,6 +25,8 @@ class TicketWatch {
       add(sighting);
     }
   }
+  // Tickets with higher numbers have only just been drawn, so their waiters are alive too.
+  void trust_above(std::uint32_t number) { trusted_above_ = number; }
 
   [[nodiscard]] const TicketSighting* first_sighting(const ClientId& client) const {
     const auto found = std::ranges::find(first_, client, &TicketSighting::client);
@@ -31,11 +34,12 @@ class TicketWatch {
   }
   [[nodiscard]] bool is_alive(const Ticket& ticket) const {
     const TicketSighting* first = first_sighting(ticket.claim.client);
-    return first != nullptr && ticket.refresh > first->refresh;
+    return ticket.number > trusted_above_ || (first != nullptr && ticket.refresh > first->refresh);
   }
 
  private:
   std::vector<TicketSighting> first_;
+  std::uint32_t trusted_above_ = kTicketNumberMax;
 };
 
 }  // namespace dexlock

@@ -125,9 +125,8 @@ void Waiter::wait_for_holders(SessionStep& step, Attempts& attempts, Contender& 
   }
   sleeps_ = is_far_back(contender);
   Nanoseconds wait = poll_interval(contender, record);
-  // A client that only waits for the end of a freeze does not evict any holder.
-  const bool only_frozen = record.gate.state == GateState::hold && !contender.is_blocked_by(record);
-  if (takeover && !sleeps_ && !only_frozen) {
+  // A client that waits only for its turn, or for the end of a freeze, does not evict any holder.
+  if (takeover && !sleeps_ && contender.is_blocked_by(record)) {
     wait = std::min(wait, *takeover);
   }
   if (counts_again) {

@@ -93,6 +93,15 @@ bool needs_no_write(const StoredLock& lock, const QueuedTicket& old, const Post&
   return !post.remove && old.mailbox == mailbox && ticket_text(same) == ticket_text(old.ticket);
 }
 
+// One ticket of this process has expired, so the process is probably dead. Its tickets behind the
+// head would otherwise expire only eight at a time. If it is alive, its next polls post them again.
+void drop_sleepers_of(StoredLock& lock, const std::string& mailbox) {
+  const auto sleepers =
+      std::ranges::subrange(lock.queue.begin() + std::ssize(head_of(lock)), lock.queue.end());
+  lock.queue.erase(std::ranges::remove(sleepers, mailbox, &QueuedTicket::mailbox).begin(),
+                   lock.queue.end());
+}
+
 bool store_ticket(StoredLock& lock, const Post& post, const std::string& mailbox) {
   const auto old = std::ranges::find(lock.queue, post.ticket.claim.client, client_of);
   if (old == lock.queue.end()) {
@@ -103,7 +112,11 @@ bool store_ticket(StoredLock& lock, const Post& post, const std::string& mailbox
              needs_no_write(lock, *old, post, mailbox)) {
     return false;
   } else {
+    const std::string owner = old->mailbox;
     lock.queue.erase(old);
+    if (post.remove && owner != mailbox) {
+      drop_sleepers_of(lock, owner);
+    }
   }
   if (!post.remove) {
     const auto place =

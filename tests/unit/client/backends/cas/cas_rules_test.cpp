@@ -125,6 +125,25 @@ TEST_F(CasRules, OnlyTheHeadOfTheQueueWritesItsRefreshes) {
   EXPECT_EQ(lock.queue.at(kQueueHead).ticket.refresh, 1U);
 }
 
+TEST_F(CasRules, AnExpiredTicketTakesTheSleepersOfItsProcessWithIt) {
+  const auto post = [&](const std::string& mailbox, std::uint32_t number, bool remove) {
+    CasAcceptor::Effects effects;
+    const Ticket ticket{.number = number, .claim = {{std::to_string(number)}}, .terms = kTerms};
+    const Reply reply = acceptor.serve(lock, Post{.ticket = ticket, .remove = remove},
+                                       {.mailbox = mailbox}, effects);
+    ASSERT_TRUE(std::holds_alternative<Answer>(reply));
+  };
+  for (std::uint32_t number = 1; number <= 100; ++number) {
+    post(number % 20 == 0 ? "alive" : "dead", number, false);
+  }
+  post("dead", 1, true);  // A process that withdraws one request keeps its others.
+  EXPECT_EQ(lock.queue.size(), 99U);
+  post("alive", 2, true);
+  EXPECT_EQ(lock.queue.size(), kQueueHead + 5);
+  post("dead", 50, false);  // The process was only paused, and returns to its place.
+  EXPECT_EQ(lock.queue.at(kQueueHead + 2).ticket.number, 50U);
+}
+
 TEST_F(CasRules, ALeaseAboveMaxTimeoutIsRefusedWithTheRemedy) {
   const Reply reply = serve(Post{{.claim = {{"bob"}}, .terms = {.lease = 60s, .stop = 1s}}});
   EXPECT_TRUE(std::get<Fault>(reply).text.contains("max_timeout=61s"));
