@@ -44,7 +44,9 @@ void QueueStall::observe_record(const Contender& contender, Instant now) {
   if (is_in_use) {
     in_use_at_ = now;
   }
-  if (!since_ || is_in_use || record.count != grants_ || record.holders.size() != holders_) {
+  const bool was_released =
+      record.holders.size() != holders_ && (!record.last || record.last->how != EndKind::expired);
+  if (!since_ || is_in_use || record.count != grants_ || was_released) {
     restart(now);
     watch_ = {};
   }
