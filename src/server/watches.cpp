@@ -18,6 +18,17 @@ std::size_t index_of(const std::vector<Ticket>& tickets, const ClientId& client)
   return at == tickets.end() ? SIZE_MAX : static_cast<std::size_t>(at - tickets.begin());
 }
 
+// Returns the number of tickets at the front whose clients are notified of this value. After an
+// exclusive handover, a waiter can only observe the new holder, and the first one is enough for
+// that. The others begin with their next poll.
+std::size_t notified_tickets(const Record& record, const std::vector<Ticket>& head) {
+  const Holder* holder = record.holders.size() == 1 ? &record.holders.front() : nullptr;
+  if (holder == nullptr || !holder->ticket || holder->mode != Mode::exclusive) {
+    return kNextInLine;
+  }
+  return index_of(head, holder->client) == 0 ? 2 : 1;  // The holder's ticket may still be there.
+}
+
 }  // namespace
 
 bool Watches::add(const Id& id, const Watch& watch) {
@@ -91,6 +102,7 @@ std::vector<Watches::Id> Watches::concerned(std::string_view key, const State& s
   for (const Holder& holder : record.holders) {
     wake(watchers, holder.client);
   }
+  const std::size_t next_in_line = notified_tickets(record, head.tickets);
   // A full store has no room for some tickets, so their waiters cannot be told from other clients.
   const bool has_all = stored.tickets.size() < kTicketsPerReplyMax;
   for (auto at = watchers.awake.begin(); at != watchers.awake.end();) {
@@ -110,7 +122,7 @@ std::vector<Watches::Id> Watches::concerned(std::string_view key, const State& s
     }
     const bool looks_on =
         has_all && !is_connected && index_of(stored.tickets, watcher.client) == SIZE_MAX;
-    const bool cares = record.is_free() || listed || was_listed || looks_on || place < kNextInLine;
+    const bool cares = record.is_free() || listed || was_listed || looks_on || place < next_in_line;
     if (has_moved_up || (cares && watcher.told != stored.accepted)) {
       watcher.told = stored.accepted;
       told.push_back(id);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/fields.hpp"
@@ -38,17 +39,69 @@ static_assert(kNumberBytesMax + sizeof(" two-values ") + kDurableBytesMax + 1 + 
 
 // Writing.
 
+// The replies about a contended lock mostly repeat the parts of the previous one, and comparing a
+// part is much cheaper than formatting it. Each result is valid until the next call for that part.
+class RecentStateTexts {
+ public:
+  std::string_view durable(const State& state) {
+    // A record that several values share never changes, so its address identifies it.
+    const auto key = [](const auto& one) {
+      return std::tuple(one.promised, one.fence, one.accepted, one.open, one.copied, &*one.value);
+    };
+    if (durable_text_.empty() || key(state) != key(durable_)) {
+      durable_ = {.promised = state.promised,
+                  .fence = state.fence,
+                  .accepted = state.accepted,
+                  .open = state.open,
+                  .copied = state.copied,
+                  .value = state.value};
+      durable_text_.clear();
+      append_durable(durable_text_, state);
+    }
+    return durable_text_;
+  }
+
+  std::string_view beats(const Beats& beats) {
+    if (beats != beats_) {
+      beats_ = beats;
+      beats_text_ = beats_text(beats);
+    }
+    return beats_text_;
+  }
+
+  std::string_view tickets(const std::vector<Ticket>& tickets) {
+    if (tickets != tickets_) {
+      tickets_ = tickets;
+      tickets_text_ = tickets_text(tickets);
+    }
+    return tickets_text_;
+  }
+
+ private:
+  Durable durable_;
+  Beats beats_;
+  std::vector<Ticket> tickets_;
+  std::string durable_text_;
+  std::string beats_text_ = "-";
+  std::string tickets_text_ = "-";
+};
+
 // `out` is at most kLineBytesMax bytes long then.
 void append_reply(std::string& out, const Answer& answer) {
   const State& state = answer.state;
   INVARIANT(!state.boot.text.empty());
-  append(out, kVerdicts[answer.verdict], ' ');
-  append_durable(out, state);
-  append(out, ' ', state.boot.text, ' ', beats_text(state.beats), ' ');
+  thread_local RecentStateTexts recent;
+  append(out, kVerdicts[answer.verdict], ' ', recent.durable(state), ' ', state.boot.text, ' ',
+         recent.beats(state.beats), ' ');
   INVARIANT(out.size() < kLineBytesMax);
   const std::string summary = state.queue ? ' ' + summary_text(*state.queue) : "";
-  const std::string tickets = tickets_text(
-      state.tickets, kLineBytesMax - std::min(kLineBytesMax, out.size() + summary.size()));
+  const std::size_t room = kLineBytesMax - std::min(kLineBytesMax, out.size() + summary.size());
+  std::string_view tickets = recent.tickets(state.tickets);
+  std::string shortened;
+  if (tickets.size() > room) {
+    shortened = tickets_text(state.tickets, room);
+    tickets = shortened;
+  }
   append(out, tickets, tickets == "-" ? "" : summary);
 }
 

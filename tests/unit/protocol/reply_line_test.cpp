@@ -5,6 +5,7 @@
 
 #include "protocol/wire/durable_text.hpp"
 #include "protocol/wire/sealed_text.hpp"
+#include "protocol/wire/soft_lists.hpp"
 #include "wire_samples.hpp"
 
 namespace dexlock::reply_line_test {
@@ -420,6 +421,33 @@ TEST(KeysInLines, CarryEveryNameOnceInOrder) {
       arrived.insert(arrived.end(), part.names.begin(), part.names.end());
     }
     EXPECT_EQ(arrived, expected);
+  }
+}
+
+TEST(ReplyLine, ShowsEverySingleChangeSinceThePreviousReply) {
+  State state{.boot = BootId{"b"}};
+  const auto expect_current = [&] {
+    std::string expected = "1 state ";
+    append_durable(expected, state);
+    expected += " b " + beats_text(state.beats) + ' ' + tickets_text(state.tickets);
+    EXPECT_EQ(reply_line({1, Answer{Verdict::state, state}}), expected);
+  };
+  expect_current();
+  for (Ballot* ballot : {&state.promised, &state.fence, &state.accepted}) {
+    ++ballot->round;
+    expect_current();
+  }
+  for (bool* flag : {&state.open, &state.copied}) {
+    *flag = !*flag;
+    expect_current();
+  }
+  for (std::uint32_t number = 0; number < 2; ++number) {
+    state.value.edit().count = number;
+    expect_current();
+    state.beats[FencingToken{1}] = number;
+    expect_current();
+    state.tickets = {Ticket{.claim = {.client = ClientId{"c"}}, .refresh = number}};
+    expect_current();
   }
 }
 

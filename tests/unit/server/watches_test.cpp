@@ -83,6 +83,20 @@ TEST(Watches, TellsThoseNextInLineOnlyOfAHeldLock) {
   EXPECT_EQ(watches.concerned("a", state, none), (Ids{{kOne, 1}, {kOne, 2}, {kOne, 3}}));
 }
 
+TEST(Watches, NotifiesOneWaiterOfAnExclusiveHandover) {
+  Watches watches(10, 10);
+  for (std::uint32_t number = 1; number <= 3; ++number) {
+    ASSERT_TRUE(watches.add({kOne, number}, watch("a", "w" + std::to_string(number))));
+  }
+  State state = waited_for(held_by({"w1"}, 1));
+  state.value.edit().holders.front().ticket = 1;
+  EXPECT_EQ(watches.concerned("a", state, none), (Ids{{kOne, 1}, {kOne, 2}}));
+  state.tickets.erase(state.tickets.begin());
+  EXPECT_TRUE(watches.concerned("a", state, none).empty()) << "the holder has removed its ticket";
+  state.tickets.erase(state.tickets.begin());
+  EXPECT_EQ(watches.concerned("a", state, none), (Ids{{kOne, 3}})) << "the first waiter has left";
+}
+
 TEST(Watches, ForgetsWhatEndedAndHasALimit) {
   Watches watches(2, 2);
   ASSERT_TRUE(watches.add({kOne, 1}, watch("a", "c1")));
