@@ -4,6 +4,8 @@
 
 #include "sim/world/cas_scenario.hpp"
 #include "sim/world/cas_world.hpp"
+#include "sim/world/dead_waiter_runs.hpp"
+#include "sim/world/etcd_bursts.hpp"
 #include "sim/world/etcd_world.hpp"
 #include "sim/world/failover_runs.hpp"
 #include "sim/world/feature_world.hpp"
@@ -24,11 +26,17 @@ constexpr std::uint64_t kRepeatedOneIn = 19;  // no divisor in common with the f
 }  // namespace
 
 RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
+  if (limits.only_bursts) {
+    return run_burst(seed, limits, tracing);
+  }
   if (limits.only_gateways || is_gateway_plant(limits.plant)) {
     return run_gateways(seed, limits, tracing);
   }
   if (limits.only_stopping) {
     return run_stopping(seed, limits, tracing);
+  }
+  if (limits.only_dead_waiters) {
+    return run_dead_waiters(seed, limits, tracing);
   }
   if (limits.only_failover) {
     return run_failover(seed, limits, tracing);
@@ -66,11 +74,17 @@ RunReport run_seed(std::uint64_t seed, const MixLimits& limits, bool tracing) {
 }
 
 std::string seed_text(std::uint64_t seed, const MixLimits& limits) {
+  if (limits.only_bursts) {
+    return burst_text(seed, limits);
+  }
   if (limits.only_gateways || is_gateway_plant(limits.plant)) {
     return "feature=gateways " + mix_text(draw_gateway_mix(seed, limits));
   }
   if (limits.only_stopping) {
     return "feature=stopping " + mix_text(draw_stopping_mix(seed, limits));
+  }
+  if (limits.only_dead_waiters) {
+    return dead_waiters_text(seed, limits);
   }
   if (limits.only_failover) {
     return "feature=failover " + mix_text(draw_failover_mix(seed, limits));

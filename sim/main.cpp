@@ -85,8 +85,10 @@ std::string run_command(const Options& options, std::uint64_t seed) {
   command += limits.only_pruning ? " --pruning" : "";
   command += limits.only_slow ? " --slow" : "";
   command += limits.only_stopping ? " --stopping" : "";
+  command += limits.only_dead_waiters ? " --dead-waiters" : "";
   command += limits.only_failover ? " --failover" : "";
   command += limits.only_gateways ? " --gateways" : "";
+  command += limits.only_bursts ? " --bursts" : "";
   command += limits.only_reservations ? " --reservations" : "";
   command += limits.only_recovery ? " --recovery" : "";
   command += limits.only_migration ? " --migration" : "";
@@ -336,6 +338,18 @@ int main_or_throw(int argc, char** argv) {
       ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
                  "--reservations", "--slow", "--calm", "--stopping", "--gateways", "--jobs",
                  "--pruning");
+  run_app
+      ->add_flag("--bursts", options.limits.only_bursts,
+                 "Start many jobs together on an etcd with costly logins")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations", "--slow", "--calm", "--stopping", "--gateways", "--jobs",
+                 "--pruning", "--failover", "--unbounded-clocks", "--servers", "--plant");
+  run_app
+      ->add_flag("--dead-waiters", options.limits.only_dead_waiters,
+                 "Kill or pause a crowd of waiters")
+      ->excludes("--forming", "--absences", "--brief", "--membership", "--recovery", "--migration",
+                 "--reservations", "--slow", "--calm", "--stopping", "--gateways", "--jobs",
+                 "--pruning", "--failover", "--unbounded-clocks");
   CLI::App* planted_app = app.add_subcommand("planted", "Show that each planted error is caught");
   planted_app->add_option("--seed", options.seed, "The first seed");
   planted_app->add_option("--plant", options.plant, "Only this one");

@@ -197,6 +197,8 @@ struct MixLimits {
   bool only_stopping = false;      // Every seed disturbs the calls of `run`.
   bool only_failover = false;      // Every client is a host of a failover package.
   bool only_gateways = false;      // Every seed has shell clients.
+  bool only_bursts = false;        // Every seed starts many jobs on an etcd with costly logins.
+  bool only_dead_waiters = false;  // Every seed kills or pauses a crowd of waiters.
   std::string only_judge;
   Plant plant = Plant::none;
 

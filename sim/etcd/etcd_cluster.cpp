@@ -36,8 +36,28 @@ void EtcdCluster::send(Call call) {
   if (fate == Fate::noticed) {
     sim_.after(delay, [fail = std::move(call.fail)] { fail("no connection"); });
   } else if (fate == Fate::arrives) {
-    sim_.after(delay, [this, call = std::move(call)]() mutable { arrive(std::move(call)); });
+    sim_.after(delay,
+               [this, call = std::move(call)]() mutable { await_processor(std::move(call)); });
   }
+}
+
+void EtcdCluster::require_logins(Nanoseconds cost) {
+  login_cost_ = cost;
+  token_ = "token";
+  while (processors_.size() < members_.size()) {
+    processors_.emplace_back(sim_);
+  }
+}
+
+void EtcdCluster::await_processor(Call call) {
+  if (processors_.empty()) {
+    arrive(std::move(call));
+    return;
+  }
+  logins_ += call.is_login ? 1 : 0;
+  const Nanoseconds cost = call.is_login ? login_cost_ : std::chrono::microseconds(500);
+  EtcdProcessor& processor = processors_[call.member];
+  processor.run(cost, [this, call = std::move(call)]() mutable { arrive(std::move(call)); });
 }
 
 void EtcdCluster::arrive(Call call) {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <expected>
 #include <functional>
 #include <map>
@@ -14,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/etcd/etcd_processor.hpp"
 #include "sim/etcd/etcd_store.hpp"
 
 namespace dexlock::sim {
@@ -24,6 +26,7 @@ class EtcdCluster {
     std::size_t host = 0;
     std::size_t member = 0;
     bool needs_leader = true;
+    bool is_login = false;
     // This runs on the member at most once, and returns the action that delivers the reply.
     std::function<Action()> execute;
     std::function<void(const char* why)> fail;
@@ -45,6 +48,13 @@ class EtcdCluster {
   using StreamPointer = std::shared_ptr<Stream>;
 
   explicit EtcdCluster(Simulation& sim);
+
+  // From now on, transactions need a token, and every call takes time on its member's processor.
+  void require_logins(Nanoseconds cost);
+  void revoke_tokens() { token_ += '+'; }
+  // Returns the only valid token. It is empty unless logins are required.
+  [[nodiscard]] const std::string& token() const { return token_; }
+  [[nodiscard]] std::size_t logins() const { return logins_; }
 
   void send(Call call);
   // Only Call::execute calls this.
@@ -76,6 +86,7 @@ class EtcdCluster {
   [[nodiscard]] bool has_leader() const;
   [[nodiscard]] Nanoseconds draw_commit();
   [[nodiscard]] std::int64_t draw_view(std::size_t member);
+  void await_processor(Call call);
   void arrive(Call call);
   void reply(const Call& call, Action deliver);
   void execute_held_calls();
@@ -93,6 +104,10 @@ class EtcdCluster {
   Nanoseconds alarm_until_{};
   std::vector<Call> held_;  // These wait for a leader.
   std::vector<StreamPointer> streams_;
+  std::deque<EtcdProcessor> processors_;  // If this is empty, the capacity is unlimited.
+  Nanoseconds login_cost_{};
+  std::size_t logins_ = 0;
+  std::string token_;
 };
 
 }  // namespace dexlock::sim

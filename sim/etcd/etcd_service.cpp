@@ -4,6 +4,7 @@
 #include <chrono>
 #include <map>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -104,11 +105,13 @@ class SimulatedEtcdService final : public EtcdService {
         [&store = cluster_.store(), id, seconds] { return store.grant(id, seconds); });
   }
 
-  // The simulated cluster has no users, and the plugin reports success for such a cluster.
   void sign_in(std::size_t endpoint, const std::string&, const std::string&,
-               EtcdHandler<bool> handler) override {
-    call<bool>(endpoint, true, std::move(handler), [] { return true; });
+               EtcdHandler<std::string> handler) override {
+    call<std::string>(endpoint, true, std::move(handler),
+                      [&cluster = cluster_] { return cluster.token(); });
   }
+
+  void use_token(const std::string& token) override { token_ = token; }
 
   void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) override {
     call<EtcdStatus>(endpoint, false, std::move(handler),
@@ -141,7 +144,13 @@ class SimulatedEtcdService final : public EtcdService {
     call<EtcdOutcome>(
         endpoint, true, std::move(receive),
         [&cluster = cluster_, host = process_.host().index(), member = members_.at(endpoint),
-         txn = std::move(txn)] { return cluster.transact(host, member, txn); });
+         token = token_, txn = std::move(txn)]() -> Outcome {
+          if (token != cluster.token()) {
+            return std::unexpected(
+                EtcdTrouble{EtcdTrouble::Kind::signed_out, "invalid auth token"});
+          }
+          return cluster.transact(host, member, txn);
+        });
   }
 
   // If a change gets no reply, one injected bug sends it again without its comparisons. Another one
@@ -194,6 +203,7 @@ class SimulatedEtcdService final : public EtcdService {
     cluster_.send({.host = process_.host().index(),
                    .member = members_.at(endpoint),
                    .needs_leader = needs_leader,
+                   .is_login = std::is_same_v<T, std::string>,
                    .execute = [&sim = sim_, due = sim_.now() + kEtcdCallLimit, deliver,
                                execute = std::move(execute)]() -> Action {
                      sim.counts.add(Seen::etcd_late, sim.now() > due ? 1 : 0);
@@ -210,6 +220,7 @@ class SimulatedEtcdService final : public EtcdService {
   EtcdCluster& cluster_;
   std::function<void(std::int64_t)> on_revision_;
   std::vector<std::size_t> members_;  // These are in the order of the host's endpoints.
+  std::string token_;
   std::uint64_t last_call_ = 0;
   std::map<std::uint64_t, std::shared_ptr<void>> handlers_;
   Alive alive_;

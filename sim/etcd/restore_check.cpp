@@ -92,14 +92,16 @@ class RestoreCheck final : public ForwardingLink {
 std::unique_ptr<Link> make_checked_etcd_link(Process& process, EtcdCluster& cluster,
                                              const ServerEntry& entry, Link::Handlers handlers,
                                              const ServerLinkUse& use) {
-  EtcdAccess access{.service = {.endpoints = entry.endpoints}};
+  EtcdAccess access{.service = {.endpoints = entry.endpoints},
+                    .user = cluster.token().empty() ? "" : "user"};
   return std::make_unique<RestoreCheck>(process, cluster,
                                         EtcdLinkOptions{.access = [access] { return access; },
                                                         .prefix = std::string(kEtcdPrefix),
                                                         .shown = entry.shown,
                                                         .idle = process.sim().scenario.idle,
                                                         .remembered_file = use.link_state,
-                                                        .looks = use.looks},
+                                                        .looks = use.looks,
+                                                        .login = EtcdLogin::slot_in(use.shared)},
                                         std::move(handlers));
 }
 

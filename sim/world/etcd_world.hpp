@@ -20,6 +20,7 @@ class EtcdWorld : public World {
 
  protected:
   Nanoseconds progress_bound() const override;
+  [[nodiscard]] EtcdCluster& cluster() { return cluster_; }
 
  private:
   void add_servers() override;

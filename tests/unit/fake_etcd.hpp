@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "client/backends/etcd/rules/service.hpp"
+#include "os/alive.hpp"
 
 namespace dexlock::testing {
 
@@ -45,6 +46,7 @@ class FakeEtcd {
   std::string version = "3.4.23";
   bool tells_root_only = false;  // of itself
   std::size_t sign_ins = 0;
+  std::optional<Kind> sign_in_trouble;
   std::size_t grants = 0;
   bool holds = false;  // answers are kept
   std::deque<std::function<void()>> held;
@@ -195,11 +197,16 @@ class FakeEtcdService final : public EtcdService {
     handler(lease);
   }
   void sign_in(std::size_t endpoint, const std::string&, const std::string&,
-               EtcdHandler<bool> handler) override {
+               EtcdHandler<std::string> handler) override {
     handler = carried(endpoint, true, std::move(handler));
     ++etcd_.sign_ins;
-    handler(true);
+    if (etcd_.sign_in_trouble) {
+      handler(std::unexpected(EtcdTrouble{*etcd_.sign_in_trouble, "told so"}));
+    } else {
+      handler("token" + std::to_string(etcd_.sign_ins));
+    }
   }
+  void use_token(const std::string&) override {}
   void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) override {
     handler = carried(endpoint, false, std::move(handler));
     if (const auto at = etcd_.troubles.find(endpoint); at != etcd_.troubles.end()) {
@@ -225,9 +232,10 @@ class FakeEtcdService final : public EtcdService {
     if (!etcd_.carry) {
       return handler;
     }
-    return [carry = etcd_.carry, endpoint, writes, handler](const auto& reply) {
-      carry(endpoint, writes, [handler, reply] { handler(reply); });
-    };
+    return
+        [carry = etcd_.carry, endpoint, writes, guarded = alive_.only(handler)](const auto& reply) {
+          carry(endpoint, writes, [handler = guarded, reply]() mutable { handler(reply); });
+        };
   }
 
   void hand_out(std::function<void()> what) {
@@ -239,6 +247,7 @@ class FakeEtcdService final : public EtcdService {
   }
 
   FakeEtcd& etcd_;
+  Alive alive_;
 };
 
 inline std::unique_ptr<EtcdService> FakeEtcd::service() {

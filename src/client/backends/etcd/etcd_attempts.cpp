@@ -60,11 +60,14 @@ void EtcdCalls::give_up(const CallPtr& call, const EtcdTrouble& trouble) {
 
 void EtcdCalls::start(const CallPtr& call) {
   call->paused_by.reset();
-  if (!options_.user.empty() && !signed_in_ && call->purpose != Purpose::sign_in) {
-    call->timer.cancel();
-    waiting_.insert(call->id);
-    sign_in();
-    return;
+  if (options_.login && !token_ && call->purpose != Purpose::sign_in) {
+    use_token(options_.login->recent_token());
+    if (!token_) {
+      call->timer.cancel();
+      waiting_.insert(call->id);
+      sign_in();
+      return;
+    }
   }
   const Attempt attempt{.call = call->id,
                         .id = watch_.begin(),
@@ -128,6 +131,9 @@ bool EtcdCalls::on_success(const Attempt& attempt) {
     return false;
   }
   was_served_ = was_served_ || attempt.purpose != Purpose::sign_in;
+  if (token_ && attempt.session == session_) {
+    options_.login->note_accepted(*token_);
+  }
   last_error_.clear();
   watch_.end(attempt.id, true);
   finish(call->id);
@@ -185,8 +191,11 @@ bool EtcdCalls::prepare_retry(Call& call, const Attempt& attempt, Kind kind) {
     case Kind::stranger:
       return try_elsewhere() && repeatable;  // The wrong cluster may have made the change.
     case Kind::signed_out:
-      if (!options_.user.empty() && call.purpose != Purpose::sign_in) {
-        signed_in_ = signed_in_ && attempt.session != session_;
+      if (options_.login && call.purpose != Purpose::sign_in) {
+        if (token_ && attempt.session == session_) {
+          options_.login->note_refused(*token_);
+          token_.reset();
+        }
         if (std::exchange(call.was_signed_out, true)) {  // Once is normal, because tokens expire.
           replace_refusing_connection(attempt.endpoint);
         }
@@ -235,30 +244,40 @@ void EtcdCalls::sign_in() {
   const CallPtr call = new_call(Purpose::sign_in, find(*waiting_.begin())->until);
   call->fail = [this](const EtcdTrouble& trouble) { on_sign_in_failed(trouble); };
   call->ask = [this](const Attempt& attempt) {
-    service_->sign_in(attempt.endpoint, options_.user, options_.password,
-                      posted<bool>([this, attempt](const auto& done) {
-                        if (!done) {
-                          on_trouble(attempt, done.error());
-                        } else if (on_success(attempt)) {
-                          on_signed_in();
-                        }
-                      }));
+    const auto on_token = [this, attempt](const auto& token) {
+      if (!find(attempt.call)) {
+        return;  // Several attempts have joined one login, and only the first shows its duration.
+      }
+      if (!token) {
+        on_trouble(attempt, token.error());
+      } else if (on_success(attempt)) {
+        on_signed_in(*token);
+      }
+    };
+    options_.login->request_token(attempt.endpoint, posted<std::string>(on_token));
     // NOLINTNEXTLINE(*.NewDeleteLeaks): A std::function owns the closure, and frees it.
   };
   start(call);
 }
 
-void EtcdCalls::on_signed_in() {
+void EtcdCalls::use_token(std::optional<std::string> token) {
+  if (token) {
+    service_->use_token(*token);
+    token_ = std::move(token);
+    ++session_;
+  }
+}
+
+void EtcdCalls::on_signed_in(const std::string& token) {
   signing_in_ = false;
-  signed_in_ = true;
-  ++session_;
+  use_token(token);
   for (const CallId id : std::exchange(waiting_, {})) {
     start(find(id));
   }
 }
 
 void EtcdCalls::on_sign_in_failed(EtcdTrouble trouble) {
-  if (trouble.kind == Kind::denied && options_.password.ends_with(' ')) {
+  if (trouble.kind == Kind::denied && options_.login->access().password.ends_with(' ')) {
     trouble.text += ", and the password in etcd_user_file ends with whitespace";
   }
   for (const auto alive = alive_.watch(); const CallId id : std::set(waiting_)) {

@@ -105,7 +105,8 @@ class EtcdBackend final : public Backend {
                            .idle = config.etcd_idle,
                            .remembered_file = setup.use.link_state,
                            .make_service = std::bind_front(make_etcd_service, std::ref(setup.loop)),
-                           .looks = setup.use.looks},
+                           .looks = setup.use.looks,
+                           .login = EtcdLogin::slot_in(setup.use.shared)},
                           std::move(setup.handlers));
   }
 };

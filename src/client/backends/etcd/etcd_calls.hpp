@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/backends/etcd/etcd_login.hpp"
 #include "client/backends/etcd/rules/service.hpp"
 #include "client/engine/call_watch.hpp"
 #include "client/engine/runtime.hpp"
@@ -42,12 +43,11 @@ class EtcdCalls {
 
   struct Options {
     std::size_t endpoints = 0;
-    std::string user;  // empty: nobody signs in
-    std::string password;
-    std::int64_t revision = 0;  // the highest that was ever told
-    std::uint64_t cluster = 0;  // that of the locks, where it is known
-    std::size_t endpoint = 0;   // the first to be asked
-    std::string probe_key;      // Every user of the locks may read this key.
+    std::shared_ptr<EtcdLogin> login;  // This is null if there is no user.
+    std::int64_t revision = 0;         // the highest that was ever told
+    std::uint64_t cluster = 0;         // that of the locks, where it is known
+    std::size_t endpoint = 0;          // the first to be asked
+    std::string probe_key;             // Every user of the locks may read this key.
     std::shared_ptr<ReplyDelay> delay;
   };
 
@@ -138,7 +138,8 @@ class EtcdCalls {
   void replace_refusing_connection(std::size_t endpoint);
   void resume(const CallPtr& call);
   void sign_in();
-  void on_signed_in();
+  void use_token(std::optional<std::string> token);
+  void on_signed_in(const std::string& token);
   void on_sign_in_failed(EtcdTrouble trouble);
 
   [[nodiscard]] CallPtr new_transaction(EtcdTxn txn, SteadyTime until, OutcomeHandler handler);
@@ -161,7 +162,7 @@ class EtcdCalls {
   std::size_t endpoint_;
   std::int64_t revision_;
   std::uint64_t cluster_;  // 0: nobody has told it yet
-  bool signed_in_ = false;
+  std::optional<std::string> token_;
   bool signing_in_ = false;
   bool was_served_ = false;    // The cluster has accepted these credentials.
   std::uint64_t session_ = 0;  // of the user

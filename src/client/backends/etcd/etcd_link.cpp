@@ -68,11 +68,11 @@ class EtcdLink final : public Link {
       post([this, why = service.error()] { down(why); });
       return;
     }
+    login_ = access_.user.empty() ? nullptr : shared_login();
     calls_ = std::make_unique<EtcdCalls>(
         runtime_, watch_, std::move(*service),
         EtcdCalls::Options{.endpoints = access_.service.endpoints.size(),
-                           .user = access_.user,
-                           .password = access_.password,
+                           .login = login_,
                            .revision = std::max(known_.revision, last_revision_),
                            .cluster = known_.cluster,
                            .endpoint = known_.endpoint,
@@ -223,6 +223,15 @@ class EtcdLink final : public Link {
   [[nodiscard]] std::string group_key() const { return options_.prefix + "group"; }
   [[nodiscard]] std::string locks_prefix() const { return options_.prefix + "lock/"; }
   [[nodiscard]] EtcdKeys keys_of(const std::string& name) const { return {options_.prefix, name}; }
+
+  [[nodiscard]] std::shared_ptr<EtcdLogin> shared_login() const {
+    auto login = options_.login->lock();
+    if (!login || login->access() != access_) {
+      login = std::make_shared<EtcdLogin>(runtime_, access_, options_.make_service);
+      *options_.login = login;
+    }
+    return login;
+  }
 
   [[nodiscard]] bool is_done(const GroupStep& step) const {
     return group_.group && (step.kind == GroupStep::Kind::propose ||
@@ -497,6 +506,7 @@ class EtcdLink final : public Link {
   EtcdRemembered known_;            // This is updated and saved only while the group is active.
   std::int64_t last_revision_ = 0;  // The previous connection saw this, with or without a group.
   SteadyTime noted_ = runtime_.steady_now();
+  std::shared_ptr<EtcdLogin> login_;  // It survives close(), so reconnecting costs no login.
   Alive alive_;
   std::unique_ptr<EtcdCalls> calls_;  // the last of these three to go
   std::unique_ptr<EtcdRequests> requests_;

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "client/backends/etcd/etcd_files.hpp"
+#include "client/backends/etcd/etcd_login.hpp"
 #include "client/backends/etcd/rules/service.hpp"
 #include "client/engine/link.hpp"
 #include "client/engine/runtime.hpp"
@@ -26,8 +27,9 @@ struct EtcdLinkOptions {
   std::string shown;
   std::chrono::seconds idle = kEtcdIdle;  // a record that nobody has used for so long is removed
   StatePath remembered_file = {};         // empty: nothing is remembered
-  std::function<Result<std::unique_ptr<EtcdService>>(const EtcdService::Options&)> make_service;
+  EtcdServiceMaker make_service;
   bool looks = false;  // makes no group where there is none
+  EtcdLogin::Slot login = EtcdLogin::slot_in(nullptr);
 };
 
 [[nodiscard]] std::unique_ptr<Link> make_etcd_link(Runtime& runtime, EtcdLinkOptions options,

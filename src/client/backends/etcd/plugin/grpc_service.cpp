@@ -179,30 +179,31 @@ class GrpcService final : public EtcdService {
   }
 
   void sign_in(std::size_t endpoint, const std::string& user, const std::string& password,
-               EtcdHandler<bool> handler) override {
+               EtcdHandler<std::string> handler) override {
     pb::AuthenticateRequest request;
     request.set_name(user);
     request.set_password(password);
-    // Only this call goes without the token, which an earlier attempt may just have brought.
-    auto token = fields_.extract("token");
-    call<pb::AuthenticateResponse, bool>(
+    call<pb::AuthenticateResponse, std::string>(
         endpoint, "/etcdserverpb.Auth/Authenticate", request,
-        [this, handler = std::move(handler)](std::expected<bool, EtcdTrouble> got) {
+        [handler = std::move(handler)](std::expected<std::string, EtcdTrouble> got) {
           const bool open_to_all = !got && says(got.error().text, "authentication is not enabled");
-          if (open_to_all) {
-            fields_.erase("token");
-          }
-          handler(open_to_all ? true : std::move(got));
+          handler(open_to_all ? std::string() : std::move(got));
         },
-        [this](pb::AuthenticateResponse& got) -> std::expected<bool, EtcdTrouble> {
+        [](pb::AuthenticateResponse& got) -> std::expected<std::string, EtcdTrouble> {
           if (got.token().empty() || !GrpcSession::is_field_value(got.token())) {
             return std::unexpected(
                 EtcdTrouble{Kind::refused, "etcd returned an unusable authentication token"});
           }
-          fields_["token"] = got.token();
-          return true;
+          return got.token();
         });
-    fields_.insert(std::move(token));
+  }
+
+  void use_token(const std::string& token) override {
+    if (token.empty()) {
+      fields_.erase("token");
+    } else {
+      fields_["token"] = token;
+    }
   }
 
   void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) override {

@@ -155,9 +155,11 @@ class EtcdService {
   // one.
   virtual void grant(std::size_t endpoint, std::int64_t id, std::int64_t seconds,
                      EtcdHandler<std::int64_t> handler) = 0;
-  // From then on all calls are this user's; nobody's, where the cluster does not ask who it is.
+  // Returns a token for use_token(). It is empty if the cluster does not require authentication.
   virtual void sign_in(std::size_t endpoint, const std::string& user, const std::string& password,
-                       EtcdHandler<bool> handler) = 0;
+                       EtcdHandler<std::string> handler) = 0;
+  // All later calls carry this token.
+  virtual void use_token(const std::string& token) = 0;
   virtual void status(std::size_t endpoint, EtcdHandler<EtcdStatus> handler) = 0;
   // Later calls to the endpoint use a new connection, and open calls continue on the old one.
   // `silence` only affects a connection that is receiving nothing, and only until it answers.

@@ -47,6 +47,71 @@ TEST_F(EtcdAttempts, SignsInFormsAGroupAndGrantsOnASlowCluster) {
   EXPECT_EQ(renew(), 7s);
 }
 
+TEST_F(EtcdAttempts, KeepsOneSlowLoginForEachEndpointAcrossReconnections) {
+  delays_.fill(20s);
+  make("user");
+  for (int round = 0; round < 3; ++round) {
+    link_->open();
+    runtime_.run_for(5s);
+  }
+  runtime_.run_for(3min);
+  EXPECT_TRUE(greeting_);
+  EXPECT_EQ(etcd_.sign_ins, 3U);
+}
+
+TEST_F(EtcdAttempts, RepeatsALoginWhoseConnectionIsDead) {
+  delays_.fill(1h);
+  make("user");
+  access_.service.endpoints.resize(1);
+  link_->open();
+  runtime_.run_for(1s);
+  delays_.fill(0s);
+  runtime_.run_for(2s);
+  EXPECT_TRUE(greeting_);
+  EXPECT_EQ(etcd_.sign_ins, 2U);
+}
+
+TEST_F(EtcdAttempts, RepeatsALoginOnALiveConnectionOnlyAfterAMinute) {
+  write_delay_ = 1h;
+  make("user");
+  access_.service.endpoints.resize(1);
+  link_->open();
+  runtime_.run_for(59s);
+  EXPECT_EQ(etcd_.sign_ins, 1U);
+  write_delay_ = 0s;
+  runtime_.run_for(12s);
+  EXPECT_TRUE(std::exchange(down_, std::nullopt));
+  hold();
+  EXPECT_EQ(etcd_.sign_ins, 2U);
+}
+
+TEST_F(EtcdAttempts, PausesLongerAfterEachFailedLogin) {
+  etcd_.sign_in_trouble = Kind::unknown;
+  make("user");
+  access_.service.endpoints.resize(1);
+  open();
+  ASSERT_TRUE(down_);
+  EXPECT_TRUE(down_->text.contains("told so"));
+  EXPECT_GE(etcd_.sign_ins, 5U);
+  EXPECT_LE(etcd_.sign_ins, 14U);
+}
+
+TEST_F(EtcdAttempts, ReconnectsWithATokenOnlyIfItIsRecentAndThePasswordIsTheSame) {
+  make("user");
+  hold();
+  runtime_.run_for(1min);
+  renew();
+  open();
+  EXPECT_EQ(etcd_.sign_ins, 1U);
+  runtime_.run_for(1min);
+  open();
+  EXPECT_EQ(etcd_.sign_ins, 2U);
+  access_.password = "changed";
+  open();
+  open();  // Changed files count once they have been read twice.
+  EXPECT_EQ(etcd_.sign_ins, 3U);
+}
+
 TEST_F(EtcdAttempts, FormsAGroupIfOnlyAMinorityIsFast) {
   delays_ = {0s, 7s, 1h};
   open();
