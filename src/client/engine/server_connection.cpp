@@ -22,6 +22,8 @@ constexpr std::chrono::seconds kShortestHandshakeLimit{1};
 constexpr std::chrono::seconds kShortestLoginLimit{4};
 constexpr int kRepliesPerHandshakeMax = 12;
 constexpr std::chrono::seconds kLastChance{4};
+// Without a deadline, an attempt next to an overdue one gets this long before it is replaced.
+constexpr std::chrono::seconds kFurtherAttemptLimit{10};
 
 }  // namespace
 
@@ -54,7 +56,12 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
   handlers.longest_wait = [this] { return settings_.longest_lease / 4; };
   if (handlers_.on_silent) {
     handlers.on_silent = [this, id](Error why) {
-      if (state_.link_id == id) {
+      // If the store is only slow, it pays for every abandoned login. The link reports again later.
+      const bool is_too_early =
+          !state_.connected && overdue_attempt_.link &&
+          time_left() == SteadyTime::duration::max() &&
+          settings_.runtime.steady_now() < state_.opened + kFurtherAttemptLimit;
+      if (state_.link_id == id && !is_too_early) {
         handlers_.on_silent(std::move(why));
       }
     };

@@ -42,6 +42,7 @@ class GroupDiscoveryTest : public EngineTest {
     sim.link_makers[options.config.servers[0].backend] =
         [this](Process& owner, const Config& config, std::size_t server, Link::Handlers handlers,
                const ServerLinkUse&) {
+          report_silence[server] = handlers.on_silent;
           return std::make_unique<RecordingLink>(
               [&](Link::Handlers own) {
                 return make_simulated_link(owner, config.servers[server], std::move(own));
@@ -74,6 +75,7 @@ class GroupDiscoveryTest : public EngineTest {
   std::optional<Cluster> cluster;
   std::optional<Nanoseconds> ready_at;
   std::map<std::size_t, std::vector<Nanoseconds>> opens;
+  std::map<std::size_t, std::function<void(Error)>> report_silence;
   std::map<std::size_t, std::vector<Received>> replies;
 };
 
@@ -127,6 +129,18 @@ TEST_F(GroupDiscoveryTest, IsReadyWithoutAHungServerAndGivesUpItsHandshakeAfterF
   advance(1s);
   ASSERT_TRUE(is_down(0));
   EXPECT_THAT(cluster->view(0, "job").down->text, HasSubstr("received no response"));
+}
+
+TEST_F(GroupDiscoveryTest, GivesAnAttemptMoreTimeWhileAnEarlierOneIsStillOpen) {
+  hang(1);
+  connect();
+  for (const std::size_t attempts : {2U, 2U, 2U, 3U}) {
+    advance(3s);
+    const auto report = report_silence[0];  // The link to an external store does this every 4 s.
+    report({Errc::no_quorum, "no answer in time"});
+    advance(1s);
+    EXPECT_EQ(opens[0].size(), attempts);
+  }
 }
 
 TEST_F(GroupDiscoveryTest, FailsARequestOnceAtItsDeadlineAndDoesNotDelayOtherServers) {
