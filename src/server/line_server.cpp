@@ -96,7 +96,10 @@ class LineServer::Batch {
     }
   }
 
-  void serve() {
+  // Returns the stored state after the last request, if that is known.
+  std::optional<NamedState> serve() {
+    const bool keeps_order = acceptor_.store().in_batch();  // Otherwise, the reads run first.
+    std::optional<NamedState> last;
     std::vector<Reply> replies = asked_.empty() ? std::vector<Reply>() : acceptor_.serve(asked_);
     for (std::size_t i = 0; i < replies.size(); ++i) {
       const auto& [line, request, brief] = replies_[i];
@@ -105,6 +108,9 @@ class LineServer::Batch {
       }
       if (auto* answer = std::get_if<Answer>(&replies[i]);
           answer != nullptr && queues_ != nullptr) {
+        if (keeps_order && i + 1 == replies.size()) {
+          last.emplace(asked_[i].name, answer->state);
+        }
         queues_->show(asked_[i].name, answer->state, brief, request);
       }
       *line = std::visit(
@@ -117,6 +123,7 @@ class LineServer::Batch {
     asked_.clear();
     replies_.clear();
     replaced_.clear();
+    return last;
   }
 
  private:
@@ -158,7 +165,7 @@ std::vector<std::string> LineServer::answer(std::span<const NumberedRequest> req
       lines[at] = answer_other(requests[at]);
     }
   }
-  batch.serve();
+  last_shown_ = batch.serve();
   return lines;
 }
 

@@ -191,6 +191,10 @@ void StoreTurns::tell_watchers(Done& done) {
     return changed.contains(key) || !watches_.watched(key) || !place_;
   });
   for (const std::string& key : requeued) {
+    if (const State* stored = server_.last_shown(key)) {
+      notify(done, key, *stored);
+      continue;
+    }
     const Reply reply = acceptor_.serve(*place_, key, Read{});
     if (const auto* answer = std::get_if<Answer>(&reply)) {
       notify(done, key, answer->state);
