@@ -48,7 +48,7 @@ class CasWaiters : public Scripted {
   std::shared_ptr<std::deque<LeasePointer>> granted = std::make_shared<std::deque<LeasePointer>>();
 };
 
-TEST_F(CasWaiters, EightDeadOnesDelayTheQueueForOneTicketLifetime) {
+TEST_F(CasWaiters, DeadOnesAddNothingToTheWaitForADeadHolder) {
   Process& holder = request(30s);
   request(30s).kill();
   holder.kill();
@@ -60,7 +60,7 @@ TEST_F(CasWaiters, EightDeadOnesDelayTheQueueForOneTicketLifetime) {
     }
   });
   request(30s);
-  EXPECT_TRUE(advance_until([&] { return granted->size() == 2; }, 20s + 20 * 8s));
+  EXPECT_TRUE(advance_until([&] { return granted->size() == 2; }, 33s));
 }
 
 // A rival changes the key more often than the holder can read and write it.
@@ -73,6 +73,47 @@ TEST_F(CasWaiters, AReleaseThatKeepsLosingRacesIsNotGivenUp) {
   }
   granted->clear();
   EXPECT_TRUE(parse_stored_lock(server.read("lock/a").text).value().durable.value->is_free());
+}
+
+// Each waiter that gives up writes the unchanged record at a new ballot, as this rival does.
+TEST_F(CasWaiters, AReleaseDoesNotPauseAfterLosingToWaitersThatGiveUp) {
+  const auto write_back = [](StoredLock& lock) {
+    ++lock.durable.promised.round;
+    lock.durable.promised.proposer = {};
+    lock.durable.accepted = lock.durable.promised;
+  };
+  sim.network.added_round_trip = 20ms;
+  for (std::size_t served = 0; served < 10; ++served) {
+    request(2min);
+    ASSERT_TRUE(advance_until([&] { return granted->size() > served; }));
+    for (auto at = 0ms; at < 1s; at += 10ms) {
+      sim.after(at, [this, write_back] { rewrite(write_back); });
+    }
+    const Nanoseconds rivals_end = sim.now() + 1s;
+    ASSERT_TRUE(granted->back()->release(30s));
+    EXPECT_GT(sim.now(), rivals_end) << served;
+    EXPECT_LT(sim.now(), rivals_end + 150ms) << served;
+  }
+}
+
+TEST_F(CasWaiters, TheFirstWaiterPausesOnlyBrieflyWhenItsWithdrawalLosesRaces) {
+  const auto is_empty = [this] {
+    return parse_stored_lock(server.read("lock/a").text).value().queue.empty();
+  };
+  request(10min);
+  sim.network.added_round_trip = 20ms;
+  for (int left = 0; left < 10; ++left) {
+    Process& process = start_process(sim.add_host({"postgresql://app@db/app?max_timeout=1h"}));
+    std::stop_source stop;
+    process.lease_source().start_acquire({.name = "a"}, {}, stop.get_token(), [](auto) {});
+    advance(2s);
+    for (auto at = 0ms; at < 1s; at += 10ms) {
+      sim.after(at, [this] { rewrite([](auto&) {}); });
+    }
+    stop.request_stop();
+    ASSERT_FALSE(advance_until(is_empty, 990ms)) << left;
+    ASSERT_TRUE(advance_until(is_empty, 350ms)) << left;
+  }
 }
 
 TEST_F(CasWaiters, TheClaimTimeOnASlowStoreAllowsForLostRaces) {

@@ -18,6 +18,8 @@ constexpr std::uint32_t kImmediateRetries = 1;
 constexpr std::uint32_t kBackoffDoublings = 7;
 constexpr std::chrono::milliseconds kFirstCasBackoff{4};
 constexpr std::chrono::milliseconds kLongestCasBackoff{1500};
+// A waiter that is leaving must not pause for longer than the lock may need to reach its ticket.
+constexpr std::uint32_t kAttemptsPerHandover = 4;
 // However slow the store is, a change of the record may lose this many races.
 constexpr std::uint32_t kRacesPerChange = 24;
 
@@ -37,14 +39,19 @@ std::string holders_text(const Record& record) {
   return text;
 }
 
-bool removes_own_ticket(const Request& request, const StoredLock& lock,
-                        const std::string& mailbox) {
+// Returns the position of the client's own ticket if the request removes it.
+std::optional<std::uint32_t> leaving_position(const Request& request, const StoredLock& lock,
+                                              const std::string& mailbox) {
   const auto* post = std::get_if<Post>(&request);
-  return post != nullptr && post->remove &&
-         std::ranges::any_of(lock.queue, [&](const QueuedTicket& queued) {
-           return queued.mailbox == mailbox &&
-                  queued.ticket.claim.client == post->ticket.claim.client;
-         });
+  if (post == nullptr || !post->remove) {
+    return std::nullopt;
+  }
+  const auto own = std::ranges::find_if(lock.queue, [&](const QueuedTicket& queued) {
+    return queued.mailbox == mailbox && queued.ticket.claim.client == post->ticket.claim.client;
+  });
+  return own != lock.queue.end()
+             ? std::optional(static_cast<std::uint32_t>(own - lock.queue.begin()))
+             : std::nullopt;
 }
 
 CasCatalog::Use use_of(const Request& request) {
@@ -629,10 +636,16 @@ void CasLock::conclude(Plan&& plan) {
 
 void CasLock::retry() {
   const std::string tried = known_ ? known_->version : "";
-  const bool leaves_queue =
-      known_ && std::ranges::any_of(batch_, [this](const Asked& asked) {
-        return removes_own_ticket(asked.request, known_->lock, place_.client.mailbox);
-      });
+  bool leaves_queue = false;
+  std::uint32_t paused_attempts = 1U << std::min(conflicts_ + 1, kBackoffDoublings);
+  for (const Asked& asked : batch_) {
+    if (const auto position =
+            known_ ? leaving_position(asked.request, known_->lock, place_.client.mailbox)
+                   : std::nullopt) {
+      leaves_queue = true;
+      paused_attempts = std::min(paused_attempts, kAttemptsPerHandover * (*position + 1));
+    }
+  }
   known_.reset();
   if (auto entry = place_.client.slow_renewals.extract(key_)) {
     CasClient::Renewal& rival = entry.mapped();
@@ -657,8 +670,7 @@ void CasLock::retry() {
     const auto took =
         std::chrono::ceil<std::chrono::milliseconds>(place_.runtime.steady_now() - attempt_began_);
     const auto longest = std::min<std::chrono::milliseconds>(
-        std::max(took, kFirstCasBackoff) * (1U << std::min(conflicts_, kBackoffDoublings)),
-        kLongestCasBackoff);
+        std::max(took, kFirstCasBackoff) * paused_attempts, kLongestCasBackoff);
     next_attempt_.set_after(std::chrono::milliseconds(place_.runtime.random_number() %
                                                       static_cast<std::uint64_t>(longest.count())));
   }
