@@ -107,6 +107,34 @@ TEST_F(CasBucket, WaitersMakeOneRequestASecondAndAreServedInOrder) {
   }
 }
 
+TEST_F(CasBucket, WaitersKeepUpWithShortJobsAndSlowDownBehindALongOne) {
+  std::vector<Process*> processes;
+  const auto finish_job = [&] {
+    ASSERT_TRUE(advance_until([&] { return !granted->empty(); }));
+    const std::size_t number = granted->begin()->first;
+    ASSERT_TRUE(granted->extract(number).mapped()->release(9s));
+    processes[number]->exit();
+  };
+  while (requests < 5) {
+    processes.push_back(&request());
+  }
+  // Both measurements have three waiters, and a holder that has waited too.
+  advance(2min);
+  finish_job();
+  advance(5s);
+  const double usual = calls_per_second();
+  while (requests < 35) {
+    processes.push_back(&request());
+  }
+  const Nanoseconds began = sim.now();
+  for (int served = 0; served < 30; ++served) {
+    finish_job();
+  }
+  EXPECT_LT(sim.now() - began, 8s);
+  advance(5s);
+  EXPECT_NEAR(calls_per_second(), usual, usual / 20);
+}
+
 TEST_F(CasBucket, HoldersKeepTheirLockAtOneWriteASecond) {
   quirks.limits_rate = true;
   while (requests < 10) {

@@ -386,6 +386,21 @@ has_connections() { # COUNT
   for name in a b; do ends_with 0 "$name"; done
 }
 
+@test "waiters behind the first twenty give up their connections before those run short" {
+  local name
+  create_table_by_hand
+  sql -c 'ALTER ROLE guarded CONNECTION LIMIT 40' -c 'GRANT SELECT ON dex_lock TO app'
+  export PGPASSWORD=$PASSWORD
+  DEXLOCK_SERVERS=$(guarded_url) start_holder holder --timeout 200 job
+  for name in w{1..23}; do
+    DEXLOCK_SERVERS=$(guarded_url) on_host "$name" beside "$name" dex-lock run --timeout 200 job -- true
+  done
+  eventually has_waiters job 23
+  eventually has_connections 21
+  end_holder holder
+  for name in w{1..23}; do ends_with 0 "$name"; done
+}
+
 @test "without a table, status checks that this user could create one" {
   DEXLOCK_SERVERS="$URL?lock_schema=new" dex-lock status
   [ -z "$(sql -c "SELECT to_regnamespace('new')")" ]

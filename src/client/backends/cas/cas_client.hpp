@@ -50,7 +50,8 @@ class CasClient {
 
   [[nodiscard]] CasStore::Role role() const {
     using enum CasStore::Role;
-    return !holds_.empty() ? holder : has_waited ? waiter : other;
+    const CasStore::Role waiting = is_near_front ? next_waiter : waiter;
+    return !holds_.empty() ? holder : has_waited ? waiting : other;
   }
 
   std::string mailbox;
@@ -67,6 +68,7 @@ class CasClient {
   };
   std::map<std::string, Renewal> slow_renewals;
   bool has_waited = false;  // The client has sent a ticket.
+  bool is_near_front = false;
   // This many writes of a grant or a ticket may have taken effect without a check of the safe wait
   // afterward. A write that ends with an error is counted permanently.
   std::size_t unchecked_leases = 0;

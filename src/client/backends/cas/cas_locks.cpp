@@ -15,9 +15,10 @@ constexpr std::chrono::milliseconds kWatchPoll{1000};
 // Without notifications, a waiter polls this often for each two positions ahead of it, unless
 // the store is slow.
 constexpr std::chrono::milliseconds kWaiterPoll{40};
-constexpr std::chrono::milliseconds kWaiterPollWithLogin{500};
 // This exceeds the pause between the polls of a waiter's session, so it adds no requests to those.
 constexpr std::chrono::milliseconds kBucketWatchPoll{2000};
+// If connections are scarce, this many waiters of a lock get them first.
+constexpr std::ptrdiff_t kNextWaiters = 20;
 
 void read_again(CasLock& lock) {
   lock.ask(Read{}, [](const Reply&) {});
@@ -81,6 +82,7 @@ void CasLocks::unwatch(const std::string& name, const ClientId& client) {
     found->second->watchers.erase(client);
     if (found->second->watchers.empty()) {
       found->second->poll.cancel();
+      note_position(*found->second, false);
     }
   }
 }
@@ -100,7 +102,12 @@ void CasLocks::listen() {
   const auto on_listening = [this](bool is_listening) {
     is_listening_ = is_listening;
     for (const auto& [name, entry] : entries_) {
-      if (!entry->watchers.empty()) {
+      if (entry->watchers.empty()) {
+        continue;
+      }
+      if (!is_listening && place_.store.is_short_of_connections()) {
+        plan_poll(*entry);  // A read would open the connection that has just been given up.
+      } else {
         read_again(entry->lock);
       }
     }
@@ -112,22 +119,30 @@ bool CasLocks::Entry::is_own(const QueuedTicket& queued) const {
   return watchers.contains(queued.ticket.claim.client);
 }
 
+void CasLocks::note_position(const Entry& entry, bool is_near_front) {
+  if (is_near_front) {
+    near_front_.insert(&entry);
+  } else {
+    near_front_.erase(&entry);
+  }
+  place_.client.is_near_front = !near_front_.empty();
+  place_.store.set_role(place_.client.role());
+}
+
 void CasLocks::on_served(Entry& entry) {
   if (entry.watchers.empty()) {
     return;
   }
   // A waiter may post its ticket before or after it starts to watch.
   const StoredLock* known = entry.lock.known();
-  if (!has_asked_to_listen_ && known != nullptr &&
-      std::ranges::any_of(known->queue, std::bind_front(&Entry::is_own, &entry))) {
-    has_asked_to_listen_ = true;
-    listen();
+  if (known != nullptr) {
+    const auto first = std::ranges::find_if(known->queue, std::bind_front(&Entry::is_own, &entry));
+    note_position(entry, first - known->queue.begin() < kNextWaiters);
+    if (first != known->queue.end() && !std::exchange(has_asked_to_listen_, true)) {
+      listen();
+    }
   }
-  if (const auto period = poll_period_of(entry)) {
-    entry.poll.set_after(*period);
-  } else {
-    entry.poll.cancel();
-  }
+  plan_poll(entry);
   if (known == nullptr || entry.reported == std::pair(known->news, known->durable.accepted)) {
     return;
   }
@@ -138,7 +153,15 @@ void CasLocks::on_served(Entry& entry) {
   }
 }
 
-std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& entry) const {
+void CasLocks::plan_poll(Entry& entry) const {
+  if (const auto period = poll_period_of(entry)) {
+    entry.poll.set_after(*period);
+  } else {
+    entry.poll.cancel();
+  }
+}
+
+std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(Entry& entry) const {
   const bool polls_cost_money = place_.capabilities.min_poll.count() > 0;
   const auto usual = polls_cost_money ? kBucketWatchPoll : kWatchPoll;
   const StoredLock* known = entry.lock.known();
@@ -147,16 +170,23 @@ std::optional<std::chrono::milliseconds> CasLocks::poll_period_of(const Entry& e
   }
   const auto is_own = std::bind_front(&Entry::is_own, &entry);
   const auto first = std::ranges::find_if(known->queue, is_own);
-  if (first != known->queue.end() && !is_listening_ && !polls_cost_money) {
-    const auto delay = std::chrono::ceil<std::chrono::milliseconds>(entry.lock.delay());
-    const auto least = place_.store.is_short_of_connections() ? kWaiterPollWithLogin : kWaiterPoll;
-    return std::clamp(2 * delay, least, kWatchPoll) * (1 + (first - known->queue.begin()) / 2);
-  }
   const bool all_have_tickets =
       std::cmp_equal(std::ranges::count_if(known->queue, is_own), entry.watchers.size());
   // The sessions of waiters without a stored ticket poll by themselves.
   const bool needs_no_poll =
       all_have_tickets || known->queue.size() >= kCasQueueMax || entry.lock.defers_tickets();
+  if (first != known->queue.end() && !is_listening_) {
+    const auto position = first - known->queue.begin();
+    const auto delay = std::chrono::ceil<std::chrono::milliseconds>(entry.lock.delay());
+    if (!polls_cost_money && !place_.store.is_short_of_connections()) {
+      return std::clamp(2 * delay, kWaiterPoll, kWatchPoll) * (1 + position / 2);
+    }
+    // The session polls too, and each of its reads restarts this pause.
+    const SteadyTime now = place_.runtime.steady_now();
+    entry.pace.observe(*known, place_.wall_time(), now);
+    const auto pause = std::max({entry.pace.pause_at(position, now), 2 * delay, kWaiterPoll});
+    return needs_no_poll ? pause : std::min(pause, usual);
+  }
   return needs_no_poll ? std::nullopt : std::optional(usual);
 }
 

@@ -6,9 +6,11 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "client/backends/cas/cas_lock.hpp"
+#include "client/backends/cas/queue_pace.hpp"
 
 namespace dexlock {
 
@@ -32,16 +34,20 @@ class CasLocks {
     CasLock lock;
     std::map<ClientId, Link::AnswerHandler> watchers;
     std::optional<std::pair<std::uint64_t, Ballot>> reported;  // The watchers have seen this.
+    QueuePace pace;
     Timer poll;
   };
 
   Entry& entry_of(const std::string& name);
   void listen();
+  void note_position(const Entry& entry, bool is_near_front);
   void on_served(Entry& entry);
-  [[nodiscard]] std::optional<std::chrono::milliseconds> poll_period_of(const Entry& entry) const;
+  void plan_poll(Entry& entry) const;
+  [[nodiscard]] std::optional<std::chrono::milliseconds> poll_period_of(Entry& entry) const;
 
   const CasPlace& place_;
   std::map<std::string, std::unique_ptr<Entry>, std::less<>> entries_;
+  std::set<const Entry*> near_front_;
   std::size_t entries_max_ = 0;
   bool has_asked_to_listen_ = false;
   bool is_listening_ = false;

@@ -57,7 +57,8 @@ void TimedCasStore::read_with_retry(void (CasStore::*call)(const std::string&, H
                                     const std::string& argument, Handler<T> handler) {
   auto on_result = [this, call, argument, began = runtime_.steady_now(),
                     handler = std::move(handler)](Result<T> result) mutable {
-    if (!result && result.error().code == Errc::no_quorum &&
+    // A server that has no connection left would only have to refuse a second login.
+    if (!result && result.error().code == Errc::no_quorum && !is_short_of_connections() &&
         is_quick_error(runtime_.steady_now() - began, handlers_.call_delay->fastest())) {
       (*adapter_.*call)(argument, timed(std::move(handler)));
     } else {

@@ -42,7 +42,8 @@ constexpr const char* kPgCancelAbandoned =
 constexpr std::chrono::milliseconds kPgHealthPeriod{1000};
 constexpr std::chrono::milliseconds kPgHealthPeriodPerConnection{20};
 
-// Waiters leave a quarter of the connections free, within these bounds.
+// Waiters leave a quarter of the connections free, within these bounds. Those that are far back in
+// their queue leave twice as many.
 constexpr long kPgSpareMin = 2;
 constexpr long kPgSpareMax = 25;
 
@@ -78,11 +79,12 @@ void PgHealth::on_query(const PgOutcome& row) {
   period_ = kPgHealthPeriod + kPgHealthPeriodPerConnection * number(0);
   lacks_standby_ = row.at(0, kPgStandbyColumn) == "t";
   needs_cleanup_ = lacks_standby_;
-  is_short_ = false;
+  is_short_ = is_nearly_short_ = false;
   for (int column = 0; column < kPgStandbyColumn && !row.is_pooled; column += 2) {
     const long limit = number(column + 1);
-    is_short_ |=
-        limit > 0 && limit - number(column) < std::clamp(limit / 4, kPgSpareMin, kPgSpareMax);
+    const long spare = std::clamp(limit / 4, kPgSpareMin, kPgSpareMax);
+    is_short_ |= limit > 0 && limit - number(column) < spare;
+    is_nearly_short_ |= limit > 0 && limit - number(column) < 2 * spare;
   }
 }
 

@@ -28,6 +28,8 @@ class PgHealth {
   void on_cleanup(const PgOutcome& done);
 
   [[nodiscard]] bool is_short_of_connections() const { return is_short_; }
+  // Returns true if the remaining connections are needed for the first waiters of each queue.
+  [[nodiscard]] bool is_nearly_short() const { return is_nearly_short_; }
   [[nodiscard]] bool lacks_standby() const { return lacks_standby_; }
 
  private:
@@ -37,6 +39,7 @@ class PgHealth {
   bool may_clean_ = true;
   bool needs_cleanup_ = false;
   bool is_short_ = false;
+  bool is_nearly_short_ = false;
   bool lacks_standby_ = false;
 };
 

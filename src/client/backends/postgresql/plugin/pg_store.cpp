@@ -234,7 +234,8 @@ class PgStore final : public CasStore {
   }
 
   [[nodiscard]] bool is_short_of_connections() const override {
-    return role_ == Role::waiter && health_.is_short_of_connections();
+    return (role_ == Role::waiter && health_.is_nearly_short()) ||
+           (role_ == Role::next_waiter && health_.is_short_of_connections());
   }
 
   [[nodiscard]] std::string why_waiting() const override {
@@ -272,6 +273,8 @@ class PgStore final : public CasStore {
           pool_.renew_connections();
         }
       });
+    } else if (role_ != Role::holder && std::exchange(awaits_room_, false)) {
+      retry_ = loop_->after({}, [this] { subscribe(); });
     }
   }
 
@@ -421,7 +424,8 @@ class PgStore final : public CasStore {
   }
 
   void subscribe() {
-    if (is_short_of_connections()) {
+    awaits_room_ = is_short_of_connections();
+    if (awaits_room_) {
       subscribe_later();
       return;
     }
@@ -466,6 +470,7 @@ class PgStore final : public CasStore {
   std::string channel_;
   Listener listener_;
   PluginLoop::Timer retry_;
+  bool awaits_room_ = false;  // The client listens as soon as it may keep a connection.
   Role role_ = Role::other;
   PluginLoop::Timer linger_;
   PgHealth health_;
