@@ -244,6 +244,15 @@ foreach(store etcd postgresql kubernetes)
   simulator_test(gateways_${store} run --gateways --servers ${store} --seed 1 --count 60)
 endforeach()
 simulator_test(failover run --failover --seed 1 --count 200)
+simulator_test(bursts run --bursts --seed 1 --count 12)
+foreach(store 3 etcd postgresql kubernetes s3)
+  simulator_test(dead_waiters_${store} run --dead-waiters --servers ${store} --seed 1 --count 24)
+endforeach()
+# The survivor evicts a dead successor just before it may pass the other dead waiters.
+simulator_test(dead_waiters_eviction run --dead-waiters --servers s3 --seed 46316192219 --count 1)
+# Waiters behind a silent one neither disturb its proposal, nor leave a fast ballot undecided.
+simulator_test(silent_waiter_prepares run --brief --seed 400507464316 --count 1)
+simulator_test(silent_waiter_fast_ballot run --brief --seed 542922970762 --count 1)
 simulator_test(planted planted)
 simulator_test(exhaust exhaust --set ci)
 foreach(case register-retry register-twice register-three sticky fast-again single forming-wiped ceiling-far

@@ -32,6 +32,21 @@ outlive_crowd() { # SIGNAL ARGUMENT-OF-THE-NEXT-RUN...
   for name in {1..20}; do ends_with 0 "$name"; done
 }
 
+# A job that releases the lock has not seen the tickets that have just moved into its list.
+# bats test_tags=long
+@test "live waiters among dead ones fence nobody after the first has run" {
+  needs queue
+  start_holder first job
+  for name in {1..16}; do
+    on_host "$name" beside "$name" dex-lock run job -- printenv DEXLOCK_TOKEN
+    eventually has_waiters job "$name"
+  done
+  for name in {1..16}; do ((name % 4 == 0)) || kill -STOP -- "-${PID[$name]}"; done
+  end_holder first
+  for name in 4 8 12 16; do ends_with 0 "$name"; done
+  [ "$(sort -n {4,8,12,16}.out | tail -n 1)" -le $(($(<first.out) + 5)) ]
+}
+
 # On S3 and Kubernetes, a ticket lasts longer than this wait.
 # bats test_tags=long
 @test "a new runner with a short wait passes a killed crowd" {

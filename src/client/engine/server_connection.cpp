@@ -58,7 +58,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
     handlers.on_silent = [this, id](Error why) {
       // If the store is only slow, it pays for every abandoned login. The link reports again later.
       const bool is_too_early =
-          !state_.connected && overdue_attempt_.link &&
+          !state_.connected && overdue_attempt_.link && !capabilities().reconnects_cheaply &&
           time_left() == SteadyTime::duration::max() &&
           settings_.runtime.steady_now() < state_.opened + kFurtherAttemptLimit;
       if (state_.link_id == id && !is_too_early) {

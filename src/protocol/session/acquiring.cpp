@@ -171,8 +171,8 @@ Operation Acquiring::grant_operation(Instant now, Attempts& attempts, const Cont
     op_ = attempts.draw_op();
     first_sent_.reset();
   }
-  grant =
-      with_live_handovers(std::move(grant), live_waiters(contender, now), !takes_turn(contender));
+  grant = with_live_handovers(std::move(grant), live_waiters(contender, now),
+                              !takes_turn(contender), insists_);
   if (const ReservationWatch& watch = contender.view().reservations(); !watch.empty()) {
     grant = after_lapsed_reservations(std::move(grant), watch, now);
   }
@@ -263,6 +263,9 @@ NextStep Acquiring::on_reply(SessionStep& step, Attempts& attempts, Contender& c
     }
     if (waiter_.is_queued(contender) && attempts.proposer().idle()) {
       if (auto handover = received_handover(contender, step.now)) {
+        if (waiter_.stall().suspects_dead_waiters()) {
+          contender.place().distrust_queue();
+        }
         return accept_handover(step, attempts, contender.place(), history, std::move(*handover));
       }
     }
@@ -350,7 +353,7 @@ NextStep Acquiring::on_chosen(SessionStep& step, Attempts& attempts, Contender& 
   history.on_granted(mine->token, chosen);
   attempts.next_ballot().keep(chosen.sticky);
   PlaceInLine& place = contender.place();
-  if (waiter_.stall().has_dead_waiter() || place.rank(chosen.value) > 0) {
+  if (waiter_.stall().suspects_dead_waiters() || place.rank(chosen.value) > 0) {
     place.distrust_queue();
   }
   // A one-shot call may exit before a removal is sent, so its next call removes the ticket.

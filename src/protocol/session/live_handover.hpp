@@ -18,9 +18,11 @@ using GrantChange =
     std::function<Change(const Record&, const AcquireSpec&, const std::vector<Ticket>& waiting)>;
 
 // A silent waiter keeps its turn, and has to take the lock itself. The client goes ahead of it only
-// if there is room for both, or if `passes_silent` is true.
-inline GrantChange with_live_handovers(GrantChange grant, TicketWatch watch, bool passes_silent) {
-  return [grant = std::move(grant), watch = std::move(watch), passes_silent](
+// if there is room for both, or if `passes_silent` is true. With `must_write`, an unchanged record
+// is written too, because only a write ends a fast ballot without a winner.
+inline GrantChange with_live_handovers(GrantChange grant, TicketWatch watch, bool passes_silent,
+                                       bool must_write) {
+  return [grant = std::move(grant), watch = std::move(watch), passes_silent, must_write](
              const Record& base, const AcquireSpec& spec, const std::vector<Ticket>& waiting) {
     Change change = grant(base, spec, waiting);
     if (!change.next) {
@@ -46,8 +48,8 @@ inline GrantChange with_live_handovers(GrantChange grant, TicketWatch watch, boo
     std::erase_if(next.holders, is_new);
     next.count = base.count;
     next.capacity = next.is_free() ? 1 : base.capacity;
-    return next.holders == base.holders ? Change::decline(Declined::held)
-                                        : Change::write(std::move(next));
+    return next.holders == base.holders && !must_write ? Change::decline(Declined::held)
+                                                       : Change::write(std::move(next));
   };
 }
 

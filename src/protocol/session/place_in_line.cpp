@@ -250,6 +250,9 @@ void PlaceInLine::saw(std::size_t server, const State& state, const LockView& kn
   if (queues_) {
     note_successors(state, known);
     queue_.saw(server, state.tickets, now, state.queue);
+    if (distrusted_) {
+      distrusted_->follow(sightings());
+    }
     if (!arrived_after_ && heard_.set(server).count() >= majority_) {
       arrived_after_ = queue_.highest_number();
     }

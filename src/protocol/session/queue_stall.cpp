@@ -95,14 +95,17 @@ void QueueStall::observe(const Contender& contender, Instant now) {
   }
   ahead_ = std::move(ahead);
 
-  const TicketWatch earlier = std::exchange(watch_, {});
+  std::vector<TicketSighting> listed;
+  std::ranges::transform(ahead_, std::back_inserter(listed), [now](const Ticket& ticket) {
+    return TicketSighting{ticket.claim.client, ticket.refresh, now};
+  });
+  watch_.follow(listed);
   needed_ = place.asker().terms.claim;
   for (const Ticket& ticket : ahead_) {
-    const TicketSighting* first = earlier.first_sighting(ticket.claim.client);
-    watch_.add(first != nullptr ? *first
-                                : TicketSighting{ticket.claim.client, ticket.refresh, now});
     has_dead_waiter_ = has_dead_waiter_ || silence_of(ticket, now) >= own_lifetime(ticket);
     needed_ = std::max(needed_, own_lifetime(ticket));
+    has_stalled_ = has_stalled_ || (silence_of(ticket, now) >= ticket.terms.claim &&
+                                    contender.may_acquire({}, now));
   }
 }
 

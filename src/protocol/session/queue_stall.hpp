@@ -32,8 +32,8 @@ class QueueStall {
 
   // Returns true if no waiter ahead has been seen alive within its claim time.
   [[nodiscard]] bool is_silent() const;
-  // Returns true if a ticket has expired during this stall.
-  [[nodiscard]] bool has_dead_waiter() const { return has_dead_waiter_; }
+  // Returns true if the waiters ahead have ever left an available lock unused for a claim time.
+  [[nodiscard]] bool suspects_dead_waiters() const { return has_dead_waiter_ || has_stalled_; }
   [[nodiscard]] std::optional<Instant> since() const { return since_; }
   [[nodiscard]] const TicketWatch& watch() const { return watch_; }
 
@@ -46,7 +46,8 @@ class QueueStall {
 
   std::optional<Instant> since_;
   std::optional<Instant> in_use_at_;  // This observation showed a live holder, or several grants.
-  bool has_dead_waiter_ = false;
+  bool has_dead_waiter_ = false;      // A ticket has expired during this stall.
+  bool has_stalled_ = false;
   TicketWatch watch_;
   std::map<ClientId, Instant> refreshed_;  // These waiters ahead were last seen alive then.
   std::optional<ClientId> last_taken_;

@@ -73,11 +73,7 @@ std::optional<std::vector<Ticket>> known_waiters(const Contender& contender,
 
 // A live waiter that gets no handover finds the lock free, and takes it in its turn.
 auto release_to_trusted(const PlaceInLine& place) {
-  std::optional<TicketWatch> watch = place.distrusted();
-  if (watch) {
-    watch->add(place.sightings());
-  }
-  return [watch = std::move(watch)](const Record& base, ReleaseSpec spec) {
+  return [watch = place.distrusted()](const Record& base, ReleaseSpec spec) {
     const auto is_silent = [&](const Ticket& ticket) {
       return watch && ticket.claim.client != spec.client && !watch->is_alive(ticket);
     };

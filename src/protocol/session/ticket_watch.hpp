@@ -25,6 +25,13 @@ class TicketWatch {
       add(sighting);
     }
   }
+  // Adds the sightings, and forgets all other clients.
+  void follow(const std::vector<TicketSighting>& listed) {
+    std::erase_if(first_, [&](const TicketSighting& first) {
+      return std::ranges::find(listed, first.client, &TicketSighting::client) == listed.end();
+    });
+    add(listed);
+  }
   // Tickets with higher numbers have only just been drawn, so their waiters are alive too.
   void trust_above(std::uint32_t number) { trusted_above_ = number; }
 

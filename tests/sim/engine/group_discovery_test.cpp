@@ -39,6 +39,7 @@ class GroupDiscoveryTest : public EngineTest {
     Process& process = new_client();
     ClusterOptions options = cluster_options(process.host().context());
     options.pending_max = pending_max;
+    options.config.servers[0].capabilities.reconnects_cheaply = reconnects_cheaply;
     sim.link_makers[options.config.servers[0].backend] =
         [this](Process& owner, const Config& config, std::size_t server, Link::Handlers handlers,
                const ServerLinkUse&) {
@@ -72,6 +73,7 @@ class GroupDiscoveryTest : public EngineTest {
     return cluster->view(server, "job").down.has_value();
   }
 
+  bool reconnects_cheaply = true;
   std::optional<Cluster> cluster;
   std::optional<Nanoseconds> ready_at;
   std::map<std::size_t, std::vector<Nanoseconds>> opens;
@@ -132,6 +134,7 @@ TEST_F(GroupDiscoveryTest, IsReadyWithoutAHungServerAndGivesUpItsHandshakeAfterF
 }
 
 TEST_F(GroupDiscoveryTest, GivesAnAttemptMoreTimeWhileAnEarlierOneIsStillOpen) {
+  reconnects_cheaply = false;
   hang(1);
   connect();
   for (const std::size_t attempts : {2U, 2U, 2U, 3U}) {

@@ -70,6 +70,8 @@ is_renewed_since() {
   [ "$(heartbeat)" -gt "$1" ]
 }
 
+# The waiter keeps token 2 only if it claims the handover within three seconds.
+# bats test_tags=timed
 @test "a holder and a waiter continue after a crash and after a restart" {
   local mode
   start_holder holder --timeout 20 job

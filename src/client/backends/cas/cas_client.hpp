@@ -50,7 +50,7 @@ class CasClient {
 
   [[nodiscard]] CasStore::Role role() const {
     using enum CasStore::Role;
-    const CasStore::Role waiting = is_near_front ? next_waiter : waiter;
+    const CasStore::Role waiting = is_far_back ? waiter : next_waiter;
     return !holds_.empty() ? holder : has_waited ? waiting : other;
   }
 
@@ -67,8 +67,8 @@ class CasClient {
     StoredLock lock;
   };
   std::map<std::string, Renewal> slow_renewals;
-  bool has_waited = false;  // The client has sent a ticket.
-  bool is_near_front = false;
+  bool has_waited = false;   // The client has sent a ticket.
+  bool is_far_back = false;  // The client is waiting, and is near the front of no queue.
   // This many writes of a grant or a ticket may have taken effect without a check of the safe wait
   // afterward. A write that ends with an error is counted permanently.
   std::size_t unchecked_leases = 0;

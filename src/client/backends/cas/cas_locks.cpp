@@ -82,7 +82,7 @@ void CasLocks::unwatch(const std::string& name, const ClientId& client) {
     found->second->watchers.erase(client);
     if (found->second->watchers.empty()) {
       found->second->poll.cancel();
-      note_position(*found->second, false);
+      note_position(*found->second, std::nullopt);
     }
   }
 }
@@ -119,13 +119,13 @@ bool CasLocks::Entry::is_own(const QueuedTicket& queued) const {
   return watchers.contains(queued.ticket.claim.client);
 }
 
-void CasLocks::note_position(const Entry& entry, bool is_near_front) {
+void CasLocks::note_position(const Entry& entry, std::optional<bool> is_near_front) {
+  near_front_.erase(&entry);
+  far_back_.erase(&entry);
   if (is_near_front) {
-    near_front_.insert(&entry);
-  } else {
-    near_front_.erase(&entry);
+    (*is_near_front ? near_front_ : far_back_).insert(&entry);
   }
-  place_.client.is_near_front = !near_front_.empty();
+  place_.client.is_far_back = near_front_.empty() && !far_back_.empty();
   place_.store.set_role(place_.client.role());
 }
 
@@ -137,7 +137,10 @@ void CasLocks::on_served(Entry& entry) {
   const StoredLock* known = entry.lock.known();
   if (known != nullptr) {
     const auto first = std::ranges::find_if(known->queue, std::bind_front(&Entry::is_own, &entry));
-    note_position(entry, first - known->queue.begin() < kNextWaiters);
+    const bool is_listed = std::ranges::any_of(
+        known->durable.value->holders,
+        [&](const Holder& holder) { return entry.watchers.contains(holder.client); });
+    note_position(entry, is_listed || first - known->queue.begin() < kNextWaiters);
     if (first != known->queue.end() && !std::exchange(has_asked_to_listen_, true)) {
       listen();
     }

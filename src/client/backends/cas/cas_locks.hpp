@@ -40,7 +40,8 @@ class CasLocks {
 
   Entry& entry_of(const std::string& name);
   void listen();
-  void note_position(const Entry& entry, bool is_near_front);
+  // `is_near_front` is empty if the lock is no longer watched.
+  void note_position(const Entry& entry, std::optional<bool> is_near_front);
   void on_served(Entry& entry);
   void plan_poll(Entry& entry) const;
   [[nodiscard]] std::optional<std::chrono::milliseconds> poll_period_of(Entry& entry) const;
@@ -48,6 +49,7 @@ class CasLocks {
   const CasPlace& place_;
   std::map<std::string, std::unique_ptr<Entry>, std::less<>> entries_;
   std::set<const Entry*> near_front_;
+  std::set<const Entry*> far_back_;
   std::size_t entries_max_ = 0;
   bool has_asked_to_listen_ = false;
   bool is_listening_ = false;

@@ -130,7 +130,7 @@ class CasStore {
   virtual void check_table(const Handler<bool>& handler) { handler(true); }
 
   // A `holder` has at least one lock to renew. A `waiter` has none, and has had to wait for one.
-  // A `next_waiter` is a waiter that is near the front of a queue.
+  // A `next_waiter` is a waiter that is near the front of a queue, or is not waiting now.
   enum class Role { other, waiter, next_waiter, holder };
   // This is called before the first call, and whenever the role changes, even from a handler.
   virtual void set_role(Role /*role*/) {}
