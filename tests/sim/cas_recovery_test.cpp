@@ -377,6 +377,13 @@ TEST_F(CasRecovery, AHandoverToATicketThatOutlastedALoweringIsNotReported) {
   start_process(host("20s"))
       .lease_source()
       .start_acquire({.name = "a", .timeout = 9s}, {}, {}, [](const auto&) {});
+  advance(2s);
+  // That client hands the lock only to a ticket that it has seen refreshed.
+  StoredLock refreshed = lock();
+  ++refreshed.queue.front().ticket.refresh;
+  ++refreshed.serial;
+  const CasRead seen = server.read("lock/a");
+  ASSERT_TRUE(server.write({"lock/a", seen.version, seen.timeline, stored_lock_text(refreshed)}));
   ASSERT_TRUE(advance_until(
       [this] { return lock().durable.value->find(ClientId{"next"}) != nullptr; }, 30s));
   send(Read{});
