@@ -44,6 +44,7 @@ outlive_crowd() { # SIGNAL ARGUMENT-OF-THE-NEXT-RUN...
   for name in {1..16}; do ((name % 4 == 0)) || kill -STOP -- "-${PID[$name]}"; done
   end_holder first
   for name in 4 8 12 16; do ends_with 0 "$name"; done
+  dex-lock history job # This explains a failure.
   [ "$(sort -n {4,8,12,16}.out | tail -n 1)" -le $(($(<first.out) + 5)) ]
 }
 

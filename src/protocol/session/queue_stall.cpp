@@ -104,8 +104,11 @@ void QueueStall::observe(const Contender& contender, Instant now) {
   for (const Ticket& ticket : ahead_) {
     has_dead_waiter_ = has_dead_waiter_ || silence_of(ticket, now) >= own_lifetime(ticket);
     needed_ = std::max(needed_, own_lifetime(ticket));
-    has_stalled_ = has_stalled_ || (silence_of(ticket, now) >= ticket.terms.claim &&
-                                    contender.may_acquire({}, now));
+    // A live waiter ahead restarts the stall, but says nothing about this ticket.
+    const TicketSighting* first = watch_.first_sighting(ticket.claim.client);
+    const bool is_overdue = first != nullptr && !watch_.is_alive(ticket) &&
+                            elapsed_for_observer(first->since, now) >= ticket.terms.claim;
+    has_stalled_ = has_stalled_ || (is_overdue && contender.may_acquire({}, now));
   }
 }
 
