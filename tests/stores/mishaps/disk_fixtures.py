@@ -244,3 +244,13 @@ class SshFiles(SshDatabase):
     async def prepare(cls, directory: Path) -> None:
         await super().prepare(directory)
         (directory / "bin/dex-lock").unlink()
+
+
+class SshUnshared(SshFiles):
+    """A shared login is only a cache, so every row must have the same result without it."""
+
+    name = "ssh.unshared"
+
+    async def create(self) -> None:
+        self.environment["DEXLOCK_KEEPER_IDLE"] = "0"
+        await super().create()

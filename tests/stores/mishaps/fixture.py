@@ -38,7 +38,7 @@ class Need(enum.Enum):
 class Fixture(ABC):
     """An instance is the store of one cell. The class holds whatever the cells share."""
 
-    name: str  # This is its program in tests/servers.
+    name: str  # This is its program in tests/servers. A variant adds a dot and a suffix.
     backend: str  # This is its name in src/client/backends/registry.cpp.
     lacks: dict[Need, str] = {}  # A row with one of these needs is skipped for the given reason.
     shares_server = False  # If true, restart() and block_writes() affect all cells.
@@ -53,7 +53,7 @@ class Fixture(ABC):
     def __init_subclass__(cls) -> None:
         if "name" not in vars(cls):
             return
-        traits = subprocess.check_output([SERVERS / cls.name, "traits"], text=True)
+        traits = subprocess.check_output([SERVERS / Path(cls.name).stem, "traits"], text=True)
         if reason := dict(line.split(": ", 1) for line in traits.splitlines()).get("queue"):
             cls.lacks = cls.lacks | {Need.QUEUE: reason}
         if cls.through_proxy is Fixture.through_proxy:

@@ -3,64 +3,14 @@ bats_require_minimum_version 1.5.0
 
 setup() {
   load ../../lib/ssh_locks.bash
+  load ../../lib/shared_logins.bash
   use_current_openssh
-  locks_setup
-  write_conf "$DEXLOCK_CONF" s1
-  init-lock x
-  export DEXLOCK_KEEPER_IDLE=60
-  unset INVOCATION_ID
-  cd "$BATS_TEST_TMPDIR" || return
-  BEFORE=0
-  BEFORE=$(logins)
-  HOLDERS=()
+  shared_logins_setup
 }
 
 teardown() {
   touch end
   locks_teardown
-}
-
-logins() {
-  echo $(($(grep -c 'Accepted publickey' "$SSHD_DIR/1/log") - BEFORE))
-}
-
-# A client logs in again if a connection is silent for two or three seconds, so the cases that count logins are timed.
-has_logins() {
-  [ "$(logins)" -eq "$1" ]
-}
-
-# Prints the process IDs of this test's masters. Each has its socket in its working directory.
-masters() {
-  local pid
-  for pid in $(pgrep -f '^ssh: .* \[mux\]'); do
-    if [[ $(readlink "/proc/$pid/cwd") == "$DEXLOCK_STATE"/* ]]; then echo "$pid"; fi
-  done
-}
-
-has_no_master() {
-  [ -z "$(masters)" ]
-}
-
-job() {
-  within 60 dex-lock run job -- true
-}
-
-# start_holders COUNT [OPTION]...
-start_holders() {
-  local n
-  for n in $(seq "$1"); do
-    dex-lock run "${@:2}" "holder$n" -- sh -c ": >running$n; until [ -e end ]; do sleep 0.2; done" 2>>errors 3>&- &
-    HOLDERS+=($!)
-  done
-  for n in $(seq "$1"); do wait_for 120 test -e "running$n"; done
-}
-
-holders_succeed() {
-  local pid
-  touch end
-  for pid in "${HOLDERS[@]}"; do wait "$pid"; done
-  cat errors
-  [ ! -s errors ]
 }
 
 # bats test_tags=timed
@@ -191,6 +141,33 @@ holders_succeed() {
   job
   has_no_master
   run ! grep 'closed by authenticating' "$SSHD_DIR/1/log"
+}
+
+job_needs_no_master_and_is_never_refused() {
+  job
+  has_no_master
+  run -1 grep 'closed by authenticating' "$SSHD_DIR"/[12]/log
+}
+
+@test "a relative key in a ProxyCommand causes no refused login" {
+  cp "$SSHD_DIR/client_key" key
+  grep -v IdentityFile "$SSHD_DIR/ssh_config" >keyless
+  printf 'Host s1\n  ProxyCommand ssh -F %s/keyless -i key -W %%h:%%p s2\n' "$PWD" >>"$SSHD_DIR/ssh_config"
+  job_needs_no_master_and_is_never_refused
+}
+
+@test "a relative key of a jump host causes no refused login" {
+  cp "$SSHD_DIR/client_key" key
+  sed -i '/^Host s2$/,/^Host s3$/s/IdentityFile .*/IdentityFile key/' "$SSHD_DIR/ssh_config"
+  printf 'Host s1\n  ProxyJump s2\n' >>"$SSHD_DIR/ssh_config"
+  job_needs_no_master_and_is_never_refused
+}
+
+@test "a Match exec that depends on the working directory starts no master" {
+  touch marker
+  sed -i '/IdentityFile/d' "$SSHD_DIR/ssh_config"
+  printf 'Match exec "test -e marker"\n  IdentityFile %s/client_key\n' "$SSHD_DIR" >>"$SSHD_DIR/ssh_config"
+  job_needs_no_master_and_is_never_refused
 }
 
 @test "no master is left behind in a service that is about to end, or by a command under a lock" {
