@@ -289,7 +289,7 @@ ask_all() {
   round=$((round + 1)) started='' slow=0 grace=''
   for_each_server count_slow
   [ $((count - slow)) -ge "$majority" ] || needs_all=1
-  [ "$slow" -eq 0 ] || [ -z "$needs_all" ] || leave_shared_connection late
+  [ "$slow" -eq 0 ] || [ -z "$needs_all" ] || leave_shared_connection
   for_each_server start_request "$1"
   connection=$randomness
   while :; do
@@ -312,6 +312,7 @@ ask_all() {
   [ "$pending" -eq 0 ] || for_each_server mark_slow
   ! has_majority "$1" || return 0
   if [ -n "$has_failed" ] || ! has_majority connect; then needs_all=1; fi
+  has_majority connect || leave_shared_connection
   has_failed=1
   return 1
 }
@@ -538,5 +539,5 @@ explain_failure() {
   may_have_acted=''
   [ ! -f "$scratch/wrote" ] || may_have_acted=1
   [ "$code" != late ] || sleep 0 2>/dev/null || code=78 text='cannot wait for the servers; check that the sleep command works'
-  case $code in 64 | 7[478]) ;; late) leave_shared_connection late && code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
+  case $code in 64 | 7[478]) ;; late) leave_shared_connection && code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
 }

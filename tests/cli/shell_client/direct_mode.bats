@@ -16,6 +16,7 @@ teardown() {
   sshd_teardown
   kill_with_environment "LOCAL_SERVERS=$PLACE"
   place_teardown
+  [ -z "${short_state-}" ] || rm -rf "$short_state"
 }
 
 kill_with_environment() {
@@ -380,6 +381,19 @@ use_real_servers() {
     [[ $output == *'s1: '*'Permission denied'* ]]
   done
   [ "$(grep -c 'closed by authenticating' "$SSHD_DIR/1/log")" -le $((1 + SECONDS / 10)) ]
+}
+
+# sshd keeps the state of an account for the life of a connection. The profile imitates that.
+@test "shared connections do not hide the repair of an account" {
+  use_real_servers
+  short_state=$(mktemp -d /tmp/sh.XXXXXX)
+  export DEXLOCK_STATE=$short_state DEXLOCK_OWNER=a
+  sh "$CLIENT/init-lock" 3>&- 4>&-
+  for i in 1 2 3; do echo 'echo "$SSH_CONNECTION" >>broken; exit 1' | server_profile "$i"; done
+  run -1 sh "$CLIENT/get-lock" x 600 0 20 3>&- 4>&-
+  [ -n "$(find "$short_state" -type s)" ]
+  for i in 1 2 3; do echo '! grep -qFx "$SSH_CONNECTION" broken || exit 1' | server_profile "$i"; done
+  sh "$CLIENT/get-lock" x 600 0 20 3>&- 4>&-
 }
 
 # Each contender takes the lock once, as in the manual's loop, and logs how long it has waited.

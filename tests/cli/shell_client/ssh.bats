@@ -88,6 +88,16 @@ has_waiter() {
   is_free
 }
 
+# sshd keeps the state of an account for the life of a connection. The profile imitates that.
+@test "a shared connection does not hide the repair of an account" {
+  share_connections
+  echo s1 >"$CLIENT/conf/gateways"
+  echo 'echo "$SSH_CONNECTION" >>broken; exit 1' >>"$SSHD_DIR/1/profile"
+  run -1 client get-lock x 600
+  sed -i '$c ! grep -qFx "$SSH_CONNECTION" broken || exit 1' "$SSHD_DIR/1/profile"
+  client get-lock x 600
+}
+
 @test "a shared connection does not outlive a changed alias, proxy or jump host" {
   share_connections
   echo s1 >"$CLIENT/conf/gateways"
