@@ -16,6 +16,7 @@
 #include "client/ops/stored_value.hpp"
 #include "os/duration_text.hpp"
 #include "protocol/lease/timing.hpp"
+#include "protocol/paxos/choose.hpp"
 #include "protocol/record/change.hpp"
 #include "protocol/record/longer_terms.hpp"
 
@@ -75,6 +76,26 @@ std::string dead_holder_text(const Record& record, const Sharing& asked, Nanosec
       "or use dex-lock run --try, which waits for it",
       held_text(record, asked),
       duration_text(std::chrono::floor<std::chrono::seconds>(takeover) + std::chrono::seconds(1)));
+}
+
+// Returns true if the newest value is a fast vote that a proposal might still overrule. A read ends
+// before a fast quorum has replied, but a heartbeat also proves that the grant was chosen.
+bool shows_unconfirmed_vote(const Session& session) {
+  const Record record = newest_record(session);
+  bool is_fast = false;
+  for (const auto& state : session.states()) {
+    if (!state || record_of(*state) != record) {
+      continue;
+    }
+    is_fast = is_fast || state->accepted.fast != 0;
+    for (const Holder& holder : record.holders) {
+      if (state->beats.contains(holder.token) && state->beats.at(holder.token) > 0) {
+        return false;
+      }
+    }
+  }
+  const State* chosen = surely_chosen(session.states());
+  return is_fast && (chosen == nullptr || record_of(*chosen) != record);
 }
 
 class GetLock final : public LockOperation {
@@ -149,7 +170,7 @@ class GetLock final : public LockOperation {
     });
   }
 
-  // If the lock was lost within this call, because the process was paused, others need not wait.
+  // If this call cannot use its grant, for example after a pause, others need not wait.
   void release_if_lost() {
     if (!lapsed_ || renews_ || driver() == nullptr) {
       should_check_holder() ? check_holder() : finish();
@@ -286,7 +307,7 @@ class GetLock final : public LockOperation {
       driver()->recall(server);
     }
     set_step_limit(own_limit(kTakeoverLimit));
-    try_to_acquire();
+    yield_or_try();
   }
 
   // No limit grows if the caller has chosen the length of the call.
@@ -376,12 +397,32 @@ class GetLock final : public LockOperation {
     }
   }
 
-  void on_viewed() {
-    yielding_ = driver()->session().may_be_had(now());
-    if (yielding_) {
+  [[nodiscard]] bool owes_delay() const { return options_.delay.count() > 0 && !yielding_; }
+
+  // A held lock is requested immediately, because the refusal keeps the caller's place in the queue.
+  // An owner with an earlier hold always waits, since on_granted() must not release that hold.
+  void yield_or_try() {
+    const Session& session = driver()->session();
+    if (owes_delay() && (session.may_be_had(now()) || shows_unconfirmed_vote(session) || renews_ ||
+                         newest_record(session).find(lock_.saved.client) != nullptr)) {
+      yielding_ = true;
       end_step();
     } else {
       try_to_acquire();
+    }
+  }
+
+  // The lock can become free between the read and a request that was expected to be refused.
+  // A takeover is kept, because a release would erase the name of the holder that needs fencing.
+  void on_granted() {
+    if (owes_delay() && !is_unfenced(driver()->session().record()->last)) {
+      lapsed_ = true;
+      reason_ =
+          "not acquired: the lock became free during this call, and callers with a shorter delay "
+          "go first; call again";
+      end_step();
+    } else {
+      renew_if_due();
     }
   }
 
@@ -405,7 +446,7 @@ class GetLock final : public LockOperation {
     if (std::holds_alternative<Granted>(event) || std::holds_alternative<Renewed>(event)) {
       fresh_ = true;
       reason_.clear();
-      std::holds_alternative<Granted>(event) ? renew_if_due() : on_renewed();
+      std::holds_alternative<Granted>(event) ? on_granted() : on_renewed();
     } else if (std::holds_alternative<Stored>(event)) {  // A heartbeat follows.
       fresh_ = true;
       needs_longer_ = false;
@@ -413,7 +454,7 @@ class GetLock final : public LockOperation {
       refusal_ = kNoRoomForTerms;
       end_step();
     } else if (std::holds_alternative<LockRead>(event)) {
-      on_viewed();
+      yield_or_try();
     } else if (const auto* busy = std::get_if<Busy>(&event)) {
       was_refused_ = true;
       busy_ = *busy;

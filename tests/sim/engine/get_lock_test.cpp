@@ -466,6 +466,83 @@ TEST_F(GetLockRules, AClientThatComesDuringTheDelayGoesFirst) {
   EXPECT_THAT(get(me, options).value().reason, HasSubstr("held by " + rival.name()));
 }
 
+TEST_F(GetLockRules, ADelayedCallDoesNotOvertakeARivalWhoseVotesAreOnTheirWay) {
+  OneShotOptions options = terms(30s);
+  options.delay = 3s;
+  for (unsigned slow = 0; slow < 8; ++slow) {  // Each bit stands for a server.
+    for (const Nanoseconds lead : {0us, 300us, 1000us, 3000us, 10000us}) {
+      SCOPED_TRACE(testing::Message() << "slow " << slow << ", lead " << lead.count() << " ns");
+      Host& host = add_host(servers);
+      Process& rival = start_process(host);
+      ASSERT_TRUE(await(request(rival, {.name = "connect"})).lease->release(1s));
+      ASSERT_TRUE(is_free("job"));
+      advance(1s);
+      for (std::size_t server = 0; server < servers.size(); ++server) {
+        if (((slow >> server) & 1U) != 0) {
+          const std::size_t from = host.index();
+          const std::size_t to = servers[server]->index();
+          sim.network.cut(from, to, Direction::to_server);
+          sim.after(200ms, [this, from, to] { sim.network.mend(from, to, Direction::to_server); });
+        }
+      }
+      LeaseRequest& first = request(rival, {.name = "job", .try_once = true});
+      advance(lead);
+      const Script late{add_host(servers)};
+      EXPECT_FALSE(holds(late, options));
+      EXPECT_TRUE(await(first).lease && first.lease->release(1s)) << first.why;
+      static_cast<void>(release(late));
+      advance(1s);
+    }
+  }
+}
+
+TEST_F(GetLockRules, AReleaseDuringACallDoesNotCancelItsDelay) {
+  OneShotOptions options = terms(30s);
+  options.delay = 3s;
+  sim.network.added_round_trip = 20ms;
+  for (milliseconds offset = 0ms; offset < 150ms; offset += 5ms) {
+    SCOPED_TRACE(offset.count());
+    Host& host = add_host(servers);
+    const LeaseRequest& holder = await(request(start_process(host), {.name = "job"}));
+    for (const Server* server : servers) {
+      const std::size_t from = host.index();
+      const std::size_t to = server->index();
+      sim.network.cut(from, to, Direction::to_server);
+      sim.after(offset, [this, from, to] { sim.network.mend(from, to, Direction::to_server); });
+    }
+    static_cast<void>(holder.lease->release(1ms));
+    const Script late{add_host(servers)};
+    time_to_get(late, options);
+    EXPECT_THAT(command_took, IsBetween(3s, 4s));
+    ASSERT_TRUE(release(late));
+  }
+}
+
+TEST_F(GetLockRules, ADelayAppliesIfOnlyTheSlowestServerKnowsThatTheHolderIsDead) {
+  OneShotOptions options = terms(30s);
+  options.delay = 3s;
+  servers[1]->stop();
+  ASSERT_TRUE(holds(me, terms(5s)));
+  ASSERT_FALSE(holds(other, options));
+  advance(10s);
+  servers[1]->start();
+  servers[0]->set_hung(true);
+  sim.after(50ms, [this] { servers[0]->set_hung(false); });
+  EXPECT_TRUE(holds(other, options));
+  EXPECT_THAT(command_took, IsBetween(3s, 4s));
+}
+
+TEST_F(GetLockRules, ALoopWithADelayCanReceiveAHandover) {
+  OneShotOptions options = terms(30s);
+  options.delay = 500ms;
+  ASSERT_TRUE(holds(me));
+  for (int call = 0; call < 3; ++call, advance(1s)) {
+    ASSERT_FALSE(holds(other, options));
+  }
+  EXPECT_TRUE(hand_over(me).value().done);
+  EXPECT_TRUE(holds(other, options));
+}
+
 TEST_F(GetLockRules, NothingIsSentIfTheStateCannotBeSaved) {
   ASSERT_TRUE(holds(me));
   ASSERT_TRUE(release(me));
