@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/try.hpp"
 #include "client/config/data_loss_advice.hpp"
@@ -78,24 +79,17 @@ std::string dead_holder_text(const Record& record, const Sharing& asked, Nanosec
       duration_text(std::chrono::floor<std::chrono::seconds>(takeover) + std::chrono::seconds(1)));
 }
 
-// Returns true if the newest value is a fast vote that a proposal might still overrule. A read ends
-// before a fast quorum has replied, but a heartbeat also proves that the grant was chosen.
-bool shows_unconfirmed_vote(const Session& session) {
-  const Record record = newest_record(session);
-  bool is_fast = false;
+// Returns true if the newest value is a fast vote that a proposal could still overrule.
+bool shows_unchosen_vote(const Session& session) {
+  std::vector<State> known;
   for (const auto& state : session.states()) {
-    if (!state || record_of(*state) != record) {
-      continue;
-    }
-    is_fast = is_fast || state->accepted.fast != 0;
-    for (const Holder& holder : record.holders) {
-      if (state->beats.contains(holder.token) && state->beats.at(holder.token) > 0) {
-        return false;
-      }
+    if (state) {
+      known.push_back(*state);
     }
   }
-  const State* chosen = surely_chosen(session.states());
-  return is_fast && (chosen == nullptr || record_of(*chosen) != record);
+  const auto newest = std::ranges::max_element(known, {}, &State::accepted);
+  return newest != known.end() && newest->accepted.fast != 0 &&
+         !may_be_chosen(known, *newest, session.states().size());
 }
 
 class GetLock final : public LockOperation {
@@ -403,7 +397,7 @@ class GetLock final : public LockOperation {
   // An owner with an earlier hold always waits, since on_granted() must not release that hold.
   void yield_or_try() {
     const Session& session = driver()->session();
-    if (owes_delay() && (session.may_be_had(now()) || shows_unconfirmed_vote(session) || renews_ ||
+    if (owes_delay() && (session.may_be_had(now()) || shows_unchosen_vote(session) || renews_ ||
                          newest_record(session).find(lock_.saved.client) != nullptr)) {
       yielding_ = true;
       end_step();
