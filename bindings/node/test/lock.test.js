@@ -148,7 +148,7 @@ test("a loss names the servers that did not answer", async () => {
   signalServers("SIGSTOP");
   await lossOf(lock);
   signalServers("SIGCONT");
-  await assert.rejects(lock.release(), /a\.sock: (no answer yet|not responding|connected, but received no response)/);
+  await assert.rejects(lock.release(), /a\.sock: (no answer yet|not responding|received no response)/);
 });
 
 test("a killed agent is a loss at once, and the next lock has another", async () => {

@@ -113,7 +113,7 @@ class LockTest(PlaceTest):
             self.assertFalse(lock.lost.is_set())
 
     def test_a_loss_names_the_servers_that_did_not_answer(self) -> None:
-        cause = r"a\.sock: (no answer yet|not responding|connected, but received no response)"
+        cause = r"a\.sock: (no answer yet|not responding|received no response)"
         with self.assertRaisesRegex(dexlock.Lost, cause), dexlock.Lock("x", timeout=4) as lock:
             self.signal_servers(signal.SIGSTOP)
             self.assertTrue(lock.lost.wait(60))

@@ -28,6 +28,7 @@ struct ConnectionSettings {
   std::chrono::milliseconds assumed_delay{};
   std::chrono::nanoseconds longest_lease{};  // No reply is of use for longer than this.
   SteadyTime needed_by{};                    // See GroupDiscovery::hurry().
+  SteadyTime wait_ends{};                    // See GroupDiscovery::note_wait().
   std::string first_lock = {};               // The client has used its first lease on this lock.
   std::any shared_by_links = {};
 };

@@ -92,6 +92,13 @@ void GroupDiscovery::hurry(SteadyTime deadline) {
   wake_by(now);
 }
 
+void GroupDiscovery::note_wait(std::chrono::milliseconds wait) {
+  const SteadyTime now = servers_.runtime().steady_now();
+  const SteadyTime end = now + std::min<std::chrono::milliseconds>(wait, std::chrono::hours(1));
+  SteadyTime& earliest = servers_.settings_.wait_ends;
+  earliest = earliest > now ? std::min(earliest, end) : end;
+}
+
 void GroupDiscovery::hurry_servers() {
   const auto left = servers_.settings_.needed_by - servers_.runtime().steady_now();
   for (std::size_t index = 0; index < servers_.size() && left.count() > 0; ++index) {
@@ -627,9 +634,9 @@ void GroupDiscovery::on_timer() {
     if (!state.connected && !state.opening && state.next_attempt <= now) {
       servers_[index].connection.open();
     } else if (state.opening && state.greeting_due <= now) {
-      on_silence(index, {Errc::no_quorum,
-                         state.shown + ": connected, but received no response from a lock server" +
-                             state.link->instead_of_greeting()});
+      on_silence(index,
+                 {Errc::no_quorum, state.shown + ": received no response from a lock server" +
+                                       state.link->instead_of_greeting()});
     }
     servers_[index].requests.expire();
   }

@@ -50,6 +50,8 @@ class GroupDiscovery final : private QueueOwner {
   // for a silent server takes more than half of the remaining time. The caller repeats this call
   // after hurried_pause(), until it has a majority.
   void hurry(SteadyTime deadline);
+  // A caller gives up after `wait`. Links shorten their own delays accordingly.
+  void note_wait(std::chrono::milliseconds wait);
   // Reconnects the servers that were connected before `since` and have been silent for `length`.
   // Their requests are repeated, so an operation that tries only once survives a dead connection.
   void replace_dead_connections(SteadyTime since, SteadyTime::duration length);

@@ -71,6 +71,10 @@ using Told = std::variant<Fault, Pong, Keys, PastHolds, ServerFacts, Quiet, Comm
 
 class Link {
  public:
+  struct TimeLeft {
+    std::chrono::nanoseconds of_holder = std::chrono::nanoseconds::max();
+    std::chrono::nanoseconds of_waiter = std::chrono::nanoseconds::max();
+  };
   struct Handlers {
     std::function<void(const LinkGreeting&)> on_greeting;
     std::function<void(Error)> on_down;
@@ -82,8 +86,8 @@ class Link {
     // The server has accepted a connection but sends nothing, and it has another address. A new
     // link would try that address first.
     std::function<void()> on_stalled = {};
-    // A link that pauses between logins asks whether a later login would come too late.
-    std::function<bool()> is_last_chance = {};
+    // A link that delays its logins asks how much time its callers have left.
+    std::function<TimeLeft()> time_left = {};
     // It also asks whether the other servers fall short of a majority. An inspection leaves this
     // empty, because it wants an answer from every server.
     std::function<bool()> is_needed = {};

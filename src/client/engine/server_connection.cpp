@@ -21,7 +21,6 @@ constexpr std::chrono::seconds kFailureByTimeout{9};
 constexpr std::chrono::seconds kShortestHandshakeLimit{1};
 constexpr std::chrono::seconds kShortestLoginLimit{4};
 constexpr int kRepliesPerHandshakeMax = 12;
-constexpr std::chrono::seconds kLastChance{4};
 // Without a deadline, an attempt next to an overdue one gets this long before it is replaced.
 constexpr std::chrono::seconds kFurtherAttemptLimit{10};
 
@@ -50,8 +49,10 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
       reopen_.set_after({});
     }
   };
-  handlers.is_last_chance = [this] {
-    return time_left() <= std::max<SteadyTime::duration>(kLastChance, 4 * usual_handshake_);
+  handlers.time_left = [this] {
+    const auto wait = settings_.wait_ends - settings_.runtime.steady_now();
+    return Link::TimeLeft{.of_holder = time_left(),
+                          .of_waiter = wait.count() > 0 ? wait : SteadyTime::duration::max()};
   };
   handlers.longest_wait = [this] { return settings_.longest_lease / 4; };
   if (handlers_.on_silent) {

@@ -40,6 +40,7 @@ bool LockWait::start(Completion<void> done) {
   started_at_ = request_.runtime.steady_now();
   if (options_.wait) {
     set_limit(*options_.wait);
+    cluster_.discovery().note_wait(*options_.wait);
   }
   const auto longest = options_.timeout + options_.stop_timeout;
   if (is_stopped_) {

@@ -37,6 +37,7 @@ class PoolRead final : public AsyncOperation {
     const TimeLimit limit(std::clamp(left, kShortestPoolRead, kLongestPoolRead),
                           locks_.options.wait ? left : milliseconds::max());
     engine_.cluster().servers().expect_lease(locks_.names.front(), locks_.options.timeout);
+    engine_.cluster().discovery().note_wait(left);
     unanswered_ = records_.size();
     for (std::size_t at = 0; at < records_.size(); ++at) {
       reads_.push_back(start_read(engine_, locks_.names[at], limit,

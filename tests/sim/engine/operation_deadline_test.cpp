@@ -143,7 +143,7 @@ TEST_F(FailureCauses, AHolderKnowsTheFailingServersBeforeItsLeaseEnds) {
   advance(1s);
   EXPECT_THAT(holder.lease->loss(),
               testing::EndsWith(" | " + servers[0]->address() +
-                                ": connected, but received no response from a lock server | " +
+                                ": received no response from a lock server | " +
                                 servers[1]->address() + ": connection refused"));
 }
 

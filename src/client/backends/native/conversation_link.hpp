@@ -25,7 +25,7 @@ class ConversationLink : public Link {
   ~ConversationLink() override { forget(); }
 
   void request(const Where& where, const std::string& name, const Request& request,
-               ReplyHandler handler) final {
+               ReplyHandler handler) override {
     if (conversation_) {
       conversation_->request(where, name, request, std::move(handler));
     }

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,10 +15,9 @@
 
 #include "base/digest.hpp"
 #include "client/backends/ssh/keeper/login_report.hpp"
-#include "client/backends/ssh/login_outcome.hpp"
+#include "client/backends/ssh/ssh_command.hpp"
 #include "client/host/state_file.hpp"
 #include "os/platform/clock.hpp"
-#include "os/platform/descriptors.hpp"
 #include "os/platform/files.hpp"
 #include "os/platform/machine.hpp"
 
@@ -33,7 +31,6 @@ constexpr std::size_t kLoginReportBytesMax = 8192;
 constexpr std::chrono::seconds kLoginFileAgeMax = std::chrono::hours(24);
 // The lock is held for microseconds, but its holder may have been stopped.
 constexpr LoginTime kLedgerLockWait{3000};
-constexpr LoginTime kUrgentLedgerLockWait{300};
 
 LoginTime login_clock() { return std::chrono::duration_cast<LoginTime>(now().boot); }
 
@@ -48,28 +45,28 @@ std::optional<LoginTime> written_at(const fs::path& file) {
   return login_clock() - std::chrono::duration_cast<LoginTime>(time - written);
 }
 
-std::string history_text(const LoginHistory& history) {
+// Version 0.6.0 shares this format, and uses two fields that only repeat a value or stay empty here.
+std::string budget_text(const LoginBudget& budget) {
   std::ostringstream text;
   text.imbue(std::locale::classic());
-  text << history.is_trusted << ' ' << history.is_stalled << ' ' << history.unanswered << ' '
-       << history.paid_at.count() << ' ' << history.limit.count() << ' '
-       << history.next_optional.count() << ' ' << history.reserved_until.count() << '\n';
-  for (const PendingLogin& login : history.pending) {
-    text << "pending " << login.id << ' ' << std::quoted(login.credentials) << ' '
+  text << budget.is_working << ' ' << budget.is_hanging << ' ' << budget.abandoned << ' '
+       << budget.paid_at.count() << ' ' << budget.limit.count() << ' ' << budget.last_end.count()
+       << ' ' << budget.usual.count() << '\n';
+  for (const auto& [id, login] : budget.pending) {
+    text << "pending " << id << ' ' << std::quoted(login.credentials) << ' '
          << std::quoted(login.shared_name) << ' ' << login.began.count() << ' '
-         << login.limit.count() << ' ' << login.is_other_address << ' ' << std::quoted(login.race)
-         << '\n';
+         << login.limit.count() << ' ' << login.is_other_address << " \"\"\n";
   }
-  for (const RefusedCredentials& refused : history.refused) {
-    text << "refused " << std::quoted(refused.credentials) << ' ' << refused.count << ' '
-         << refused.charge.count() << ' ' << refused.began.count() << ' ' << refused.ended.count()
-         << ' ' << std::quoted(refused.error_text) << '\n';
+  for (const auto& [credentials, refusal] : budget.refused) {
+    text << "refused " << std::quoted(credentials) << ' ' << refusal.count << ' '
+         << refusal.charge.count() << ' ' << refusal.at.count() << ' ' << refusal.at.count() << ' '
+         << std::quoted(refusal.error_text) << '\n';
   }
   return text.str();
 }
 
-// Returns an empty history if the text is damaged.
-LoginHistory parse_history(const std::string& text, LoginTime now) {
+// Returns an empty budget if the text is damaged.
+LoginBudget parse_budget(const std::string& text, LoginTime now) {
   std::istringstream fields(text);
   fields.imbue(std::locale::classic());
   const auto number = [&fields](std::int64_t largest) {
@@ -88,18 +85,20 @@ LoginHistory parse_history(const std::string& text, LoginTime now) {
   };
   constexpr LoginTime kLongest = std::chrono::hours(2);
   constexpr LoginTime kSoon = std::chrono::minutes(2);
-  LoginHistory history{number(1) == 1, number(1) == 1,       count(),          time(now + kSoon),
-                       time(kLongest), time(now + kLongest), time(now + kSoon)};
+  LoginBudget budget{number(1) == 1, number(1) == 1,       count(),          time(now + kSoon),
+                     time(kLongest), time(now + kLongest), time(now + kSoon)};
   while (fields && !(fields >> std::ws).eof()) {
-    if (word() == "pending") {
-      history.pending.push_back(
-          {word(), word(), word(), time(now + kSoon), time(kLongest), number(1) == 1, word()});
+    const bool is_pending = word() == "pending";
+    const std::string key = word();
+    if (is_pending) {
+      budget.pending[key] = {word(), word(), time(now + kSoon), time(kLongest), number(1) == 1};
+      word();
     } else {
-      history.refused.push_back(
-          {word(), count(), time(kSoon), time(now + kSoon), time(now + kSoon), word()});
+      budget.refused[key] = {count(), time(kSoon), std::max({time(now + kSoon), time(now + kSoon)}),
+                             word()};
     }
   }
-  return fields ? history : LoginHistory{};
+  return fields ? budget : LoginBudget{};
 }
 
 }  // namespace
@@ -128,114 +127,117 @@ void LoginLedger::resolve(const std::string& host, const std::string& port) {
   }
 }
 
-LoginDecision LoginLedger::request(LoginRequest request, UniqueFd& report) {
-  UniqueFd locked;
-  if (!file_.empty() && !lock(locked, request.urgency)) {
-    return {};
+LoginDecision LoginLedger::request(PendingLogin login, LoginCaller caller, UniqueFd& report) {
+  ::mkdir(file_.parent_path().c_str(), 0700);
+  const UniqueFd lock(::open(report_file("lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  if (::flock(lock.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    locked_since_ = locked_since_.value_or(login_clock());
+    if (login_clock() - *locked_since_ < std::min(kLedgerLockWait, caller.time_left / 8)) {
+      return {};
+    }
+  } else {
+    locked_since_.reset();
   }
-  if (const auto text = file_.empty() ? std::nullopt : read_state_file(file_)) {
-    budget_ = LoginBudget(parse_history(*text, login_clock()));
-  } else if (!file_.empty()) {
-    remove_old_login_files(file_.parent_path());
-  }
-  const LoginHistory before = budget_.history();
-  collect_reports();
+  load();
   // The keys are examined only after a refusal, because they may be on a slow file system.
-  request.key_written = budget_.history().refused.empty() ? std::nullopt : newest_key();
+  if (const auto refused = budget_.refused.find(login.credentials);
+      refused != budget_.refused.end()) {
+    caller.has_new_key = std::ranges::any_of(
+        keys_, [&](const fs::path& key) { return written_at(key) > refused->second.at; });
+  }
   const std::string id = random_hex(kLoginIdBytes);
-  LoginDecision decision = budget_.request(request, id, login_clock());
-  remove_finished_reports(before);
-  if (!file_.empty() && budget_.history() != before &&
-      !write_state_file(file_, history_text(budget_.history()))) {
-    file_.clear();  // An outdated file must not replace what this object knows.
-  }
+  login.began = login_clock();
+  LoginDecision decision = budget_.request(id, std::move(login), caller);
+  save();
   if (decision.kind == LoginDecision::Kind::proceed) {
-    report = open_report(id);
+    report = UniqueFd(::open(report_file(id).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    ::flock(report.get(), LOCK_EX | LOCK_NB);
   }
-  ::flock(locked.get(), LOCK_UN);  // A forked child may still have the descriptor.
+  ::flock(lock.get(), LOCK_UN);  // A forked child may still have the descriptor.
   return decision;
 }
 
-// Returns false if the caller should try again.
-bool LoginLedger::lock(UniqueFd& fd, LoginUrgency urgency) {
-  ::mkdir(file_.parent_path().c_str(), 0700);
-  fd = UniqueFd(::open(report_file("lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
-  if (::flock(fd.get(), LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
-    locked_since_.reset();
-    return true;
-  }
-  locked_since_ = locked_since_.value_or(login_clock());
-  return login_clock() - *locked_since_ >=
-         (urgency == LoginUrgency::last_chance ? kUrgentLedgerLockWait : kLedgerLockWait);
+// This cannot wait for the lock. At worst, it overwrites the record of another login.
+void LoginLedger::record(const PendingLogin& login, std::string_view report) {
+  load();
+  budget_.pending["own"] = login;
+  budget_.finish("own", login_outcome(report), login_clock(), report);
+  save();
 }
 
-void LoginLedger::collect_reports() {
-  struct Ended {
-    LoginTime at;
-    std::string id;
-    std::string text;
-  };
-  std::vector<Ended> ended;
-  for (const PendingLogin& login : budget_.history().pending) {
-    if (const auto own = own_reports_.find(login.id); own != own_reports_.end()) {
-      std::string text(kLoginReportBytesMax, '\0');
-      const ssize_t got = ::recv(own->second.get(), text.data(), text.size(), MSG_DONTWAIT);
-      if (got >= 0) {
-        ended.push_back({login_clock(), login.id, text.substr(0, static_cast<std::size_t>(got))});
-      }
-      continue;
-    }
-    const fs::path path = report_file(login.id);
-    const UniqueFd file(file_.empty() ? -1 : ::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+void LoginLedger::load() {
+  if (const auto text = file_.empty() ? std::nullopt : read_state_file(file_)) {
+    saved_ = *text;
+    budget_ = parse_budget(saved_, login_clock());
+  } else {
+    remove_old_login_files(file_.parent_path());
+  }
+  std::multimap<LoginTime, std::pair<std::string, std::string>> ended;
+  for (const auto& [id, login] : budget_.pending) {
+    const fs::path path = report_file(id);
+    const UniqueFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (file.get() < 0) {
-      ended.push_back({login.began, login.id, std::string(kNotStartedReport)});
+      ended.insert({login.began, {id, std::string(kNotStartedReport)}});
     } else if (::flock(file.get(), LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
       // A login without a report was killed, at the latest when its time ran out.
-      std::string text = read_small(file.get(), kLoginReportBytesMax).value_or("");
+      const std::string text = read_small(file.get(), kLoginReportBytesMax).value_or("");
       const LoginTime at =
           text.empty() ? login.began + login.limit : written_at(path).value_or(LoginTime::max());
-      ended.push_back({std::min(std::max(at, login.began), login_clock()), login.id, text});
+      ended.insert({std::min(std::max(at, login.began), login_clock()), {id, text}});
     }
   }
-  std::ranges::sort(ended, {}, &Ended::at);
-  for (const Ended& login : ended) {
-    budget_.finish(login.id, login_outcome(login.text), login.at, login.text);
+  for (const auto& [at, report] : ended) {
+    budget_.finish(report.first, login_outcome(report.second), at, report.second);
   }
 }
 
-// A login can also finish without its report, when it expires or another address wins.
-void LoginLedger::remove_finished_reports(const LoginHistory& before) {
-  for (const PendingLogin& login : before.pending) {
-    if (std::ranges::count(budget_.history().pending, login) == 0 &&
-        own_reports_.erase(login.id) == 0 && !file_.empty()) {
-      ::unlink(report_file(login.id).c_str());
+void LoginLedger::save() {
+  const std::string text = budget_text(budget_);
+  if (file_.empty() || text == saved_) {
+    return;
+  }
+  for (const LoginBudget before = parse_budget(saved_, login_clock());
+       const auto& login : before.pending) {
+    if (!budget_.pending.contains(login.first)) {
+      ::unlink(report_file(login.first).c_str());
     }
   }
+  if (!write_state_file(file_, text)) {
+    file_.clear();  // An outdated file must not replace what this object knows.
+  }
 }
 
-std::optional<LoginTime> LoginLedger::newest_key() const {
-  std::optional<LoginTime> newest;
-  for (const fs::path& key : keys_) {
-    newest = std::max(newest, written_at(key));
-  }
-  return newest;
+fs::path LoginLedger::report_file(const std::string& id) const {
+  return file_.empty() ? "" : file_.native() + '.' + id;
 }
 
-UniqueFd LoginLedger::open_report(const std::string& id) {
-  if (!file_.empty()) {
-    UniqueFd report(::open(report_file(id).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-    ::flock(report.get(), LOCK_EX | LOCK_NB);
-    return report;
+LoginOutcome login_outcome(std::string_view report) {
+  const auto has = [report](std::initializer_list<std::string_view> texts) {
+    return std::ranges::any_of(texts, [report](auto text) { return report.contains(text); });
+  };
+  if (report == kLoggedInReport || has_logged_in(report)) {
+    return LoginOutcome::accepted;
   }
-  auto ends = open_socket_pair(SOCK_STREAM, Blocking::yes);
-  if (!ends) {
-    return {};
+  if (report == kNotStartedReport || report == kFailedReport) {
+    return report == kFailedReport ? LoginOutcome::failed : LoginOutcome::not_started;
   }
-  own_reports_[id] = std::move(ends->first);
-  return std::move(ends->second);
+  if (const LoginRefusal refusal = login_refusal(report); refusal != LoginRefusal::none) {
+    return refusal == LoginRefusal::credentials ? LoginOutcome::credentials_refused
+                                                : LoginOutcome::handshake_refused;
+  }
+  if (has({"timed out during banner"})) {
+    return LoginOutcome::unanswered;
+  }
+  // sshd does not charge for a connection that it closes before its banner.
+  if (has({"Connection refused", "connect to host", "open failed: ", "kex_exchange_identification",
+           "banner exchange"})) {
+    return LoginOutcome::unreachable;
+  }
+  const bool has_connected =
+      has({"timed out", "Timeout, server", "closed by", "reset by", "Broken pipe",
+           "Received disconnect", "Authenticated to ", "** "});
+  return report.empty() || has_connected ? LoginOutcome::interrupted : LoginOutcome::unreachable;
 }
-
-fs::path LoginLedger::report_file(const std::string& id) const { return file_.native() + '.' + id; }
 
 void remove_old_login_files(const fs::path& directory) {
   const std::time_t oldest = std::time(nullptr) - kLoginFileAgeMax.count();

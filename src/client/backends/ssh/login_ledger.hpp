@@ -11,7 +11,6 @@
 #pragma once
 
 #include <filesystem>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,24 +29,26 @@ class LoginLedger {
   // From now on, all names that lead to this host and port share one budget.
   void resolve(const std::string& host, const std::string& port);
 
-  // After `proceed`, `report` is open for report_login().
-  [[nodiscard]] LoginDecision request(LoginRequest request, UniqueFd& report);
+  // After `proceed`, `report` is open for report_login(), unless there are no files.
+  [[nodiscard]] LoginDecision request(PendingLogin login, LoginCaller caller, UniqueFd& report);
+  // Records the end of a login that has no open report.
+  void record(const PendingLogin& login, std::string_view report);
 
  private:
-  [[nodiscard]] bool lock(UniqueFd& fd, LoginUrgency urgency);
-  void collect_reports();
-  void remove_finished_reports(const LoginHistory& before);
-  [[nodiscard]] std::optional<LoginTime> newest_key() const;
-  [[nodiscard]] UniqueFd open_report(const std::string& id);
+  void load();
+  void save();
   [[nodiscard]] std::filesystem::path report_file(const std::string& id) const;
 
   std::filesystem::path alias_;
   std::filesystem::path file_;
   std::vector<std::filesystem::path> keys_;
   LoginBudget budget_;
-  std::map<std::string, UniqueFd> own_reports_;  // Without files, reports arrive on sockets.
+  std::string saved_;
   std::optional<LoginTime> locked_since_;
 };
+
+// Reads the outcome of a login from its report. See keeper/login_report.hpp.
+[[nodiscard]] LoginOutcome login_outcome(std::string_view report);
 
 // Removes what has not been used for a day from the directory of the ledgers and shared logins.
 void remove_old_login_files(const std::filesystem::path& directory);

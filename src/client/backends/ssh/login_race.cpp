@@ -10,14 +10,12 @@
 #include "client/backends/ssh/shell/store_text.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "net/tcp_connector.hpp"
-#include "os/platform/machine.hpp"
 
 namespace dexlock {
 namespace {
 
 constexpr std::chrono::seconds kLoginRaceDelay{3};
 constexpr std::size_t kRacedAddressesMax = 3;
-constexpr std::size_t kRaceIdBytes = 6;
 
 std::vector<std::string> first_addresses(const std::string& host, const std::string& family) {
   std::vector<std::string> addresses;
@@ -35,8 +33,12 @@ std::vector<std::string> first_addresses(const std::string& host, const std::str
 }  // namespace
 
 LoginRace::LoginRace(LoginContext& context, SshLogin::Handlers winner)
-    : context_(context), winner_(std::move(winner)), timer_(context.loop) {
-  context_.race = random_hex(kRaceIdBytes);
+    : context_(context), winner_(std::move(winner)), timer_(context.loop) {}
+
+LoginRace::~LoginRace() {
+  if (is_session_late_ && logins_.contains(1)) {
+    logins_.at(1)->retire_master();
+  }
 }
 
 void LoginRace::start() { add_login().start(SshLogin::Route::usual); }
@@ -57,15 +59,16 @@ SshLogin& LoginRace::add_login() {
           }};
   if (login == leader_) {
     handlers.on_started = [this] {
-      has_master_ = false;
-      after_delay([this] { check_master(); });
+      has_master_ = is_session_late_ = false;
+      leader().is_session() ? watch_session()
+                            : after_delay(kLoginRaceDelay, [this] { check_master(); });
     };
   }
   return *(logins_[login] = std::make_unique<SshLogin>(context_, std::move(handlers)));
 }
 
-void LoginRace::after_delay(std::function<void()> action) {
-  timer_.expires_after(kLoginRaceDelay);
+void LoginRace::after_delay(LoginTime delay, std::function<void()> action) {
+  timer_.expires_after(delay);
   timer_.async_wait(alive_.only([action = std::move(action)](const auto& error) {
     if (!error) {
       action();
@@ -81,11 +84,11 @@ void LoginRace::decide() {
   resolver_.reset();
   for (const auto& [id, login] : logins_) {
     if (id != leader_ && !has_master_) {
-      login->report(kDroppedReport);
+      login->report(kNotStartedReport);
     }
   }
   std::erase_if(logins_, [this](const auto& login) { return login.first != leader_; });
-  has_master_ = false;
+  has_master_ = is_session_late_ = false;
 }
 
 void LoginRace::avoid_master() {
@@ -94,16 +97,27 @@ void LoginRace::avoid_master() {
   }
 }
 
-void LoginRace::check_master() {
-  if (leader().process() == nullptr) {
-    return;  // Its session has failed, and its next start sets the timer again.
-  }
-  if (leader().is_session()) {
-    if (context_.shared->has_worked_within(kLoginRaceDelay)) {
-      after_delay([this] { check_master(); });  // This host or the server is only busy.
-    } else if (!leader().has_output()) {
+// If the session has failed in the meantime, the next start of its login sets the timer again.
+void LoginRace::watch_session() {
+  const LoginTime delay = longest_sharing_delay(context_.caller());
+  after_delay(delay, [this, delay] {
+    if (!leader().is_session()) {
+      return;
+    }
+    if (delay < longest_sharing_delay(context_.caller()) ||
+        context_.shared->has_worked_within(std::chrono::floor<std::chrono::seconds>(delay))) {
+      watch_session();  // The caller has found a majority, or the master is only busy.
+      return;
+    }
+    is_session_late_ = true;
+    if (!leader().has_output()) {
       go_around_master();
     }
+  });
+}
+
+void LoginRace::check_master() {
+  if (leader().process() == nullptr) {
     return;
   }
   const auto on_end = [this](const ProcessEnd& end) {
@@ -149,7 +163,8 @@ void LoginRace::look_up(const SshSettings& settings) {
       try_address(settings, addresses[index]);
     }
     if (addresses.size() == 2) {
-      after_delay([this, settings, first = addresses.front()] { try_address(settings, first); });
+      after_delay(kLoginRaceDelay,
+                  [this, settings, first = addresses.front()] { try_address(settings, first); });
     }
   });
   resolver_->put(

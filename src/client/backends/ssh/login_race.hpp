@@ -26,6 +26,9 @@ class LoginRace {
  public:
   // `winner` receives the events of the leading login.
   LoginRace(LoginContext& context, SshLogin::Handlers winner);
+  LoginRace(const LoginRace&) = delete;
+  LoginRace& operator=(const LoginRace&) = delete;
+  ~LoginRace();  // Retires a shared login whose session is late.
 
   void start();
   [[nodiscard]] bool adopt(KeptConnection& kept);
@@ -38,7 +41,8 @@ class LoginRace {
 
  private:
   SshLogin& add_login();
-  void after_delay(std::function<void()> action);
+  void after_delay(LoginTime delay, std::function<void()> action);
+  void watch_session();
   void check_master();
   void go_around_master();
   void read_configuration();
@@ -52,7 +56,8 @@ class LoginRace {
   std::map<int, std::unique_ptr<SshLogin>> logins_;
   int last_login_ = 0;
   int leader_ = 1;
-  bool has_master_ = false;            // The first login is a session on a master connection.
+  bool has_master_ = false;  // The first login is a session on a master connection.
+  bool is_session_late_ = false;
   std::optional<ProcessEnd> refusal_;  // This is reported if the leading login times out.
   boost::asio::steady_timer timer_;
   std::vector<std::unique_ptr<LineProcess>> queries_;

@@ -141,6 +141,16 @@ void SharedLogin::retire(const std::string& socket) const {
   ::unlink((directory_ / socket).c_str());
 }
 
+void SharedLogin::note_failure() const {
+  const auto marker = directory_ / (name_ + ".failed");
+  const UniqueFd file(::open(marker.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
+}
+
+bool SharedLogin::has_failed_recently() const {
+  const auto age = age_of(directory_ / (name_ + ".failed"));
+  return age && *age < shared_idle_time / 4;
+}
+
 void SharedLogin::note_working() const {
   ::utimensat(AT_FDCWD, (directory_ / name_).c_str(), nullptr, AT_SYMLINK_NOFOLLOW);
 }

@@ -46,6 +46,9 @@ class SharedLogin {
   // No new session will use this master. It exits once its sessions have ended.
   void retire(const std::string& socket) const;
 
+  // While a store is unusable, each command retires its master. Those masters must not stay idle.
+  void note_failure() const;
+  [[nodiscard]] bool has_failed_recently() const;
   void note_working() const;
   [[nodiscard]] bool has_worked_within(std::chrono::seconds time) const;
 

@@ -529,9 +529,8 @@ Error explain_login_pause(const SshTarget& target, std::string_view error_text,
 
 std::string explain_login_wait(const SshTarget& target) {
   return fmt::format(
-      "; this user's earlier logins are unanswered or have failed, so dex-lock is delaying the "
-      "next "
-      "one to avoid a ban by sshd; check {}",
+      "; other logins of this user are still under way or have failed, so dex-lock is delaying the "
+      "next one to avoid a ban by sshd; check {}",
       fill_in("`{by_hand} true`", target));
 }
 

@@ -1,5 +1,6 @@
 #include "client/backends/ssh/ssh_destination.hpp"
 
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <utility>
@@ -31,21 +32,27 @@ std::string hosts_file_entries(const std::string& host) {
 
 SshDestinationQuery::SshDestinationQuery(boost::asio::io_context& loop,
                                          std::vector<std::string> command,
-                                         std::function<void(const SshDestination&)> done)
-    : loop_(loop), command_(std::move(command)), done_(std::move(done)) {}
+                                         std::function<void(const SshDestination&)> done,
+                                         std::string directory)
+    : loop_(loop), directory_(std::move(directory)), done_(std::move(done)) {
+  destination_.command = std::move(command);
+  const char* const agent = std::getenv("SSH_AUTH_SOCK");
+  destination_.depends_on_caller = agent != nullptr && *agent != '\0' && *agent != '/';
+}
 
 void SshDestinationQuery::start() {
-  if (std::filesystem::path(command_.front()).filename() != "ssh") {
+  if (std::filesystem::path(destination_.command.front()).filename() != "ssh") {
     done_(destination_);  // Another program may ignore -G, and log in.
     return;
   }
   // Dropbear's client is often installed as ssh. It ignores -G, but rejects this value for -I.
-  query(with_ssh_options(command_, {"-I", "none"}));
+  query(with_ssh_options(destination_.command, {"-I", "none"}));
 }
 
 void SshDestinationQuery::query(std::vector<std::string> command) {
-  queries_.push_back(SshSettings::query(loop_, std::move(command),
-                                        [this](const SshSettings& found) { add_host(found); }));
+  queries_.push_back(SshSettings::query(
+      loop_, std::move(command), [this](const SshSettings& found) { add_host(found); },
+      directory_));
   if (!queries_.back()) {
     done_(destination_);
   }
@@ -55,11 +62,12 @@ void SshDestinationQuery::add_host(const SshSettings& settings) {
   if (queries_.size() == 1) {
     destination_.settings = settings;
   }
+  destination_.depends_on_caller |= settings.depends_on_caller();
   route_ += settings.text();
   const std::string host = settings.value("hostname");
   const std::string jumps = settings.value("proxyjump");
   if (!jumps.empty() && queries_.size() < kRouteHostsMax) {
-    query(ssh_jump_argv(command_, jumps));
+    query(ssh_jump_argv(destination_.command, jumps));
     return;
   }
   if (!host.empty() && !settings.has_proxy()) {

@@ -18,13 +18,15 @@ struct SshDestination {
   // This covers the whole route. It is empty if the route is unknown, as with a ProxyCommand, whose
   // program can choose another server each time.
   std::string digest;
+  std::vector<std::string> command;  // The query has used these arguments.
+  bool depends_on_caller = false;    // A login on this route may fail in another working directory.
 };
 
 class SshDestinationQuery {
  public:
   // `command` is a result of ssh_argv(). `done` must not destroy this object.
   SshDestinationQuery(boost::asio::io_context& loop, std::vector<std::string> command,
-                      std::function<void(const SshDestination&)> done);
+                      std::function<void(const SshDestination&)> done, std::string directory = {});
   SshDestinationQuery(const SshDestinationQuery&) = delete;
   SshDestinationQuery& operator=(const SshDestinationQuery&) = delete;
 
@@ -36,7 +38,7 @@ class SshDestinationQuery {
   void add_host(const SshSettings& settings);
 
   boost::asio::io_context& loop_;
-  std::vector<std::string> command_;
+  std::string directory_;
   std::function<void(const SshDestination&)> done_;
   std::vector<std::unique_ptr<LineProcess>> queries_;
   std::string route_;

@@ -41,8 +41,8 @@ namespace {
 
 // After this time, ssh tries the server's next address. The budget extends it for a slow server.
 constexpr std::chrono::seconds kConnectTimeout{10};
-// While all servers are being connected, each of them seems to be needed.
-constexpr std::chrono::seconds kNeededAfter{1};
+// A holder with only this much time left tries every server.
+constexpr std::chrono::seconds kLastRenewal{4};
 constexpr std::size_t kUniqueBytes = 12;
 constexpr std::size_t kWriterBytes = 6;
 
@@ -136,7 +136,7 @@ class SshLink final : public ConversationLink {
 
   void open() override {
     close();
-    is_from_pool_ = false;
+    is_from_pool_ = lacks_rights_ = false;
     opened_ = boot_time();
     finder_.emplace(options_.target.shown);
     const auto argv = command(kConnectTimeout, {});
@@ -166,6 +166,28 @@ class SshLink final : public ConversationLink {
     kept_.reset();
   }
 
+  // A login keeps the account's groups and limits, so only a new one notices that they were fixed.
+  void request(const Where& where, const std::string& name, const Request& request,
+               ReplyHandler handler) override {
+    ConversationLink::request(
+        where, name, request, [this, handler = std::move(handler)](Reply&& reply) {
+          const auto* fault = std::get_if<Fault>(&reply);
+          if (fault != nullptr &&
+              (fault->kind == FaultKind::full || fault->kind == FaultKind::denied) && race_) {
+            lacks_rights_ = true;
+            race_->leader().note_failure();
+            // The engine repeats the request on a new connection if it needs this server.
+            if ((race_->leader().is_session() || is_from_pool_) &&
+                fault->text.contains("permission denied")) {
+              options_.may_share_login = false;
+              report_down(Error{Errc::no_quorum, fault->text});
+              return;
+            }
+          }
+          handler(std::move(reply));
+        });
+  }
+
   bool on_overdue() override {
     if (race_) {
       race_->leader().retire_master();
@@ -188,6 +210,10 @@ class SshLink final : public ConversationLink {
     if (race_) {
       race_->avoid_master();
     }
+    // Otherwise, calls that are quicker than that check would never reconnect to this server.
+    if (race_ && options_.pool != nullptr) {
+      race_->leader().skip_master_check();
+    }
     if (auto connection = kept_ ? std::move(kept_) : fit_for_others()) {
       options_.pool->keep(key_, std::move(*connection));
     }
@@ -207,15 +233,19 @@ class SshLink final : public ConversationLink {
                : std::chrono::seconds();
   }
 
-  [[nodiscard]] LoginUrgency urgency() const {
-    if (handlers_.is_last_chance && handlers_.is_last_chance()) {
-      return LoginUrgency::last_chance;
-    }
-    if (!handlers_.is_needed) {
-      return LoginUrgency::wanted;
-    }
-    return boot_time() - opened_ >= kNeededAfter && handlers_.is_needed() ? LoginUrgency::needed
-                                                                          : LoginUrgency::optional;
+  [[nodiscard]] LoginCaller caller() const {
+    using enum LoginCaller::Need;
+    const TimeLeft left = handlers_.time_left ? handlers_.time_left() : TimeLeft();
+    // A connected server counts toward the majority even if its writes fail.
+    const bool is_needed =
+        left.of_holder <= kLastRenewal || (handlers_.is_needed && handlers_.is_needed());
+    return {.need = is_needed             ? needed
+                    : handlers_.is_needed ? optional
+                                          : wanted,
+            .waited = std::chrono::floor<LoginTime>(boot_time() - opened_),
+            .time_left = std::chrono::floor<LoginTime>(std::min(left.of_holder, left.of_waiter)),
+            .is_holder = left.of_holder != TimeLeft().of_holder,
+            .was_refused = context_->was_refused};
   }
 
   void make_context(const std::vector<std::string>& argv) {
@@ -230,7 +260,7 @@ class SshLink final : public ConversationLink {
         .credentials = credentials,
         .command = [this](auto limit) { return *command(limit, std::max(silence_limit(), limit)); },
         .payload = [this] { return payload(options_, random_hex(kUniqueBytes), options_.looks); },
-        .urgency = [this] { return urgency(); }});
+        .caller = [this] { return caller(); }});
   }
 
   [[nodiscard]] bool shares_login() const {
@@ -299,7 +329,7 @@ class SshLink final : public ConversationLink {
       return std::nullopt;  // others want one to be made
     }
     if (options_.pool == nullptr || process() == nullptr || context_->destination.digest.empty() ||
-        !unfinished || unfinished->expected.size() > kExpectedMax) {
+        lacks_rights_ || !unfinished || unfinished->expected.size() > kExpectedMax) {
       return std::nullopt;
     }
     SshLogin& login = race_->leader();
@@ -334,7 +364,7 @@ class SshLink final : public ConversationLink {
       return;
     }
     if (!*decision) {
-      handlers_.on_down(decision->error());
+      on_failure(decision->error());
       return;
     }
     greet(std::string(**decision));
@@ -344,9 +374,10 @@ class SshLink final : public ConversationLink {
     race_->decide();
     const auto parsed = parse_greeting_line(line);
     if (!parsed) {
-      handlers_.on_down(trouble(parsed.error()));
+      on_failure(trouble(parsed.error()));
       return;
     }
+    race_->leader().note_greeting();
     const Greeting& greeting = *parsed;
     greeting_ = std::move(line);
     has_store_ = !greeting.incarnation.empty();
@@ -424,7 +455,22 @@ class SshLink final : public ConversationLink {
                       ? ", and make sure that the program dd is installed there"
                       : ", and make sure that the account has a real shell, not nologin or false";
     }
-    handlers_.on_down(std::move(why));
+    on_failure(std::move(why));
+  }
+
+  // A shared login is only a cache, so only a fresh login can show that the handshake fails.
+  void on_failure(Error why) {
+    if (!conversation_) {
+      race_->leader().note_failure();
+    }
+    if (conversation_ || !race_->leader().is_session()) {
+      handlers_.on_down(std::move(why));
+      return;
+    }
+    race_.reset();
+    context_->shared.reset();
+    finder_.emplace(options_.target.shown);
+    new_race().start();
   }
 
   SshLinkOptions options_;
@@ -432,6 +478,7 @@ class SshLink final : public ConversationLink {
   std::string key_;  // of the pool
   std::chrono::nanoseconds opened_{};
   std::string greeting_;
+  bool lacks_rights_ = false;
   bool has_store_ = false;
   Unfinished before_;
   std::optional<GreetingFinder> finder_;

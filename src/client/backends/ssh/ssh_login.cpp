@@ -15,8 +15,7 @@
 namespace dexlock {
 namespace {
 
-// sshd allows ten sessions for each login by default, so a hundred commands need ten masters.
-constexpr int kSharingTriesMax = 12;
+constexpr LoginTime kSharingDelayMax{3000};
 constexpr std::chrono::milliseconds kFirstLoginPoll{5};
 constexpr std::chrono::milliseconds kLongestLoginPoll{100};
 // ssh's own limit applies to each stage of a login, and an overloaded host needs time between them.
@@ -26,11 +25,17 @@ constexpr int kSshFailed = 255;
 
 }  // namespace
 
+LoginTime longest_sharing_delay(const LoginCaller& caller) {
+  return caller.need == LoginCaller::Need::needed ? std::min(kSharingDelayMax, caller.time_left / 3)
+                                                  : kSharingDelayMax;
+}
+
 SshLogin::SshLogin(LoginContext& context, Handlers handlers)
     : context_(context), handlers_(std::move(handlers)), timer_(context.loop) {}
 
 SshLogin::~SshLogin() {
   if (!is_logging_in_ || !process_) {
+    report(kNotStartedReport);
     return;
   }
   const std::string error_text = process_->error_text();
@@ -38,6 +43,9 @@ SshLogin::~SshLogin() {
   if (ssh) {
     finish_login_in_background(*std::move(ssh), report_,
                                std::max(limit_ - age(), {}) + kBackgroundGrace);
+    if (is_unrecorded_) {
+      report("");  // Its outcome will stay unknown.
+    }
   } else {
     report(has_logged_in(error_text) ? kLoggedInReport : "");
   }
@@ -50,12 +58,16 @@ std::chrono::seconds SshLogin::age() const {
 void SshLogin::start(Route route, std::vector<std::string> options) {
   route_ = route;
   options_ = std::move(options);
-  sharing_tries_left_ = route == Route::usual && context_.shared ? kSharingTriesMax : 0;
+  if (route == Route::usual && context_.shared) {
+    shares_until_ = std::chrono::nanoseconds::max();
+  }
   take_step();
 }
 
+bool SshLogin::shares() const { return boot_time() < shares_until_; }
+
 void SshLogin::take_step() {
-  if (sharing_tries_left_ == 0) {
+  if (!shares()) {
     may_start_master_ = false;
     ask_budget();
   } else if (const auto master = context_.shared->find()) {
@@ -76,26 +88,25 @@ void SshLogin::consider_master() {
   if (!settings.has_proxy()) {
     context_.ledger.resolve(settings.value("hostname"), settings.value("port"));
   }
-  may_start_master_ =
-      !settings.depends_on_caller() && ::access(settings.value("controlpath").c_str(), F_OK) != 0;
+  may_start_master_ = !context_.destination.depends_on_caller &&
+                      ::access(settings.value("controlpath").c_str(), F_OK) != 0;
 }
 
 void SshLogin::ask_budget() {
   // One login is enough to find out whether the shared one is dead.
+  const LoginCaller caller = context_.caller();
   const bool serves_others =
-      may_start_master_ || (route_ == Route::around_master && context_.shared);
+      (may_start_master_ || (route_ == Route::around_master && context_.shared)) &&
+      (caller.need != LoginCaller::Need::needed || caller.waited < longest_sharing_delay(caller));
   const LoginDecision decision =
       context_.ledger.request({.credentials = context_.credentials,
                                .shared_name = serves_others ? context_.shared->name() : "",
-                               .urgency = context_.urgency(),
                                .limit = context_.usual_limit,
-                               .is_other_address = route_ == Route::other_address,
-                               .race = context_.race,
-                               .was_refused = context_.was_refused},
-                              report_);
+                               .is_other_address = route_ == Route::other_address},
+                              caller, report_);
   switch (decision.kind) {
     case LoginDecision::Kind::proceed:
-      return log_in(decision);
+      return on_turn(decision);
     case LoginDecision::Kind::paused:
       return fail_later(decision);
     case LoginDecision::Kind::wait:
@@ -114,22 +125,50 @@ void SshLogin::join(const SharedLogin::Master& master) {
   run(ssh_session_argv(context_.command(context_.usual_limit), socket_));
 }
 
-void SshLogin::log_in(const LoginDecision& decision) {
-  if (const auto master = sharing_tries_left_ > 0 ? context_.shared->find() : std::nullopt) {
+void SshLogin::on_turn(const LoginDecision& decision) {
+  if (const auto master = shares() ? context_.shared->find() : std::nullopt) {
     report(kNotStartedReport);  // Another login has finished just now.
     join(*master);
     return;
   }
+  limit_ = std::chrono::ceil<std::chrono::seconds>(decision.limit);
   // A master discards the errors of its proxy, which the user needs after a failure.
-  const bool shares =
-      may_start_master_ && !(decision.is_in_doubt && context_.destination.settings.has_proxy());
-  socket_ = shares ? context_.shared->prepare().value_or("") : "";
+  if (!may_start_master_ || (decision.is_in_doubt && context_.destination.settings.has_proxy())) {
+    log_in();
+    return;
+  }
+  // A master runs in the state directory, where `Match exec` can select other settings.
+  const auto compare = [this](const SshDestination& there) {
+    may_start_master_ = there.digest == context_.destination.digest;
+    if (may_start_master_) {
+      socket_ = context_.shared->prepare().value_or("");
+      log_in();
+    } else {
+      report(kNotStartedReport);
+      ask_budget();
+    }
+  };
+  query_.emplace(context_.loop, context_.destination.command, compare, context_.shared->directory())
+      .start();
+}
+
+void SshLogin::skip_master_check() {
+  if (query_ && !process_ && report_.get() >= 0) {
+    query_.reset();
+    log_in();
+  }
+}
+
+void SshLogin::log_in() {
   role_ = socket_.empty() ? Role::separate : Role::master;
   began_ = boot_time();
-  limit_ = std::chrono::ceil<std::chrono::seconds>(decision.limit);
   is_logging_in_ = true;
+  is_unrecorded_ = report_.get() < 0;
   const auto command = with_ssh_options(context_.command(limit_), options_);
-  const auto idle = context_.has_connected ? kBriefLoginIdle : SharedLogin::idle_time();
+  const auto idle =
+      context_.has_connected || (context_.shared && context_.shared->has_failed_recently())
+          ? kBriefLoginIdle
+          : SharedLogin::idle_time();
   run(role_ == Role::master ? ssh_master_argv(command, socket_, idle) : command);
 }
 
@@ -178,6 +217,9 @@ void SshLogin::on_output() {
   if (role_ == Role::master) {
     process_->spare_group();  // The master's proxy is in that group.
   }
+}
+
+void SshLogin::note_greeting() {
   if (role_ != Role::separate) {
     context_.shared->note_working();
   }
@@ -189,10 +231,8 @@ void SshLogin::on_end(ProcessEnd end) {
   const bool was_refused = has_ssh_failed && !has_output_ && !is_session() &&
                            login_refusal(end.error_text) != LoginRefusal::none;
   context_.was_refused |= was_refused;
-  if (was_refused && !is_logging_in_) {  // The login that was reported was that to a jump host.
-    static_cast<void>(context_.ledger.request(
-        {.credentials = context_.credentials, .has_started = true}, report_));
-  }
+  // If a success was reported before the refusal, it was the login to a jump host.
+  is_unrecorded_ |= was_refused && !is_logging_in_;
   is_logging_in_ = false;
   // With -q, ssh fails without a word. That is no sign of a stalled server.
   const bool is_quiet = has_ssh_failed && end.error_text.empty() && age() < limit_ / 2;
@@ -200,8 +240,11 @@ void SshLogin::on_end(ProcessEnd end) {
   // The master is gone or has no session left, or this system cannot create its socket.
   if (has_ssh_failed && !has_output_ &&
       (is_session() || (role_ == Role::master && has_logged_in(end.error_text)))) {
-    sharing_tries_left_ = is_session() ? sharing_tries_left_ - 1 : 0;
     retire_master();
+    const auto next = context_.shared->find();
+    const bool tries_again = is_session() && !(next && next->socket == socket_);
+    const LoginTime delay = tries_again ? longest_sharing_delay(context_.caller()) : LoginTime();
+    shares_until_ = std::min(shares_until_, boot_time() + delay);
     process_.reset();
     role_ = Role::separate;
     socket_.clear();
@@ -215,12 +258,28 @@ void SshLogin::on_end(ProcessEnd end) {
   handler(end);
 }
 
-void SshLogin::report(std::string_view text) { report_login(report_, text); }
+void SshLogin::report(std::string_view text) {
+  if (std::exchange(is_unrecorded_, false)) {
+    context_.ledger.record({.credentials = context_.credentials,
+                            .began = std::chrono::floor<LoginTime>(began_),
+                            .limit = limit_,
+                            .is_other_address = route_ == Route::other_address},
+                           text);
+  }
+  report_login(report_, text);
+}
 
 void SshLogin::retire_master() {
   if (!socket_.empty() && !is_logging_in_) {
     context_.shared->retire(socket_);
   }
+}
+
+void SshLogin::note_failure() {
+  if (!socket_.empty() && context_.shared->find()) {
+    context_.shared->note_failure();
+  }
+  retire_master();
 }
 
 bool SshLogin::adopt(KeptConnection& kept) {

@@ -23,6 +23,9 @@
 
 namespace dexlock {
 
+// Returns how long a caller waits for a shared login that is silent or full, before it makes its own.
+[[nodiscard]] LoginTime longest_sharing_delay(const LoginCaller& caller);
+
 // All attempts of one link use this, so it must outlive them.
 struct LoginContext {
   boost::asio::io_context& loop;
@@ -33,9 +36,8 @@ struct LoginContext {
   // Returns ssh's arguments for a login that waits this long for the server.
   std::function<std::vector<std::string>(std::chrono::seconds)> command;
   std::function<std::string()> payload;  // Returns the first input of the remote command.
-  std::function<LoginUrgency()> urgency;
+  std::function<LoginCaller()> caller;
   std::chrono::seconds usual_limit{};
-  std::string race{};  // This identifies the current LoginRace.
   bool was_refused = false;
   bool has_connected = false;  // Any further login replaces a connection that has worked.
 };
@@ -71,6 +73,11 @@ class SshLogin {
   void report(std::string_view text);
   // Keeps new sessions away from the shared login, if this attempt uses it.
   void retire_master();
+  // These two record whether the store is usable through this login.
+  void note_greeting();
+  void note_failure();
+  // Logs in separately if only the check for starting a master is still under way.
+  void skip_master_check();
 
   // Returns null while the attempt waits for its turn.
   [[nodiscard]] LineProcess* process() const { return process_.get(); }
@@ -85,10 +92,12 @@ class SshLogin {
   enum class Role { separate, master, session };
 
   void take_step();
+  [[nodiscard]] bool shares() const;
   void consider_master();
   void ask_budget();
   void join(const SharedLogin::Master& master);
-  void log_in(const LoginDecision& decision);
+  void on_turn(const LoginDecision& decision);
+  void log_in();
   void run(const std::vector<std::string>& command);
   void fail_later(Result<LoginDecision> why);
   [[nodiscard]] LineProcess::Handlers process_handlers();
@@ -100,7 +109,8 @@ class SshLogin {
   Route route_ = Route::usual;
   std::vector<std::string> options_;
   Role role_ = Role::separate;
-  int sharing_tries_left_ = 0;
+  std::chrono::nanoseconds shares_until_{};
+  std::optional<SshDestinationQuery> query_;
   bool has_considered_master_ = false;
   bool may_start_master_ = false;
   std::string socket_;
@@ -108,6 +118,7 @@ class SshLogin {
   UniqueFd report_;
   bool is_logging_in_ = false;
   bool has_output_ = false;
+  bool is_unrecorded_ = false;  // The ledger has no file for the report.
   std::chrono::nanoseconds began_{};
   std::chrono::seconds limit_{};
   std::chrono::milliseconds poll_period_{};

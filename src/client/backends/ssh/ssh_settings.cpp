@@ -1,6 +1,7 @@
 #include "client/backends/ssh/ssh_settings.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "client/backends/ssh/ssh_command.hpp"
@@ -9,15 +10,17 @@ namespace dexlock {
 
 std::unique_ptr<LineProcess> SshSettings::query(boost::asio::io_context& loop,
                                                 std::vector<std::string> command,
-                                                std::function<void(const SshSettings&)> done) {
+                                                std::function<void(const SshSettings&)> done,
+                                                const std::string& directory) {
   command.back() = "true";  // A client that does not know -G runs this, and exits.
   const auto settings = std::make_shared<SshSettings>();
   const auto on_end = [settings, done = std::move(done)](const ProcessEnd& end) {
     done(end.exit_status == 0 ? *settings : SshSettings());
   };
   const auto on_line = [settings](std::string_view line) { settings->add_line(line); };
-  auto process = LineProcess::start(loop, with_ssh_options(std::move(command), {"-G"}),
-                                    {.on_line = on_line, .on_end = on_end});
+  auto process =
+      LineProcess::start(loop, with_ssh_options(std::move(command), {"-G"}),
+                         {.on_line = on_line, .on_end = on_end}, /*recallable=*/false, directory);
   return process ? std::move(*process) : nullptr;
 }
 
@@ -47,9 +50,18 @@ bool SshSettings::has_proxy() const {
 bool SshSettings::depends_on_caller() const {
   return std::ranges::any_of(values_, [](const auto& setting) {
     const auto& [name, text] = setting;
-    const bool is_path = name.ends_with("file") || name == "identityagent";
-    return text.contains('$') || text.contains("./") ||
-           (is_path && text != "none" && text != "SSH_AUTH_SOCK" && text.find_first_of("/~%") != 0);
+    if (text == "none" || text == "SSH_AUTH_SOCK") {
+      return false;
+    }
+    const auto is_relative = [](const auto& path) {
+      return std::string_view(path.begin(), path.end()).find_first_of("/~%") != 0;
+    };
+    const bool has_paths =
+        name.ends_with("file") || name == "identityagent" || name == "revokedhostkeys";
+    return text.contains('$') || text.contains("./") || name == "knownhostscommand" ||
+           (has_paths &&
+            std::ranges::any_of(std::views::split(text, name.ends_with("hostsfile") ? ' ' : '\n'),
+                                is_relative));
   });
 }
 

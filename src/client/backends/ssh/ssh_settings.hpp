@@ -20,7 +20,7 @@ class SshSettings {
   // cannot be started, the result is null and `done` is not called.
   [[nodiscard]] static std::unique_ptr<LineProcess> query(
       boost::asio::io_context& loop, std::vector<std::string> command,
-      std::function<void(const SshSettings&)> done);
+      std::function<void(const SshSettings&)> done, const std::string& directory = {});
 
   void add_line(std::string_view line);
 

@@ -1,10 +1,7 @@
 #include "client/backends/ssh/keeper/login_report.hpp"
 
 #include <sys/file.h>
-#include <sys/socket.h>
 #include <unistd.h>
-
-#include <cerrno>
 
 namespace dexlock {
 
@@ -12,9 +9,7 @@ void report_login(UniqueFd& report, std::string_view text) {
   if (report.get() < 0) {
     return;
   }
-  if (::send(report.get(), text.data(), text.size(), MSG_NOSIGNAL) < 0 && errno == ENOTSOCK) {
-    static_cast<void>(!::write(report.get(), text.data(), text.size()));
-  }
+  static_cast<void>(!::write(report.get(), text.data(), text.size()));
   ::flock(report.get(), LOCK_UN);  // A forked child may still have the descriptor.
   report.reset();
 }

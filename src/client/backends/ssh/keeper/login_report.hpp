@@ -14,7 +14,6 @@ namespace dexlock {
 inline constexpr std::string_view kLoggedInReport = "logged in\n";
 inline constexpr std::string_view kNotStartedReport = "not started\n";
 inline constexpr std::string_view kFailedReport = "failed\n";
-inline constexpr std::string_view kDroppedReport = "dropped\n";
 
 // Writes `text` and closes `report`. Does nothing if `report` is already closed.
 void report_login(UniqueFd& report, std::string_view text);

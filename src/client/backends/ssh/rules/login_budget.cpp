@@ -1,254 +1,173 @@
 #include "client/backends/ssh/rules/login_budget.hpp"
 
 #include <algorithm>
-#include <cstddef>
+#include <utility>
 
 namespace dexlock {
 namespace {
 
 using namespace std::chrono_literals;
 
-// These are the defaults of sshd.
+// These are the defaults of sshd's PerSourcePenalties and MaxStartups.
 constexpr LoginTime kKeyCharge = 5s;
 constexpr LoginTime kConnectionCharge = 1s;
 constexpr LoginTime kToleratedDebt = 15s;
-constexpr std::size_t kPendingMax = kToleratedDebt / kKeyCharge;
+constexpr std::int64_t kMaxStartups = 10;
 
-// The pause after a refusal is twice its charge, and grows up to three times that.
-constexpr std::int64_t kPauseFactorMax = 3;
-constexpr LoginTime kRefusalMemory = 60s;
-constexpr std::size_t kRefusedCredentialsMax = 8;
-// A reservation must outlast the time between two requests of its caller.
-constexpr LoginTime kReservation = 500ms;
+// A refusal is forgotten after this time, and so is an overdue login, whose process may be stopped.
+constexpr LoginTime kLoginMemory = 60s;
+// A server that resumes within this time charges nothing for a login that was added.
+constexpr LoginTime kAddedLoginLimit = 2min;
+constexpr LoginTime kInspectionSpacing = 5min;
 
-// The limit for a login to a stalled server doubles from the first value to the second.
-constexpr LoginTime kFirstStalledLimit = 30s;
-constexpr LoginTime kLongestLimit = 1h;
-constexpr LoginTime kSlowServerLimitMax = 60s;
-// A login is forgotten this long after its limit, because its process may be stopped.
-constexpr LoginTime kExpiryGrace = 60s;
-constexpr std::int64_t kUnansweredBeforeSpacing = 3;
-
-// A caller waits until the pending logins have these ages, and only then starts another.
-struct Waits {
-  LoginTime in_doubt;
-  LoginTime for_shared_login;
-  LoginTime when_stalled;
-};
-
-Waits waits_of(LoginUrgency urgency) {
-  switch (urgency) {
-    case LoginUrgency::optional:
-      return {.in_doubt = 30s, .for_shared_login = 30s, .when_stalled = kLongestLimit};
-    case LoginUrgency::wanted:
-      return {.in_doubt = 2s, .for_shared_login = 15s, .when_stalled = 5min};
-    case LoginUrgency::needed:
-      return {.in_doubt = 8s, .for_shared_login = 8s, .when_stalled = 60s};
-    case LoginUrgency::last_chance:
-      break;
-  }
-  return {.in_doubt = 4s, .for_shared_login = 4s, .when_stalled = 15s};
+LoginTime saved_up_charges(const LoginBudget& budget) {
+  return std::min(budget.abandoned * kConnectionCharge, kToleratedDebt - kKeyCharge);
 }
 
-// More than this would have caused a ban, or would forbid every further login.
-LoginTime saved_up_charges(const LoginHistory& history) {
-  return std::min(history.unanswered * kConnectionCharge, kToleratedDebt - kKeyCharge);
+bool can_pay(const LoginBudget& budget, LoginTime amount, LoginTime now) {
+  return std::max(budget.paid_at, now) + amount <= now + kToleratedDebt;
+}
+
+// Returns true if there is no ban even if one more login and all pending ones are refused.
+bool is_login_safe(const LoginBudget& budget, LoginTime now) {
+  return can_pay(budget, saved_up_charges(budget) + (std::ssize(budget.pending) + 1) * kKeyCharge,
+                 now);
+}
+
+// This is rule 1. After one refusal, another command may try immediately, since the key may be fixed.
+LoginTime pause_after(const LoginBudget::Refusal& refusal, const LoginCaller& caller) {
+  if (refusal.count < (caller.was_refused ? 1 : 2)) {
+    return {};
+  }
+  const bool is_urgent = caller.is_holder && caller.time_left <= 2 * kKeyCharge;
+  return refusal.charge * (is_urgent ? 1 : 2 * std::min<std::int64_t>(refusal.count, 3));
+}
+
+// This is rule 2.
+bool has_login_turn(const LoginBudget& budget, const PendingLogin& login,
+                    const LoginCaller& caller) {
+  const LoginTime now = login.began;
+  const std::int64_t pending = std::ssize(budget.pending);
+  if (!login.shared_name.empty() && std::ranges::any_of(budget.pending, [&](const auto& other) {
+        return other.second.shared_name == login.shared_name;
+      })) {
+    return false;
+  }
+  // Each server seems to be needed while a caller connects to all of them.
+  if (caller.need == LoginCaller::Need::needed && budget.is_working &&
+      caller.waited >=
+          std::max(now - budget.last_end, std::min<LoginTime>(1s, caller.time_left / 4)) &&
+      !budget.refused.contains(login.credentials)) {
+    return pending < kMaxStartups;
+  }
+  // Logins that keep being killed are replaced about as rarely as logins that run out of time.
+  const bool is_inspection = caller.need == LoginCaller::Need::wanted;
+  const LoginTime spacing = is_inspection ? kInspectionSpacing : budget.limit / 3;
+  const bool is_early = budget.is_hanging && budget.abandoned >= (is_inspection ? 8 : 3) &&
+                        now < budget.last_end + spacing;
+  return (budget.is_working || login.is_other_address || (pending == 0 && !is_early)) &&
+         is_login_safe(budget, now);
+}
+
+// This is rule 3. A pending login may be dead without anyone knowing, as behind a jump host.
+bool may_add_login(const LoginBudget& budget, const PendingLogin& login,
+                   const LoginCaller& caller) {
+  const LoginTime soon = std::max<LoginTime>(caller.time_left / 4, 250ms);
+  const LoginTime time_for_other_servers =
+      std::clamp<LoginTime>(2 * budget.usual, budget.is_hanging ? 3s : 1s, 4s);
+  if (caller.need == LoginCaller::Need::optional ||
+      caller.waited < std::min(time_for_other_servers, soon)) {
+    return false;
+  }
+  const bool is_healthy_holder = caller.is_holder && !budget.refused.contains(login.credentials);
+  if (is_healthy_holder && !budget.is_hanging) {
+    return true;
+  }
+  if (caller.need == LoginCaller::Need::wanted &&
+      (budget.is_hanging ? budget.pending.empty() : !is_login_safe(budget, login.began))) {
+    return false;
+  }
+  const LoginTime spacing = !budget.is_hanging                         ? 4s
+                            : caller.need == LoginCaller::Need::wanted ? kInspectionSpacing
+                            : is_healthy_holder ? std::clamp<LoginTime>(soon, 1s, 4s)
+                                                : 8s;
+  return (is_healthy_holder || can_pay(budget, kKeyCharge, login.began)) &&
+         std::ranges::all_of(budget.pending, [&](const auto& other) {
+           return other.second.began + spacing <= login.began;
+         });
 }
 
 }  // namespace
 
-LoginDecision LoginBudget::request(const LoginRequest& request, std::string id, LoginTime now) {
-  expire(now);
-  if (auto refusal = request.has_started ? std::nullopt : delay_for(request, now)) {
-    return *std::move(refusal);
-  }
-  // Two of these limits cover the time for which the next such caller waits.
-  const LoginTime longest =
-      2 * waits_of(std::min(request.urgency, LoginUrgency::needed)).when_stalled;
-  const LoginTime limit = std::max(request.limit, std::min(history_.limit, longest));
-  history_.pending.push_back({.id = std::move(id),
-                              .credentials = request.credentials,
-                              .shared_name = request.shared_name,
-                              .began = now,
-                              .limit = limit,
-                              .is_other_address = request.is_other_address,
-                              .race = request.race});
-  return {
-      .kind = LoginDecision::Kind::proceed, .limit = limit, .is_in_doubt = !history_.is_trusted};
-}
-
-std::optional<LoginDecision> LoginBudget::delay_for(const LoginRequest& request, LoginTime now) {
-  if (auto paused = pause_for(request, now)) {
-    return paused;
-  }
-  if (!has_turn(request, now)) {
-    return LoginDecision{};
-  }
-  const bool is_last_chance = request.urgency == LoginUrgency::last_chance;
-  if (can_afford(request, now) && (is_last_chance || history_.reserved_until <= now)) {
-    return std::nullopt;
-  }
-  if (is_last_chance && history_.reserved_until < now + kReservation / 2) {
-    history_.reserved_until = now + kReservation;
-  }
-  return LoginDecision{};
-}
-
-void LoginBudget::expire(LoginTime now) {
-  for (const PendingLogin& login : std::vector(history_.pending)) {
-    if (const LoginTime end = login.began + login.limit + kExpiryGrace; end <= now) {
-      finish(login.id, LoginOutcome::interrupted, end);
+LoginDecision LoginBudget::request(const std::string& id, PendingLogin login,
+                                   const LoginCaller& caller) {
+  const LoginTime now = login.began;
+  // If a higher debt is real, the host is already banned, and further attempts cost nothing.
+  paid_at = std::min(paid_at, now + kToleratedDebt);
+  std::erase_if(refused, [now](const auto& old) { return old.second.at + kLoginMemory <= now; });
+  std::erase_if(pending, [now](const auto& old) {
+    return old.second.began + old.second.limit + kLoginMemory <= now;
+  });
+  if (const auto found = refused.find(login.credentials);
+      found != refused.end() && !(caller.has_new_key && can_pay(*this, kKeyCharge, now))) {
+    const Refusal& refusal = found->second;
+    if (const LoginTime pause = pause_after(refusal, caller); now < refusal.at + pause) {
+      return {
+          .kind = LoginDecision::Kind::paused, .pause = pause, .error_text = refusal.error_text};
     }
   }
-  std::erase_if(history_.refused, [now](const RefusedCredentials& refused) {
-    return refused.ended + kRefusalMemory <= now;
-  });
+  const bool has_turn = has_login_turn(*this, login, caller);
+  if (!has_turn && !may_add_login(*this, login, caller)) {
+    return {};
+  }
+  const bool is_added = !has_turn && caller.need == LoginCaller::Need::needed;
+  login.limit = std::max(login.limit, is_added ? kAddedLoginLimit : limit);
+  pending[id] = login;
+  return {.kind = LoginDecision::Kind::proceed, .limit = login.limit, .is_in_doubt = !is_working};
 }
 
-// The debt alone would allow a refusal every 5 s, and leave nothing for the user's own mistakes.
-std::optional<LoginDecision> LoginBudget::pause_for(const LoginRequest& request,
-                                                    LoginTime now) const {
-  const auto refused =
-      std::ranges::find(history_.refused, request.credentials, &RefusedCredentials::credentials);
-  // After a single refusal, the next command may try immediately, because the key may be fixed.
-  if (refused == history_.refused.end() || refused->count < (request.was_refused ? 1 : 2) ||
-      (request.key_written > refused->began && can_afford(request, now))) {
-    return std::nullopt;
-  }
-  const LoginTime pause = request.urgency == LoginUrgency::last_chance
-                              ? refused->charge
-                              : 2 * refused->charge * std::min(refused->count, kPauseFactorMax);
-  if (refused->ended + pause <= now) {
-    return std::nullopt;
-  }
-  return LoginDecision{
-      .kind = LoginDecision::Kind::paused, .pause = pause, .error_text = refused->error_text};
-}
-
-bool LoginBudget::has_turn(const LoginRequest& request, LoginTime now) const {
-  if (request.is_other_address) {
-    return true;
-  }
-  if (request.urgency == LoginUrgency::optional && history_.is_stalled &&
-      now < history_.next_optional) {
-    return false;
-  }
-  const Waits waits = waits_of(request.urgency);
-  return std::ranges::none_of(history_.pending, [&](const PendingLogin& login) {
-    const LoginTime age = now - login.began;
-    const bool is_shared = !login.shared_name.empty() && login.shared_name == request.shared_name;
-    return (history_.is_stalled && age < waits.when_stalled) ||
-           (is_shared && age < waits.for_shared_login) ||
-           (!history_.is_trusted && age < waits.in_doubt);
-  });
-}
-
-bool LoginBudget::can_afford(const LoginRequest& request, LoginTime now) const {
-  const LoginTime debt = std::max(history_.paid_at - now, LoginTime::zero()) + kKeyCharge;
-  const auto pending = static_cast<std::int64_t>(history_.pending.size());
-  if (history_.is_stalled && request.urgency != LoginUrgency::optional && pending > 0) {
-    return history_.pending.size() < kPendingMax && debt <= kToleratedDebt;
-  }
-  return debt + saved_up_charges(history_) + pending * kKeyCharge <= kToleratedDebt;
-}
-
-void LoginBudget::finish(std::string_view id, LoginOutcome outcome, LoginTime at,
+void LoginBudget::finish(const std::string& id, LoginOutcome outcome, LoginTime at,
                          std::string_view error_text) {
-  const auto found = std::ranges::find(history_.pending, id, &PendingLogin::id);
-  if (found == history_.pending.end()) {
+  using enum LoginOutcome;
+  const auto entry = pending.extract(id);
+  if (!entry || outcome == not_started ||
+      (outcome == unreachable && entry.mapped().is_other_address)) {
     return;
   }
-  const PendingLogin login = *found;
-  history_.pending.erase(found);
-  if (login.is_other_address &&
-      (outcome == LoginOutcome::not_listening || outcome == LoginOutcome::unreachable)) {
-    return;  // This says nothing about the sshd at the first address.
+  const PendingLogin& login = entry.mapped();
+  LoginTime charge{};
+  if (outcome == unreachable) {
+    limit = {};
+  } else if (outcome == unanswered || outcome == interrupted) {
+    ++abandoned;
+    charge = outcome == interrupted ? kKeyCharge - kConnectionCharge : 0s;
+    limit = std::clamp<LoginTime>(std::max(limit, 2 * login.limit), 30s, 1h);
+    last_end = std::max(last_end, login.began);
+  } else {
+    charge = saved_up_charges(*this);
+    abandoned = 0;
+    last_end = at;
   }
-  switch (outcome) {
-    case LoginOutcome::accepted:
-      note_answer(at);
-      history_.is_trusted = true;
-      history_.limit = std::min(3 * (at - login.began), kSlowServerLimitMax);
-      std::erase_if(history_.refused, [&](const RefusedCredentials& refused) {
-        return refused.credentials == login.credentials;
-      });
-      return drop_other_addresses(login, at);
-    case LoginOutcome::not_started:
-      return;
-    case LoginOutcome::not_listening:
-      history_.unanswered = 0;
-      [[fallthrough]];
-    case LoginOutcome::unreachable:
-      history_.is_trusted = history_.is_stalled = false;
-      history_.limit = {};
-      return;
-    case LoginOutcome::dropped:
-      return charge(kConnectionCharge, at);
-    case LoginOutcome::failed:
-      history_.is_trusted = false;
-      return charge(kKeyCharge, at);
-    case LoginOutcome::interrupted:
-      charge(kKeyCharge - kConnectionCharge, at);
-      [[fallthrough]];
-    case LoginOutcome::unanswered:
-      return note_stall(login);
-    case LoginOutcome::handshake_refused:
-      return note_refusal(login, kConnectionCharge, at, error_text);
-    case LoginOutcome::credentials_refused:
-      return note_refusal(login, kKeyCharge, at, error_text);
-  }
-}
-
-// The command that started these logins may have exited, and then it cannot report the losers.
-void LoginBudget::drop_other_addresses(const PendingLogin& winner, LoginTime at) {
-  const auto dropped = std::erase_if(history_.pending, [&winner](const PendingLogin& login) {
-    return login.race == winner.race && (login.is_other_address || winner.is_other_address);
-  });
-  if (dropped > 0) {
-    charge(static_cast<std::int64_t>(dropped) * kConnectionCharge, at);
-  }
-}
-
-void LoginBudget::charge(LoginTime amount, LoginTime at) {
-  history_.paid_at = std::max(history_.paid_at, at) + amount;
-}
-
-void LoginBudget::note_answer(LoginTime at) {
-  charge(saved_up_charges(history_), at);
-  history_.unanswered = 0;
-  history_.is_stalled = false;
-  history_.next_optional = {};
-}
-
-void LoginBudget::note_stall(const PendingLogin& login) {
-  history_.is_trusted = false;
-  history_.is_stalled = true;
-  history_.limit =
-      std::clamp(std::max(history_.limit, 2 * login.limit), kFirstStalledLimit, kLongestLimit);
-  // A login that was killed early must not be replaced sooner than one that ran out of time.
-  if (++history_.unanswered >= kUnansweredBeforeSpacing) {
-    history_.next_optional = std::max(history_.next_optional, login.began + login.limit);
-  }
-}
-
-void LoginBudget::note_refusal(const PendingLogin& login, LoginTime amount, LoginTime at,
-                               std::string_view error_text) {
-  note_answer(at);
-  charge(amount, at);
-  history_.is_trusted = false;
-  auto& all = history_.refused;
-  auto refused = std::ranges::find(all, login.credentials, &RefusedCredentials::credentials);
-  if (refused == all.end()) {
-    if (all.size() >= kRefusedCredentialsMax) {
-      all.erase(all.begin());
+  if (outcome == accepted) {
+    usual = is_hanging ? usual : at - login.began;
+    limit = std::min<LoginTime>(3 * (at - login.began), 60s);
+    refused.erase(login.credentials);
+    // The logins that this one was meant to replace are dead, and their ends will say nothing.
+    if (login.is_other_address || login.limit >= kAddedLoginLimit) {
+      std::erase_if(pending, [&](const auto& old) { return old.second.began + 2s < login.began; });
     }
-    refused = all.insert(all.end(), {.credentials = login.credentials});
+  } else if (outcome == handshake_refused || outcome == credentials_refused) {
+    Refusal& refusal = refused[login.credentials];
+    refusal = {refusal.count + 1, outcome == handshake_refused ? kConnectionCharge : kKeyCharge,
+               std::max(refusal.at, at), std::string(error_text)};
+    charge += refusal.charge;
+  } else if (outcome == failed) {
+    refused[login.credentials].at = at;  // It may have been a refusal, but it starts no pause.
+    charge += kKeyCharge;
   }
-  ++refused->count;
-  refused->charge = amount;
-  refused->began = std::max(refused->began, login.began);
-  refused->ended = std::max(refused->ended, at);
-  refused->error_text = error_text;
+  paid_at = std::max(paid_at, std::min(std::max(paid_at, at) + charge, at + kToleratedDebt));
+  is_working = outcome == accepted;
+  is_hanging = outcome == unanswered || outcome == interrupted;
 }
 
 }  // namespace dexlock

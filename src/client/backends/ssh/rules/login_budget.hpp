@@ -1,25 +1,20 @@
 // Decides when a user may start a login to one SSH server.
 //
-// OpenSSH 9.8 and later charges the client's address for every login that does not succeed: 5 s if
-// a key was tried, and 1 s otherwise. The debt runs down in real time, and the address is banned
-// once it exceeds 15 s (PerSourcePenalties). A paused server charges for all the logins that were
-// given up when it resumes. A login may therefore start only if the debt would stay within the
-// limit even if all pending logins were refused.
+// OpenSSH 9.8 and later charges the client's address for each failed login, and bans it if the debt
+// exceeds 15 s. Avoiding a ban matters less than keeping a lock or starting a job. The rules are:
 //
-// There is one exception. A login to a paused server stays open instead of being repeated, so it
-// cannot notice that the machine was switched off. A caller that depends on the server may
-// therefore try again after a while, whatever the debt.
+// 1. Credentials that were refused pause.
+// 2. Callers take turns until a login has succeeded while they waited.
+// 3. While a server hangs, one login stays open. A caller without a majority may add another.
 //
 // Threads: a plain value. All times are on the clock that counts from the boot.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
+#include <map>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 namespace dexlock {
 
@@ -27,34 +22,35 @@ using LoginTime = std::chrono::milliseconds;
 
 enum class LoginOutcome {
   accepted,
-  not_started,    // The login turned out to be unnecessary.
-  not_listening,  // No sshd is running, so it has no charges saved up.
-  unreachable,    // The attempt never reached an sshd that would charge for it.
-  dropped,        // Another address of the server was quicker.
-  unanswered,     // The connection was accepted, but sshd sent nothing.
-  interrupted,    // The login timed out or was killed at an unknown stage.
-  failed,         // ssh has exited without saying why.
+  not_started,  // The login turned out to be unnecessary.
+  unreachable,  // The attempt never reached an sshd that would charge for it.
+  unanswered,   // The connection was accepted, but sshd sent nothing.
+  interrupted,  // The login timed out or was killed at an unknown stage.
+  failed,       // ssh has exited without saying why.
   handshake_refused,
   credentials_refused,
 };
 
-enum class LoginUrgency {
-  optional,     // The caller has a majority without this server.
-  wanted,       // The caller reports on every server.
-  needed,       // The caller has no majority without this server.
-  last_chance,  // The caller is about to lose its lease or give up.
-};
-
-struct LoginRequest {
+struct PendingLogin {
   std::string credentials{};  // This identifies the user, options and agent.
   std::string shared_name{};  // One login serves all callers with this name, unless it is empty.
-  LoginUrgency urgency = LoginUrgency::wanted;
-  LoginTime limit{};              // The caller would wait this long for a usual server.
+  LoginTime began{};
+  LoginTime limit{};              // ssh waits this long for the server.
   bool is_other_address = false;  // The caller's first login is still pending.
-  std::string race{};             // A caller's logins to several addresses share this ID.
-  bool has_started = false;       // The login is only being recorded, so it always proceeds.
-  bool was_refused = false;       // This very caller has been refused.
-  std::optional<LoginTime> key_written{};  // A key file was last changed at this time.
+};
+
+struct LoginCaller {
+  enum class Need {
+    optional,  // The caller has a majority without this server.
+    wanted,    // The caller reports on every server.
+    needed,
+  };
+  Need need = Need::wanted;
+  LoginTime waited{};
+  LoginTime time_left = LoginTime::max();
+  bool is_holder = false;
+  bool was_refused = false;  // This very caller has been refused.
+  bool has_new_key = false;  // A key file has changed since the last refusal.
 };
 
 struct LoginDecision {
@@ -66,67 +62,30 @@ struct LoginDecision {
   std::string error_text{};  // With `paused`, this is what ssh printed about the refusal.
 };
 
-struct PendingLogin {
-  std::string id;
-  std::string credentials;
-  std::string shared_name;
-  LoginTime began{};
-  LoginTime limit{};
-  bool is_other_address = false;
-  std::string race;
-  friend bool operator==(const PendingLogin&, const PendingLogin&) = default;
-};
-
-struct RefusedCredentials {
-  std::string credentials;
-  std::int64_t count = 0;  // This many logins were refused in a row.
-  LoginTime charge{};      // This and the other fields describe the latest one.
-  LoginTime began{};
-  LoginTime ended{};
-  std::string error_text{};
-  friend bool operator==(const RefusedCredentials&, const RefusedCredentials&) = default;
-};
-
-struct LoginHistory {
-  bool is_trusted = false;      // The latest login has succeeded.
-  bool is_stalled = false;      // The latest login has had no answer.
-  std::int64_t unanswered = 0;  // The server may still charge for this many logins.
-  LoginTime paid_at{};          // The known debt runs out at this time.
-  LoginTime limit{};            // The server may need this long for a login.
-  LoginTime next_optional{};    // A caller that can do without the server waits until this time.
-  LoginTime reserved_until{};   // A caller at its last chance is waiting until this time.
-  std::vector<PendingLogin> pending{};
-  std::vector<RefusedCredentials> refused{};
-  friend bool operator==(const LoginHistory&, const LoginHistory&) = default;
-};
-
-class LoginBudget {
- public:
-  explicit LoginBudget(LoginHistory history = {}) : history_(std::move(history)) {}
+struct LoginBudget {
+  struct Refusal {
+    std::int64_t count = 0;
+    LoginTime charge{};
+    LoginTime at{};
+    std::string error_text{};
+  };
 
   // After `proceed`, the login is pending under `id`. After `wait`, ask again soon.
-  [[nodiscard]] LoginDecision request(const LoginRequest& request, std::string id, LoginTime now);
+  [[nodiscard]] LoginDecision request(const std::string& id, PendingLogin login,
+                                      const LoginCaller& caller);
   // Does nothing unless the login is pending.
-  void finish(std::string_view id, LoginOutcome outcome, LoginTime at,
+  void finish(const std::string& id, LoginOutcome outcome, LoginTime at,
               std::string_view error_text = {});
 
-  [[nodiscard]] const LoginHistory& history() const { return history_; }
-
- private:
-  void expire(LoginTime now);
-  [[nodiscard]] std::optional<LoginDecision> delay_for(const LoginRequest& request, LoginTime now);
-  [[nodiscard]] std::optional<LoginDecision> pause_for(const LoginRequest& request,
-                                                       LoginTime now) const;
-  [[nodiscard]] bool has_turn(const LoginRequest& request, LoginTime now) const;
-  [[nodiscard]] bool can_afford(const LoginRequest& request, LoginTime now) const;
-  void drop_other_addresses(const PendingLogin& winner, LoginTime at);
-  void charge(LoginTime amount, LoginTime at);
-  void note_answer(LoginTime at);
-  void note_stall(const PendingLogin& login);
-  void note_refusal(const PendingLogin& login, LoginTime amount, LoginTime at,
-                    std::string_view error_text);
-
-  LoginHistory history_;
+  bool is_working = false;     // The latest login has succeeded.
+  bool is_hanging = false;     // The latest login has had no answer.
+  std::int64_t abandoned = 0;  // A paused server charges for this many logins when it resumes.
+  LoginTime paid_at{};         // The known debt runs out at this time.
+  LoginTime limit{};           // The server may need this long for a login.
+  LoginTime last_end{};        // The latest login ended then, or began if it had no answer.
+  LoginTime usual{};           // A successful login takes this long.
+  std::map<std::string, PendingLogin> pending{};
+  std::map<std::string, Refusal> refused{};  // The keys are credentials.
 };
 
 }  // namespace dexlock

@@ -6,7 +6,6 @@
 #include <fstream>
 
 #include "client/backends/ssh/keeper/login_report.hpp"
-#include "client/backends/ssh/login_outcome.hpp"
 #include "client/backends/ssh/ssh_command.hpp"
 #include "client/backends/ssh/ssh_settings.hpp"
 #include "client/host/state_file.hpp"
@@ -28,7 +27,7 @@ class LoginLedgerTest : public ::testing::Test {
   // Each call stands for another process.
   LoginDecision ask(UniqueFd& report) {
     return LoginLedger(file, {"missing", key})
-        .request({.limit = std::chrono::seconds(10), .was_refused = true}, report);
+        .request({.limit = std::chrono::seconds(10)}, {.was_refused = true}, report);
   }
 
   fs::path directory = fs::path(::testing::TempDir()) / ("ledger" + std::to_string(::getpid()));
@@ -75,9 +74,10 @@ TEST_F(LoginLedgerTest, WithoutFilesItKnowsItsOwnLogins) {
   std::ofstream(key) << "This is not a directory.";
   for (const fs::path& path : {fs::path(), key / "ssh" / "server"}) {
     LoginLedger ledger(path, {});
-    ASSERT_EQ(ledger.request({.was_refused = true}, first).kind, Kind::proceed);
-    report_login(first, kRefusal);
-    EXPECT_EQ(ledger.request({.was_refused = true}, first).kind, Kind::paused);
+    ASSERT_EQ(ledger.request({}, {.was_refused = true}, first).kind, Kind::proceed);
+    ASSERT_LT(first.get(), 0);
+    ledger.record({}, kRefusal);
+    EXPECT_EQ(ledger.request({}, {.was_refused = true}, first).kind, Kind::paused);
   }
 }
 
@@ -85,6 +85,8 @@ TEST(LoginReport, GivesTheOutcome) {
   using enum LoginOutcome;
   for (const auto& [text, outcome] : std::initializer_list<std::pair<const char*, LoginOutcome>>{
            {"", interrupted},
+           {"failed\n", failed},
+           {"not started\n", not_started},
            {"Authenticated to a ([::1]:22) using \"publickey\".\nTimeout, server a", accepted},
            {"Authenticated to jump ([::1]:22)\nb: Permission denied (publickey).",
             credentials_refused},
@@ -93,7 +95,7 @@ TEST(LoginReport, GivesTheOutcome) {
             unanswered},
            {"Connection to ::1 port 22 timed out", interrupted},
            {"ssh: connect to host a port 22: Connection timed out", unreachable},
-           {"ssh: connect to host a port 22: Connection refused", not_listening},
+           {"ssh: connect to host a port 22: Connection refused", unreachable},
            {"kex_exchange_identification: read: Connection reset by peer", unreachable},
            {"ssh: Could not resolve hostname a", unreachable}}) {
     EXPECT_EQ(login_outcome(text), outcome) << text;
@@ -117,6 +119,19 @@ SshSettings settings_with(std::initializer_list<std::string_view> lines) {
     settings.add_line(line);
   }
   return settings;
+}
+
+TEST(SshSettingsTest, RelativePathsVariablesAndHostKeyCommandsDependOnTheCaller) {
+  for (const char* line : {"identityfile key", "identityagent agent", "revokedhostkeys revoked",
+                           "userknownhostsfile /a b", "identityfile /${KEY}",
+                           "pkcs11provider ./a.so", "knownhostscommand /bin/keys"}) {
+    EXPECT_TRUE(settings_with({"hostname a", line}).depends_on_caller()) << line;
+  }
+  for (const char* line :
+       {"identityfile /my key", "identityfile %d/key", "identityfile none",
+        "identityagent SSH_AUTH_SOCK", "userknownhostsfile /a ~/b", "knownhostscommand none"}) {
+    EXPECT_FALSE(settings_with({"hostname a", line}).depends_on_caller()) << line;
+  }
 }
 
 TEST(SshSettingsTest, AnAddressMustNotChangeTheKey) {
