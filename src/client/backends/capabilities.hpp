@@ -32,6 +32,7 @@ struct Capabilities {
   bool keeps_waiters = false;     // A queue entry can last as long as its connection.
   bool batches_renewals = false;  // One request can renew many locks.
   bool reconnects_cheaply = false;
+  bool logs_in_slowly = false;  // A new connection can take seconds, so a holder starts it early.
   bool reports_exclusion = false;   // Its health check fails once it learns that it has no vote.
   bool runs_on_any_thread = false;  // Its link allows a blocking call to borrow the event loop.
   bool writes_promises = true;      // A promise proves that the store can be written.

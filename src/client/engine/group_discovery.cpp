@@ -106,7 +106,7 @@ void GroupDiscovery::hurry_servers() {
     server.connection.hurry(server.requests.limits().reply_delay());
     const Capabilities& kind = server.connection.capabilities();
     if (server.state.connected && !kind.is_local &&
-        server.requests.is_unresponsive_for(hurried_pause(left))) {
+        server.requests.is_unresponsive_for(hurried_pause(left) / (kind.logs_in_slowly ? 3 : 1))) {
       const std::string cause =
           kind.times_its_calls ? server.state.link->instead_of_greeting() : "";
       on_silence(index, {Errc::no_quorum, server.state.shown + ": not responding" +

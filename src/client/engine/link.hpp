@@ -91,6 +91,7 @@ class Link {
     // It also asks whether the other servers fall short of a majority. An inspection leaves this
     // empty, because it wants an answer from every server.
     std::function<bool()> is_needed = {};
+    std::function<bool()> is_second_attempt = {};  // An earlier attempt to connect is still open.
   };
   using ReplyHandler = std::function<void(Reply&&)>;
   using AnswerHandler = std::function<void(const Answer&)>;

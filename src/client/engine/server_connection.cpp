@@ -54,6 +54,7 @@ std::unique_ptr<Link> ServerConnection::make_current_link() {
     return Link::TimeLeft{.of_holder = time_left(),
                           .of_waiter = wait.count() > 0 ? wait : SteadyTime::duration::max()};
   };
+  handlers.is_second_attempt = [this] { return overdue_attempt_.link != nullptr; };
   handlers.longest_wait = [this] { return settings_.longest_lease / 4; };
   if (handlers_.on_silent) {
     handlers.on_silent = [this, id](Error why) {

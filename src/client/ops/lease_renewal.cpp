@@ -31,8 +31,11 @@ void LeaseRenewal::publish_deadline() {
   INVARIANT(belief);
   request_.facts->note_belief(*belief);
   is_overdue_ = has_failed_ = false;
+  const bool starts_early =
+      std::ranges::any_of(request_.cluster.config().servers,
+                          [](const auto& server) { return server.capabilities.logs_in_slowly; });
   overdue_.set(request_.runtime.steady_now() + belief->remaining(request_.runtime.now()) -
-               belief->lease() / 2);
+               (starts_early ? belief->lease() / 10 * 7 : belief->lease() / 2));
 }
 
 void LeaseRenewal::schedule_renewal() {

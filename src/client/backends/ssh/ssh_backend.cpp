@@ -13,6 +13,7 @@ namespace dexlock {
 namespace {
 
 constexpr Capabilities kSshCapabilities{
+    .logs_in_slowly = true,
     .balancer_probes = 4,  // By default, sshd starts to drop logins when 10 are in progress.
     .holders_max = kFilesHoldersMax,  // The server may turn out to store plain files.
 };

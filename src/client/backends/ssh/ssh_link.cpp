@@ -245,6 +245,7 @@ class SshLink final : public ConversationLink {
             .waited = std::chrono::floor<LoginTime>(boot_time() - opened_),
             .time_left = std::chrono::floor<LoginTime>(std::min(left.of_holder, left.of_waiter)),
             .is_holder = left.of_holder != TimeLeft().of_holder,
+            .has_open_login = handlers_.is_second_attempt && handlers_.is_second_attempt(),
             .was_refused = context_->was_refused};
   }
 

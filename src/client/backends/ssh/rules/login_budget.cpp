@@ -80,7 +80,8 @@ bool may_add_login(const LoginBudget& budget, const PendingLogin& login,
     return false;
   }
   const bool is_healthy_holder = caller.is_holder && !budget.refused.contains(login.credentials);
-  if (is_healthy_holder && !budget.is_hanging) {
+  // If each holder repeated its slow login, the load would make all of them slower still.
+  if (is_healthy_holder && !budget.is_hanging && !caller.has_open_login) {
     return true;
   }
   if (caller.need == LoginCaller::Need::wanted &&

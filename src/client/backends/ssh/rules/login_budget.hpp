@@ -49,6 +49,7 @@ struct LoginCaller {
   LoginTime waited{};
   LoginTime time_left = LoginTime::max();
   bool is_holder = false;
+  bool has_open_login = false;
   bool was_refused = false;  // This very caller has been refused.
   bool has_new_key = false;  // A key file has changed since the last refusal.
 };

@@ -82,6 +82,14 @@ class LoginBudgetTest : public ::testing::Test {
   int started = 0;
 };
 
+TEST_F(LoginBudgetTest, HoldersTakeTurnsToRepeatALoginThatIsStillOpen) {
+  LoginCaller again = kHolder;
+  again.has_open_login = true;
+  ASSERT_EQ(ask(kHolder).kind, Kind::proceed);
+  now += 4s;
+  EXPECT_EQ(admit(again), 1);
+}
+
 TEST_F(LoginBudgetTest, AHolderWhoseSshFailsQuietlyCausesNoBan) {
   for (int login = 0; login < 3; ++login) {
     log_in(failed, kHolder);
