@@ -93,6 +93,7 @@ nav:
       - Operations:
           - docs/reference/inspect.md
           - docs/reference/monitoring.md
+          - docs/reference/problems.md
           - docs/reference/metrics.md
           - docs/reference/dashboard.md
           - docs/reference/operations.md

@@ -1,10 +1,13 @@
-# Alerts for each job that uses `dex-lock run --schedule` and is late or has missed a run, and also if no scheduled job is
-# visible at all. docs/monitoring.md explains how to collect the metrics.
+# Alerts for each job that uses `dex-lock run --schedule` and is late or has missed a run, unless it is snoozed. It also alerts
+# if a job has moved, or if no scheduled job is visible at all. docs/monitoring.md explains how to collect the metrics.
 groups:
   - name: dex-lock-jobs
     rules:
       - alert: DexLockJobLate
-        expr: time() > max by (lock) (dexlock_job_deadline_time_seconds) or absent(dexlock_job_deadline_time_seconds)
+        expr: >-
+          time() > max by (lock) (dexlock_job_deadline_time_seconds)
+          unless on (lock) dexlock_job_snoozed_until_time_seconds > time()
+          or absent(dexlock_job_deadline_time_seconds)
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -15,9 +18,19 @@ groups:
             {{ .verdict }}{{ with .host }}, host {{ . }}{{ end }}{{ with .exit_status }}, exit status {{ . }}{{ end }}.
             {{ end }}{{ end }}Run dex-lock check --all for details.
       - alert: DexLockJobMissedRun
-        expr: max by (lock) (dexlock_job_missed_runs) > 0 unless on (lock) ALERTS{alertname="DexLockJobLate",alertstate="firing"}
+        expr: >-
+          max by (lock) (dexlock_job_missed_runs) > 0
+          unless on (lock) dexlock_job_snoozed_until_time_seconds > time()
+          unless on (lock) ALERTS{alertname="DexLockJobLate",alertstate="firing"}
         for: 3m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.lock }} has missed a run"
           description: *verdict
+      - alert: DexLockJobMoved
+        expr: max by (name) (dexlock_problem{subject="job",kind="moved"})
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} has moved to other lock servers"
+          description: "Monitor it there, and then run dex-lock once {{ $labels.name }} --reset on the old servers."

@@ -140,7 +140,7 @@ last_success() {
   kill -STOP "${PID[b]}"
   eventually is_stopped "${PID[b]}"
   run -1 dex-lock check backup --warnings --patience 5
-  [[ $output == 'WARNING - backup: '*'lock server '*'b.sock is unreachable'* ]]
+  [[ $output == 'WARNING - backup: '*'lock server '*'b.sock is unavailable'* ]]
   kill -KILL "${PID[b]}"
   dex-lock check --all
   run -1 dex-lock check --all --warnings --json

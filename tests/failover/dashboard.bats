@@ -175,6 +175,26 @@ END
   [ "$(stat -c %a dash.sock)" -eq 600 ]
 }
 
+@test "the guide's example for nginx works as printed" {
+  local guide=$BATS_TEST_DIRNAME/../../docs/dashboard.md
+  [ "$(readlink /proc/self/ns/net)" != "$(readlink /proc/1/ns/net)" ] || skip "port 7480 needs a network namespace"
+  beside dash sh -c "$(grep '^dex-lock dashboard .*--host' "$guide")"
+  PORT=$(free_port)
+  URL=http://127.0.0.1:$PORT
+  cat >nginx.conf <<END
+daemon off; user www-data; pid $PLACE/nginx.pid; events {}
+http {
+  access_log off; proxy_max_temp_file_size 0;
+  $(printf "%s_temp_path $PLACE/nginx-files; " client_body proxy fastcgi uwsgi scgi)
+  server { listen 127.0.0.1:$PORT; $(grep '^location ' "$guide") }
+}
+END
+  beside nginx /usr/sbin/nginx -e stderr -c "$PLACE/nginx.conf"
+  loads() { [ "$(status / -H 'Host: locks.example.org')" -eq 200 ] && grep -q 'Updated ' body; }
+  eventually loads
+  [ "$(status / -H 'Host: other.example.org')" -eq 403 ]
+}
+
 @test "addresses that others can reach need --public, and then nothing can be changed" {
   run -64 dex-lock dashboard --listen 0.0.0.0:7480
   [[ "$output" == *"lets other hosts read the page; use 127.0.0.1, or pass --public"* ]]
@@ -265,8 +285,8 @@ print("cut off", flush=True)' "$PORT"
     grep -q '>job</td>' body
     (($(now_ms) - start < 10000))
   done
-  eventually shows 'class="bad">unreachable</td>'
-  shows '2 of 3 lock servers reachable: a majority'
+  eventually shows 'class="bad">unavailable</td>'
+  shows 'class="busy">2 of 3 lock servers reachable: a majority'
   kill -KILL "${PID[c]}"
   eventually shows '1 of 3 lock servers reachable: no majority'
   get /metrics | grep -qx 'dexlock_majority 0'

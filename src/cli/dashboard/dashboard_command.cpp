@@ -36,9 +36,8 @@ std::optional<int> read_words(std::span<const std::string> words, DashboardWords
   app.footer(R"(examples:
   # serve the page to this machine only, at http://127.0.0.1:7480
   dex-lock dashboard
-  # run behind a web server that requires a password
-  dex-lock dashboard --listen unix:/run/dex-lock/dashboard \
-    --host locks.example.org --allow-changes
+  # run behind a web server on this machine that requires a password
+  dex-lock dashboard --host locks.example.org
 )");
   app.add_option("--listen", out.listen,
                  "serve HTTP at PORT (this machine only), ADDRESS:PORT or unix:/PATH")

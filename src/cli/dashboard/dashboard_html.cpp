@@ -8,6 +8,7 @@
 #include "cli/dashboard/dashboard_request.hpp"
 #include "cli/dashboard/dashboard_sections.hpp"
 #include "cli/failover/failover_text.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 
@@ -20,6 +21,14 @@ constexpr std::chrono::seconds kOld{10};  // then the age is shown in red
 LockStatus listed_lock(const DashboardLook& look, const std::string& name) {
   const auto found = std::ranges::find(look.locks.locks, name, &LockStatus::name);
   return found == look.locks.locks.end() ? LockStatus{} : *found;
+}
+
+const char* servers_mark(const ServersStatus& servers) {
+  if (!servers.has_majority()) {
+    return "bad";
+  }
+  return std::ranges::any_of(problems_of_servers(servers), &SiteProblem::is_alert) ? "busy"
+                                                                                   : "good";
 }
 
 std::string sections_html(const DashboardLook& look, const DashboardPage& page) {
@@ -46,8 +55,9 @@ std::string sections_html(const DashboardLook& look, const DashboardPage& page) 
 std::string dashboard_html(const DashboardPage& page) {
   const DashboardLook none;
   const DashboardLook& look = page.look == nullptr ? none : *page.look;
-  const std::string verdict = page.look == nullptr ? "Connecting to the lock servers."
-                                                   : shown_message(look.servers.verdict());
+  const std::string verdict = page.look == nullptr
+                                  ? "Connecting to the lock servers."
+                                  : shown_message(shown_verdict(look.servers, look.store));
   return fmt::format(
       R"(<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><title>dex-lock</title>
@@ -67,9 +77,8 @@ std::string dashboard_html(const DashboardPage& page) {
 <script nonce="{0}">
 {8}</script></body></html>
 )",
-      page.nonce, dashboard_style(),
-      page.look != nullptr && look.servers.has_majority() ? "good" : "bad", html_text(verdict),
-      page.look == nullptr || page.age > kOld ? "old" : "",
+      page.nonce, dashboard_style(), page.look == nullptr ? "plain" : servers_mark(look.servers),
+      html_text(verdict), page.look == nullptr || page.age > kOld ? "old" : "",
       page.look == nullptr ? "No data yet."
                            : fmt::format("Updated {}at {}.",
                                          page.age < kRecent ? "" : shown_time(page.age) + " ago, ",
@@ -104,10 +113,11 @@ std::string dashboard_json(const DashboardPage& page) {
   object.add("now_ms", page.now.count());
   object.add("age_ms", page.look == nullptr ? std::nullopt : std::optional(page.age.count()));
   object.add_json("failover", failover_json(look.packages));
-  object.add_json("list", json_answer(look.locks));
+  object.add_json("list", json_answer(look.locks, look.jobs));
   object.add_json("status", json_answer(look.servers));
   object.add_json("history", json_array(histories));
   object.add_json("timeline", json_array(holds));
+  object.add_json("problems", page.look == nullptr ? "null" : site_problems_json(look.problems()));
   return object.text() + '\n';
 }
 

@@ -44,9 +44,15 @@ std::string run_age(milliseconds age) {
   return age >= 2min ? shown_time(age) + " ago" : fmt::format("{} s ago", std::max(age, 0ms) / 1s);
 }
 
+// The record has the times of earlier runs only in whole seconds.
+std::string run_length(milliseconds length) {
+  return length == milliseconds(0) ? "under 1 s" : shown_time(length);
+}
+
 std::string run_facts(const JobRun& run, milliseconds now) {
-  return run.host + (run.started ? ", " + run_age(now - *run.started) : "") +
-         (run.duration ? ", for " + shown_time(run.duration) : "");
+  return (run.host.empty() && run.started ? "an unknown host" : run.host) +
+         (run.started ? ", " + run_age(now - *run.started) : "") +
+         (run.duration ? ", for " + run_length(*run.duration) : "");
 }
 
 // A hold without an outcome need not be a run. For example, `reserve` holds the lock briefly.
@@ -93,11 +99,12 @@ std::string run_chart_html(const std::vector<JobRun>& runs, const std::vector<Du
   return fmt::format(R"(<span class="chart"><svg role="img" aria-label="Recent runs">{}{}</svg>)"
                      R"(<span class="axis"><span>{}</span>)"
                      R"(<span>longest run: {}</span><span>now</span></span></span>)",
-                     html, failures, run_age(now - first), shown_time(longest));
+                     html, failures, run_age(now - first), run_length(longest));
 }
 
 // Returns the lines about a job's schedule.
-std::string schedule_html(const DashboardLook& look, const LockStatus& lock) {
+std::string schedule_html(const DashboardLook& look, const LockStatus& lock,
+                          const SiteProblems& problems) {
   const JobState& job = look.jobs.of(lock);
   if (!job.is_scheduled) {
     return "";
@@ -108,19 +115,24 @@ std::string schedule_html(const DashboardLook& look, const LockStatus& lock) {
   const StoredSchedule stored = look.job_facts.at(lock.name).schedule.value_or(StoredSchedule());
   std::string html = line(stored.expression + " (" + stored.zone + ')' +
                           (stored.grace ? ", grace period " + duration_text(*stored.grace) : ""));
-  if (job.due) {
-    html += line(schedule_summary(lock, *job.due, look.at));
-    for (const std::string& warning : verdict_warnings(*job.due, look.at)) {
-      html += line(warning);
-    }
+  const std::string summary =
+      job.due && !job.snooze && !job.is_moved ? schedule_summary(lock, *job.due, look.at) : "";
+  html += line(summary);
+  for (const SiteProblem& problem : problems) {
+    html += problem.text == summary ? "" : line(problem.text);
   }
-  return html + line(job.problem);
+  return html;
 }
 
 std::string job_html(const DashboardLook& look, const LockStatus& lock, std::size_t marks) {
+  const JobState& job = look.jobs.of(lock);
   const auto history = look.job_holds.find(lock.name);
-  const std::vector<JobRun> runs = job_runs(
-      lock, history == look.job_holds.end() ? std::vector<HoldStatus>{} : history->second, look.at);
+  const std::vector<JobRun> runs =
+      job.due
+          ? scheduled_job_runs(lock, look.job_facts.at(lock.name), *job.due, whole_seconds(look.at))
+          : job_runs(lock,
+                     history == look.job_holds.end() ? std::vector<HoldStatus>{} : history->second,
+                     look.at);
   PageTable table{.heads = {"Started", "Outcome", "Host", "Duration"}};
   for (const JobRun& run : runs) {
     table.rows.push_back({moment_cell(run.started),
@@ -129,16 +141,16 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
                                : run.outcome,
                            run_mark(run)},
                           {run.host},
-                          {run.duration ? shown_time(run.duration) : ""}});
+                          {run.duration ? run_length(*run.duration) : ""}});
   }
   // A hold without an outcome, such as one by get-lock, must not hide how the last run ended.
   const auto known = std::ranges::find_if(
       runs, [](const JobRun& run) { return run.kind != JobRun::Kind::unknown; });
-  const JobRun latest = known == runs.end() ? JobRun{} : *known;
-  const JobState& job = look.jobs.of(lock);
+  const JobRun latest = known == runs.end() ? JobRun{.outcome = "no run yet"} : *known;
   PageCell state{latest.outcome, run_mark(latest)};
-  if (job.needs_alert()) {
-    state = {job.is_late() ? "late" : "unknown", "bad"};
+  const SiteProblems problems = problems_of_job(lock, job, look.at);
+  if (job.needs_alert() || job.snooze || job.is_moved) {
+    state = problem_cell(problems.front());
   }
   std::vector<DueVerdict> missed;
   if (job.due) {  // The timeline reaches further back than the verdicts that the other parts need.
@@ -151,7 +163,7 @@ std::string job_html(const DashboardLook& look, const LockStatus& lock, std::siz
       R"(<details class="job" id="job:{0}"><summary><span class="about"><strong>{0}</strong> )"
       R"(<span class="{1}">{2}</span><small>{3}</small>{4}</span>{5}</summary>{6}</details>)",
       html_text(lock.name), state.mark, html_text(state.text),
-      html_text(run_facts(latest, look.at)), schedule_html(look, lock),
+      html_text(run_facts(latest, look.at)), schedule_html(look, lock, problems),
       run_chart_html(runs, missed, look.at), table_html(table));
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/plural.hpp"
 #include "cli/dashboard/dashboard_sections.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/migration.hpp"
@@ -28,7 +29,7 @@ std::string closed_state(const std::string& closed) {
 
 std::string reserved_share(const Sharing& sharing) {
   if (sharing.mode == Sharing::Mode::permits) {
-    return fmt::format("{} of {} permits", sharing.permits, sharing.of);
+    return fmt::format("{} of {}", sharing.permits, plural(sharing.of, "permit"));
   }
   return sharing.mode == Sharing::Mode::shared ? "shared" : "exclusive";
 }

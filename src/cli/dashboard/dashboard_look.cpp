@@ -1,6 +1,7 @@
 #include "cli/dashboard/dashboard_look.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "cli/dashboard/job_runs.hpp"
@@ -57,6 +58,7 @@ void DashboardWatch::look() {
 }
 
 void DashboardWatch::go() {
+  inspector_->await_connections();
   while (wait()) {
     look_once();
   }
@@ -72,6 +74,7 @@ bool DashboardWatch::wait() {
 void DashboardWatch::look_once() {
   auto look = std::make_shared<DashboardLook>();
   look->servers = inspector_->servers();
+  look->store = inspector_->store_facts();
   if (auto locks = inspector_->locks("*")) {
     look->locks = std::move(*locks);
     look->job_facts = inspector_->job_facts();
@@ -124,7 +127,9 @@ void DashboardWatch::read_histories(DashboardLook& look) {
   std::vector<const LockStatus*> wanted;
   for (const std::string& filter : recent_filters()) {
     const JobSelection jobs = select_jobs(look.locks.locks, DashboardFilter(filter), look.jobs);
-    wanted.insert(wanted.end(), jobs.shown.begin(), jobs.shown.end());
+    // The runs of a scheduled job are in its lock's record.
+    std::ranges::copy_if(jobs.shown, std::back_inserter(wanted),
+                         [&](const LockStatus* lock) { return !look.jobs.of(*lock).due; });
   }
   const std::size_t job_count = wanted.size();
   for (const LockStatus& lock : look.locks.locks) {

@@ -13,6 +13,7 @@ namespace dexlock {
 
 // These are defined in dashboard_problems.cpp. The filter never hides a problem of a server.
 [[nodiscard]] PageTable problems_table(const DashboardLook& look, const DashboardFilter& filter);
+[[nodiscard]] PageCell problem_cell(const SiteProblem& problem);
 [[nodiscard]] PageTable servers_table(const DashboardLook& look);
 
 // These are defined in dashboard_locks.cpp.

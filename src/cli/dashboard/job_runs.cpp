@@ -52,10 +52,38 @@ JobRun run_of_hold(const HoldStatus& hold, const LockStatus& lock, milliseconds 
   return run;
 }
 
+JobRun run_of_record(const KnownRun& known, const LockStatus& lock, const JobFacts& facts) {
+  if (lock.last_run && lock.last_run->token == known.token) {  // The outcome has exact times.
+    return run_of_hold({.token = known.token, .outcome = lock.last_run->outcome}, lock, {});
+  }
+  JobRun run{.kind = JobRun::Kind::failed,
+             .outcome = std::string(run_word(known.result)),
+             .host = known.host};
+  if (known.result == RunResult::none) {
+    run.kind = JobRun::Kind::running;
+    run.outcome = "running";
+  } else if (known.result == RunResult::succeeded) {
+    run.kind = JobRun::Kind::succeeded;
+  } else if (known.result == RunResult::failed) {
+    const JobOutcome outcome{.exit_status = known.exit_status};
+    run.outcome = outcome_result(outcome) + exit_status_hint(outcome);
+  }
+  if (known.has_times) {
+    run.started = known.start.time_since_epoch();
+    // The end of a crashed run is only the time at which it was noticed.
+    const auto logged = std::ranges::find(facts.log, known.token, &LoggedRun::token);
+    if (known.result == RunResult::none ||
+        (logged != facts.log.end() && logged->how == EndKind::released)) {
+      run.duration = known.end - known.start;
+    }
+  }
+  return run;
+}
+
 void mark_slow_runs(std::vector<JobRun>& runs) {
   std::vector<milliseconds> durations;
   for (const JobRun& run : runs) {
-    if (run.kind == JobRun::Kind::succeeded) {
+    if (run.kind == JobRun::Kind::succeeded && run.duration) {
       durations.push_back(*run.duration);
     }
   }
@@ -122,6 +150,19 @@ std::vector<JobRun> job_runs(const LockStatus& lock, const std::vector<HoldStatu
     hold.token = token;
     runs.push_back(run_of_hold(hold, lock, now));
   }
+  mark_slow_runs(runs);
+  return runs;
+}
+
+std::vector<JobRun> scheduled_job_runs(const LockStatus& lock, const JobFacts& facts,
+                                       const DueState& state, DueTime now) {
+  std::vector<DueTime> times(state.verdicts.size());
+  std::ranges::transform(state.verdicts, times.begin(), &DueVerdict::due);
+  times.push_back(state.schedule.next_after(now));
+  const std::vector<KnownRun> known = known_runs(lock, facts, times, times.front(), now);
+  std::vector<JobRun> runs(known.size());
+  std::ranges::transform(known, runs.rbegin(),
+                         [&](const KnownRun& run) { return run_of_record(run, lock, facts); });
   mark_slow_runs(runs);
   return runs;
 }

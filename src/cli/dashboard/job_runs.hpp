@@ -44,6 +44,11 @@ struct JobRun {
                                            const std::vector<HoldStatus>& holds,
                                            std::chrono::milliseconds now);
 
+// Returns the runs of a scheduled job, newest first. They come from the lock's record, as the
+// verdicts do, so every kind of server has them.
+[[nodiscard]] std::vector<JobRun> scheduled_job_runs(const LockStatus& lock, const JobFacts& facts,
+                                                     const DueState& state, DueTime now);
+
 // Returns the missed due times that have had no success, newest first. It goes back to the
 // oldest of the `runs`, and by at least 14 due times.
 [[nodiscard]] std::vector<DueVerdict> missed_due_times(const DueState& state,

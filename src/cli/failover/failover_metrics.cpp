@@ -5,12 +5,15 @@
 #include <cstddef>
 #include <ctime>
 #include <functional>
+#include <set>
 #include <tuple>
 
 #include "cli/failover/job_metrics.hpp"
+#include "cli/inspect/problems.hpp"
 #include "cli/text/shown_text.hpp"
 #include "failover/cluster_view.hpp"
 #include "failover/rules/package_records.hpp"
+#include "os/wall_time.hpp"
 #include "server/metrics_writer.hpp"
 
 namespace dexlock {
@@ -120,6 +123,23 @@ class FailoverMetrics {
     write_job_metrics(out_, all, jobs);
   }
 
+  void write_problems(const SiteProblems& problems) {
+    out_.begin("problem", MetricKind::gauge,
+               "1 for each problem of a job, failover package or lock server that needs an alert.");
+    std::set<std::string> series;  // A job can have two problems of one kind.
+    for (const SiteProblem& problem : problems) {
+      if (problem.is_alert()) {
+        series.insert(metric_labels({{"subject", problem.subject_word()},
+                                     {"name", label_text(problem.name)},
+                                     {"kind", problem.kind},
+                                     {"severity", problem.severity_word()}}));
+      }
+    }
+    for (const std::string& labels : series) {
+      out_.sample("", labels, 1);
+    }
+  }
+
   [[nodiscard]] std::string take() { return out_.take(); }
 
  private:
@@ -180,6 +200,7 @@ std::string failover_metrics(const ServersStatus& servers, const std::vector<Loc
   metrics.write_packages();
   metrics.write_servers(servers);
   metrics.write_locks(locks, jobs);
+  metrics.write_problems(site_problems(servers, locks, jobs, views, wall_time()));
   return metrics.take();
 }
 

@@ -85,6 +85,20 @@ void write_schedule_metrics(MetricsWriter& out, std::vector<ExportedJob> jobs,
   }
 }
 
+void write_snooze_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
+                          const JobStates& states) {
+  out.begin("job_snoozed_until_time_seconds", MetricKind::gauge,
+            "Unix time until which the job's alerts are snoozed.");
+  for (const LockStatus& lock : locks) {
+    if (const auto& snooze = states.of(lock).snooze) {
+      out.sample("",
+                 metric_labels({{"lock", shown_text(lock.name, true)},
+                                {"who", shown_text(snooze->who, true)}}),
+                 whole_seconds(snooze->until).time_since_epoch().count());
+    }
+  }
+}
+
 }  // namespace
 
 void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
@@ -95,7 +109,7 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
     if (states.is_job(lock)) {
       jobs.push_back({&lock, lock.last_run ? &*lock.last_run : nullptr, states.rank(lock)});
     }
-    if (states.of(lock).is_scheduled) {
+    if (states.of(lock).is_scheduled && !states.of(lock).is_moved) {
       scheduled.push_back(jobs.back());
     }
   }
@@ -105,6 +119,7 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
            std::tie(b.rank, a.lock->last_token, b.lock->name);
   });
   write_schedule_metrics(out, scheduled, states);
+  write_snooze_metrics(out, locks, states);
   const std::size_t exported = std::min(jobs.size(), scheduled.size() + kJobsExportedMax);
   out.single("jobs_omitted", MetricKind::gauge, "Number of jobs that have no series of their own.",
              jobs.size() - exported);

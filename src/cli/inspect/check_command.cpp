@@ -6,7 +6,6 @@
 #include <cstdlib>
 #include <exception>
 #include <future>
-#include <iterator>
 #include <utility>
 
 #include "cli/args/parse.hpp"
@@ -43,16 +42,19 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
       "against its schedule, and any other job against --succeeded-within. The check works from "
       "any host, prints one line, and exits like a monitoring plugin: with 0 if the job is OK, 2 "
       "if it is late, and 3 if its state is unknown. The line also says if the job is still "
-      "running, has crashed or failed, or if its lock is frozen or reserved.",
+      "running, has crashed or failed, or if its lock is frozen or reserved. For the name "
+      "failover/PACKAGE, it exits with 2 if that package should run but is down on every host.",
       "dex-lock check");
   app.group("Inspect locks");
   app.footer(R"(examples:
   # check that no scheduled job is late
   dex-lock check --all
-  # also warn of a missed run, an overlong run, or a lock server that is down
+  # also warn of a missed or overlong run, or a server or package that is down
   dex-lock check --all --warnings
   # check one scheduled job, which may start up to three hours late
   dex-lock check backup --grace 3h
+  # check that a host runs the failover package web
+  dex-lock check failover/web
   # check a job without a schedule, and print JSON
   dex-lock check invoices --succeeded-within 32d --json
 )");
@@ -69,7 +71,8 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
   app.add_flag(
       "--warnings", out.warnings,
       "exit with 1 if a run was missed in the last 70 minutes although a later one succeeded, "
-      "if a run has lasted for over a day, or if a lock server is down");
+      "if a run has lasted for over a day, or if a lock server is down; with --all, also if a "
+      "failover package is down or a job has moved to other lock servers");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
@@ -139,6 +142,7 @@ JobCheck run_schedule_check(const CheckArguments& given) {
     if (!inspector) {
       return {.name = given.name, .message = inspector.error().text};
     }
+    (*inspector)->detect_silent_packages();
     return given.all ? check_scheduled_jobs(**inspector, options)
                      : check_scheduled_job(**inspector, given.name, options);
   });
@@ -185,14 +189,14 @@ JobCheck run_check(const CheckArguments& given) {
   }
   const auto patience = parse_duration(given.patience, kCheckPatienceLimits, "--patience");
   if (patience && check.status != ExitStatus::unknown) {
-    auto servers = std::async(std::launch::async, lock_server_warnings, *patience);
+    auto servers = std::async(std::launch::async, with_server_problems, check, *patience);
     // A server can use up the time once to connect, and once more to answer.
     if (servers.wait_for(2 * *patience + kHungReadGrace) != std::future_status::ready) {
       check.warnings.push_back("a lock server hangs, so run dex-lock status");
       // Returning would wait for the thread that hangs.
       std::_Exit(report_check(with_warning_status(std::move(check)), given.json));
     }
-    std::ranges::move(servers.get(), std::back_inserter(check.warnings));
+    check = servers.get();
   }
   return with_warning_status(std::move(check));
 }

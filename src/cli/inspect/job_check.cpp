@@ -146,7 +146,14 @@ std::string job_check_json(const JobCheck& check) {
       .add_json("reasons", json_strings(words))
       .add("within_ms", check.within.transform(count))
       .add("age_ms", check.age.transform(count))
-      .add_json("last_run", last_run_json(check.last_run));
+      .add_json("last_run", last_run_json(check.last_run))
+      .add_json("problems", site_problems_json(check.problems));
+  if (check.snooze) {
+    object.add_json("snooze", JsonObject()
+                                  .add("who", check.snooze->who)
+                                  .add("until_ms", check.snooze->until.count())
+                                  .text());
+  }
   if (check.due) {
     object.add_json("schedule", schedule_json(*check.due));
   }

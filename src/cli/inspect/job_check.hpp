@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/inspect/job_reasons.hpp"
+#include "cli/inspect/problems.hpp"
 #include "cli/jobs/job_state.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/outcome.hpp"
@@ -28,6 +29,9 @@ struct JobCheck {
   std::optional<DueState> due{};        // This is set if the job was checked against its schedule.
   std::vector<JobCheck> jobs{};         // These are the results that `check --all` sums up.
   std::vector<std::string> warnings{};  // The output appends them to the message too.
+  SiteProblems problems{};
+  std::optional<JobSnooze> snooze{};
+  bool is_moved = false;
 };
 
 // Applies --warnings, which turns an OK with warnings into a WARNING.

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/message_lines.hpp"
 #include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/jobs/job_state.hpp"
 #include "cli/text/shown_text.hpp"
@@ -57,14 +58,15 @@ std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& ear
   if (!lock.closed.empty()) {
     const bool frozen = is_frozen(lock.closed);
     reasons.push_back({.word = frozen ? "frozen" : "moving",
-                       .text = "the lock is " + explained_gate(lock.closed),
+                       .text = "the lock is " + unbroken(explained_gate(lock.closed)),
                        .is_deliberate = frozen});
   }
   if (lock.is_reserved()) {
     const std::string how = lock.reservations.size() == 1
                                 ? reservation_text(lock.reservations.front())
                                 : fmt::format("reserved under {} keys", lock.reservations.size());
-    reasons.push_back({.word = "reserved", .text = "the lock is " + how, .is_deliberate = true});
+    reasons.push_back(
+        {.word = "reserved", .text = "the lock is " + unbroken(how), .is_deliberate = true});
   }
   return reasons;
 }

@@ -1,25 +1,30 @@
 #include "cli/inspect/server_check.hpp"
 
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
 #include "client/admin/job_inspector.hpp"
 
 namespace dexlock {
 
-std::vector<std::string> lock_server_warnings(std::chrono::milliseconds patience) {
+JobCheck with_server_problems(JobCheck check, std::chrono::milliseconds patience) {
   const auto inspector = JobInspector::open({.patience = patience});
   // Reading any lock shows which servers answer. Inspector::servers() would also test a write.
   const auto reading = inspector ? (*inspector)->lock("check") : std::unexpected(inspector.error());
   if (!reading) {
-    return {"cannot check the lock servers: " + reading.error().text};
+    check.warnings.push_back("cannot check the lock servers: " + reading.error().text);
+    return check;
   }
-  std::vector<std::string> warnings = (*inspector)->check_lost_servers();
-  for (const ServerStatus& server : reading->servers.servers) {
-    if (!server.reachable || (!server.votes && !reading->servers.group.empty())) {
-      warnings.push_back("lock server " + server.name +
-                         (server.reachable ? " is not voting" : " is unreachable") +
-                         ", so run dex-lock status");
+  std::ranges::move((*inspector)->check_lost_servers(), std::back_inserter(check.warnings));
+  for (SiteProblem& problem : problems_of_servers(reading->servers)) {
+    if (problem.is_alert()) {
+      check.warnings.push_back("lock server " + problem.name + " is " + problem.kind +
+                               ", so run dex-lock status");
     }
+    check.problems.push_back(std::move(problem));
   }
-  return warnings;
+  return check;
 }
 
 }  // namespace dexlock

@@ -4,13 +4,13 @@
 #pragma once
 
 #include <chrono>
-#include <string>
-#include <vector>
+
+#include "cli/inspect/job_check.hpp"
 
 namespace dexlock {
 
-// Returns one text for each server that is unreachable or does not vote. Unlike the check of a job,
+// Adds a warning for each server that is unavailable or does not vote. Unlike the check of a job,
 // this waits for every server, so that a slow one is not reported. It writes nothing.
-[[nodiscard]] std::vector<std::string> lock_server_warnings(std::chrono::milliseconds patience);
+[[nodiscard]] JobCheck with_server_problems(JobCheck check, std::chrono::milliseconds patience);
 
 }  // namespace dexlock

@@ -10,6 +10,7 @@
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/lock_sights.hpp"
 #include "client/admin/lost_servers.hpp"
+#include "client/admin/package_locks.hpp"
 #include "client/admin/past_holds.hpp"
 #include "client/admin/server_sights.hpp"
 #include "dexlock/inspection.hpp"
@@ -37,6 +38,7 @@ class ClusterInspector final : public JobInspector {
       : resources_(std::move(resources)),
         memory_(context.memory),
         live_(options.live),
+        patience_(options.patience),
         write_probe_(options.live ? kLiveWriteInterval : std::chrono::seconds(0)),
         queries_(
             runtime, context.present_config(), context.memory,
@@ -132,6 +134,22 @@ class ClusterInspector final : public JobInspector {
     return LostServerCheck(queries_, memory_.members()).problems();
   }
 
+  void await_connections() override {
+    const auto end = queries_.steady_now() + patience_;
+    queries_.connect();
+    queries_.run_until([&] {
+      for (std::size_t server = 0; server < queries_.size(); ++server) {
+        if (queries_.server(server).opening) {
+          // Without a majority, the wait ends when the logins reach their own limit.
+          return queries_.has_reached(end) && queries_.voters().size() >= majority(queries_.size());
+        }
+      }
+      return true;
+    });
+  }
+
+  void detect_silent_packages() override { detects_silent_packages_ = true; }
+
   void wait(std::chrono::milliseconds length) override { queries_.pause(length); }
 
   void stop() override { queries_.stop(); }
@@ -220,8 +238,11 @@ class ClusterInspector final : public JobInspector {
     std::map<LockStatus*, std::vector<std::chrono::milliseconds>> reports;
     for (LockStatus& lock : locks) {
       const auto facts = facts_.find(lock.name);
-      if (facts == facts_.end() || !facts->second.schedule || lock.holders.size() != 1 ||
-          lock.holders.front().lapsed || lock.holders.front().heartbeat_age) {
+      const bool is_monitored =
+          (facts != facts_.end() && facts->second.schedule) ||
+          (detects_silent_packages_ && package_role(lock.name) != PackageRole::none);
+      if (!is_monitored || lock.holders.size() != 1 || lock.holders.front().lapsed ||
+          lock.holders.front().heartbeat_age) {
         continue;
       }
       for (const std::size_t server : queries_.voters()) {
@@ -285,6 +306,8 @@ class ClusterInspector final : public JobInspector {
   const std::shared_ptr<void> resources_;
   const HostMemory memory_;
   const bool live_;
+  const std::chrono::milliseconds patience_;
+  bool detects_silent_packages_ = false;
   std::size_t remembered_ = 0;            // files that were written
   std::map<std::string, SeenLock> seen_;  // by name, of locks that are held
   JobFactsByLock facts_;

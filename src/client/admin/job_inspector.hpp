@@ -39,6 +39,13 @@ class JobInspector : public Inspector {
   // after a reading, which finds the group.
   [[nodiscard]] virtual std::vector<std::string> check_lost_servers() = 0;
 
+  // Waits for the logins that a live reading does not wait for, so that the first one is true.
+  virtual void await_connections() = 0;
+
+  // Makes later readings treat failover packages like scheduled jobs, whose holder counts as lapsed
+  // if the servers report a long silence. That relies on wall clocks, so use it only for alerts.
+  virtual void detect_silent_packages() = 0;
+
   [[nodiscard]] JobFacts facts_of(const std::string& name) const {
     const auto found = job_facts().find(name);
     return found == job_facts().end() ? JobFacts() : found->second;

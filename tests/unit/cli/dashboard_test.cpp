@@ -154,6 +154,9 @@ TEST(Dashboard, APackageThatShouldRunButHasNoHostIsAProblem) {
   DashboardLook look;
   look.packages["web"].control.run = true;
   EXPECT_THAT(dashboard_html({.look = &look}), HasSubstr("no host runs this package"));
+  look.packages["web"].control.maintenance = true;
+  EXPECT_THAT(dashboard_html({.look = &look}), Not(HasSubstr(">Problems")));
+  look.packages["web"].control.maintenance = false;
   look.packages["web"].control.run = false;
   EXPECT_THAT(dashboard_html({.look = &look}), Not(HasSubstr(">Problems")));
 }
