@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -22,48 +21,13 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr std::string_view kSocket = "guard";
+constexpr const char* kSocket = "guard";
 constexpr milliseconds kDeathLimit{1'000};
 constexpr int kGreetingTries = 3;               // with guards that have just ended
 constexpr milliseconds kGreetingLimit{10'000};  // of one that is started
 
 std::unexpected<Error> refuse(const std::filesystem::path& directory, const std::string& what) {
   return fail(Errc::io, directory.native() + ": " + what + ": " + std::strerror(errno));
-}
-
-// By way of the directory's descriptor: a socket's path has at most 107 bytes.
-sockaddr_un address_in(const UniqueFd& directory) {
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  const std::string path = descriptor_path(directory.get()) + '/' + std::string(kSocket);
-  path.copy(address.sun_path, sizeof address.sun_path - 1);
-  return address;
-}
-
-const sockaddr* plain(const sockaddr_un& address) {
-  return reinterpret_cast<const sockaddr*>(&address);  // NOLINT: the interface of sockets
-}
-
-// -1 inside, and errno. Does not wait: who has a full backlog answers nobody.
-UniqueFd connect_to(const UniqueFd& directory) {
-  UniqueFd socket = open_local_socket(SOCK_SEQPACKET, Blocking::no);
-  const sockaddr_un address = address_in(directory);
-  if (::connect(socket.get(), plain(address), sizeof address) != 0) {
-    const int why = errno;
-    socket.reset();
-    errno = why;
-  }
-  return socket;
-}
-
-UniqueFd listen_in(const UniqueFd& directory) {
-  UniqueFd socket = open_local_socket(SOCK_SEQPACKET, Blocking::no);
-  const sockaddr_un address = address_in(directory);
-  ::unlinkat(directory.get(), std::string(kSocket).c_str(), 0);
-  if (::bind(socket.get(), plain(address), sizeof address) != 0 || ::listen(socket.get(), 8) != 0) {
-    socket.reset();
-  }
-  return socket;
 }
 
 // Gone: it has just ended.
@@ -113,7 +77,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
   Greeted greeted = Greeted::gone;
   bool is_new = false;
   for (int tries = 0; greeted == Greeted::gone && tries < kGreetingTries; ++tries) {
-    link.socket_ = connect_to(place);
+    link.socket_ = connect_to(place, kSocket);
     if (link.socket_.get() < 0 && errno == EAGAIN) {
       greeted = Greeted::silent;
       break;
@@ -125,7 +89,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
       if (const auto ready = before_start(); !ready) {
         return std::unexpected(ready.error());
       }
-      const UniqueFd listener = listen_in(place);
+      const UniqueFd listener = listen_in(place, kSocket);
       if (listener.get() < 0) {
         return refuse(directory, "cannot create a socket for the package's guard process");
       }
@@ -140,7 +104,7 @@ Result<GuardLink> GuardLink::open(const std::filesystem::path& directory,
         return refuse(directory, "cannot start the package's guard process");
       }
       is_new = true;
-      link.socket_ = connect_to(place);
+      link.socket_ = connect_to(place, kSocket);
     }
     greeted = greet(link.socket_.get(), version, is_new ? kGreetingLimit : patience, link.greeting_,
                     link.pid_);

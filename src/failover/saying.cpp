@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "base/message_lines.hpp"
+
 namespace dexlock {
 
 void say_bytes(std::string_view bytes) {
@@ -27,11 +29,7 @@ void say(const std::string& line) {
   std::ranges::replace_if(
       text, [](unsigned char c) { return c < ' ' || c == 0x7F; }, ' ');
   // A log entry stays on one line, even if it lists several servers.
-  constexpr std::string_view kSeparator = " | ";
-  for (auto at = text.find(kSeparator); at != std::string::npos; at = text.find(kSeparator, at)) {
-    text.replace(at, kSeparator.size(), "; ");
-  }
-  say_bytes(text + '\n');
+  say_bytes(message_lines(text, "; ") + '\n');
 }
 
 }  // namespace dexlock

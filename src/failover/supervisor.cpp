@@ -29,6 +29,7 @@
 #include "failover/shutdown_order.hpp"
 #include "failover/standby_check.hpp"
 #include "failover/supervisor_lock.hpp"
+#include "failover/supervisor_requests.hpp"
 #include "failover/supervisor_signals.hpp"
 #include "failover/unit_survey.hpp"
 #include "os/environment.hpp"
@@ -82,9 +83,10 @@ std::string missing_promotion(const PackageSettings& settings) {
 
 class Supervisor {
  public:
-  Supervisor(SupervisorOptions options, UniqueFd lock)
+  Supervisor(SupervisorOptions options, UniqueFd lock, SupervisorRequests requests)
       : options_(std::move(options)),
         lock_(std::move(lock)),
+        requests_(std::move(requests)),
         outlook_(options_.host),
         events_(options_.settings.name, options_.host, children_),
         package_(options_.settings,
@@ -107,9 +109,6 @@ class Supervisor {
                    std::clamp(options_.settings.pace, kLookShortest, kLookLongest));
     watch_->regard(others_in(options_.settings));
     while (!package_.machine().may_leave()) {
-      if (again_ && !leave_) {
-        start_again();
-      }
       package_.go_on();
       go_on_with_load();
       review_units_again();
@@ -231,18 +230,29 @@ class Supervisor {
         break;
       case SIGHUP:
       case SIGUSR1:
-        load_.emplace(options_.settings.name, children_);
-        restarts_ = false;
+        on_request("reload");
         break;
       case SIGUSR2:
         watch_->look_now();
         break;
-      case SIGQUIT:  // the program that follows must find settings that are well
-        load_.emplace(options_.settings.name, children_);
-        restarts_ = true;
+      case SIGQUIT:
+        on_request("restart");
         break;
       default:
         break;
+    }
+  }
+
+  // A request discards a load in progress, which may have read the files before the caller's edit.
+  void on_request(const std::string& request) {
+    if (request == "reload" || request == "restart") {
+      load_.emplace(options_.settings.name, children_);
+      (request == "reload" ? reloads_ : restarts_) = true;
+    } else if (request == "ping") {
+      requests_.answer(request, {"done"});
+    } else {
+      requests_.answer(request,
+                       {"refused", "the supervisor does not know this request; upgrade it"});
     }
   }
 
@@ -253,30 +263,53 @@ class Supervisor {
     }
     if (const auto settings = load_->go_on()) {
       load_.reset();
-      if (!std::exchange(restarts_, false)) {
+      if (std::exchange(reloads_, false)) {
         take_settings(*settings);
-      } else if (*settings) {
-        again_ = true;
-      } else {
-        say("the supervisor was not restarted: " + (*settings).error().text);
+      }
+      if (std::exchange(restarts_, false)) {
+        restart_if_possible(*settings);
       }
     }
   }
 
+  void restart_if_possible(const Result<PackageSettings>& settings) {
+    const auto decline = [this](const char* answer, const std::string& reason) {
+      const std::string text = "the supervisor was not restarted: " + reason;
+      say(text);
+      requests_.answer("restart", {answer, text});
+    };
+    const std::string& program = options_.own_program.front();
+    if (!settings) {
+      decline("invalid", settings.error().text);
+    } else if (leave_) {
+      decline("refused", "it is shutting down; start it again after it has exited");
+    } else if (::access(program.c_str(), X_OK) != 0) {
+      decline("refused", program + " is missing or not executable; install it again");
+    } else {
+      start_again();
+    }
+  }
+
+  void keep_settings(const std::string& reason) {
+    const std::string text = "keeping the previous settings: " + reason;
+    say(text);
+    requests_.answer("reload", {"invalid", text});
+  }
+
   void take_settings(const Result<PackageSettings>& settings) {
     if (!settings) {
-      say("keeping the previous settings: " + settings.error().text);
+      keep_settings(settings.error().text);
       return;
     }
     const bool keeps_resources = has_same_resources(*settings, options_.settings);
     // What is put in would be taken for a part that has died.
     if (package_.machine().state() != PackageState::standby && !keeps_resources) {
-      say("keeping the previous settings: the resources of " + settings->name +
-          " cannot be changed while it is active on this host; stop it first");
+      keep_settings("the resources of " + settings->name +
+                    " cannot be changed while it is active on this host; stop it first");
       return;
     }
     if (!keeps_resources && !settings->units.hazards.empty()) {
-      say("keeping the previous settings: " + settings->units.hazards.front());
+      keep_settings(settings->units.hazards.front());
       return;
     }
     survey_.reset();
@@ -295,11 +328,14 @@ class Supervisor {
       package_.request_lock_again();
     }
     say(options_.settings.name + ": reloaded the settings");
+    std::string warning;
     if (has_new_lease && package_.token() != 0) {
-      say(options_.settings.name +
-          ": warning: the held lock keeps its previous timeout and stop_timeout; stop and start "
-          "the package to apply the new ones");
+      warning =
+          "warning: the held lock keeps its previous timeout and stop_timeout; stop and start "
+          "the package to apply the new ones";
+      say(options_.settings.name + ": " + warning);
     }
+    requests_.answer("reload", {"done", warning});
   }
 
   [[nodiscard]] nanoseconds survey_pause() const {
@@ -334,7 +370,8 @@ class Supervisor {
 
   // The same process: whoever has started it sees nothing of it.
   void start_again() {
-    again_ = false;
+    requests_.stop_listening();  // Only the new program may confirm the restart.
+    requests_.answer("restart", {"restarting"});
     watch_.reset();
     commands_.reset();
     std::vector<std::string> words = options_.own_program;
@@ -362,8 +399,9 @@ class Supervisor {
     std::vector<int> fds{package_.fd(), signals_.fd(), watch_->fd(), events_.end_fd(),
                          events_.output_fd()};
     const std::vector<int> none;
-    for (const auto& more : {load_ ? load_->fds() : none, survey_ ? survey_->fds() : none,
-                             standby_.fds(), commands_.fds(), leave_ ? none : order_.fds()}) {
+    for (const auto& more :
+         {load_ ? load_->fds() : none, survey_ ? survey_->fds() : none, standby_.fds(),
+          commands_.fds(), requests_.fds(), leave_ ? none : order_.fds()}) {
       fds.insert(fds.end(), more.begin(), more.end());
     }
     std::vector<pollfd> watched;
@@ -377,11 +415,15 @@ class Supervisor {
     while (const auto signal = signals_.take()) {
       on_signal(*signal);
     }
+    for (const std::string& request : requests_.take()) {
+      on_request(request);
+    }
     static_cast<void>(children_.status_of(0));
   }
 
   SupervisorOptions options_;
   UniqueFd lock_;
+  SupervisorRequests requests_;
   SupervisorSignals signals_;
   BootTimer timer_;
   Children children_;
@@ -400,7 +442,7 @@ class Supervisor {
   bool is_guard_old_ = false;
   bool leave_ = false;
   bool restarts_ = false;  // once the settings have been read
-  bool again_ = false;
+  bool reloads_ = false;
 };
 
 }  // namespace
@@ -411,6 +453,7 @@ Result<void> supervise(SupervisorOptions options) {
   if (!lock) {
     return std::unexpected(lock.error());
   }
+  SupervisorRequests requests(options.directory);
   if (const auto reserved = reserve_descriptors_for_stopping(); !reserved) {
     return reserved;
   }
@@ -436,7 +479,7 @@ Result<void> supervise(SupervisorOptions options) {
     ::setenv(setting.substr(0, equals).c_str(), setting.substr(equals + 1).c_str(), 1);
   }
   ::setenv(kNewGuardVariable, "1", 1);
-  return Supervisor(std::move(options), std::move(*lock)).go();
+  return Supervisor(std::move(options), std::move(*lock), std::move(requests)).go();
 }
 
 }  // namespace dexlock

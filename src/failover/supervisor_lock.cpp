@@ -53,8 +53,9 @@ Result<UniqueFd> lock_as_supervisor(const std::filesystem::path& directory) {
   const auto own = read_own_stat();
   const std::string text =
       std::to_string(::getpid()) + ' ' + std::to_string(own ? own->start : 0) + '\n';
-  if (::ftruncate(file.get(), 0) != 0 ||
-      ::pwrite(file.get(), text.data(), text.size(), 0) != static_cast<ssize_t>(text.size())) {
+  // The file is never empty during a restart, because a caller would conclude that it has failed.
+  if (::pwrite(file.get(), text.data(), text.size(), 0) != static_cast<ssize_t>(text.size()) ||
+      ::ftruncate(file.get(), static_cast<off_t>(text.size())) != 0) {
     return std::unexpected(os_error(path, "cannot be written", errno));
   }
   return file;
@@ -66,7 +67,11 @@ int supervisor_in(const std::filesystem::path& directory) {
   if (file.get() < 0 || ::flock(file.get(), LOCK_SH | LOCK_NB) == 0) {
     return 0;  // there is none, or nobody holds it
   }
-  const auto text = read_small(file.get(), kSupervisorBytesMax);
+  return last_supervisor_in(directory);
+}
+
+int last_supervisor_in(const std::filesystem::path& directory) {
+  const auto text = read_small(directory / kSupervisorFile, kSupervisorBytesMax);
   const auto words = split_fields(text ? std::string_view(*text) : "", ' ', 2);
   if (!words || words->size() != 2) {
     return 0;
@@ -75,7 +80,8 @@ int supervisor_in(const std::filesystem::path& directory) {
   const auto start = parse_number(words->back().substr(0, words->back().find('\n')), kStartMax);
   // The one before may still stand there, and its number be another's.
   const auto stat = pid ? read_process_stat(static_cast<pid_t>(*pid)) : std::nullopt;
-  return stat && start && stat->start == *start ? stat->pid : 0;
+  const bool is_running = stat && stat->state != 'Z' && stat->state != 'X';
+  return is_running && start && stat->start == *start ? stat->pid : 0;
 }
 
 }  // namespace dexlock

@@ -17,4 +17,8 @@ namespace dexlock {
 // The process that supervises in `directory`; 0: none.
 [[nodiscard]] int supervisor_in(const std::filesystem::path& directory);
 
+// Returns the process that last took the lock, or 0 if it has exited. A supervisor does not hold
+// the lock while it restarts.
+[[nodiscard]] int last_supervisor_in(const std::filesystem::path& directory);
+
 }  // namespace dexlock

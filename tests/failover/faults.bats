@@ -183,7 +183,7 @@ two_hosts() {
 @test "with settings that are broken a supervisor does not start itself again, and the package goes on" {
   two_hosts
   echo 'pace = fast' >>conf/failover/web.conf
-  on a dex-lock failover restart web
+  run -78 on a dex-lock failover restart web
   eventually grep -q 'the supervisor was not restarted: ' web-a.err
   runs web-a
   is_active a web
@@ -257,7 +257,7 @@ two_hosts() {
   two_hosts
   cp conf/failover/web conf/failover/other
   echo "script = $PLACE/conf/failover/other" >>conf/failover/web.conf
-  on a dex-lock failover reload web
+  run -78 on a dex-lock failover reload web
   eventually grep -q 'cannot be changed while it is active' web-a.err
   eventually is running a web
   dex-lock failover move web --to b

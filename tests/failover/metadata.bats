@@ -163,14 +163,14 @@ END_OF_AGENT
   eventually is running a web
   # One after the other they would take longer than a guard waits for its supervisor.
   : >hang
-  on a dex-lock failover reload web
+  run -78 on a dex-lock failover reload web
   eventually grep -q 'keeping the previous settings: .*meta-data action timed out' web-a.err
   [ "$(grep -c asked asked)" -eq 3 ]
   not grep -q 'has exited' web-a.err
   [ "$(grep -c . starts)" -eq 3 ]
   eventually is running a web
   # And they keep it from nothing else.
-  on a dex-lock failover reload web
+  run -1 on a dex-lock failover reload web --wait 0
   asked_again() { [ "$(grep -c asked asked)" -ge 4 ]; }
   eventually asked_again
   dex-lock failover stop web

@@ -131,3 +131,18 @@ END
   eventually is running a web
   never_two web
 }
+
+@test "systemctl reload fails if the supervisor refuses the settings, and stops nothing" {
+  package web
+  echo 'timeout = 600' >conf/failover/web.conf
+  sed "s,/usr/bin/dex-lock,$DEXLOCK_BIN/dex-lock,
+    /^\[Service\]/a Environment=DEXLOCK_CONF=$DEXLOCK_CONF DEXLOCK_STATE=$PLACE/host-a DEXLOCK_HOST=a PLACE=$PLACE" \
+    "$BATS_TEST_DIRNAME/../../packaging/systemd/dex-failover@.service" | unit a dex-failover@.service
+  on a systemctl start dex-failover@web
+  eventually is running a web
+  on a systemctl reload dex-failover@web
+  echo 'timeuot = 60' >>conf/failover/web.conf
+  run -1 on a systemctl reload dex-failover@web
+  unit_is active a dex-failover@web.service
+  [ "$(wc -l <journal-web)" -eq 1 ]
+}

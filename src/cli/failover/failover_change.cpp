@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cli/failover/failover_text.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "client/api/server_condition.hpp"
 #include "failover/control_change.hpp"
 #include "failover/package_places.hpp"
@@ -45,15 +46,20 @@ Result<void> change(const std::string& package,
   return {};
 }
 
+auto open_package_inspector() {
+  return JobInspector::open({.majority_is_enough = true}, std::nullopt, /*limits_grow=*/true);
+}
+
 // `package`: empty for all.
-Result<PackagesSight> look(Inspector& inspector, const std::string& package) {
+Result<PackagesSight> look(JobInspector& inspector, const std::string& package) {
   const auto sights = inspector.locks(lock_of(package) + '*');
   if (!sights) {
     return std::unexpected(sights.error());
   }
   PackagesSight sight{.packages = package_views(sights->locks, sights->servers.problems)};
   if (!sights->servers.has_majority()) {
-    sight.doubt = sights->servers.verdict() + server_errors(sights->servers, sights->troubles);
+    sight.doubt = shown_verdict(sights->servers, inspector.store_facts()) +
+                  server_errors(sights->servers, sights->troubles);
   }
   if (sight.doubt.empty() && !package.empty()) {
     sight.doubt = why_control_is_unknown(sights->locks, package);
@@ -111,7 +117,7 @@ bool all_confirmed(const PackageViews& views) {
 }  // namespace
 
 Result<PackageViews> look_at_packages(const std::string& package) {
-  const auto inspector = open_patient_inspector({.majority_is_enough = true});
+  const auto inspector = open_package_inspector();
   if (!inspector) {
     return std::unexpected(inspector.error());
   }
@@ -124,7 +130,7 @@ Result<PackageViews> look_at_packages(const std::string& package) {
 }
 
 Result<PackagesSight> watch_packages(const std::string& package) {
-  const auto inspector = open_patient_inspector({.majority_is_enough = true});
+  const auto inspector = open_package_inspector();
   if (!inspector) {
     return std::unexpected(inspector.error());
   }
@@ -157,8 +163,7 @@ Result<PackageView> look_at_package(const std::string& package) {
 }
 
 Result<StoreSurvey> survey_store() {
-  const auto inspector =
-      JobInspector::open({.majority_is_enough = true}, std::nullopt, /*limits_grow=*/true);
+  const auto inspector = open_package_inspector();
   if (!inspector) {
     return std::unexpected(inspector.error());
   }

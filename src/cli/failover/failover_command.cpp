@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <poll.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
@@ -22,6 +21,7 @@
 #include "cli/failover/failover_change.hpp"
 #include "cli/failover/failover_text.hpp"
 #include "cli/failover/metrics_command.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_of.hpp"
@@ -32,7 +32,7 @@
 #include "failover/package_load.hpp"
 #include "failover/package_places.hpp"
 #include "failover/supervisor.hpp"
-#include "failover/supervisor_lock.hpp"
+#include "failover/supervisor_requests.hpp"
 #include "os/platform/abilities.hpp"
 #include "os/platform/machine.hpp"
 #include "os/platform/stop_support.hpp"
@@ -117,18 +117,46 @@ int wait_until(const FailoverOptions& options, const std::string& what,
 
 // --- the supervisor on this host
 
-int signal_supervisor(const FailoverOptions& options, int signal) {
+int reload_or_restart(const FailoverOptions& options) {
   const std::string& package = options.names.front();
   const auto directory = package_directory(package);
   if (!directory) {
     return failed_by(directory.error());
   }
-  const int pid = supervisor_in(*directory);
-  if (pid <= 0 || ::kill(pid, signal) != 0) {
-    complain("no supervisor for " + package + " is running on this host");
-    return kNotDone;
+  using Kind = SupervisorAnswer::Kind;
+  const auto answer = request_of_supervisor(*directory, options.action, options.wait_limit);
+  const auto report_unconfirmed = [&](std::string_view reason) {
+    complain(fmt::format(
+        "{0}: the {1} is unconfirmed, because {2}; check its log (journalctl -u dex-failover@{0})",
+        package, options.action, reason));
+  };
+  if (!answer.text.empty()) {
+    complain(package + ": " + answer.text);
   }
-  return static_cast<int>(ExitStatus::ok);
+  switch (answer.kind) {
+    case Kind::done:
+      return static_cast<int>(ExitStatus::ok);
+    case Kind::unconfirmed:
+      report_unconfirmed("the supervisor accepts only signals, as versions before 0.7.0 do");
+      return static_cast<int>(ExitStatus::ok);
+    case Kind::invalid:
+      return static_cast<int>(ExitStatus::configuration);
+    case Kind::refused:
+      break;
+    case Kind::absent:
+      complain("no supervisor for " + package + " is running on this host");
+      break;
+    case Kind::exited:
+      complain(
+          fmt::format("{0}: the supervisor exited during the {1}; check its log (journalctl -u "
+                      "dex-failover@{0})",
+                      package, options.action));
+      break;
+    case Kind::timed_out:
+      report_unconfirmed("the supervisor did not answer in time, although it may still act later");
+      break;
+  }
+  return kNotDone;
 }
 
 int run_package(const FailoverOptions& options) {
@@ -408,7 +436,8 @@ int check_packages(const FailoverOptions& options) {
     }
   }
   if (!survey || !survey->probe) {
-    std::string why = survey ? survey->packages.servers.verdict() : survey.error().text;
+    std::string why =
+        survey ? shown_verdict(survey->packages.servers, survey->facts) : survey.error().text;
     if (survey && !survey->facts.rejects_client && !survey->facts.denies_listing) {
       why += server_errors(survey->packages.servers, survey->packages.troubles);
     }
@@ -455,9 +484,9 @@ constexpr std::array kActions{
            "check that the package can start, and compare its settings with the other hosts", 0,
            1000, check_packages},
     Action{"reload", "PACKAGE", "make this host's supervisor reload its settings", 1, 1,
-           [](const FailoverOptions& o) { return signal_supervisor(o, SIGUSR1); }},
+           reload_or_restart},
     Action{"restart", "PACKAGE", "restart this host's supervisor; the package keeps running", 1, 1,
-           [](const FailoverOptions& o) { return signal_supervisor(o, SIGQUIT); }},
+           reload_or_restart},
 };
 
 std::string typed(const Action& action) {
@@ -534,8 +563,8 @@ examples:
                  "move: the target host (case-insensitive; the domain is optional)")
       ->type_name("HOST");
   app.add_option("--wait", options.wait,
-                 "start, stop, move: how long to wait for the result (default: 60 s, or longer on "
-                 "slow lock servers)")
+                 "start, stop, move, reload, restart: how long to wait for the result (default: 60 "
+                 "s, or longer on slow lock servers)")
       ->each([&options](const std::string&) { options.wait_grows = false; })
       ->type_name("DURATION");
   app.add_flag("--json", options.json, "status: print JSON");
