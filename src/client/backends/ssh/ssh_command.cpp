@@ -13,6 +13,7 @@
 
 #include "base/quoted_text.hpp"
 #include "base/text.hpp"
+#include "client/host/who_text.hpp"
 #include "net/host_port.hpp"
 #include "net/printable_line.hpp"
 #include "os/signal_names.hpp"
@@ -86,22 +87,23 @@ struct Row {
   std::array<std::string_view, 5> texts;
   Errc code;
   std::string_view what;
-  std::string_view remedy;  // {by_hand}, {forget_key}, {host}, {port}
+  std::string_view remedy;  // {by_hand}, {forget_key}, {host}, {port}, {user}
 };
 
 constexpr Row kRows[] = {
     {{"HOST IDENTIFICATION HAS CHANGED", "has changed and you have requested strict"},
      Errc::bad_config,
      "its host key has changed, or a different machine is responding at its address",
-     "find out why; if the new key is correct, run `{forget_key}` and then `{by_hand}` once"},
+     "find out why; if the new key is correct, run `{forget_key}` and then `{by_hand}` once as "
+     "{user}"},
     {{"REVOKED HOST KEY"},
      Errc::bad_config,
      "its host key is marked as revoked",
-     "give the server a new host key, then run `{by_hand}` once"},
+     "give the server a new host key, then run `{by_hand}` once as {user}"},
     {{"Host key verification failed", "host key is known for"},
      Errc::bad_config,
      "its host key is not known on this machine",
-     "run `{by_hand}` once, verify the fingerprint, and answer yes"},
+     "run `{by_hand}` once as {user}, verify the fingerprint, and answer yes"},
     {{"UNPROTECTED PRIVATE KEY FILE"},
      Errc::bad_config,
      "ssh refuses a private key that other users can read",
@@ -113,8 +115,8 @@ constexpr Row kRows[] = {
     {{"Permission denied ("},
      Errc::bad_config,
      "it refused the login",
-     "add this user's public key to authorized_keys on the server (ssh-copy-id), and check that "
-     "`{by_hand}` logs in without any prompt"},
+     "add the public key of {user} to authorized_keys on the server (ssh-copy-id), and check as "
+     "that user that `{by_hand}` logs in without any prompt"},
     {{"Temporary failure in name resolution"},
      Errc::no_quorum,
      "its host name cannot be resolved at the moment",
@@ -213,7 +215,10 @@ std::string fill_in(std::string_view remedy, const SshTarget& target) {
                                             : fmt::format("ssh-keygen -R '[{}]:{}'", host, port);
   const std::string port_text =
       target.port ? fmt::format("{}", port) : "22 (or the port in ~/.ssh/config)";
-  return fmt::format(fmt::runtime(remedy), fmt::arg("by_hand", by_hand),
+  // Keys and known hosts belong to one account, which under sudo or cron is not the reader's.
+  const std::string user =
+      remedy.contains("{user}") ? "the local user " + printable_ssh_text(who_here(0, "").user) : "";
+  return fmt::format(fmt::runtime(remedy), fmt::arg("user", user), fmt::arg("by_hand", by_hand),
                      fmt::arg("forget_key", forget_key), fmt::arg("host", host),
                      fmt::arg("port", port_text));
 }
@@ -276,6 +281,16 @@ std::optional<Error> explain_own_failure(const SshTarget& target, std::string_vi
                                          std::string_view text) {
   if (auto jump = explain_jump_failure(target, server, text)) {
     return jump;
+  }
+  // The first text is about the key file itself, and the second about a directory above it.
+  for (const char* denied : {"\": Permission denied", " not accessible: Permission denied"}) {
+    if (text.contains("Permission denied (") && text.contains(denied)) {
+      return Error{
+          Errc::bad_config,
+          fmt::format("{}: {} cannot read the SSH key{}; run as the key's owner, or name a key of "
+                      "this user in sshopt or ~/.ssh/config",
+                      server, fill_in("{user}", target), in_brackets(last_line(text, denied)))};
+    }
   }
   constexpr std::string_view kNoKey = "Identity file ";
   if (text.contains("Permission denied (") && text.contains(kNoKey)) {

@@ -3,8 +3,8 @@
 // The user's own ssh set-up stays in force: ~/.ssh/config, agents, jump hosts, known_hosts. Only
 // what would break a connection without a terminal is fixed, see ssh_argv.
 //
-// Threads: plain functions. The one input besides the arguments is $DEXLOCK_SSH.
-// Never does: start a process, read a file, look a name up.
+// Threads: plain functions. They also read $DEXLOCK_SSH and the local user's name.
+// Never does: start a process, or resolve a host name.
 #pragma once
 
 #include <chrono>
