@@ -88,8 +88,42 @@ install_backup() {
   [ "$output" = 'OK - on time: 3 of 3 scheduled jobs' ]
 }
 
-@test "every crontab of the page finds a program in /usr/local/bin" {
-  [ "$(sed -n '/^```crontab/ { n; p }' "$JOBS_PAGE" | sort -u)" = PATH=/usr/local/bin:/usr/bin:/bin ]
+# Prints the command of the cron line that starts with these fields. Its grace period is extended past noon.
+hourly_attempt() {
+  sed -n "s/--grace 4h/--grace 14h/; s/^$1 \* \* \*  root  //p" "$JOBS_PAGE" | grep .
+}
+
+@test "a failed job is retried later, and the job that depends on it runs only after its success" {
+  local backup upload
+  backup=$(hourly_attempt '7 3-6')
+  upload=$(hourly_attempt '37 3-6')
+  one_store
+  install_backup
+  write_script upload-backup <<<'echo upload >>uploads'
+  run -1 on_host b sh -c "$upload"
+  touch broken
+  run -1 on_host a sh -c "$backup"
+  run -0 dex-lock check backup # This is why the page warns against `check backup && upload-backup`.
+  run -1 on_host b sh -c "$upload"
+  [[ -z $output && ! -e uploads ]]
+
+  rm broken
+  on_host a sh -c "$backup"
+  on_host b sh -c "$upload"
+  run -0 sh -ec "$backup; $upload"
+  [ -z "$output" ]
+  [ "$(wc -l <attempts) $(wc -l <uploads)" = '2 1' ]
+}
+
+@test "a script that locks itself keeps its arguments, input and status" {
+  one_store
+  sed -n '/^## Let a script lock itself/,/^```$/p' "${JOBS_PAGE%/*}/scripts.md" | sed '1,/^```sh/d; $d' >cleanup
+  chmod +x cleanup
+  write_script remove-old-files <<<'dex-lock remaining >/dev/null && echo "$DEXLOCK_NAME $# $1 $(cat)"; exit 3'
+  run -3 ./cleanup 'a b' --try <<<input
+  [ "$output" = 'cleanup 2 a b input' ]
+  run -3 dex-lock run other -- sh cleanup c <<<input
+  [ "$output" = 'cleanup 1 c input' ]
 }
 
 @test "a mailing that has failed is not repeated by the next host" {

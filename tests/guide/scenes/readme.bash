@@ -3,6 +3,7 @@ source "$TOP/tests/lib/nightly_job.bash"
 
 # At noon, the job cannot become due again between its run and the check.
 TZ=$(zone_at_noon)
+stands_for /usr/local/bin/dex-lock "$DEXLOCK_BIN/dex-lock"
 
 before_install_and_try_it() {
   beside first dex-lock run --timeout 10m demo -- sleep 3600
