@@ -8,6 +8,10 @@
 
 namespace dexlock {
 
+// This replaces the count of reachable servers if the client itself is at fault.
+inline constexpr const char* kRejectedClientVerdict =
+    "no majority, so no lock can be acquired; correct this client's login or configuration";
+
 [[nodiscard]] inline std::string without_server_name(const std::string& message,
                                                      const std::string& server) {
   const std::string prefix = server + ": ";

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/message_lines.hpp"
+#include "base/plural.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/progress_line.hpp"
@@ -33,7 +35,7 @@ std::string sharing_shown(const Sharing& sharing) {
     case Sharing::Mode::shared:
       return ", shared";
     case Sharing::Mode::permits:
-      return fmt::format(", {} of {} permits", sharing.permits, sharing.of);
+      return fmt::format(", {} of {}", sharing.permits, plural(sharing.of, "permit"));
   }
   return "";
 }
@@ -100,7 +102,7 @@ std::optional<std::uint64_t> token_of(const std::string& text) {
 // Neither `break` nor `unfreeze` ends a reservation, so both say which command does.
 void report_reservations(const std::string& name, const std::vector<LockReservation>& remaining) {
   for (const LockReservation& reservation : remaining) {
-    complain(name + " remains " + reservation_text(reservation));
+    complain(name + " remains " + unbroken(reservation_text(reservation)));
   }
   if (!remaining.empty()) {
     complain(fmt::format("to end {}, run: dex-lock unreserve {} --force",
@@ -295,7 +297,12 @@ int unfreeze_command(std::span<const std::string> words) {
   if (const auto lock = lock_if_open_everywhere(name)) {
     complain(name + " was not frozen");
     report_reservations(name, lock->reservations);
-    return static_cast<int>(ExitStatus::ok);
+    ChangeOutcome outcome;
+    outcome.done = true;
+    for (const HolderStatus& holder : lock->holders) {
+      outcome.holders.push_back({holder.token, holder.who, holder.sharing, holder.unchanged});
+    }
+    return told(name, outcome, {}, "", "", telling);
   }
   return unfreeze(name, by_force, "cannot unfreeze the lock: ", telling);
 }

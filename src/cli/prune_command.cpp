@@ -7,6 +7,7 @@
 #include <chrono>
 #include <vector>
 
+#include "base/plural.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/confirmation.hpp"
@@ -20,12 +21,8 @@
 namespace dexlock {
 namespace {
 
-std::string locks_counted(std::size_t number) {
-  return fmt::format("{} {}", number, number == 1 ? "lock" : "locks");
-}
-
 std::string prune_plan_text(const PrunePlan& plan, const PruneOptions& options) {
-  std::string text = "to remove: " + locks_counted(plan.unused);
+  std::string text = "to remove: " + plural(plan.unused, "lock");
   if (!plan.examples.empty()) {
     text += fmt::format(" ({}{})", fmt::join(plan.examples, " "),
                         plan.unused > plan.examples.size() ? " ..." : "");
@@ -107,7 +104,7 @@ int prune_locks(PruneOptions options, const std::vector<std::string>& patterns, 
     complain(warning);
   }
   return print(
-      "removed " + locks_counted(pruned->removed) +
+      "removed " + plural(pruned->removed, "lock") +
       (pruned->skipped == 0
            ? "\n"
            : fmt::format("; skipped {} that changed meanwhile or could not be updated on every "

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plural.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/confirmation.hpp"
@@ -53,8 +54,8 @@ std::string plan_text(const ReconfigurationPlan& plan) {
     text += fmt::format("{:<7} {}{}\n", word_of(member.part), member.address,
                         member.trouble.empty() ? "" : "  (" + shown_message(member.trouble) + ")");
   }
-  text += fmt::format("{} locks, {} held; locks will be unavailable for up to about {}\n",
-                      plan.locks, plan.held, shown_time(plan.pause));
+  text += fmt::format("{}, {} held; locks will be unavailable for up to about {}\n",
+                      plural(plan.locks, "lock"), plan.held, shown_time(plan.pause));
   text += fmt::format("server failures tolerated: {} now, {} after the change\n", plan.may_fail_now,
                       plan.may_fail_after);
   for (const std::string& note : plan.notes) {
@@ -150,9 +151,9 @@ int report_result(const ReconfigurationPlan& plan, const Reconfigured& done, boo
         "to retire it");
   }
   return print(json ? plan_json(plan, &done)
-                    : fmt::format("done: epoch {}, {} locks, unavailable for {}. Update "
+                    : fmt::format("done: epoch {}, {}, unavailable for {}. Update "
                                   "lock_servers on the other clients {}\n",
-                                  done.epoch, done.locks, shown_time(done.pause),
+                                  done.epoch, plural(done.locks, "lock"), shown_time(done.pause),
                                   is_from_minority ? "now" : "when convenient"));
 }
 
@@ -172,8 +173,8 @@ int change_servers(ReconfigurationOptions options, bool yes, bool dry_run, bool 
   }
   const ReconfigurationPlan& plan = (*change)->plan();
   for (const Reconfigured& earlier : plan.completed) {
-    complain(fmt::format("completed an interrupted change of servers (epoch {}, {} locks)",
-                         earlier.epoch, earlier.locks));
+    complain(fmt::format("completed an interrupted change of servers (epoch {}, {})", earlier.epoch,
+                         plural(earlier.locks, "lock")));
     report_damaged_locks(earlier);
   }
   if (!json) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/message_lines.hpp"
 #include "cli/args/parse.hpp"
 #include "cli/args/sharing_options.hpp"
 #include "cli/run/awaited_result.hpp"
@@ -198,7 +199,7 @@ void warn_of_waiting_reserves(const KeyOnLock& lock, const std::string& key) {
 void explain_missing_reservation(const std::string& name, const std::string& key) {
   const KeyOnLock lock = survey_key_on(name, key);
   if (!lock.others.empty()) {
-    std::string text = name + " is " + reservation_text(lock.others.front());
+    std::string text = name + " is " + unbroken(reservation_text(lock.others.front()));
     for (std::size_t at = 1; at < lock.others.size(); ++at) {
       text += (at == 1 ? " | it is also reserved as " : ", ") + shown_text(lock.others[at].key);
     }
@@ -252,7 +253,7 @@ int unreserve_by_force(const std::string& name, bool quiet) {
   }
   if (!quiet) {
     for (const LockReservation& one : *ended) {
-      complain(name + " is no longer " + reservation_text(one));
+      complain(name + " is no longer " + unbroken(reservation_text(one)));
     }
     if (ended->empty()) {
       complain(name + " was not reserved; nothing was changed");
@@ -282,7 +283,7 @@ int reserve_command(std::span<const std::string> words) {
           "is what you want, set DEXLOCK_LOCAL=1");
     }
     if (!arguments.quiet && !arguments.json) {
-      complain(reservation->name + " is " + reservation_text(*reservation));
+      complain(reservation->name + " is " + unbroken(reservation_text(*reservation)));
     }
     return arguments.json ? print(reserved_lock_json(*reservation) + '\n')
                           : print(arguments.any ? reservation->name + '\n' : "");

@@ -359,7 +359,7 @@ def judge_changes(facts, verdict):
             verdict.findings.append("hang: reconfigure of %(client)s from %(from)d; it said: %(said)s" % call)
         elif call["status"] not in CHANGE_STATUSES and not (call["killed"] and call["status"] == KILLED):
             verdict.findings.append("status %(status)s: reconfigure of %(client)s; it said: %(said)s" % call)
-        moved = re.search(r"^done: epoch \d+, (\d+) locks", call["said"], re.MULTILINE)
+        moved = re.search(r"^done: epoch \d+, (\d+) locks?", call["said"], re.MULTILINE)
         if moved and int(moved[1]) < facts.get("names", 0):
             verdict.findings.append("reconfigure moved only %s of %d locks" % (moved[1], facts["names"]))
     for change in facts["changes"]:

@@ -38,7 +38,7 @@ faked() {
   says ok configuration "lock scope: only user .* on this machine"
   says ok state "is writable"
   says ok sync "a commit takes"
-  says ok locks "1 locks, 1 read"
+  says ok locks "1 lock, 1 read"
   says ok majority "1 of 1"
   says ok tolerance "timeout 10 s and stop timeout 5 s: clocks may drift by 0.1%.* outage of up to 7 s"
 }

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "base/message_lines.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/reservation_json.hpp"
 #include "os/platform/clock.hpp"
@@ -19,7 +20,10 @@ JsonObject event_object(const std::string& event, std::optional<AgentId> id) {
 }
 
 std::string refusal(std::optional<AgentId> id, const std::string& error, const std::string& text) {
-  return event_object("refused", id).add("error", error).add("text", text).text();
+  return event_object("refused", id)
+      .add("error", error)
+      .add("text", message_lines(std::string(text), " | "))
+      .text();
 }
 
 std::string error_name(Errc code) {
@@ -123,7 +127,7 @@ std::string waiting_event(AgentId id, const Waiting& waiting) {
   }
   return event_object("waiting", id)
       .add("name", waiting.name)
-      .add("why", waiting.why)
+      .add("why", message_lines(waiting.why, " | "))
       .add("before", waiting.before)
       .add_json("holders", json_array(holders))
       .add("takeover_ms",

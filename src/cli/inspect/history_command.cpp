@@ -9,9 +9,11 @@
 #include "cli/jobs/job_state.hpp"
 #include "cli/jobs/verdict_text.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "dexlock/exit_status.hpp"
 #include "os/moment_text.hpp"
 #include "os/wall_time.hpp"
 
@@ -19,8 +21,7 @@ namespace dexlock {
 namespace {
 
 constexpr const char* kMayLack =
-    "this list may omit old holders, especially if a server has crashed or was lost; times come "
-    "from the servers' clocks";
+    "this list may omit old holders, especially if a server has crashed or was lost";
 
 std::string how_text(const std::string& how) {
   return how == "expired" ? "expired, taken over" : how == "ended" ? "ended, not known how" : how;
@@ -86,22 +87,33 @@ int history_command(std::span<const std::string> words) {
   if (!sight) {
     return failed_by(sight.error());
   }
-  const int status = status_after(sight->servers, sight->troubles);
+  int status = status_after(sight->servers, sight->troubles,
+                            shown_verdict(sight->servers, (*inspector)->store_facts()));
   if (!sight->servers.usable) {
     return status;
   }
   // The history does not say whether a current holder has lapsed, or whether the job is late.
-  const bool needs_lock = std::ranges::count(sight->holds, "holding", &HoldStatus::how) > 0 ||
+  // It is also empty if the servers deny access to the lock.
+  const bool needs_lock = sight->holds.empty() ||
+                          std::ranges::count(sight->holds, "holding", &HoldStatus::how) > 0 ||
                           (*inspector)->facts_of(name).schedule;
-  const LockStatus lock = needs_lock && status == 0
-                              ? (*inspector)->lock(name).value_or(OneLockStatus{}).lock
-                              : LockStatus{};
+  LockStatus lock;
+  if (needs_lock && status == 0) {
+    const auto reading = (*inspector)->lock(name);
+    if (reading && is_confirmed_reading(*reading)) {
+      lock = reading->lock;
+    } else {
+      complain(unconfirmed_reading_text(name));
+      status = static_cast<int>(ExitStatus::not_held);
+    }
+  }
   if (!look.json) {
     complain(kMayLack);
     if (const JobState job = job_state(lock, (*inspector)->facts_of(name), wall_time());
         job.due && !lock.name.empty()) {
       complain(name + (job.due->is_late ? " is late: " : " is on schedule: ") +
-               schedule_summary(lock, *job.due, wall_time()));
+               schedule_summary(lock, *job.due, wall_time()) +
+               (job.snooze ? "; " + snooze_summary(*job.snooze) : ""));
     }
   }
   const int said = print(look.json ? json_answer(*sight, lock) + '\n' : table(sight->holds, lock));

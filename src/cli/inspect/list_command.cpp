@@ -7,17 +7,19 @@
 #include <utility>
 
 #include "cli/inspect/look_options.hpp"
+#include "cli/jobs/job_state.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
+#include "os/wall_time.hpp"
 #include "protocol/record/migration.hpp"
 
 namespace dexlock {
 namespace {
 
-std::string table(const std::vector<LockStatus>& locks) {
+std::string table(const std::vector<LockStatus>& locks, const JobStates& jobs) {
   constexpr std::size_t kNameColumnsMax = 40;
   constexpr std::string_view kReserved = "reserved";
   std::size_t width = 4;
@@ -37,17 +39,21 @@ std::string table(const std::vector<LockStatus>& locks) {
     const std::string waiting = std::to_string(lock.waiter_count());
     const std::string closed =
         lock.closed.empty() ? "" : "(" + shown_text(explained_gate(lock.closed)) + ")";
+    const auto& snooze = jobs.of(lock).snooze;
+    std::string snoozed = snooze ? " (" + shown_text(snooze_summary(*snooze)) + ")" : "";
     for (const HolderStatus& holder : lock.holders) {
       const std::string lapse = holder.lapsed ? " (" + holder.lapse() + ")" : "";
       row(lock.name, holder.lapsed ? "lapsed" : "held", std::to_string(holder.token),
           shown_time(holder.heartbeat_age), waiting,
-          shown_text(holder.who) + lapse + (closed.empty() ? "" : ' ' + closed));
+          shown_text(holder.who) + lapse + (closed.empty() ? "" : ' ' + closed) +
+              std::exchange(snoozed, ""));
     }
     const std::string token = std::to_string(lock.last_token);
     // Only the first row of a lock without a holder has room for the last run.
     std::string run = lock.last_run && !lock.is_held()
                           ? " (last run: " + shown_text(last_run_summary(lock)) + ")"
                           : "";
+    run += snoozed;
     if (!lock.is_held() && !(lock.is_reserved() && closed.empty())) {
       row(lock.name, closed.empty() ? "free" : "closed", token, "-", waiting,
           (closed.empty() ? "-" : closed) + std::exchange(run, ""));
@@ -92,8 +98,10 @@ int list_command(std::span<const std::string> words) {
   if (!sight) {
     return failed_by(sight.error());
   }
+  const StoreFacts store = (*inspector)->store_facts();
+  std::string verdict = store.denies_listing ? "this client is not permitted to list the locks"
+                                             : shown_verdict(sight->servers, store);
   // A single store that has shown some locks is not down, even if it cannot read the others.
-  std::optional<std::string> verdict;
   if (sight->servers.servers.size() == 1 && !sight->locks.empty() && !sight->troubles.empty()) {
     verdict = "the list is incomplete, because some locks cannot be read";
   }
@@ -101,7 +109,8 @@ int list_command(std::span<const std::string> words) {
   if (!sight->servers.usable) {
     return status;
   }
-  const int said = print(look.json ? json_answer(*sight) + '\n' : table(sight->locks));
+  const JobStates jobs(sight->locks, (*inspector)->job_facts(), wall_time());
+  const int said = print(look.json ? json_answer(*sight, jobs) + '\n' : table(sight->locks, jobs));
   return said != 0 ? said : status;
 }
 

@@ -3,6 +3,8 @@
 #include <CLI/CLI.hpp>
 #include <utility>
 
+#include "base/server_message.hpp"
+#include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
@@ -47,6 +49,21 @@ std::expected<std::unique_ptr<JobInspector>, int> LookOptions::open(
     return std::unexpected(failed_by(inspector.error()));
   }
   return std::move(*inspector);
+}
+
+bool is_confirmed_reading(const OneLockStatus& reading) {
+  return reading.servers.has_majority() && is_read_from_majority(reading);
+}
+
+std::string unconfirmed_reading_text(const std::string& name) {
+  return "the state of " + name +
+         " is unknown, because it cannot be read from a majority of the lock servers; run dex-lock "
+         "doctor for details";
+}
+
+std::string shown_verdict(const ServersStatus& servers, const StoreFacts& store) {
+  return servers.usable && store.rejects_client ? std::string(kRejectedClientVerdict)
+                                                : servers.verdict();
 }
 
 int status_after(const ServersStatus& servers, const std::vector<std::string>& troubles,

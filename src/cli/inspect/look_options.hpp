@@ -30,6 +30,13 @@ struct LookOptions {
       CLI::App& app, std::span<const std::string> words) const;
 };
 
+// Returns true if a majority has returned this lock. Servers that vote may still deny access to it.
+[[nodiscard]] bool is_confirmed_reading(const OneLockStatus& reading);
+[[nodiscard]] std::string unconfirmed_reading_text(const std::string& name);
+
+// Returns the verdict for people, which does not blame the network for a refused login.
+[[nodiscard]] std::string shown_verdict(const ServersStatus& servers, const StoreFacts& store);
+
 // Complains of problems, and that no majority answers; the exit status.
 // A `verdict` replaces the usual message about a missing majority.
 [[nodiscard]] int status_after(const ServersStatus& servers,

@@ -1,16 +1,22 @@
 #include "cli/inspect/show_command.hpp"
 
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <optional>
+#include <utility>
 
+#include "base/try.hpp"
 #include "cli/args/keeper_use.hpp"
 #include "cli/inspect/look_options.hpp"
+#include "cli/inspect/show_screen.hpp"
 #include "cli/text/complain.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/exit_status.hpp"
 #include "dexlock/one_shot.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -25,9 +31,20 @@ std::string json_of(const OwnHoldStatus& own) {
       .text();
 }
 
-std::string json_text(const OneLockStatus& sight, const std::optional<OwnHoldStatus>& own) {
+std::string reading_errors(const OneLockStatus& reading) {
+  std::string lines;
+  for (const LockOnServer& server : reading.on_server) {
+    lines += server.trouble.empty() ? "" : " | " + server.trouble;
+  }
+  return lines;
+}
+
+std::string json_text(const LockReport& report) {
+  const OneLockStatus& sight = report.reading;
+  const auto& own = report.own;
   JsonObject object = json_answer();
-  object.add_json("lock", json_of(sight.lock));
+  object.add_json("lock", json_of(sight.lock, {.is_confirmed = report.is_confirmed,
+                                               .snooze = report.job.snooze}));
   object.add_json("own", own ? json_of(*own) : "null");
   std::vector<std::string> servers;
   for (std::size_t at = 0; at < sight.on_server.size(); ++at) {
@@ -43,30 +60,48 @@ std::string json_text(const OneLockStatus& sight, const std::optional<OwnHoldSta
   return object.text() + '\n';
 }
 
-int show_json(const OneShotOptions& options, const InspectorOptions& inspecting) {
+Result<LockReport> read_lock_report(JobInspector& inspector, const OneShotOptions& options) {
+  TRY_ASSIGN(auto reading, inspector.lock(options.name));
+  LockReport report{.reading = std::move(reading), .now = wall_time()};
+  report.is_confirmed = is_confirmed_reading(report.reading);
+  report.facts = inspector.facts_of(options.name);
+  report.job = job_state(report.reading.lock, report.facts, report.now);
+  return report;
+}
+
+int show_report(const OneShotOptions& options, const InspectorOptions& inspecting, bool as_json) {
   const auto own = own_hold(options.name, options.owner);
-  if (!own) {
+  if (!own && as_json) {
     return failed_by(own.error());
   }
-  const auto inspector = Inspector::open(inspecting, options.keeper);
+  const auto inspector = JobInspector::open(inspecting, options.keeper);
   if (!inspector) {
     return failed_by(inspector.error());
   }
-  const auto sight = (*inspector)->lock(options.name);
-  if (!sight) {
-    return failed_by(sight.error());
+  auto report = read_lock_report(**inspector, options);
+  if (!report) {
+    return failed_by(report.error());
   }
-  if (!sight->servers.usable) {
-    return status_after(sight->servers, {});
+  const OneLockStatus& reading = report->reading;
+  if (!reading.servers.usable) {
+    return status_after(reading.servers, {});
   }
-  return print(json_text(*sight, *own));
+  report->own = own.value_or(std::nullopt);
+  if (!report->is_confirmed) {
+    // The screen lists the servers' errors itself.
+    complain(unconfirmed_reading_text(options.name) + (as_json ? reading_errors(reading) : ""));
+  } else if (!as_json && reading.lock.is_held()) {
+    report->history = (*inspector)->history(options.name).value_or(HistoryStatus{}).holds;
+  }
+  return print(as_json ? json_text(*report) : show_screen(*report));
 }
 
 }  // namespace
 
 int show_command(std::span<const std::string> words) {
   CLI::App app(
-      "Shows the holder of a lock, its waiters, and its state on each lock server, like show-lock.",
+      "Shows the holder of a lock, its waiters, its last run and its next run. If stdout is not a "
+      "terminal, it prints each lock server's copy of the lock, like show-lock.",
       "dex-lock show");
   app.group("Inspect locks");
   app.footer(R"(examples:
@@ -89,8 +124,8 @@ int show_command(std::span<const std::string> words) {
   }
   options.owner = owner_in(*owner);
   options.keeper = keeper_use();
-  if (look.json) {
-    return show_json(options, inspecting);
+  if (look.json || ::isatty(STDOUT_FILENO) != 0) {
+    return show_report(options, inspecting, look.json);
   }
   const auto text = show_lock(options, inspecting);
   return text ? print(shown_lines(*text)) : failed_by(text.error());

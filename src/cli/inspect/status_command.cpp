@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/plural.hpp"
 #include "base/server_message.hpp"
 #include "cli/inspect/look_options.hpp"
 #include "cli/text/complain.hpp"
@@ -25,14 +26,21 @@ std::string space_text(const ServerStatus& server) {
   }
   std::string text = shown_bytes(server.free_bytes) + " free";
   if (server.free_inodes && server.inodes) {
-    text += fmt::format(", {} inodes", *server.free_inodes);
+    text += ", " + plural(*server.free_inodes, "inode");
   }
   return text;
 }
 
-std::string server_text(const ServerStatus& server) {
+// The public API gives a server's error only as text. `store` covers every kind of single store.
+bool has_failed_login(const ServerStatus& server, const StoreFacts& store) {
+  const auto says = [&](const char* phrase) { return server.trouble.contains(phrase); };
+  return store.rejects_client || says("refused the login") || says(" key") || says("certificate");
+}
+
+std::string server_text(const ServerStatus& server, const StoreFacts& store) {
+  const char* failure = has_failed_login(server, store) ? "unavailable" : "unreachable";
   std::string text = fmt::format("{}: {}\n", shown_text(server.name),
-                                 !server.reachable ? "unreachable"
+                                 !server.reachable ? failure
                                  : server.votes    ? "up, voting"
                                                    : "up, not voting");
   if (!server.trouble.empty()) {
@@ -57,13 +65,13 @@ std::string server_text(const ServerStatus& server) {
   return text;
 }
 
-std::string text_of(const ServersStatus& sight) {
+std::string text_of(const ServersStatus& sight, const StoreFacts& store) {
   const auto scope = lock_scope();
   std::string text =
       fmt::format("configuration: {}\n", sight.config.empty() ? "none" : shown_text(sight.config));
   text += scope ? fmt::format("lock scope: {}\n", shown_text(*scope)) : "";
   for (const ServerStatus& server : sight.servers) {
-    text += server_text(server);
+    text += server_text(server, store);
   }
   for (const std::string& problem : sight.problems) {
     text += "problem: " + shown_message(problem, "\n  ") + '\n';
@@ -73,7 +81,7 @@ std::string text_of(const ServersStatus& sight) {
         "if a server is permanently lost, replace it in lock_servers, then run dex-lock "
         "reconfigure\n";
   }
-  return text + sight.verdict() + '\n';
+  return text + shown_verdict(sight, store) + '\n';
 }
 
 }  // namespace
@@ -100,7 +108,8 @@ int status_command(std::span<const std::string> words) {
   for (const std::string& problem : (*inspector)->check_lost_servers()) {
     sight.problems.push_back(problem);
   }
-  const int said = print(look.json ? json_answer(sight) + '\n' : text_of(sight));
+  const int said =
+      print(look.json ? json_answer(sight) + '\n' : text_of(sight, (*inspector)->store_facts()));
   return said != 0 ? said
                    : static_cast<int>(sight.has_majority() ? ExitStatus::ok : ExitStatus::not_held);
 }

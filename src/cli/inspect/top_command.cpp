@@ -23,6 +23,7 @@
 #include "os/mutex.hpp"
 #include "os/platform/events.hpp"
 #include "os/platform/unique_fd.hpp"
+#include "os/wall_time.hpp"
 
 namespace dexlock {
 namespace {
@@ -32,12 +33,14 @@ constexpr std::chrono::milliseconds kRefresh{1'000};
 struct Look {
   ServersStatus servers;
   LocksStatus locks;
+  JobStates jobs{};
+  StoreFacts store{};
 };
 
 // Looks again and again, on a thread of its own: a server that hangs must not hold up the keys.
 class Looker {
  public:
-  explicit Looker(std::unique_ptr<Inspector> inspector)
+  explicit Looker(std::unique_ptr<JobInspector> inspector)
       : inspector_(std::move(inspector)), thread_([this] { run(); }) {}
   ~Looker() {
     ended_ = true;
@@ -58,12 +61,15 @@ class Looker {
 
  private:
   void run() {
+    inspector_->await_connections();
     while (!ended_) {
       const auto begun = std::chrono::steady_clock::now();
       Look look{.servers = inspector_->servers()};
       if (auto locks = inspector_->locks("*")) {
         look.locks = std::move(*locks);
       }
+      look.jobs = JobStates(look.locks.locks, inspector_->job_facts(), wall_time());
+      look.store = inspector_->store_facts();
       {
         const MutexLock lock(mutex_);
         latest_ = std::move(look);
@@ -76,7 +82,7 @@ class Looker {
     }
   }
 
-  std::unique_ptr<Inspector> inspector_;
+  std::unique_ptr<JobInspector> inspector_;
   Waker news_;
   Mutex mutex_;
   std::optional<Look> latest_ GUARDED_BY(mutex_);
@@ -97,11 +103,10 @@ bool draw(FullScreen& screen, const std::optional<Look>& look) {
   if (!look) {
     return screen.draw({"dex-lock top: connecting to the lock servers (press q to quit)"});
   }
-  return screen.draw(top_screen(look->servers, look->locks, shown_moment(now),
-                                {.colour = wants_colour(),
-                                 .utf8 = speaks_utf8(),
-                                 .columns = size.columns,
-                                 .rows = size.rows}));
+  return screen.draw(top_screen(
+      look->servers, look->locks, shown_moment(now),
+      {.colour = wants_colour(), .utf8 = speaks_utf8(), .columns = size.columns, .rows = size.rows},
+      look->jobs, look->store));
 }
 
 // True: it is the end.
@@ -167,7 +172,7 @@ int top_command(std::span<const std::string> words) {
     complain("top: " + possible.error().text);
     return static_cast<int>(ExitStatus::usage);
   }
-  auto inspector = Inspector::open(options);
+  auto inspector = JobInspector::open(options);
   if (!inspector) {
     return failed_by(inspector.error());
   }

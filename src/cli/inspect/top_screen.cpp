@@ -3,8 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "base/plural.hpp"
 #include "base/server_message.hpp"
+#include "cli/inspect/look_options.hpp"
 #include "cli/text/last_run_text.hpp"
 #include "cli/text/shown_text.hpp"
 
@@ -50,9 +53,9 @@ void add_servers(Paper& paper, const ServersStatus& servers, const TopLook& look
     const std::string name = cut_text(shown_text(server.name, look.utf8), width);
     if (!server.reachable) {
       const std::string why = without_server_name(server.trouble, server.name);
-      paper.line(
-          fmt::format("{:<{}}  {}", name, width, "down: " + shown_message(why, "; ", look.utf8)),
-          Ink::bad);
+      paper.line(fmt::format("{:<{}}  {}", name, width,
+                             "unavailable: " + shown_message(why, "; ", look.utf8)),
+                 Ink::bad);
       continue;
     }
     paper.line(fmt::format("{:<{}}  {:<14}  {:>8}  {:>9}", name, width,
@@ -98,7 +101,7 @@ void add_locks(Paper& paper, const std::vector<LockStatus>& locks, const TopLook
       width = std::max(width, std::min(lock.name.size(), kNameColumnsMax));
     }
   }
-  paper.line(fmt::format("{} locks held, {}{} free", held,
+  paper.line(fmt::format("{} held, {}{} free", plural(held, "lock"),
                          reserved > 0 ? fmt::format("{} reserved, ", reserved) : "",
                          locks.size() - held - reserved));
   paper.line("");
@@ -135,13 +138,28 @@ void add_last_runs(Paper& paper, const std::vector<LockStatus>& locks, const Top
   }
 }
 
+void add_snoozed_jobs(Paper& paper, const std::vector<LockStatus>& locks, const JobStates& jobs,
+                      const TopLook& look) {
+  bool is_first = true;
+  for (const LockStatus& lock : locks) {
+    if (const auto& snooze = jobs.of(lock).snooze) {
+      if (std::exchange(is_first, false)) {
+        paper.line("");
+      }
+      paper.line(lock.name + " is " + shown_text(snooze_summary(*snooze), look.utf8));
+    }
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> top_screen(const ServersStatus& servers, const LocksStatus& locks,
-                                    const std::string& time, const TopLook& look) {
+                                    const std::string& time, const TopLook& look,
+                                    const JobStates& jobs, const StoreFacts& store) {
   Paper paper(look);
   paper.line(fmt::format("dex-lock top  {}  (press q to quit)", time), Ink::bold);
-  paper.line(shown_message(servers.verdict()), servers.has_majority() ? Ink::good : Ink::bad);
+  paper.line(shown_message(shown_verdict(servers, store)),
+             servers.has_majority() ? Ink::good : Ink::bad);
   for (const std::string& problem : servers.problems) {
     paper.line(shown_message(problem, "; ", look.utf8), Ink::bad);
   }
@@ -150,6 +168,7 @@ std::vector<std::string> top_screen(const ServersStatus& servers, const LocksSta
   paper.line("");
   add_locks(paper, locks.locks, look);
   add_last_runs(paper, locks.locks, look);
+  add_snoozed_jobs(paper, locks.locks, jobs, look);
   std::vector<std::string> lines = paper.take();
   if (lines.size() > look.rows) {
     const std::size_t shown = look.rows - std::min<std::size_t>(look.rows, 1);

@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/jobs/job_state.hpp"
+#include "client/admin/job_inspector.hpp"
 #include "dexlock/inspection.hpp"
 
 namespace dexlock {
@@ -22,6 +24,7 @@ struct TopLook {
 // counted in the last line.
 [[nodiscard]] std::vector<std::string> top_screen(const ServersStatus& servers,
                                                   const LocksStatus& locks, const std::string& time,
-                                                  const TopLook& look);
+                                                  const TopLook& look, const JobStates& jobs = {},
+                                                  const StoreFacts& store = {});
 
 }  // namespace dexlock

@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
-#include <string_view>
 #include <vector>
 
 #include "cli/text/interpreter_problem.hpp"
@@ -25,17 +24,21 @@ std::string program_name = "dex-lock";
 void name_program(const std::string& name) { program_name = name; }
 
 int print(const std::string& text, std::FILE* to) {
+  const bool has_failed_before = std::ferror(to) != 0;
   const bool all = std::fwrite(text.data(), 1, text.size(), to) == text.size();
-  return static_cast<int>(std::fflush(to) == 0 && all ? ExitStatus::ok : ExitStatus::damaged);
+  if (std::fflush(to) == 0 && all) {
+    return static_cast<int>(ExitStatus::ok);
+  }
+  // A reader such as head closes its pipe on purpose.
+  if (const int error = errno; to == stdout && error != EPIPE && !has_failed_before) {
+    complain(std::string("cannot write to stdout: ") + std::strerror(error) +
+             "; check where the output is redirected");
+  }
+  return static_cast<int>(ExitStatus::damaged);
 }
 
 std::string complaint(const std::string& text) {
-  std::string line = program_name + ": " + shown_text(text);
-  constexpr std::string_view kSeparator = " | ";
-  for (auto at = line.find(kSeparator); at != std::string::npos; at = line.find(kSeparator, at)) {
-    line.replace(at, kSeparator.size(), "\n  ");
-  }
-  return line + '\n';
+  return program_name + ": " + shown_message(text, "\n  ") + '\n';
 }
 
 void complain(const std::string& text) {

@@ -33,6 +33,10 @@ std::string last_run_summary(const LockStatus& lock) {
   return text;
 }
 
+std::string snooze_summary(const JobSnooze& snooze) {
+  return "snoozed by " + snooze.who + " until " + moment_text(snooze.until);
+}
+
 std::vector<const LockStatus*> locks_with_runs(const std::vector<LockStatus>& locks) {
   std::vector<const LockStatus*> found;
   for (const LockStatus& lock : locks) {

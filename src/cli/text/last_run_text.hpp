@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/jobs/job_state.hpp"
 #include "dexlock/inspection.hpp"
 
 namespace dexlock {
@@ -16,6 +17,9 @@ namespace dexlock {
 // Returns "failed with exit status 3 on HOST at TIME; last success: TIME", or a similar text. The
 // text is empty if the lock has no stored outcome.
 [[nodiscard]] std::string last_run_summary(const LockStatus& lock);
+
+// Returns "snoozed by WHO until TIME".
+[[nodiscard]] std::string snooze_summary(const JobSnooze& snooze);
 
 // Returns the locks that have a stored outcome, starting with those whose latest run failed.
 [[nodiscard]] std::vector<const LockStatus*> locks_with_runs(const std::vector<LockStatus>& locks);

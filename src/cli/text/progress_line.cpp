@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/plural.hpp"
 #include "cli/text/complain.hpp"
 
 namespace dexlock {
@@ -31,8 +32,9 @@ void ProgressLine::show(std::string_view activity, std::size_t done, std::size_t
     return;
   }
   next_ = now + (is_terminal_ ? kProgressPeriodOnTerminal : kProgressPeriodInLogs);
-  const std::string text = total > 0  ? fmt::format("{}: {} of {} locks", activity, done, total)
-                           : done > 0 ? fmt::format("{}: {} locks", activity, done)
+  const std::string text = total > 0
+                               ? fmt::format("{}: {} of {}", activity, done, plural(total, "lock"))
+                           : done > 0 ? fmt::format("{}: {}", activity, plural(done, "lock"))
                                       : std::string(activity);
   if (is_terminal_) {
     is_shown_ = true;

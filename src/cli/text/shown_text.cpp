@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/message_lines.hpp"
 #include "os/moment_text.hpp"
 
 namespace dexlock {
@@ -77,13 +78,7 @@ std::string shown_text(std::string_view raw, bool utf8) {
 }
 
 std::string shown_message(std::string_view raw, std::string_view separator, bool utf8) {
-  constexpr std::string_view kBreak = " | ";
-  std::string out = shown_text(raw, utf8);
-  for (auto at = out.find(kBreak); at != std::string::npos;
-       at = out.find(kBreak, at + separator.size())) {
-    out.replace(at, kBreak.size(), separator);
-  }
-  return out;
+  return message_lines(shown_text(raw, utf8), separator);
 }
 
 std::string shown_lines(std::string_view raw, bool utf8) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/message_lines.hpp"
 #include "cli/jobs/job_state.hpp"
 #include "cli/text/last_run_json.hpp"
 #include "cli/text/reservation_json.hpp"
@@ -66,14 +67,18 @@ void add_sharing(JsonObject& object, const Sharing& sharing) {
 
 JsonObject json_answer() { return JsonObject().add("format", kJsonFormat); }
 
-std::string json_of(const LockStatus& lock) {
+std::string json_of(const LockStatus& lock, const LockJsonContext& context) {
+  const auto if_read = [&](const std::string& json) {
+    return context.is_confirmed || lock.shown_by > 0 ? json : "null";
+  };
   JsonObject object;
   object.add("name", lock.name)
-      .add("held", lock.is_held())
-      .add("last_token", lock.last_token)
+      .add("held",
+           context.is_confirmed || lock.is_held() ? std::optional(lock.is_held()) : std::nullopt)
+      .add_json("last_token", if_read(std::to_string(lock.last_token)))
       .add_if("closed", lock.closed)
-      .add_json("holders", json_list(lock.holders))
-      .add_json("waiters", json_list(lock.waiters));
+      .add_json("holders", if_read(json_list(lock.holders)))
+      .add_json("waiters", if_read(json_list(lock.waiters)));
   if (lock.unlisted_waiters > 0) {
     object.add("unlisted_waiters", lock.unlisted_waiters);
   }
@@ -86,12 +91,17 @@ std::string json_of(const LockStatus& lock) {
   } else {
     object.add_json("last", "null");
   }
+  if (const auto& snooze = context.snooze) {
+    object.add_json(
+        "snooze",
+        JsonObject().add("who", snooze->who).add("until_ms", snooze->until.count()).text());
+  }
   return object.add("value", lock.value)
       .add("value_token", lock.value ? std::optional(lock.value_token) : std::nullopt)
       .add("shown_by", lock.shown_by)
-      .add_json("reservations", json_list(lock.reservations))
+      .add_json("reservations", if_read(json_list(lock.reservations)))
       .add_json("last_run", last_run_json(lock.last_run))
-      .add("last_run_lost", lock.is_latest_run_lost())
+      .add_json("last_run_lost", if_read(lock.is_latest_run_lost() ? "true" : "false"))
       .text();
 }
 
@@ -140,7 +150,7 @@ std::optional<std::string> json_of(const std::string& name, const Result<ChangeO
   JsonObject object = json_answer();
   object.add("name", name);
   if (outcome) {
-    object.add("done", outcome->done).add_if("reason", outcome->reason);
+    object.add("done", outcome->done).add_if("reason", message_lines(outcome->reason, " | "));
     return object.add_json("holders", json_list(outcome->holders)).text();
   }
   const Error& error = outcome.error();
@@ -187,9 +197,16 @@ std::string json_answer(const ServersStatus& sight) {
   return object.text();
 }
 
-std::string json_answer(const LocksStatus& sight) {
+std::string json_answer(const LocksStatus& sight, const JobStates& jobs) {
+  std::vector<std::string> locks;
+  locks.reserve(sight.locks.size());
+  for (const LockStatus& lock : sight.locks) {
+    const bool is_confirmed =
+        sight.servers.has_majority() || lock.shown_by >= sight.servers.majority;
+    locks.push_back(json_of(lock, {.is_confirmed = is_confirmed, .snooze = jobs.of(lock).snooze}));
+  }
   JsonObject object = json_answer();
-  object.add_json("locks", json_list(sight.locks));
+  object.add_json("locks", json_array(locks));
   object.add_json("troubles", json_troubles(sight.servers, sight.troubles));
   add_group(object, sight.servers);
   return object.text();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/jobs/job_state.hpp"
 #include "cli/text/json_text.hpp"
 #include "dexlock/inspection.hpp"
 #include "dexlock/maintenance.hpp"
@@ -17,7 +18,12 @@ inline constexpr int kJsonFormat = 1;
 // The object of one command, with its format in it.
 [[nodiscard]] JsonObject json_answer();
 
-[[nodiscard]] std::string json_of(const LockStatus& lock);
+struct LockJsonContext {
+  bool is_confirmed = true;  // A lock that no majority has returned is never reported as free.
+  std::optional<JobSnooze> snooze{};
+};
+
+[[nodiscard]] std::string json_of(const LockStatus& lock, const LockJsonContext& context = {});
 [[nodiscard]] std::string json_of(const ServerStatus& server);
 [[nodiscard]] std::string json_of(const HoldStatus& hold, const LockStatus& lock = {});
 [[nodiscard]] std::string json_of(const LockHolder& holder);
@@ -35,7 +41,7 @@ void add_group(JsonObject& object, const ServersStatus& servers);
 
 // What `status`, `list` and `history` print.
 [[nodiscard]] std::string json_answer(const ServersStatus& sight);
-[[nodiscard]] std::string json_answer(const LocksStatus& sight);
+[[nodiscard]] std::string json_answer(const LocksStatus& sight, const JobStates& jobs = {});
 // `lock` shows which of the current holders have crashed.
 [[nodiscard]] std::string json_answer(const HistoryStatus& sight, const LockStatus& lock = {});
 

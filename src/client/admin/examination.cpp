@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/plural.hpp"
 #include "base/server_message.hpp"
 #include "client/admin/admin.hpp"
 #include "client/admin/disk_room.hpp"
@@ -87,6 +88,15 @@ class ServersExamination {
     return queries_.config().servers[server].capabilities;
   }
 
+  [[nodiscard]] bool is_rejected() const {
+    std::size_t others = 0;
+    for (std::size_t server = 0; server < queries_.size(); ++server) {
+      const auto& down = queries_.server(server).down;
+      others += down && must_correct(down->code) ? 0U : 1U;
+    }
+    return sight_.usable && others < sight_.majority;
+  }
+
   void tell_servers() const {
     for (std::size_t server = 0; server < sight_.servers.size(); ++server) {
       const ServerStatus& one = sight_.servers[server];
@@ -97,7 +107,13 @@ class ServersExamination {
             must_correct(down->code) || down->code == Errc::store_damaged || !sight_.has_majority();
         tell_about(
             server,
-            {.grade = fails ? Grade::fail : Grade::warn, .check = "server", .text = down->text});
+            {.grade = fails ? Grade::fail : Grade::warn,
+             .check = "server",
+             .text = down->text,
+             .remedy =
+                 down->code == Errc::io
+                     ? "check that the server is running, and that lock_servers has its address"
+                     : ""});
         continue;
       }
       const bool slow = !one.answer || *one.answer > kSlowAnswer;
@@ -145,7 +161,7 @@ class ServersExamination {
     tell_members();
     tell_({.grade = sight_.has_majority() ? Grade::ok : Grade::fail,
            .check = "majority",
-           .text = sight_.verdict(),
+           .text = is_rejected() ? kRejectedClientVerdict : sight_.verdict(),
            .remedy = queries_.assembly().lost_majority()});
   }
 
@@ -176,8 +192,9 @@ class ServersExamination {
       }
     }
     tell_({.check = "group",
-           .text = fmt::format("{} epoch {}: {} servers list the same {} members", sight_.group,
-                               sight_.epoch, same, group->members.size())});
+           .text = fmt::format("{} epoch {}: {} {} {}", sight_.group, sight_.epoch,
+                               plural(same, "server"), same == 1 ? "lists" : "list the same",
+                               plural(group->members.size(), "member"))});
   }
 
   void report_store_findings() {
@@ -283,10 +300,9 @@ class ServersExamination {
       return;
     }
     if (scan.faults.empty()) {
-      tell_about(server,
-                 {.check = "locks",
-                  .text = fmt::format("{0} locks, {0} read, none damaged, {1} behind other servers",
-                                      scan.names, behind)});
+      tell_about(server, {.check = "locks",
+                          .text = fmt::format("{}, {} read, none damaged, {} behind other servers",
+                                              plural(scan.names, "lock"), scan.names, behind)});
       return;
     }
     const Fault& first = scan.faults.front();

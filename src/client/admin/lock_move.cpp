@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/message_lines.hpp"
 #include "client/admin/new_names.hpp"
 #include "client/admin/package_locks.hpp"
 #include "client/ops/record_description.hpp"
@@ -240,7 +241,7 @@ Result<ChangeOutcome> LockMove::take_steps() {
   }
   const auto id = arrival_id(arrived, migration_);
   if (!id) {
-    return not_moved("on the new lock servers it is " + gate_text(arrived.gate), arrived);
+    return not_moved("on the new lock servers it is " + unbroken(gate_text(arrived.gate)), arrived);
   }
   migration_.id = *id;
   migration_.target_op = arrived.op;
@@ -273,17 +274,19 @@ Result<ChangeOutcome> LockMove::take_steps() {
     const Record& record = record_after(outcome);
     if (const auto* refusal = std::get_if<NotAmended>(&outcome)) {
       is_copy_outdated_ = refusal->declined == Declined::held;
-      return not_moved("another client changed the lock in the meantime; it is now " +
-                           (record.is_free() ? gate_text(record.gate) : held_text(record)) +
-                           "; run the command again",
-                       record);
+      return not_moved(
+          "another client changed the lock in the meantime; it is now " +
+              (record.is_free() ? unbroken(gate_text(record.gate)) : held_text(record)) +
+              "; run the command again",
+          record);
     }
     done.holders = shown_holders(record);
   }
   if (left.schedule.is_present() && !std::exchange(run_.has_warned_of_schedules, true)) {
     warn(
-        "the old lock servers no longer report the scheduled jobs that have moved, so run dex-lock "
-        "check with the new configuration too");
+        "the old lock servers cannot monitor the scheduled jobs that have moved, so run dex-lock "
+        "check with the new configuration too; they warn about each job until you run dex-lock "
+        "once NAME --reset with the old configuration");
   }
   return done;
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <tuple>
 #include <utility>
 
 #include "client/host/who_text.hpp"
@@ -33,7 +34,10 @@ std::optional<milliseconds> age_of(std::uint32_t beat, const Instant& now) {
 
 const State& newest_of(const std::vector<ShownState>& shown) {
   const auto rank = [](const ShownState& one) {
-    return std::pair(!one.state.copied, one.state.accepted);
+    // An interrupted repair can leave an open and a frozen copy, and a client may find either.
+    const bool is_closed_copy =
+        one.state.copied && record_of(one.state).gate.state != GateState::open;
+    return std::tuple(!one.state.copied, one.state.accepted, is_closed_copy);
   };
   return std::ranges::max_element(shown, std::less(), rank)->state;
 }

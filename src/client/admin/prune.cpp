@@ -13,6 +13,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/plural.hpp"
 #include "base/quoted_text.hpp"
 #include "base/try.hpp"
 #include "client/admin/admin.hpp"
@@ -101,8 +102,8 @@ class PruneRun final : public Pruning {
     }
     if (const auto done = remove_unused(); !done) {
       return fail(done.error().code,
-                  fmt::format("{} | at least {} locks were removed, and all others keep working",
-                              done.error().text, pruned_.removed));
+                  fmt::format("{} | prune removed at least {}, and all others keep working",
+                              done.error().text, plural(pruned_.removed, "lock")));
     }
     pruned_.skipped = plan_.unused - pruned_.removed;
     if (admin_) {
@@ -238,8 +239,9 @@ class PruneRun final : public Pruning {
                                             : scan.faults.front()));
       }
       if (!scan.faults.empty()) {
-        plan_.warnings.push_back(fmt::format("{} locks cannot be read and will be kept | {}",
-                                             scan.failures, scan.faults.front().text));
+        plan_.warnings.push_back(fmt::format("{} cannot be read and will be kept | {}",
+                                             plural(scan.failures, "lock"),
+                                             scan.faults.front().text));
       }
     }
     return {};

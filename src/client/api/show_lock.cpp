@@ -1,7 +1,9 @@
 // What is known of locks and stores, as text for people.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
+#include <utility>
 
 #include "base/quoted_text.hpp"
 #include "base/server_message.hpp"
@@ -63,7 +65,10 @@ std::string lock_text(const LockStatus& lock) {
 
 // What the newest record says; nothing without a majority.
 std::string summary(const OneLockStatus& seen) {
-  if (!seen.servers.has_majority()) {
+  // A server can vote and still fail to return this lock, because it is damaged or access is denied.
+  const auto copies = std::ranges::count_if(
+      seen.on_server, [](const LockOnServer& one) { return one.lock.has_value(); });
+  if (!seen.servers.has_majority() || std::cmp_less(copies, seen.servers.majority)) {
     return "";
   }
   std::string holders;
@@ -129,9 +134,14 @@ Result<std::string> describe_lock(const OneShotOptions& options, const Inspector
             (shown.lock ? lock_text(*shown.lock)
                         : one_line(without_server_name(shown.trouble, name)) + '\n');
   }
-  if (const auto schedule = inspector->facts_of(options.name).schedule) {
+  const JobFacts facts = inspector->facts_of(options.name);
+  if (const auto& schedule = facts.schedule; schedule && !facts.is_moved) {
     text += "  schedule: " + one_line(schedule->text()) +
             (schedule->grace ? ", grace period " + duration_text(*schedule->grace) : "") + '\n';
+    if (const auto& snooze = schedule->snooze; snooze && wall_time() < snooze->until) {
+      text +=
+          "  snoozed by " + one_line(snooze->who) + " until " + moment_text(snooze->until) + '\n';
+    }
   }
   text += last_run_lines(seen.lock);
   for (const HolderStatus& holder : seen.lock.holders) {

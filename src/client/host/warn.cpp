@@ -5,9 +5,9 @@
 
 #include <functional>
 #include <set>
-#include <string_view>
 #include <utility>
 
+#include "base/message_lines.hpp"
 #include "dexlock/warnings.hpp"
 #include "os/mutex.hpp"
 #include "os/of_this_process.hpp"
@@ -27,11 +27,7 @@ void print_warning(const std::string& text) {
   for (const char c : text.substr(0, kBytesMax)) {
     line += c >= ' ' && c <= '~' ? c : '?';
   }
-  constexpr std::string_view kSeparator = " | ";
-  for (auto at = line.find(kSeparator); at != std::string::npos; at = line.find(kSeparator, at)) {
-    line.replace(at, kSeparator.size(), "\n  ");
-  }
-  line += '\n';
+  line = message_lines(std::move(line), "\n  ") + '\n';
   // A pipe without a reader also reports POLLERR, and writing to it would raise SIGPIPE. macOS
   // answers POLLNVAL for devices that it cannot poll.
   pollfd out{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/message_lines.hpp"
+#include "base/plural.hpp"
 #include "client/host/who_text.hpp"
 #include "client/ops/silence.hpp"
 #include "os/duration_text.hpp"
@@ -65,7 +67,7 @@ std::string reserved_text(const Record& record, const std::optional<Sharing>& as
   const auto& all = record.reservations;
   std::string text;
   for (std::size_t at = 0; at < std::min(all.size(), kShownMax); ++at) {
-    text += "; " + reservation_text(reservation_of("", all[at]));
+    text += "; " + unbroken(reservation_text(reservation_of("", all[at])));
     if (const auto& renewal = all[at].renewal) {
       text += " (its owner renews it; a waiting client takes over after " +
               duration_text(renewal->length) + " without a renewal)";
@@ -128,9 +130,10 @@ std::string sharing_text(const Sharing& sharing) {
 std::string held_text(const Record& record, const std::optional<Sharing>& asked) {
   const std::string reserved = reserved_text(record, asked);
   if (record.holders.empty()) {
-    return record.gate.state != GateState::open ? explained_gate(gate_text(record.gate)) + reserved
-           : reserved.empty()                   ? "free"
-                                                : reserved.substr(2);
+    return record.gate.state != GateState::open
+               ? unbroken(explained_gate(gate_text(record.gate))) + reserved
+           : reserved.empty() ? "free"
+                              : reserved.substr(2);
   }
   const Holder& first = record.holders.front();
   std::string text =
@@ -143,7 +146,9 @@ std::string held_text(const Record& record, const std::optional<Sharing>& asked)
     for (const Holder& holder : record.holders) {
       taken += holder.weight;
     }
-    text += fmt::format(": {} of {} permits are taken", taken, record.capacity);
+    text += record.capacity == 1
+                ? ": its only permit is taken"
+                : fmt::format(": {} of {} permits are taken", taken, record.capacity);
   } else if (first.mode == Mode::shared) {
     text += ": shared";
   }
@@ -153,7 +158,7 @@ std::string held_text(const Record& record, const std::optional<Sharing>& asked)
   text += reserved;
   return record.gate.state == GateState::open
              ? text
-             : text + "; " + explained_gate(gate_text(record.gate));
+             : text + "; " + unbroken(explained_gate(gate_text(record.gate)));
 }
 
 std::string closed_text(const Closed& closed) {
@@ -161,8 +166,8 @@ std::string closed_text(const Closed& closed) {
     case Declined::too_new:
       return "this lock was written by a newer version of dex-lock; upgrade dex-lock on this host";
     case Declined::no_room:
-      return "the lock has " + std::to_string(closed.record.holders.size()) +
-             " holders and no room for another; wait until a holder releases it" +
+      return "the lock has " + plural(closed.record.holders.size(), "holder") +
+             " and no room for another; wait until a holder releases it" +
              (closed.record.holders.size() < kHoldersMax
                   ? "; a store that is slow to reply admits fewer holders, and then a longer "
                     "timeout "
@@ -184,7 +189,7 @@ std::string closed_text(const Closed& closed) {
     case Declined::not_held:
       break;
   }
-  return explained_gate(gate_text(closed.record.gate)) +
+  return unbroken(explained_gate(gate_text(closed.record.gate))) +
          (closed.record.gate.state == GateState::moved
               ? "; configure this client to use the new lock servers"
               : "");

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/message_lines.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/ops/lock_editor.hpp"
 #include "client/ops/pool_read.hpp"
@@ -202,7 +203,7 @@ class Reserve final : public AsyncOperation {
       return false;
     }
     std::string why = "another client with this key was first: the lock is " +
-                      reservation_text(reservation_of("", *rival));
+                      unbroken(reservation_text(reservation_of("", *rival)));
     if (seems_over) {
       why += " | this host's clock says that it has expired, but may be wrong; wait for " +
              duration_text(length) + ", or end it with dex-lock unreserve";

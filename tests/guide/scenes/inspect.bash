@@ -1,12 +1,13 @@
 # shellcheck shell=bash
 # Two locks are held, one of them has a waiter, one is reserved, and the last run of a fourth has failed.
 
-# These commands skip a slow server unless they get --patience, and top needs a terminal. With a long timeout, a
-# release waits for stalled servers.
+# These commands skip a slow server unless they get --patience, and show and top need a terminal. With a long
+# timeout, a release waits for stalled servers.
 dex-lock() {
   case $1 in
-    list | show | history | status | doctor) command dex-lock "$@" --patience "$PATIENCE" ;;
+    list | history | status | doctor) command dex-lock "$@" --patience "$PATIENCE" ;;
     run) command dex-lock run --timeout 5m "${@:2}" ;;
+    show) "$TOP/tests/cli/on-terminal" '' nothing dex-lock "$@" --patience "$PATIENCE" | tr -d '\r' | head -n -2 ;;
     top) last_screen_of_top ;;
     *) command dex-lock "$@" ;;
   esac
@@ -21,7 +22,7 @@ print(re.sub(r"\033\[K|\r", "", screen))'
 }
 
 has_waiter() {
-  [ "$(dex-lock show deploy | grep -c 'waiting: 1$')" -ge 2 ]
+  [ "$(command dex-lock show --patience "$PATIENCE" deploy | grep -c 'waiting: 1$')" -ge 2 ]
 }
 
 all_vote() {
@@ -43,10 +44,9 @@ beside waiter env DEXLOCK_STATE="$PLACE/host-b" dex-lock run --timeout 5m deploy
 eventually has_waiter
 
 # A holder has no heartbeat until its first renewal.
-varies 'heartbeat (?:none yet|\d+)'
 varies '(?:-|\d+(?:\.\d+)? m?s)(?= +\d  \S)'
-# A slow server can miss a change, so show may print other copies before the one on the page.
-varies '(?:  tcp://lock\d.*\n(?:    .*\n)*)*?  tcp://lock\d(?=:23411: held)'
+# A slow server can miss a change, and show then lists it.
+varies 'ago\)(?:\n +Server: .* disagrees: .*)*'
 # The sync method and the capacity depend on the file system.
 varies 'sync \w+, .*'
 

@@ -128,7 +128,7 @@ paused_before_sealing() {
   touch slow{b,d}.sock.resume
   beside probes sh -c 'while sleep 0.2; do for server; do dex-lock health "$server"; done; done' - "$(address b)" "$(address d)"
   run -0 operator dex-lock reconfigure --yes
-  [[ $output == *"completed an interrupted change of servers (epoch 2, 1 locks)"* ]]
+  [[ $output == *"completed an interrupted change of servers (epoch 2, 1 lock)"* ]]
   run -1 get-lock --owner other job 600
 }
 
@@ -160,6 +160,11 @@ paused_before_sealing() {
   up c
   listed new a b e
   operator dex-lock run other -- true
+  # The order of the servers must not decide which copy is reported.
+  listed new b e a
+  run -0 operator dex-lock show --patience 60 import
+  [ "${lines[0]}" = "lock import is closed" ]
+  listed new a b e
   lost a
   run -0 operator dex-lock show import
   [[ $output != *damaged* ]]

@@ -240,7 +240,7 @@ class Cell:
 
     async def waiter(self, timeout: float, host: str, position: int = 1) -> Command:
         async def is_queued() -> bool:
-            return len((await self.show())["waiters"]) == position
+            return len((await self.show())["waiters"] or []) == position
 
         job = await self.job(timeout, host)
         await eventually("the waiter to join the queue", is_queued, 0.5)

@@ -24,7 +24,7 @@ says() {
     says ok server "$server: connect .* ms, ping"
     says ok disk "$server: .* free"
     says ok sync "$server: the server reports the sync method"
-    says ok locks "$server: 1 locks, 1 read"
+    says ok locks "$server: 1 lock, 1 read"
     says ok clock "$server: .*ppm"
   done
 }
@@ -52,6 +52,7 @@ says() {
   cp "$BATS_TEST_TMPDIR/other" "$SSHD_DIR/client_key"
   run -1 within 60 dex-lock doctor --clock-time 0
   says fail server "s1: "
+  says fail majority "correct this client's login"
 }
 
 @test "damaged files of a lock, and a login that hangs" {

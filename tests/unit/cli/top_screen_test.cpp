@@ -38,8 +38,8 @@ LocksStatus some_locks() {
 TEST(TopScreen, ShowsServersHoldersAndTheFirstOfThoseWhoWait) {
   const auto lines = top_screen(three_servers(), some_locks(), "now", {.colour = false});
   EXPECT_THAT(lines, Contains("2 of 3 lock servers reachable: a majority"));
-  EXPECT_THAT(lines, Contains(AllOf(HasSubstr("s3"), HasSubstr("down: ?[2Jno route"))));
-  EXPECT_THAT(lines, Contains("1 locks held, 1 free"));
+  EXPECT_THAT(lines, Contains(AllOf(HasSubstr("s3"), HasSubstr("unavailable: ?[2Jno route"))));
+  EXPECT_THAT(lines, Contains("1 lock held, 1 free"));
   EXPECT_THAT(lines, Contains(AllOf(HasSubstr("held/one"), HasSubstr(" 8  ann@web1 ?"))));
   EXPECT_THAT(lines, Contains(HasSubstr("waiting: waiter4")));
   EXPECT_THAT(lines, Not(Contains(HasSubstr("waiter5"))));

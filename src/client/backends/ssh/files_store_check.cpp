@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/fields.hpp"
+#include "base/plural.hpp"
 #include "client/backends/ssh/rules/content_checksum.hpp"
 #include "os/small_file.hpp"
 #include "protocol/wire/durable_text.hpp"
@@ -153,8 +154,8 @@ Result<std::string> check_files_store(const fs::path& path) {
   if (error) {
     return fail(Errc::io, "cannot read " + path.string() + ": " + error.message());
   }
-  return path.string() + ": store of plain files, " + std::to_string(locks) + " locks, sound, " +
-         std::to_string(removed) + " leftovers removed";
+  return path.string() + ": store of plain files, " + plural(locks, "lock") + ", sound, " +
+         plural(removed, "leftover") + " removed";
 }
 
 }  // namespace dexlock
