@@ -44,7 +44,7 @@ std::string OutcomeJudge::fault_of(const LastJob& run, const Record& present) co
   const bool is_evicted = present.last && present.last->token == FencingToken{run.token} &&
                           present.last->how != EndKind::released;
   if (is_evicted || std::ranges::count(previous_holders_, FencingToken{run.token}) == 0 ||
-      present.find(FencingToken{run.token}) != nullptr) {
+      (present.find(noted->first) != nullptr && !staying_.contains(noted->first))) {
     return "the outcome was not stored by the release of its holder";
   }
   return explains_last_success(run) ? "" : "the time of the last success is wrong";

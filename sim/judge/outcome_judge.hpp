@@ -21,6 +21,8 @@ class OutcomeJudge {
 
   // The holder of `token` is about to release the lock with this outcome.
   void on_noted(FencingToken token, const JobOutcome& outcome) { noted_[token] = outcome; }
+  // The holder of `token` stores its outcome and keeps the lock, as with --min-hold.
+  void allow_before_release(FencingToken token) { staying_.insert(token); }
   // The release of an exclusive holder was confirmed before its lease had expired.
   void on_released(FencingToken token, Nanoseconds now);
 
@@ -37,6 +39,7 @@ class OutcomeJudge {
   Findings& findings_;
   std::map<FencingToken, JobOutcome> noted_;
   std::set<FencingToken> stored_;
+  std::set<FencingToken> staying_;
   Boxed<LastJob> previous_;
   std::vector<FencingToken> previous_holders_;
 };

@@ -6,8 +6,10 @@
 #include <chrono>
 #include <optional>
 
+#include "base/plural.hpp"
 #include "base/quoted_text.hpp"
 #include "cli/args/parse.hpp"
+#include "cli/jobs/job_state.hpp"
 #include "cli/jobs/schedule_warnings.hpp"
 #include "cli/run/outer_runs.hpp"
 #include "cli/text/complain.hpp"
@@ -19,6 +21,7 @@
 #include "dexlock/inspection.hpp"
 #include "dexlock/job.hpp"
 #include "dexlock/value.hpp"
+#include "os/duration_text.hpp"
 #include "os/moment_text.hpp"
 #include "os/wall_time.hpp"
 
@@ -64,7 +67,7 @@ std::string table(const JobList& jobs, const std::string& key) {
                         times.cell(since_1970(job)), shown_text(job.who));
   }
   if (jobs.older > 0 && key.empty()) {
-    text += fmt::format("(and {} older jobs; pass a KEY to check one)\n", jobs.older);
+    text += fmt::format("(and {}; pass a KEY to check one)\n", plural(jobs.older, "older job"));
   } else if (jobs.older > 0) {
     text += fmt::format("{:<24}  {:>6}  {:<19}  {}\n", shown_text(key), "-", "-", "-");
   }
@@ -108,7 +111,28 @@ int reset_and_report(const std::string& name, const std::string& key) {
   return kOk;
 }
 
-int store_and_report_schedule(const std::string& name, const std::string& text) {
+int snooze_and_report(const std::string& name, const std::string& duration) {
+  const auto length = parse_idle_time(duration, std::chrono::seconds(0), "--snooze");
+  if (!length) {
+    return usage_error("once: " + length.error().text);
+  }
+  const auto until =
+      length->count() > 0 ? std::optional<WallTime>(wall_time() + *length) : std::nullopt;
+  if (const auto stored = snooze_job(name, until); !stored) {
+    return failed_or_unavailable(stored.error());
+  }
+  complain("lock " + name +
+           (until ? ": alerts are snoozed until " + shown_moment(*until) + "; the job still runs"
+                  : ": alerts are on"));
+  return kOk;
+}
+
+int store_and_report_schedule(const std::string& name, const std::string& text,
+                              const std::optional<std::string>& grace_text) {
+  const auto grace = parse_idle_time(grace_text.value_or("0"), std::chrono::seconds(0), "--grace");
+  if (!grace) {
+    return usage_error("once: " + grace.error().text);
+  }
   const auto schedule = Schedule::parse(text);
   if (!schedule) {
     return usage_error("once: --schedule " + quoted_text(text) + ": " + schedule.error().text);
@@ -120,14 +144,21 @@ int store_and_report_schedule(const std::string& name, const std::string& text) 
   if (const auto warning = kubernetes_schedule_warning(*schedule)) {
     complain(*warning);
   }
-  const StoredSchedule wanted = schedule->stored(now + std::chrono::seconds(1));
+  StoredSchedule wanted = schedule->stored(now + std::chrono::seconds(1));
+  if (grace_text) {
+    wanted.grace = *grace;
+  }
+  const auto first_open = [now](const Record& record) {
+    return first_open_due(record, now.time_since_epoch());
+  };
   const auto is_equivalent = [&](const StoredSchedule& stored) {
     return schedule->is_equivalent_to(stored, now);
   };
   const auto outcome = store_job_schedule(name, {.schedule = wanted,
                                                  .since_if_replaced = wanted.since,
                                                  .is_equivalent = is_equivalent,
-                                                 .keeps_grace = true});
+                                                 .keeps_grace = !grace_text,
+                                                 .first_open = first_open});
   if (!outcome) {
     return failed_or_unavailable(outcome.error());
   }
@@ -135,10 +166,24 @@ int store_and_report_schedule(const std::string& name, const std::string& text) 
   const std::string change = !outcome->has_changed_times ? "already has the schedule"
                              : before ? "changed the schedule from '" + before->text() + "' to"
                                       : "stored the schedule";
-  complain(fmt::format("lock {}: {} '{}'; next due {}", name, change, wanted.text(),
+  complain(fmt::format("lock {}: {} '{}'{}; next due {}", name, change, wanted.text(),
+                       grace_text ? "; the grace period is now " + duration_text(*grace) : "",
                        schedule->moment_text(schedule->next_after(now), now)));
   return kOk;
 }
+
+constexpr const char* kOnceExamples = R"(examples:
+  # list the nightly jobs that have completed
+  dex-lock once nightly
+  # allow a job to run again; the key of a scheduled job is its due time
+  dex-lock once nightly 2026-12-29T03:07:00Z --reset
+  # store or change a schedule without running the job
+  dex-lock once backup --schedule '7 3 * * *'
+  # silence the alerts of a scheduled job for two days
+  dex-lock once backup --snooze 2d
+  # retire a scheduled job, so that it is no longer reported as late
+  dex-lock once backup --reset
+)";
 
 }  // namespace
 
@@ -147,19 +192,11 @@ int once_command(std::span<const std::string> words) {
       "Lists the jobs that `dex-lock run --once` or `--schedule` has completed under the lock "
       "NAME. A lock stores "
       "at least 256 keys, with details for the latest 16. If you pass KEY, the exit status is 0 if "
-      "that job is done and 1 otherwise. This command also stores and removes a job's schedule.",
+      "that job is done and 1 otherwise. This command also stores and removes a job's schedule, "
+      "and snoozes its alerts.",
       "dex-lock once");
   app.group("Hold a lock");
-  app.footer(R"(examples:
-  # list the nightly jobs that have completed
-  dex-lock once nightly
-  # allow today's job to run again
-  dex-lock once nightly $(date +%F) --reset
-  # store or change a schedule without running the job
-  dex-lock once backup --schedule '7 3 * * *'
-  # retire a scheduled job, so that it is no longer reported as late
-  dex-lock once backup --reset
-)");
+  app.footer(kOnceExamples);
   std::string name;
   std::string key;
   bool reset = false;
@@ -171,18 +208,38 @@ int once_command(std::span<const std::string> words) {
       "allow the job to run again; without KEY, reset all jobs and remove the schedule");
   auto* json_flag = app.add_flag("--json", json, "print one line of JSON")->excludes(reset_flag);
   std::optional<std::string> schedule;
-  app.add_option("--schedule", schedule,
-                 "store this cron expression without running the job; `dex-lock check` expects a "
-                 "run from its next due time on")
-      ->type_name("EXPRESSION")
-      ->excludes(key_option)
-      ->excludes(reset_flag)
-      ->excludes(json_flag);
+  auto* schedule_option =
+      app.add_option(
+             "--schedule", schedule,
+             "store this cron expression without running the job; `dex-lock check` expects a "
+             "run from its next due time on")
+          ->type_name("EXPRESSION")
+          ->excludes(key_option)
+          ->excludes(reset_flag)
+          ->excludes(json_flag);
+  std::string grace;
+  app.add_option("--grace", grace,
+                 "with --schedule, store this grace period; give `dex-lock run` the same one")
+      ->type_name("DURATION")
+      ->needs(schedule_option);
+  std::string snooze;
+  app.add_option("--snooze", snooze,
+                 "silence the alerts of a scheduled job for this long; 0 ends the snooze")
+      ->type_name("DURATION")
+      ->excludes(key_option, reset_flag, json_flag, schedule_option);
+  if (const auto error = unquoted_schedule_error(words)) {
+    return usage_error("once: " + *error);
+  }
   if (const auto status = parse_words(app, words)) {
     return *status;
   }
   if (app.count("--schedule") > 0) {
-    return store_and_report_schedule(name, schedule.value_or(""));
+    return store_and_report_schedule(
+        name, schedule.value_or(""),
+        app.count("--grace") > 0 ? std::optional(grace) : std::nullopt);
+  }
+  if (app.count("--snooze") > 0) {
+    return snooze_and_report(name, snooze);
   }
   if (key_option->count() > 0 && key.empty()) {
     return usage_error("once: KEY must not be empty");

@@ -67,6 +67,11 @@ beside_at() { # NAME TIME COMMAND...
   eventually test -e sent
   run -124 at_time '01-05 03:07:20' "${mailing[@]}"
   [ "$(wc -l <sent)" -eq 1 ]
+  has_failed() { dex-lock metrics | grep -x 'dexlock_job_last_run_failed{lock="backup"} 1'; }
+  eventually has_failed
+  run -2 at_time '01-05 04:53:00' dex-lock check backup
+  [[ $output == *'with exit status 1'* && $output != *running* ]]
+  [ "$(dex-lock history --json backup | json 'd["holds"][0]["how"]')" = holding ]
   kill -TERM "$(dex-lock show --json backup | json 'd["lock"]["holders"][0]["who"].split()[2]')"
   eventually dex-lock run --try backup -- true
 }
@@ -91,8 +96,9 @@ beside_at() { # NAME TIME COMMAND...
 
 # bats test_tags=plain
 @test "a run by hand counts as running if it starts in time, and a crashed one does not" {
-  backup_at '01-05 03:07:00'
-  beside_at hand '01-06 04:00:00' dex-lock run --timeout 3 --no-cgroup backup -- sleep 600
+  local job=(sh -c 'exec sleep "${LENGTH-0}"')
+  backup_at '01-05 03:07:00' "${job[@]}"
+  beside_at hand '01-06 04:00:00' env LENGTH=600 dex-lock run --timeout 3 --no-cgroup backup -- "${job[@]}"
   eventually at_time '01-06 14:00:00' dex-lock check backup --warnings
   has_overlong_run() { at_time '01-07 04:05:00' dex-lock check --all --warnings | grep '^WARNING .* still going after 1 d'; }
   eventually has_overlong_run
@@ -157,6 +163,8 @@ hourly_at() { # TIME COMMAND [OPTION]...
   run -2 at_time '01-05 09:29:00' dex-lock check import --grace 2h
   at_time '01-05 09:31:00' dex-lock metrics | grep -x 'dexlock_job_deadline_time_seconds{lock="import"} 2114757000'
   at_time '01-05 09:40:00' dex-lock once import --schedule '0 */2 * * *'
+  run -2 at_time '01-05 09:41:00' dex-lock check import
+  at_time '01-05 09:45:00' dex-lock run import -- true
   at_time '01-05 12:29:00' dex-lock check import
   run -0 at_time '01-05 12:00:01' dex-lock run --schedule '0 */2 * * *' import -- true
   [[ $output == *'grace period of lock import changed from 2 h 30 min to the default'* ]]
@@ -175,6 +183,8 @@ hourly_at() { # TIME COMMAND [OPTION]...
   run -2 at_time '01-06 05:00:00' dex-lock check backup
   run -0 at_time '01-06 05:00:00' dex-lock once backup --schedule '7 3 * * sun'
   [[ $output == *'changed the schedule from'*'next due Sun 03:07 CET' ]]
+  run -2 at_time '01-07 04:00:00' dex-lock check backup
+  at_time '01-07 05:00:00' dex-lock run backup -- true # The job's command is not known yet.
   at_time '01-11 04:00:00' dex-lock check backup --warnings
   configured "unix:$PLACE/none.sock"
   run -75 dex-lock once backup --schedule @daily
@@ -287,4 +297,107 @@ hourly_at() { # TIME COMMAND [OPTION]...
   configured /var/lib/locks
   run dex-lock status
   [[ $output == *'write dir: before it'* ]]
+}
+
+# bats test_tags=plain
+@test "other commands under a job's lock leave its alert on, and its own command ends it" {
+  local options
+  run -1 backup_at '01-05 03:07:00' test -e secret-word
+  for options in backup '--shared backup' '--try backup' '--also backup other' '--once v1 backup' \
+    '--min-hold 0.5 backup' '--schedule @daily outer -- dex-lock run backup'; do
+    # shellcheck disable=SC2086  # These are several arguments.
+    at_time '01-05 03:30:00' dex-lock run $options -- test -n secret-word
+  done
+  # There are more of these than the run log could hold.
+  at_time '01-05 03:40:00' sh -ec 'for _ in $(seq 150); do dex-lock run backup -- true; done'
+  beside_at cleanup '01-05 03:50:00' dex-lock run --timeout 10m backup -- sh -c 'touch busy; while [ -e busy ]; do sleep 0.1; done'
+  eventually test -e busy
+  run -2 at_time '01-05 04:53:00' dex-lock check backup --patience 4
+  rm busy
+  [[ $output == *'with exit status 1; no successful run'* ]]
+  run -2 at_time '01-05 04:53:00' dex-lock check backup --succeeded-within 1d
+  at_time '01-05 04:53:00' dex-lock check other --succeeded-within 1d
+  dex-lock metrics | grep -x 'dexlock_job_last_run_failed{lock="backup"} 1'
+  dex-lock once backup v1
+  run -1 grep -r secret-word store
+  touch secret-word
+  at_time '01-05 05:00:00' dex-lock run backup -- test -e secret-word
+  run -0 at_time '01-05 05:53:00' dex-lock check backup
+  [[ $output == *'in a run by hand'* ]]
+}
+
+# bats test_tags=plain
+@test "the job's command is that of its latest start that was not skipped" {
+  hourly_at 06:00 pwd
+  hourly_at 07:00 true
+  hourly_at 07:01 pwd
+  at_time '01-05 09:10:00' dex-lock run import -- pwd
+  run -2 at_time '01-05 09:20:00' dex-lock check import
+  at_time '01-05 09:30:00' dex-lock run import -- true
+  at_time '01-05 09:40:00' dex-lock check import
+}
+
+# bats test_tags=plain
+@test "a failure keeps its deadline through changes of the schedule, until a rerun succeeds" {
+  run -1 at_time '01-05 03:00:01' dex-lock run --schedule '*/10 * * * *' job -- false
+  at_time '01-05 03:02:00' dex-lock once job --schedule @monthly
+  at_time '01-05 03:09:00' dex-lock check job
+  at_time '01-05 03:11:00' dex-lock once job --schedule @yearly
+  run -2 at_time '01-05 03:12:00' dex-lock check job
+  [[ $output == *'due Mon 03:00 CET, failed on '* ]]
+  run -2 at_time '06-01 12:00:00' dex-lock check job
+  at_time '06-01 13:00:00' dex-lock run --schedule @yearly job -- true
+  at_time '06-01 15:00:00' dex-lock check job --warnings
+  at_time '06-01 16:00:00' dex-lock once job --schedule @daily
+  at_time '06-01 23:00:00' dex-lock check job --warnings
+}
+
+# bats test_tags=plain
+@test "a snooze outlasts runs and changes of the schedule, and ends by itself" {
+  run -78 dex-lock once backup --snooze 1h
+  [[ $output == *'has no schedule'* ]]
+  run -64 dex-lock once backup --snooze ''
+  run -64 dex-lock once backup --snooze 1h --reset
+  run -1 backup_at '01-05 03:07:00' false
+  at_time '01-05 09:00:00' dex-lock once backup --snooze 2d
+  run -7 backup_at '01-06 03:07:00' sh -c 'exit 7'
+  at_time '01-06 09:00:00' dex-lock once backup --schedule @monthly
+  run -0 at_time '01-07 08:59:00' dex-lock check --all --warnings
+  [[ $output == *"snoozed by $(id -un)@"* ]]
+  run -2 at_time '01-07 09:01:00' dex-lock check --all
+}
+
+# bats test_tags=plain
+@test "once stores a grace period, and a host that starts within it is silent" {
+  local job=(dex-lock run --schedule @daily --grace 2h job -- true)
+  run -64 dex-lock once job --grace 2h
+  run -64 dex-lock once job --schedule @daily --grace soon
+  at_time '01-04 12:00:00' dex-lock once job --schedule @daily --grace 2h
+  at_time '01-05 01:30:00' dex-lock check job
+  [ -z "$(at_time '01-05 01:40:00' "${job[@]}" 2>&1)" ]
+  [ -z "$(at_time '01-05 01:50:00' "${job[@]}" 2>&1)" ]
+  [[ $(at_time '01-05 02:10:00' "${job[@]}" 2>&1) == *skipped* ]]
+}
+
+@test "a schedule without quotes gets a hint" {
+  run -64 dex-lock run --schedule 7 3 a b c job -- true
+  [[ $output == *'put it in quotes'* ]]
+  run -64 dex-lock once job --schedule 7 3 a b c
+  [[ $output == *'put it in quotes'* ]]
+  dex-lock run job true --schedule 7 3 a b c
+}
+
+# bats test_tags=plain
+@test "a long run that a new schedule starts within the old grace period is on time" {
+  backup_at '01-05 03:07:00'
+  beside_at long '01-06 03:37:00' dex-lock run --schedule '37 3 * * *' backup -- sh -c 'touch started; exec sleep 600'
+  eventually test -e started
+  eventually at_time '01-06 05:00:00' dex-lock check backup --warnings
+}
+
+# bats test_tags=plain
+@test "a host that lacks the old time zone does not excuse a failure by changing the schedule" {
+  run -1 backup_at '01-05 03:07:00' false
+  at_time '01-05 09:00:00' env TZDIR="$PLACE/none" dex-lock once backup --schedule 'TZ=UTC @monthly'
+  run -2 at_time '01-05 12:00:00' dex-lock check backup
 }

@@ -14,11 +14,11 @@ load ../lib/schedule.bash
   run -0 at_time '01-06 04:00:00' dex-lock check backup
   run -2 at_time '01-06 04:08:00' dex-lock check backup
   [ "$output" = 'CRITICAL - backup: due Tue 03:07 CET, not started; last succeeded Mon 03:06 CET' ]
-  run -1 backup_at '01-06 05:00:00' false
+  run -1 backup_at '01-06 05:00:00' printenv REPAIRED
   run -2 at_time '01-06 06:00:00' dex-lock check --all
   [[ $output == 'CRITICAL - late: backup (due Tue 03:07 CET, failed on '*' with exit status 1;'* ]]
   at_time '01-06 06:00:00' dex-lock metrics | grep -x 'dexlock_job_deadline_time_seconds{lock="backup"} 2114824020'
-  at_time '01-09 09:00:00' dex-lock run backup -- true
+  at_time '01-09 09:00:00' env REPAIRED=1 dex-lock run backup -- printenv REPAIRED
   run -0 at_time '01-11 23:00:00' dex-lock check --all --warnings --json
   [ "$(json '" ".join(one["verdict"] for one in d["jobs"][0]["schedule"]["verdicts"])' <<<"$output")" = \
     'succeeded not_started not_started failed succeeded' ]
@@ -59,4 +59,31 @@ load ../lib/schedule.bash
   on_new_host dex-lock show report | grep 'schedule: .*@yearly, grace period 2 h'
   on_new_host dex-lock run --schedule @yearly --grace 2h report -- false
   on_new_host dex-lock check --all
+}
+
+@test "only the job or an operator ends an alert" {
+  mkdir other
+  echo "dir:$PLACE/other/store" >other/lock_servers
+  run -1 dex-lock run --schedule @yearly --min-hold 1h backup -- test -e repaired 3>&-
+  is_late() { dex-lock check backup --grace 0 | grep '^CRITICAL.*with exit status 1'; }
+  eventually is_late
+  kill -TERM "$(dex-lock show --json --patience 60 backup | json 'd["lock"]["holders"][0]["who"].split()[2]')"
+  dex-lock run --once cleanup backup -- true
+  dex-lock once backup --schedule '0 0 29 2 *'
+  dex-lock once backup --snooze 1h
+  dex-lock check backup --grace 0 | grep '^OK.*snoozed by'
+  dex-lock once backup --snooze 0
+  is_late
+
+  dex-lock once stays --schedule @yearly
+  on_new_host dex-lock migrate --to other backup
+  run -1 dex-lock check --all --warnings
+  [[ $output == *moved* ]]
+  dex-lock once backup --reset
+  run -0 dex-lock check --all
+  [[ $output != *moved* ]]
+  DEXLOCK_CONF=$PLACE/other run -2 on_new_host dex-lock check backup --grace 0
+  touch repaired
+  DEXLOCK_CONF=$PLACE/other on_new_host dex-lock run backup -- test -e repaired
+  DEXLOCK_CONF=$PLACE/other on_new_host dex-lock check backup --grace 0
 }

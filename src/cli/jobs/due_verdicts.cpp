@@ -24,30 +24,58 @@ class DueCalendar {
               const VerdictOptions& options)
       : schedule_(schedule),
         grace_(options.grace.value_or(facts.schedule->grace.value_or(kUsualGrace))),
-        spans_due_times_(facts.schedule->grace.has_value()) {
+        spans_due_times_(facts.schedule->grace.has_value()),
+        since_(facts.schedule->since) {
     const seconds reach = spans_due_times_ ? grace_ : std::min(grace_, kUsualGrace);
     times_ = schedule.due_times_until(now, now - kMissReportTime - reach,
                                       {.least = options.due_times, .most = kVerdictsMax});
     drop_times_of_forgotten_keys(facts);
     times_.push_back(schedule.next_after(now));
+    if (const auto& carried = facts.schedule->carried; carried && carried->due <= now &&
+                                                       carried->due < since_ &&
+                                                       since_ <= now + kFutureStartMax) {
+      carry_over(*carried, now);
+    }
   }
 
   // The oldest comes first, and the last one is in the future.
   [[nodiscard]] const std::vector<DueTime>& times() const { return times_; }
   [[nodiscard]] seconds grace() const { return grace_; }
+  // This due time of an earlier schedule comes before all those of the current one.
+  [[nodiscard]] const std::optional<CarriedDue>& carried() const { return carried_; }
 
   [[nodiscard]] DueTime next_after(DueTime moment) const {
+    if (carried_ && moment < since_) {
+      return moment < carried_->due ? carried_->due : schedule_.next_after(since_ - seconds(1));
+    }
     const auto next = std::ranges::upper_bound(times_, moment);
     return next == times_.begin() || next == times_.end() ? schedule_.next_after(moment) : *next;
   }
   [[nodiscard]] DueTime end_of_grace(DueTime due) const {
-    return spans_due_times_ ? due + grace_ : std::min(due + grace_, next_after(due));
+    return spans_due_times_ ? due + grace_ : std::min(due + grace_, end_of_interval(due));
+  }
+  // Returns the next due time of the schedule that `due` belongs to.
+  [[nodiscard]] DueTime end_of_interval(DueTime due) const {
+    return carried_ && due == carried_->due ? carried_->next : next_after(due);
   }
   [[nodiscard]] bool has_started_in_time(const KnownRun& run) const {
     return run.start <= run.due + kPromptStartMax || run.start <= end_of_grace(run.due);
   }
+  // Returns true if `due` was carried over, and `run` started within its grace period.
+  [[nodiscard]] bool makes_up_for(const KnownRun& run, DueTime due) const {
+    return carried_ && due == carried_->due && run.start >= due &&
+           run.start <= end_of_grace(due) + kPromptStartMax;
+  }
 
  private:
+  void carry_over(const CarriedDue& carried, DueTime now) {
+    carried_ = carried;
+    if (times_.front() <= next_after(carried.due)) {
+      std::erase_if(times_, [&](DueTime due) { return due < since_ && due <= now; });
+      times_.insert(times_.begin(), carried.due);
+    }
+  }
+
   // The lock keeps a limited number of keys, so an older due time may have succeeded without one.
   void drop_times_of_forgotten_keys(const JobFacts& facts) {
     std::size_t keys = 0;
@@ -61,6 +89,8 @@ class DueCalendar {
   const Schedule& schedule_;
   seconds grace_;
   bool spans_due_times_;
+  DueTime since_;
+  std::optional<CarriedDue> carried_;
   std::vector<DueTime> times_;
 };
 
@@ -71,6 +101,12 @@ class RunEvidence {
       : calendar_(calendar), runs_(std::move(runs)), since_(since), now_(now) {
     // A run for a later time comes from a wrong clock, and proves nothing yet.
     std::erase_if(runs_, [&](const KnownRun& run) { return run.due > now + kEarlyStartMax; });
+    for (KnownRun& run : runs_) {
+      // A rerun under the new schedule can have a key from before the carried due time.
+      if (const auto& carried = calendar.carried(); carried && run.start >= carried->due) {
+        run.due = std::max(run.due, carried->due);
+      }
+    }
     for (const KnownRun& run : runs_) {
       if (run.is_success()) {
         successes_.push_back({&run, last_settled_by(run)});
@@ -100,7 +136,8 @@ class RunEvidence {
     }
     // The run that stored the schedule could not have started any earlier.
     const bool is_first_run = due == since_ && !latest_failure();
-    return run->due == due && (is_first_run || calendar_.has_started_in_time(*run));
+    return calendar_.makes_up_for(*run, due) ||
+           (run->due == due && (is_first_run || calendar_.has_started_in_time(*run)));
   }
 
   [[nodiscard]] std::optional<KnownRun> latest_failure() const {
@@ -151,6 +188,9 @@ class RunEvidence {
   [[nodiscard]] bool was_settled_in_time(DueTime due, DueTime deadline) const {
     return std::ranges::any_of(successes_, [&](const Success& success) {
       const KnownRun& run = *success.run;
+      if (calendar_.makes_up_for(run, due)) {
+        return true;
+      }
       if (run.due == due) {
         return due == since_ || calendar_.has_started_in_time(run);
       }
@@ -270,13 +310,17 @@ DueState due_state(Schedule schedule, const LockStatus& lock, const JobFacts& fa
   state.due = state.schedule.latest_until(now);
   // A schedule that was stored with a wrong clock must not excuse the runs until that time.
   state.has_future_start = facts.schedule->since > now + kFutureStartMax;
-  const DueTime since =
+  DueTime since =
       state.has_future_start ? state.schedule.previous(state.due) : facts.schedule->since;
+  if (const auto& carried = calendar.carried()) {
+    state.due = state.due < since ? carried->due : state.due;
+    since = carried->due - seconds(1);
+  }
   const std::vector<KnownRun> runs = known_runs(lock, facts, calendar.times(), since, now);
   const RunEvidence evidence(calendar, runs, since, now);
   state.first_open = evidence.first_open();
   state.deadline = calendar.end_of_grace(evidence.is_running_in_time(state.first_open)
-                                             ? calendar.next_after(state.first_open)
+                                             ? calendar.end_of_interval(state.first_open)
                                              : state.first_open);
   state.deadline_without_run = calendar.end_of_grace(
       RunEvidence(calendar, with_crashed_holder(runs), since, now).first_open());

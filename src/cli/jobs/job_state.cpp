@@ -9,9 +9,13 @@ namespace dexlock {
 JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
                    const VerdictOptions& options) {
   JobState job{.has_run_repeatedly = facts.has_run_repeatedly,
-               .is_scheduled = facts.schedule.has_value()};
-  if (!facts.schedule) {
+               .is_scheduled = facts.schedule.has_value(),
+               .is_moved = facts.is_moved};
+  if (!facts.schedule || facts.is_moved) {
     return job;
+  }
+  if (const auto& snooze = facts.schedule->snooze; snooze && now < snooze->until) {
+    job.snooze = snooze;
   }
   auto schedule = Schedule::load(*facts.schedule);
   if (!schedule) {
@@ -23,6 +27,27 @@ JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
     job.problem = early_success_text(lock.name, *job.due, *job.due->future_success, now);
   }
   return job;
+}
+
+std::optional<CarriedDue> first_open_due(const Record& record, WallTime now) {
+  const JobFacts facts = job_facts(record);
+  LockStatus lock;
+  if (record.last_run) {
+    lock.last_run = *record.last_run;
+  }
+  const auto state = job_state(lock, facts, now).due;
+  const auto carried = facts.schedule ? facts.schedule->carried : std::nullopt;
+  if (!state && lock.last_run && !lock.last_run->outcome.succeeded) {
+    // This host cannot evaluate the schedule, so the failure's start stands in for its due time.
+    const DueTime start = std::chrono::floor<std::chrono::seconds>(lock.last_run->outcome.started);
+    if (!carried || lock.last_run->last_success >= carried->due) {
+      return CarriedDue{start, start + kUsualGrace};
+    }
+  }
+  if (!state || (carried && carried->due == state->first_open)) {
+    return carried;
+  }
+  return CarriedDue{state->first_open, state->schedule.next_after(state->first_open)};
 }
 
 JobStates::JobStates(const std::vector<LockStatus>& locks, const JobFactsByLock& facts,

@@ -20,6 +20,10 @@ struct JobState {
   std::optional<DueState> due{};
   // This says why a scheduled job has no `due`, or that a wrong clock has canceled a coming run.
   std::string problem{};
+  // This is set while an operator has silenced the job. The job can be late all the same.
+  std::optional<JobSnooze> snooze{};
+  // The job has a schedule, but migrate has moved it to other servers.
+  bool is_moved = false;
 
   [[nodiscard]] bool is_late() const { return due && due->is_late; }
   [[nodiscard]] bool needs_alert() const { return is_late() || !problem.empty(); }
@@ -27,6 +31,9 @@ struct JobState {
 
 [[nodiscard]] JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
                                  const VerdictOptions& options = {});
+
+// Returns the first due time that no success has settled, which may be in the future.
+[[nodiscard]] std::optional<CarriedDue> first_open_due(const Record& record, WallTime now);
 
 // The states of the jobs among many locks.
 class JobStates {

@@ -44,6 +44,9 @@ void add_holders(RecordedRuns& runs, const LockStatus& lock, const JobFacts& fac
     runs[ended.token] = {.result = ended.result, .host = host_in_description(ended.who)};
   }
   for (const HolderStatus& holder : lock.holders) {
+    if (has_stored_outcome(holder, lock)) {
+      continue;
+    }
     runs[holder.token] = {.result = holder.lapsed ? RunResult::crashed : RunResult::none,
                           .host = host_in_description(holder.who),
                           .end = now};

@@ -50,10 +50,15 @@ RunResult result_of_hold(const HoldStatus& hold, const LockStatus& lock) {
                                                         : result_of_departure(hold.how);
 }
 
+bool has_stored_outcome(const HolderStatus& holder, const LockStatus& lock) {
+  return lock.last_run && lock.last_run->token == holder.token;
+}
+
 const HolderStatus* unexpired_holder(const LockStatus& lock) {
   const HolderStatus* newest = nullptr;
   for (const HolderStatus& holder : lock.holders) {
-    if (!holder.lapsed && (newest == nullptr || holder.token > newest->token)) {
+    if (!holder.lapsed && !has_stored_outcome(holder, lock) &&
+        (newest == nullptr || holder.token > newest->token)) {
       newest = &holder;
     }
   }

@@ -44,4 +44,8 @@ struct EndedRun {
 // Returns a remark to print after the exit status, or an empty string.
 [[nodiscard]] std::string exit_status_hint(const JobOutcome& outcome);
 
+// Returns true if the holder's command has ended, and only --min-hold keeps the lock.
+// unexpired_holder() ignores such a holder.
+[[nodiscard]] bool has_stored_outcome(const HolderStatus& holder, const LockStatus& lock);
+
 }  // namespace dexlock

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 
 #include "base/quoted_text.hpp"
@@ -39,6 +40,17 @@ std::optional<std::string> kubernetes_schedule_warning(const Schedule& schedule)
       "warning: Kubernetes and cron combine the two day fields of '{}' differently, and --schedule "
       "follows cron; in a CronJob, list the days without a *, as in 1-31/2",
       expression);
+}
+
+std::optional<std::string> unquoted_schedule_error(std::span<const std::string> words) {
+  constexpr std::ptrdiff_t kFieldsOfCron = 5;
+  const auto end = std::ranges::find(words, "--");
+  const auto option = std::find(words.begin(), end, "--schedule");
+  if (end - option <= kFieldsOfCron || option[1].find_first_of("@ \t\n") != std::string::npos) {
+    return std::nullopt;
+  }
+  return "--schedule needs the whole cron expression as one argument; put it in quotes, as in "
+         "--schedule '7 3 * * *'";
 }
 
 }  // namespace dexlock

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,5 +17,9 @@ namespace dexlock {
 
 // The expression is correct under cron, so this warning must not be printed for each run there.
 [[nodiscard]] std::optional<std::string> kubernetes_schedule_warning(const Schedule& schedule);
+
+// Returns an error if the shell has split the value of --schedule among these arguments.
+[[nodiscard]] std::optional<std::string> unquoted_schedule_error(
+    std::span<const std::string> words);
 
 }  // namespace dexlock

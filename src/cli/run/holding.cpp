@@ -25,6 +25,7 @@
 #include "cli/text/complain.hpp"
 #include "cli/text/standard_streams.hpp"
 #include "client/api/async_calls.hpp"
+#include "client/api/scheduled_jobs.hpp"
 #include "client/api/server_condition.hpp"
 #include "client/backends/backend.hpp"
 #include "client/host/who_text.hpp"
@@ -157,10 +158,27 @@ class Holding {
 
   void record_outcome() {
     const auto duration = std::chrono::floor<milliseconds>(boot_time() - began_at_);
-    note_outcome(lease_, {.exit_status = machine_.status().shell_status(),
-                          .succeeded = machine_.has_succeeded(),
-                          .started = std::chrono::system_clock::now() - duration,
-                          .duration = duration});
+    outcome_ = {.exit_status = machine_.status().shell_status(),
+                .succeeded = machine_.has_succeeded(),
+                .started = std::chrono::system_clock::now() - duration,
+                .duration = duration,
+                .host = system_host_name()};
+    note_outcome(lease_, outcome_);
+  }
+
+  // Monitors would otherwise see a running job until the release. Slow writes continue meanwhile.
+  void publish_outcome() {
+    std::vector<std::future<void>> writes;
+    for (const auto& [name, token] : tokens_) {
+      const auto ended = std::make_shared<std::promise<void>>();
+      writes.push_back(ended->get_future());
+      async_store_outcome(name, token, outcome_, options_.job.once,
+                          [ended] { ended->set_value(); });
+    }
+    const auto deadline = std::chrono::steady_clock::now() + kReleaseLimit;
+    for (const auto& write : writes) {
+      write.wait_until(deadline);
+    }
   }
 
   void run_program(Sentinel::Program program, std::optional<milliseconds> limit) {
@@ -225,11 +243,11 @@ class Holding {
     if (left.count() <= 0 || (fate == BackgroundFate::killed && machine_.was_interrupted())) {
       return;
     }
+    publish_outcome();
     if (fate == BackgroundFate::ends_with_caller) {
       complain_at_once("warning: --min-hold ends early if this container or service exits within " +
                        duration_text(left) +
-                       ", and the job may then run again and lose its outcome; start dex-lock with "
-                       "exec" +
+                       ", and the job may then run again; start dex-lock with exec" +
                        (options_.scheduled ? "" : ", or use --once"));
     }
     if (fate != BackgroundFate::killed) {
@@ -328,6 +346,7 @@ class Holding {
   const std::optional<Predecessor> previous_;
   HoldingMachine machine_;
   std::string hook_option_;  // This names the latest hook that has run under the lock.
+  JobOutcome outcome_;
   bool job_done_ = false;
   bool has_stayed_ = false;  // The lease may then have expired long after the command's exit.
 };

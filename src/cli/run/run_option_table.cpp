@@ -135,8 +135,9 @@ constexpr auto kRunOptionRows = std::to_array<RunOptionRow>({
     {.names = "--grace",
      .section = kJobsSection,
      .add = into_arguments<&RunArguments::grace>,
-     .help = "with --schedule, report the job as late if it has no success this long after a due "
-             "time; default: an hour, or until the next due time",
+     .help = "with --schedule, report the job as late if no run has succeeded or is still working "
+             "this long after a due time (use --max-run to stop a run that hangs); default: an "
+             "hour, or until the next due time",
      .value = "DURATION",
      .needs = "--schedule"},
     {.names = "--done-exit-code",

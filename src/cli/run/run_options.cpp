@@ -10,6 +10,7 @@
 #include "base/fields.hpp"
 #include "base/quoted_text.hpp"
 #include "cli/args/parse.hpp"
+#include "cli/jobs/schedule_warnings.hpp"
 #include "cli/run/flock_options.hpp"
 #include "cli/run/run_notes.hpp"
 #include "cli/run/run_option_table.hpp"
@@ -77,6 +78,11 @@ std::optional<int> parse_run_words(CLI::App& app, std::span<const std::string> w
   if (dashes == words.end()) {
     command = app.add_option("COMMAND", pieces, "command and arguments, after --")->required();
     app.positionals_at_end();
+  }
+  // Without --, the option may belong to COMMAND, unless it comes first.
+  if (const auto error = unquoted_schedule_error(words);
+      error && (dashes != words.end() || words.front() == "--schedule")) {
+    return usage_error("run: " + *error);
   }
   if (const auto advice = explain_flock_option(app, words)) {
     return usage_error(*advice + "; see dex-lock run --help");

@@ -19,13 +19,17 @@
 namespace dexlock {
 namespace {
 
-ScheduleUpdate update_for_run(const ScheduledRun& run) {
+ScheduleUpdate update_for_run(const ScheduledRun& run, std::span<const std::string> command) {
   ScheduleUpdate update{.schedule = run.schedule.stored(run.times.due),
                         .since_if_replaced = run.times.change_applies,
                         .is_equivalent = [run](const StoredSchedule& stored) {
                           return run.schedule.is_equivalent_to(stored, run.times.due);
                         }};
   update.schedule.grace = run.grace;
+  update.first_open = [now = run.started](const Record& record) {
+    return first_open_due(record, now);
+  };
+  update.command = command_fingerprint(command);
   return update;
 }
 
@@ -62,7 +66,7 @@ ScheduledStart::ScheduledStart(const RunOptions& options) : options_(options) {
     complain_at_once(*about_days);
     about_days.reset();
   }
-  const ScheduleUpdate update = update_for_run(run);
+  const ScheduleUpdate update = update_for_run(run, options.command);
   const auto result = std::make_shared<std::promise<Result<ScheduleOutcome>>>();
   stored_ = result->get_future();
   const auto on_stored = [result, about_days, name = options.lease.name,
@@ -103,7 +107,8 @@ std::optional<std::string> ScheduledStart::skip_message(const std::string& done)
   }
   const ScheduledRun& run = *options_.scheduled;
   const DueTime started = whole_seconds(run.started);
-  const bool is_late = started - run.times.due > kPunctualStartMax;
+  const auto delay = started - run.times.due;
+  const bool is_late = delay > kPunctualStartMax && (!run.grace || delay > *run.grace);
   if (!is_late && !is_watched) {
     return std::nullopt;
   }

@@ -90,10 +90,10 @@ std::vector<HoldStatus> merged_holds(const std::vector<std::vector<PastHold>>& k
   std::vector<HoldStatus> merged;
   for (const auto& [token, said] : by_token) {
     merged.push_back(likeliest(said));
-    if (merged.back().outcome) {
-      merged.back().how = hold_word(HoldState::released);  // Only a release stores an outcome.
-    }
     const bool held = std::ranges::count(lock.holders, token, &HolderStatus::token) > 0;
+    if (merged.back().outcome && !held) {
+      merged.back().how = hold_word(HoldState::released);  // Its work ended under the lock.
+    }
     if (!held && merged.back().how == hold_word(HoldState::holding)) {
       merged.back().how = hold_word(HoldState::ended);  // the record does not list it any more
     }

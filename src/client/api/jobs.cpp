@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/message_lines.hpp"
 #include "base/try.hpp"
 #include "client/api/call_engine.hpp"
 #include "client/api/current_record.hpp"
@@ -108,13 +109,13 @@ std::string why_closed(const std::string& name, const Record& record) {
   const Gate& gate = record.gate;
   if (gate.state == GateState::open) {
     const auto reserved = reservations_of(name, record, wall_time());
-    return reserved.empty() ? "" : reservation_text(reserved.front());
+    return reserved.empty() ? "" : unbroken(reservation_text(reserved.front()));
   }
   if (gate.state == GateState::moved || is_note_of_migration(gate.note)) {
     return gate_text(gate);
   }
-  return "frozen" + (gate.note.empty() ? "" : ": " + gate.note) + "; run dex-lock unfreeze " +
-         name + " to unfreeze it";
+  return "frozen" + (gate.note.empty() ? "" : ": " + unbroken(gate.note)) +
+         "; run dex-lock unfreeze " + name + " to unfreeze it";
 }
 
 bool is_asked(const Record& record, const Plea& plea) {
@@ -210,6 +211,46 @@ Result<ScheduleOutcome> store_job_schedule(const std::string& name, const Schedu
   return call.run<ScheduleOutcome>([&](Engine& engine, auto done) {
     return start_storing_schedule(engine, name, update, {}, std::move(done));
   });
+}
+
+void async_store_outcome(const std::string& name, std::uint64_t token, const JobOutcome& outcome,
+                         const std::string& job_key, std::function<void()> done) {
+  const auto source = shared_source(&name);
+  if (!source) {
+    done();
+    return;
+  }
+  const auto change = [token, outcome, command = source->context->command_for(job_key)](
+                          const Record& base, const ReleaseSpec& as) {
+    // The configuration may name other servers by now, where this token is not ours.
+    const Holder* holder = base.find(FencingToken{token});
+    if (holder == nullptr || parse_who(holder->who).value_or(WhoParts()).pid != ::getpid()) {
+      return Change::decline(Declined::not_held);
+    }
+    return store_outcome(base, FencingToken{token}, outcome, command, as.op);
+  };
+  start_detached<AmendOutcome>(
+      source->engine,
+      [name, change](Engine& engine, auto finished) {
+        return start_amend(engine, name, Alter{.change = change}, std::move(finished));
+      },
+      [done = std::move(done)](const Result<AmendOutcome>&) { done(); });
+}
+
+Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) {
+  const std::string who = who_text(who_here(::getpid(), ""));
+  const auto snooze = until.transform([&](WallTime end) {
+    return JobSnooze{who.substr(0, who.find(" pid ")), end};
+  });
+  auto stored = change_record(name, [snooze](const Record& base, const ReleaseSpec& as) {
+    return store_snooze(base, snooze, as.op);
+  });
+  if (!stored && stored.error().code == Errc::lease_lost) {
+    return fail(Errc::bad_config, "cannot snooze " + name +
+                                      ", because the lock has no schedule; check its name with "
+                                      "dex-lock list");
+  }
+  return stored;
 }
 
 Result<AskOutcome> ask_holder(const std::string& name, const std::string& message,

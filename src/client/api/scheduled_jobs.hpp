@@ -23,6 +23,18 @@ void async_store_schedule(const std::string& name, ScheduleUpdate update, std::s
 [[nodiscard]] Result<ScheduleOutcome> store_job_schedule(const std::string& name,
                                                          const ScheduleUpdate& update);
 
+// Gives all leases of this process a command_fingerprint(). Call it before any other function.
+void set_process_command(std::string command);
+
+// Stores the outcome of a holder without releasing its lock. `done` is called on the library's
+// thread when the attempt has ended. If it has failed, the release still stores the outcome.
+void async_store_outcome(const std::string& name, std::uint64_t token, const JobOutcome& outcome,
+                         const std::string& job_key, std::function<void()> done);
+
+// Silences a scheduled job until the given time, or ends its snooze. Fails with bad_config if the
+// lock has no schedule.
+[[nodiscard]] Result<void> snooze_job(const std::string& name, std::optional<WallTime> until);
+
 struct ForgottenJobs {
   std::size_t keys = 0;
   std::optional<StoredSchedule> schedule{};

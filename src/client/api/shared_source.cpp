@@ -11,6 +11,7 @@
 #include "base/fields.hpp"
 #include "base/try.hpp"
 #include "client/api/library_warnings.hpp"
+#include "client/api/scheduled_jobs.hpp"
 #include "client/api/shared_engine.hpp"
 #include "client/engine/lock_driver.hpp"
 #include "client/host/who_text.hpp"
@@ -33,6 +34,7 @@ struct LatestContext {
   std::string surroundings GUARDED_BY(mutex);
   Clock::time_point read_at GUARDED_BY(mutex);
   std::shared_ptr<const LeaseContext> context GUARDED_BY(mutex);
+  std::string command GUARDED_BY(mutex);
 };
 
 // Returns the settings that select the locks. A program may change them between two locks.
@@ -83,6 +85,7 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
   auto context = std::make_shared<LeaseContext>(std::move(client),
                                                 who_text(who_here(::getpid(), "")), nullptr);
   const MutexLock lock(latest.mutex);
+  context->command = latest.command;
   context->first_uses = latest.surroundings == present
                             ? latest.context->first_uses
                             : std::make_shared<std::atomic<std::size_t>>();
@@ -96,6 +99,12 @@ Result<std::shared_ptr<const LeaseContext>> lease_context() {
 constexpr milliseconds kLongest{kSmallNumberMax};
 
 }  // namespace
+
+void set_process_command(std::string command) {
+  auto& latest = of_this_process<LatestContext>();
+  const MutexLock lock(latest.mutex);
+  latest.command = std::move(command);
+}
 
 Result<void> check_lease_options(const LeaseOptions& options) {
   if (options.timeout < kShortestLease || options.timeout > kLongest) {

@@ -252,9 +252,10 @@ void LeaseKeeper::begin_lease() {
   local_place_.leave();
   renewal_.begin();
   if (const auto& record = request_.session().record();
-      record && needs_start_mark(
-                    *record, request_.job.once,
-                    std::chrono::floor<WallTime>(request_.runtime.wall_now().time_since_epoch()))) {
+      record && !is_other_command(*record, request_.prepared.setup.command) &&
+      needs_start_mark(
+          *record, request_.job.once,
+          std::chrono::floor<WallTime>(request_.runtime.wall_now().time_since_epoch()))) {
     request_.later([this] {
       writes_.add(&LockDriver::mark_start, request_.options.timeout, [](const Result<void>&) {});
     });

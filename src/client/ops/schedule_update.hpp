@@ -15,6 +15,9 @@ struct ScheduleUpdate {
   // Returns true if a schedule with another text has the same due times. It may read files.
   std::function<bool(const StoredSchedule&)> is_equivalent{};
   bool keeps_grace = false;  // The stored grace period stays, instead of that of `schedule`.
+  // Returns the first due time that the stored schedule still expects. It may read files.
+  std::function<std::optional<CarriedDue>(const Record&)> first_open{};
+  std::string command{};  // This is the job's command_fingerprint(), if it is known.
 };
 
 struct ScheduleOutcome {

@@ -35,7 +35,7 @@ class ScheduleWriter final : public AsyncOperation {
     step_ = start_read(engine_, name_, kScheduleReadLimit, [this](const Result<Record>& record) {
       if (record) {
         outcome_.before = has_written_ ? outcome_.before : job_facts(*record);
-        compare(stored_schedule(*record));
+        compare(*record);
       } else {
         retry_or_fail(record.error());
       }
@@ -43,7 +43,8 @@ class ScheduleWriter final : public AsyncOperation {
   }
 
  private:
-  void compare(const std::optional<StoredSchedule>& stored) {
+  void compare(const Record& record) {
+    const auto stored = stored_schedule(record);
     if (!stored) {
       outcome_.has_changed_times = true;
       write(update_.schedule);
@@ -52,39 +53,51 @@ class ScheduleWriter final : public AsyncOperation {
     if (update_.keeps_grace) {
       update_.schedule.grace = stored->grace;
     }
+    // A start that will be skipped does not replace the command that has done the job.
+    if (!stored->command_digest.empty() && outcome_.before.is_done(update_.schedule.since)) {
+      update_.command.clear();
+    }
     if (stored->has_text_of(update_.schedule)) {
-      update_grace(*stored);
+      update_details(*stored);
       return;
     }
-    const std::function<void(bool)> on_compared = alive_.only([this, stored](bool is_equivalent) {
-      if (is_equivalent) {
-        update_grace(*stored);
-        return;
-      }
-      outcome_.has_changed_times = true;
-      StoredSchedule replacement = update_.schedule;
-      replacement.since = update_.since_if_replaced;
-      write(replacement);
-    });
-    engine_.with_files([on_compared, stored = *stored, test = update_.is_equivalent] {
-      return Runtime::Task([on_compared, same = test(stored)] { on_compared(same); });
+    const std::function<void(bool, std::optional<CarriedDue>)> on_compared =
+        alive_.only([this, stored = *stored](bool is_equivalent, std::optional<CarriedDue> open) {
+          is_equivalent ? update_details(stored) : replace(open);
+        });
+    engine_.with_files([on_compared, record, stored = *stored, update = update_] {
+      const bool same = update.is_equivalent(stored);
+      const auto open = same ? std::nullopt : update.first_open(record);
+      return Runtime::Task([on_compared, same, open] { on_compared(same, open); });
     });
   }
 
-  void update_grace(StoredSchedule stored) {
-    if (stored.grace == update_.schedule.grace) {
+  void replace(const std::optional<CarriedDue>& open) {
+    outcome_.has_changed_times = true;
+    StoredSchedule replacement = update_.schedule;
+    replacement.since = update_.since_if_replaced;
+    if (open && open->due < replacement.since) {
+      replacement.carried = open;
+    }
+    write(replacement);
+  }
+
+  void update_details(StoredSchedule stored) {
+    if (stored.grace != update_.schedule.grace) {
+      stored.grace = update_.schedule.grace;
+      outcome_.has_changed_grace = true;
+    } else if (update_.command.empty() || stored.has_command(update_.command)) {
       finish(outcome_);
       return;
     }
-    stored.grace = update_.schedule.grace;
-    outcome_.has_changed_grace = true;
     write(stored);
   }
 
   void write(const StoredSchedule& schedule) {
     has_written_ = true;
-    const auto change = [schedule](const Record& base, const ReleaseSpec& as) {
-      return store_schedule(base, schedule, as.op);
+    const auto change = [schedule, command = update_.command](const Record& base,
+                                                              const ReleaseSpec& as) {
+      return store_schedule(base, schedule, as.op, command);
     };
     step_ = start_amend(engine_, name_, Alter{.change = change, .opens = true},
                         [this](const Result<AmendOutcome>& outcome) { on_written(outcome); });

@@ -1,5 +1,5 @@
 // Makes sure that a lock has the schedule of the job that is starting. The operation runs alongside
-// the request for the lock, so it adds no round trip. It writes only if the schedule is new.
+// the request for the lock, so it adds no round trip. It writes only if something is new.
 //
 // Threads: the event loop's.
 #pragma once

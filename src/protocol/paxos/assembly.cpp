@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/invariant.hpp"
+#include "base/plural.hpp"
 #include "protocol/record/quorum.hpp"
 
 namespace dexlock {
@@ -262,7 +263,7 @@ void Assembly::adopt(std::size_t index, const Group& group) {
   const bool fits = group.members.size() == servers_.size();
   if (!fits && group.epoch == Epoch{1}) {
     wrong_length_ = names_[index] + " belongs to a group of " +
-                    std::to_string(group.members.size()) + " servers, but lock_servers lists " +
+                    plural(group.members.size(), "server") + ", but lock_servers lists " +
                     std::to_string(servers_.size()) + "; use the same list on every client";
     return;
   }

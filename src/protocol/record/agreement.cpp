@@ -99,10 +99,17 @@ Change forget_done(const Record& base, std::string_view key, const OpId& op, Wal
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
+  Record next = base;
+  // The old servers report a job that has moved until its schedule is removed from them.
+  if (base.gate.state == GateState::moved && key.empty() &&
+      (base.schedule.is_present() || base.op == op)) {
+    set_schedule(next, std::nullopt);
+    next.op = op;
+    return Change::write(std::move(next));
+  }
   if (is_state_in_transit(base)) {
     return Change::decline(Declined::gate_closed);
   }
-  Record next = base;
   std::erase_if(next.done, [&](const DoneJob& job) { return key.empty() || job.key == key; });
   std::vector<std::string> hashes = key.empty() ? std::vector<std::string>() : older_keys(base);
   std::erase(hashes, job_key_hash(key));

@@ -6,6 +6,7 @@
 #include "protocol/record/agreement.hpp"
 #include "protocol/record/annotations.hpp"
 #include "protocol/record/job_client.hpp"
+#include "protocol/record/job_schedule.hpp"
 #include "protocol/record/migration.hpp"
 #include "protocol/record/record_text.hpp"
 #include "protocol/record/reservation.hpp"
@@ -117,6 +118,16 @@ Record as_written(Record base, const OpId& op) {
   return base;
 }
 
+void add_outcome_of_holder(Record& record, const Holder& holder, const JobOutcome& outcome,
+                           std::string_view command) {
+  const bool is_stored = record.last_run && record.last_run->token == holder.token.value &&
+                         record.last_run->outcome == storable_outcome(outcome);
+  if (!is_stored && !is_other_command(record, command)) {
+    log_outcome(record, holder, outcome);
+    note_outcome(record, holder.token, outcome);
+  }
+}
+
 template <class Predicate>
 Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predicate gone) {
   if (base.version > kRecordVersion) {
@@ -133,11 +144,12 @@ Change take_away(const Record& base, EndKind how, const ReleaseSpec& spec, Predi
   }
   // A client whose lock was taken away may have been handed it again, by a stale ticket.
   if (const Holder* holder = spec.outcome ? base.find(spec.outcome_token) : nullptr) {
-    log_outcome(next, *holder, *spec.outcome);
-    note_outcome(next, spec.outcome_token, *spec.outcome);
+    add_outcome_of_holder(next, *holder, *spec.outcome, spec.command);
   }
   if (spec.done) {
-    note_done(next, {*spec.done});
+    DoneJob done = *spec.done;
+    done.is_other_command = is_other_command(base, spec.command);
+    note_done(next, {done});
   }
   return passed_on(std::move(next), spec);
 }
@@ -374,6 +386,18 @@ Change store_value(const Record& base, const ClientId& client, FencingToken toke
   change.next->data = text;
   change.next->data_token = token;
   return !can_be_read_back(*change.next) ? Change::decline(Declined::no_room) : change;
+}
+
+Change store_outcome(const Record& base, FencingToken token, const JobOutcome& outcome,
+                     std::string_view command, const OpId& op) {
+  const Holder* holder = base.find(token);
+  if (holder == nullptr || base.version > kRecordVersion) {
+    return Change::decline(holder == nullptr ? Declined::not_held : Declined::too_new);
+  }
+  Record next = base;
+  next.op = op;
+  add_outcome_of_holder(next, *holder, outcome, command);
+  return Change::write_if_room(std::move(next));
 }
 
 Change mark_fenced(const Record& base, const ClientId& client, FencingToken token,

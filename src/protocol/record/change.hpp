@@ -78,6 +78,7 @@ struct ReleaseSpec {
   std::optional<JobOutcome> outcome;  // It is stored in the same way.
   FencingToken outcome_token;         // The outcome belongs to this hold.
   WallTime now{};                     // Reservations that have expired by then are dropped.
+  std::string command{};              // See is_other_command().
 };
 
 // The operation that a grant by this very ticket is known by. It names the refresh that the lease
@@ -145,5 +146,10 @@ enum class Lift { by_hand, arrived };
 // As confirm(), with the departed holder of `fenced` marked as one that surely works no more.
 [[nodiscard]] Change mark_fenced(const Record& base, const ClientId& client, FencingToken token,
                                  FencingToken fenced, const OpId& op);
+
+// Stores the outcome of a holder that keeps the lock after its work has ended.
+[[nodiscard]] Change store_outcome(const Record& base, FencingToken token,
+                                   const JobOutcome& outcome, std::string_view command,
+                                   const OpId& op);
 
 }  // namespace dexlock

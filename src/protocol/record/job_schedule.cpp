@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/digest.hpp"
 #include "base/escape.hpp"
 #include "base/fields.hpp"
 #include "protocol/record/annotations.hpp"
@@ -18,6 +19,51 @@ namespace dexlock {
 namespace {
 
 constexpr std::string_view kGracePart = "grace=";
+constexpr std::string_view kCommandPart = "command=";
+constexpr std::string_view kCarriedPart = "open=";
+constexpr std::string_view kSnoozePart = "snooze=";
+
+constexpr std::size_t kCommandSaltDigits = 8;
+// This is enough to tell a few commands apart, and too short to identify a strong secret.
+constexpr std::size_t kCommandHashDigits = 6;
+
+std::string salted_command_digest(std::string_view salt_source, std::string_view command) {
+  const std::string salt(salt_source.substr(0, kCommandSaltDigits));
+  return salt + sha256_hex(salt + std::string(command)).substr(0, kCommandHashDigits);
+}
+
+// Ignores a part that is unknown or malformed.
+void read_schedule_part(std::string_view part, StoredSchedule& schedule) {
+  const auto in_seconds = [](WallTime time) {
+    return std::chrono::floor<std::chrono::seconds>(time);
+  };
+  const std::string_view value = part.substr(part.find('=') + 1);
+  const auto time = parse_wall_time(value.substr(0, value.find(',')));
+  const std::string_view rest = value.contains(',') ? value.substr(value.find(',') + 1) : "";
+  if (part == "changed") {
+    schedule.is_replacement = true;
+  } else if (part.starts_with(kGracePart)) {
+    schedule.grace = parse_wall_time(value).transform(in_seconds);
+  } else if (part.starts_with(kCommandPart) &&
+             value.size() == kCommandSaltDigits + kCommandHashDigits) {
+    schedule.command_digest = value;
+  } else if (part.starts_with(kCarriedPart) && time) {
+    if (const auto next = parse_wall_time(rest)) {
+      schedule.carried = CarriedDue{DueTime(in_seconds(*time)), DueTime(in_seconds(*next))};
+    }
+  } else if (part.starts_with(kSnoozePart) && time) {
+    if (auto who = unescape_text(rest)) {
+      schedule.snooze = JobSnooze{std::move(*who), *time};
+    }
+  }
+}
+
+Change write_with_schedule(Record next, const StoredSchedule& schedule, const OpId& op) {
+  next.op = op;
+  set_schedule(next, schedule);
+  return has_room_for_grant(next) ? Change::write(std::move(next))
+                                  : Change::decline(Declined::no_room);
+}
 
 std::uint64_t storable_job_time(WallTime time) {
   return static_cast<std::uint64_t>(std::clamp(time, WallTime(0), kWallTimeMax).count());
@@ -45,13 +91,7 @@ std::optional<StoredSchedule> ScheduleFormat::parse(std::string_view text) {
   StoredSchedule schedule{std::move(*expression), std::move(*zone),
                           DueTime(std::chrono::floor<std::chrono::seconds>(*since))};
   for (std::size_t at = 3; at < parts->size(); ++at) {
-    const std::string_view part = (*parts)[at];
-    schedule.is_replacement = schedule.is_replacement || part == "changed";
-    if (part.starts_with(kGracePart)) {
-      schedule.grace = parse_wall_time(part.substr(kGracePart.size())).transform([](WallTime time) {
-        return std::chrono::floor<std::chrono::seconds>(time);
-      });
-    }
+    read_schedule_part((*parts)[at], schedule);
   }
   return schedule;
 }
@@ -63,7 +103,21 @@ std::string ScheduleFormat::print(const StoredSchedule& value) {
   if (value.grace) {
     append(text, ':', kGracePart, storable_job_time(*value.grace));
   }
+  if (!value.command_digest.empty()) {
+    append(text, ':', kCommandPart, value.command_digest);
+  }
+  if (const auto& carried = value.carried) {
+    append(text, ':', kCarriedPart, storable_job_time(carried->due.time_since_epoch()), ',',
+           storable_job_time(carried->next.time_since_epoch()));
+  }
+  if (const auto& snooze = value.snooze) {
+    append(text, ':', kSnoozePart, storable_job_time(snooze->until), ',', Escaped{snooze->who});
+  }
   return text;
+}
+
+bool StoredSchedule::has_command(std::string_view command) const {
+  return command_digest == salted_command_digest(command_digest, command);
 }
 
 std::optional<WallTime> StartMarkFormat::parse(std::string_view text) {
@@ -86,7 +140,8 @@ void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule)
   }
 }
 
-Change store_schedule(const Record& base, const StoredSchedule& schedule, const OpId& op) {
+Change store_schedule(const Record& base, const StoredSchedule& schedule, const OpId& op,
+                      std::string_view command) {
   if (base.version > kRecordVersion) {
     return Change::decline(Declined::too_new);
   }
@@ -95,24 +150,52 @@ Change store_schedule(const Record& base, const StoredSchedule& schedule, const 
   }
   const auto stored = stored_schedule(base);
   const bool has_same_text = stored && stored->has_text_of(schedule);
-  if (has_same_text && stored->grace == schedule.grace) {
-    return base.op == op ? Change::write(base) : Change::decline(Declined::held);
-  }
-  Record next = base;
-  next.op = op;
   StoredSchedule wanted = has_same_text ? *stored : schedule;
   wanted.grace = schedule.grace;
   if (stored && !has_same_text) {
     wanted.is_replacement = true;
-    // Hosts that disagree would otherwise excuse a failing job with every start.
-    const auto success = base.last_run ? base.last_run->last_success : std::nullopt;
-    if (stored->is_replacement && (!success || *success < stored->since)) {
-      wanted.since = std::min(wanted.since, stored->since);
-    }
+    wanted.command_digest = stored->command_digest;
+    wanted.snooze = stored->snooze;
   }
-  set_schedule(next, wanted);
-  return has_room_for_grant(next) ? Change::write(std::move(next))
-                                  : Change::decline(Declined::no_room);
+  if (!command.empty() && !wanted.has_command(command)) {
+    // The ID of an operation is random. The salt stays, because each new one would reveal more.
+    std::string& digest = wanted.command_digest;
+    digest = salted_command_digest(digest.empty() ? sha256_hex(std::string_view(op.text)) : digest,
+                                   command);
+  }
+  if (wanted == stored) {
+    return base.op == op ? Change::write(base) : Change::decline(Declined::held);
+  }
+  return write_with_schedule(base, wanted, op);
+}
+
+Change store_snooze(const Record& base, const std::optional<JobSnooze>& snooze, const OpId& op) {
+  if (base.version > kRecordVersion) {
+    return Change::decline(Declined::too_new);
+  }
+  if (is_state_in_transit(base)) {
+    return Change::decline(Declined::gate_closed);
+  }
+  auto schedule = stored_schedule(base);
+  if (!schedule) {
+    return Change::decline(Declined::not_held);
+  }
+  schedule->snooze = snooze;
+  return write_with_schedule(base, *schedule, op);
+}
+
+std::string command_fingerprint(std::span<const std::string> words) {
+  std::string fingerprint;
+  for (const std::string& word : words) {
+    fingerprint += word;
+    fingerprint += '\0';
+  }
+  return sha256_hex(fingerprint);
+}
+
+bool is_other_command(const Record& record, std::string_view command) {
+  const auto schedule = command.empty() ? std::nullopt : stored_schedule(record);
+  return schedule && !schedule->command_digest.empty() && !schedule->has_command(command);
 }
 
 std::string due_key(DueTime due) {
@@ -178,18 +261,17 @@ bool JobFacts::is_done(DueTime due) const {
 
 JobFacts job_facts(const Record& record) {
   JobFacts facts{.has_run_repeatedly = has_run_repeatedly(record)};
-  // The schedule of a lock that has moved is checked on its new servers.
-  if (record.gate.state != GateState::moved) {
-    facts.schedule = stored_schedule(record);
-  }
+  facts.schedule = stored_schedule(record);
   if (!facts.schedule) {
     return facts;
   }
+  facts.is_moved = record.gate.state == GateState::moved;
   facts.done_hashes = older_keys(record);
   for (const DoneJob& job : record.done) {
     facts.done_hashes.push_back(job_key_hash(job.key));
   }
   facts.finished = record.done;
+  std::erase_if(facts.finished, [](const DoneJob& job) { return job.is_other_command; });
   facts.log = run_log(record);
   if (const auto departed = latest_departure(record)) {
     facts.runs[departed->token.value] = {.client = departed->client};

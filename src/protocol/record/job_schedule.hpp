@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,17 +28,35 @@ inline constexpr std::size_t kZoneNameBytesMax = 64;
 // A run that starts within this time of its due time saves the write that notes its start.
 inline constexpr std::chrono::seconds kPromptStartMax{30};
 
+// The first due time of an earlier schedule that had no success when the schedule was replaced.
+struct CarriedDue {
+  DueTime due;
+  DueTime next;  // This due time followed it in that schedule.
+  friend bool operator==(const CarriedDue&, const CarriedDue&) = default;
+};
+
+struct JobSnooze {
+  std::string who;
+  WallTime until;
+  friend bool operator==(const JobSnooze&, const JobSnooze&) = default;
+};
+
 struct StoredSchedule {
   std::string expression;
   std::string zone;
-  DueTime since{};  // Earlier due times are never late.
-  bool is_replacement = false;
+  DueTime since{};              // Earlier due times are never late, except for `carried`.
+  bool is_replacement = false;  // Only versions 0.5.0 and 0.6.0 use this.
   std::optional<std::chrono::seconds> grace{};  // This is the job's own grace period.
+  std::string command_digest{};                 // This is empty if the job's command is unknown.
+  std::optional<CarriedDue> carried{};
+  std::optional<JobSnooze> snooze{};  // It may have ended.
   friend bool operator==(const StoredSchedule&, const StoredSchedule&) = default;
 
   [[nodiscard]] bool has_text_of(const StoredSchedule& other) const {
     return expression == other.expression && zone == other.zone;
   }
+  // Returns true if the digest was made from this command_fingerprint().
+  [[nodiscard]] bool has_command(std::string_view command) const;
   // Returns the schedule in the form that `run --schedule` accepts.
   [[nodiscard]] std::string text() const { return "CRON_TZ=" + zone + ' ' + expression; }
 };
@@ -45,10 +64,19 @@ struct StoredSchedule {
 [[nodiscard]] std::optional<StoredSchedule> stored_schedule(const Record& record);
 // Without a schedule, this removes the field.
 void set_schedule(Record& record, const std::optional<StoredSchedule>& schedule);
-// If the lock already has a schedule with this text, only the grace period changes. Declines with
-// `held` if that is the same too.
+// If the lock already has a schedule with this text, only the grace period and the command change.
+// Declines with `held` if those are the same too. An empty `command` keeps the stored one.
 [[nodiscard]] Change store_schedule(const Record& base, const StoredSchedule& schedule,
-                                    const OpId& op);
+                                    const OpId& op, std::string_view command = {});
+// Without `snooze`, this ends the current one. Declines with `not_held` if there is no schedule.
+[[nodiscard]] Change store_snooze(const Record& base, const std::optional<JobSnooze>& snooze,
+                                  const OpId& op);
+
+// Identifies a command line within this process. The result has no salt, so never store it.
+[[nodiscard]] std::string command_fingerprint(std::span<const std::string> words);
+// Returns true if `command` and the scheduled job's command are both known, and differ. Such a
+// holder stores neither its start nor its outcome, so that no version takes it for the job.
+[[nodiscard]] bool is_other_command(const Record& record, std::string_view command);
 
 // Returns the time in the form 2026-12-29T02:07:00Z.
 [[nodiscard]] std::string due_key(DueTime due);
@@ -79,6 +107,7 @@ struct JobFacts {
   std::vector<DoneJob> finished{};         // These are the latest finished jobs.
   std::vector<std::string> done_hashes{};  // These cover all finished jobs.
   std::map<std::uint64_t, Run> runs{};     // These are the holders and the last one, by token.
+  bool is_moved = false;  // The job runs on other servers now, so these facts are outdated.
 
   [[nodiscard]] bool is_done(DueTime due) const;
 };

@@ -64,6 +64,7 @@ struct DoneJob {
   std::uint64_t at = 0;  // milliseconds since 1970 by its clock; for people
   std::string who;
   std::vector<std::string> later_fields;  // of a newer version, kept as they are
+  bool is_other_command = false;          // It was not the scheduled job of this lock.
   friend bool operator==(const DoneJob&, const DoneJob&) = default;
 };
 

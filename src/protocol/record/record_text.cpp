@@ -128,6 +128,8 @@ bool parse_holders(std::string_view text, std::vector<Holder>& holders) {
   return departed;
 }
 
+constexpr std::string_view kOtherCommandPart = "other=1";
+
 std::optional<DoneJob> parse_job(std::string_view text) {
   constexpr std::size_t kParts = 4;
   const auto parts = split_fields(text, ':', kFieldsMax);
@@ -139,12 +141,17 @@ std::optional<DoneJob> parse_job(std::string_view text) {
   const auto token = parse_number(p[1], std::numeric_limits<std::int64_t>::max());
   const auto at = parse_number(p[2], std::numeric_limits<std::int64_t>::max());
   const auto who = parse_free_text(p[3], kWhoBytesMax);
-  const auto later = later_parts(p, kParts);
+  const bool is_other = p.size() > kParts && p[kParts] == kOtherCommandPart;
+  const auto later = later_parts(p, is_other ? kParts + 1 : kParts);
   if (!key || key->empty() || !token || !at || !who || !later) {
     return std::nullopt;
   }
-  return DoneJob{
-      .key = *key, .token = FencingToken{*token}, .at = *at, .who = *who, .later_fields = *later};
+  return DoneJob{.key = *key,
+                 .token = FencingToken{*token},
+                 .at = *at,
+                 .who = *who,
+                 .later_fields = *later,
+                 .is_other_command = is_other};
 }
 
 bool parse_done(std::string_view text, std::vector<DoneJob>& done) {
@@ -331,6 +338,9 @@ void append_record(std::string& out, const Record& record) {
     const DoneJob& job = record.done[i];
     append(out, i == 0 ? ";done=" : ",", Escaped{job.key}, ':', job.token.value, ':', job.at, ':',
            Escaped{job.who});
+    if (job.is_other_command) {
+      append(out, ':', kOtherCommandPart);
+    }
     append_later(out, job.later_fields);
   }
   append_plea(out, ";plea=", record.plea);

@@ -138,7 +138,9 @@ void log_outcome(Record& record, const Holder& holder, const JobOutcome& outcome
 }
 
 void log_lost_hold(Record& record, const Holder& holder, EndKind how, WallTime now) {
-  if (!stored_schedule(record)) {
+  // A holder that has stored its outcome was only waiting for the end of --min-hold.
+  if (!stored_schedule(record) ||
+      (record.last_run && record.last_run->token == holder.token.value)) {
     return;
   }
   const auto start = marked_start(holder);

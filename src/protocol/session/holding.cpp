@@ -86,9 +86,9 @@ NextStep Holding::renew(SessionStep& step, Attempts& attempts, Contender& conten
   send_removal(step, attempts, contender.place().leave());
   const auto number = renewals_.beat(attempts.next_id(), step.now);
   if (!number) {
-    return lose(
-        step, attempts,
-        {.why = "the heartbeat counter has reached its limit; reboot this machine to reset it"});
+    return lose(step, attempts,
+                {.why = "the heartbeat counter has reached its limit; acquire the lock again, and "
+                        "reboot this machine first if it has been up for over six years"});
   }
   history.before_heartbeat(*number);
   step.output.save = true;

@@ -25,7 +25,8 @@ inline ReleaseSpec release_spec(const Contender& contender, const GrantHistory& 
                      .done = history.done(),
                      .outcome = history.outcome(),
                      .outcome_token = history.token(),
-                     .now = contender.wall_time()};
+                     .now = contender.wall_time(),
+                     .command = setup.command};
 }
 
 // Calls `change` with `spec` and the waiters that the servers' promises show.

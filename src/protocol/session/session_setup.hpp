@@ -58,6 +58,7 @@ struct SessionSetup {
   // An idle waiter pauses this long despite poll_max, unless its ticket or an eviction is due.
   Nanoseconds poll_min{};
   Nanoseconds attempt_limit = std::chrono::seconds(5);  // then an attempt is given up and made anew
+  std::string command{};                                // See is_other_command().
 };
 
 }  // namespace dexlock

@@ -1,5 +1,6 @@
 // Decides what an hourly monitor must report about a job, and what it must not. It uses only the
-// true times of the runs, and none of the product's code or stored data.
+// true times of the runs, and none of the product's code or stored data. A change of the
+// schedule and --min-hold must not affect the reports, so it is not informed of them.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -23,6 +24,7 @@ class JobOracle {
     Time start;
     Time end;
     bool has_succeeded = false;
+    bool is_the_job = true;  // Other commands can take the same lock.
   };
 
   struct Report {
@@ -30,15 +32,23 @@ class JobOracle {
     bool is_late = false;
     bool is_unknown = false;  // The servers were down, or a clock was wrong.
     bool is_overlong = false;
+    bool is_snoozed = false;
+    bool is_moved = false;
     std::set<Time> missed{};
   };
 
   JobOracle(std::vector<Time> due, std::optional<std::chrono::seconds> grace)
       : due_(std::move(due)), grace_(grace) {}
 
-  void add(const Run& run) { runs_.push_back(run); }
+  void add(const Run& run) {
+    if (run.is_the_job) {
+      runs_.push_back(run);
+    }
+  }
   void add(Report report) { reports_.push_back(std::move(report)); }
   void add_outage(Time from, Time to) { outages_.emplace_back(from, to); }
+  void add_snooze(Time from, Time to) { snoozes_.emplace_back(from, to); }
+  void add_move(Time away, Time back) { moves_.emplace_back(away, back); }
 
   // Returns the number of due times that the monitor had to report.
   std::size_t verify() {
@@ -52,6 +62,8 @@ class JobOracle {
     }
     for (const Report& report : reports_) {
       SCOPED_TRACE(testing::Message() << "the report at " << seconds_of(report.at));
+      EXPECT_EQ(report.is_snoozed, is_within(snoozes_, report.at));
+      EXPECT_EQ(report.is_moved, is_within(moves_, report.at));
       verify_lateness(report);
       verify_warnings(report);
     }
@@ -67,6 +79,12 @@ class JobOracle {
   static constexpr std::chrono::days kRunReach{70};  // No run is further from its due time.
 
   static auto seconds_of(Time time) -> Time::rep { return time.time_since_epoch().count(); }
+
+  using Periods = std::vector<std::pair<Time, Time>>;
+  static bool is_within(const Periods& periods, Time time) {
+    return std::ranges::any_of(
+        periods, [&](const auto& one) { return one.first <= time && time <= one.second; });
+  }
 
   [[nodiscard]] Time deadline(std::size_t index) const {
     return grace_ ? due_[index] + *grace_ : std::min<Time>(due_[index] + kHour, due_[index + 1]);
@@ -145,10 +163,8 @@ class JobOracle {
       const std::size_t index = first_due_after(due) - 1;
       EXPECT_TRUE(due_[index] == due && may_be_reported(index)) << seconds_of(due);
     }
-    if (report.is_unknown) {
-      const bool has_outage = std::ranges::any_of(outages_, [&](const auto& outage) {
-        return outage.first <= report.at && report.at <= outage.second;
-      });
+    if (report.is_unknown && !report.is_moved) {
+      const bool has_outage = is_within(outages_, report.at);
       EXPECT_TRUE(has_outage || has_run_near(report.at, [&](const Run& run) {
                     return run.start <= report.at && run.due > report.at;
                   }));
@@ -162,7 +178,9 @@ class JobOracle {
   std::optional<std::chrono::seconds> grace_;
   std::vector<Run> runs_;
   std::vector<Report> reports_;
-  std::vector<std::pair<Time, Time>> outages_;
+  Periods outages_;
+  Periods snoozes_;
+  Periods moves_;
 };
 
 }  // namespace dexlock::sim

@@ -7,6 +7,7 @@
 
 #include "cli/jobs/job_state.hpp"
 #include "client/admin/admin.hpp"
+#include "client/ops/lock_request.hpp"
 #include "client/ops/store_schedule.hpp"
 #include "engine_fixture.hpp"
 #include "job_oracle.hpp"
@@ -65,6 +66,12 @@ enum class Mishap {
   slow_failures,
   wrong_clock,
   scheduler_disagrees,
+  // Each of the following comes after all runs for a due time have failed.
+  other_command,
+  changed_schedule,
+  minimum_hold,
+  snooze,
+  moved_away,
   count
 };
 
@@ -160,9 +167,9 @@ class ScheduledYear : public EngineTest {
                          mishap == Mishap::run_by_hand || mishap == Mishap::scheduler_disagrees;
     // To save time, one host is enough for a long wait, and for most runs of a frequent job.
     const bool is_routine = mishap_ == Mishap::none && interval() < 1h && index % 10 != 0;
-    const bool is_alone = is_routine || mishap == Mishap::reboot_of_last_host ||
-                          mishap_ == Mishap::freeze || mishap_ == Mishap::long_run ||
-                          mishap_ == Mishap::overlong_run;
+    const bool is_alone = is_routine || mishap == Mishap::minimum_hold ||
+                          mishap == Mishap::reboot_of_last_host || mishap_ == Mishap::freeze ||
+                          mishap_ == Mishap::long_run || mishap_ == Mishap::overlong_run;
     for (std::size_t host = 0; host < (is_down ? 0 : is_alone ? 1 : hosts_.size()); ++host) {
       Host& chosen = *hosts_[(host + index) % hosts_.size()];
       // The cron of the fast host is 25 seconds early, and another host starts early by its clock.
@@ -194,7 +201,86 @@ class ScheduledYear : public EngineTest {
     } else if (mishap == Mishap::freeze) {
       operate(PutOnHold{"maintenance"});
       at(due + long_time(), [this] { operate(LiftHold{}); });
+    } else if (mishap >= Mishap::other_command) {
+      at(due + 2min, [=, this] { follow_failure(index, mishap); });
     }
+  }
+
+  // For a daily job, this lasts beyond the first report after the grace period.
+  [[nodiscard]] seconds time_after_failure() const {
+    return std::min<seconds>(90min, interval() - 3min);
+  }
+
+  void follow_failure(std::size_t index, Mishap mishap) {
+    const sys_seconds end = now() + time_after_failure();
+    if (mishap == Mishap::other_command) {
+      const auto process = hosts_[1]->spawn();
+      process->run([this, &process = *process] { clean_up(process); });
+    } else if (mishap == Mishap::snooze) {
+      oracle_->add_snooze(now(), end);
+      operate(Alter{[end](const Record& base, const ReleaseSpec& as) {
+        return store_snooze(base, JobSnooze{"ann", end.time_since_epoch()}, as.op);
+      }});
+    } else if (mishap == Mishap::moved_away) {
+      oracle_->add_move(now(), end);
+      set_gate({GateState::moved, "to group other"});
+      at(end, [this] { set_gate({}); });
+    } else if (mishap == Mishap::changed_schedule && interval() > 1h &&
+               done_.contains(due_key(due_[index - 1]))) {
+      // A change keeps only the first open due time, so all earlier ones must have been reported.
+      // This schedule is never due in the simulation, and the next run changes it back.
+      const auto process = monitor_->spawn();
+      process->run([this, &process = *process] {
+        const LeaseSource source = source_for(process, "");
+        store(process, source, *dexlock::Schedule::parse("CRON_TZ=UTC 0 0 29 2 *"),
+              {.due = now(), .change_applies = now()});
+        process.sleep(10s);
+      });
+    }
+  }
+
+  // This is what the old servers see of a migration.
+  void set_gate(const Gate& gate) {
+    operate(Alter{[gate](Record record, const ReleaseSpec& as) {
+      record.gate = gate;
+      record.op = as.op;
+      return Change::write(std::move(record));
+    }});
+  }
+
+  static LeaseSource source_for(Process& process, const std::string& command) {
+    const LeaseSource source = process.lease_source();
+    const auto context = std::make_shared<LeaseContext>(*source.context);
+    context->command = command;
+    return {source.engine, context};
+  }
+
+  void store(Process& process, const LeaseSource& source, const dexlock::Schedule& schedule,
+             const DueRun& times) {
+    ScheduleUpdate update{.schedule = schedule.stored(times.due),
+                          .since_if_replaced = times.change_applies,
+                          .is_equivalent = [](const StoredSchedule&) { return false; },
+                          .command = source.context->command};
+    update.schedule.grace = grace_;
+    update.first_open = [started = unix_time_of(process.wall_now())](const Record& record) {
+      return first_open_due(record, started);
+    };
+    start_detached<ScheduleOutcome>(
+        source.engine,
+        [update, stop = process.ended()](Engine& engine, auto done) {
+          return start_storing_schedule(engine, "job", update, stop, std::move(done));
+        },
+        [](const auto&) {});
+  }
+
+  void clean_up(Process& process) {
+    const LeaseSource source = source_for(process, "cleanup");
+    const auto lease = source.acquire({.name = "job", .timeout = 1min}, {}, process.ended());
+    ASSERT_TRUE(lease);
+    (*lease)->note_outcome({.succeeded = true, .started = process.wall_now(), .host = "host"});
+    EXPECT_TRUE((*lease)->release(1min));
+    oracle_->add(
+        JobOracle::Run{.start = now(), .end = now(), .has_succeeded = true, .is_the_job = false});
   }
 
   void operate(const Amendment& amendment) {
@@ -216,20 +302,13 @@ class ScheduledYear : public EngineTest {
   void run(Process& process, std::size_t index, Mishap mishap) {
     const WallTime started = unix_time_of(process.wall_now());
     const DueRun times = schedule_->run_starting_at(started);
-    const LeaseSource source = process.lease_source();
+    const LeaseSource source = source_for(process, "backup");
     std::string key;
     if (mishap != Mishap::run_by_hand) {
       key = due_key(times.due);
       const seconds error = &process.host() == wrong_host_ ? clock_error() : 0s;
       EXPECT_EQ(key, due_key(due_[index] + error));
-      ScheduleUpdate update{.schedule = schedule_->stored(times.due)};
-      update.schedule.grace = grace_;
-      start_detached<ScheduleOutcome>(
-          source.engine,
-          [update, stop = process.ended()](Engine& engine, auto done) {
-            return start_storing_schedule(engine, "job", update, stop, std::move(done));
-          },
-          [](const auto&) {});
+      store(process, source, *schedule_, times);
     }
     LeaseOptions options{.name = "job", .timeout = 1min};
     // Waiting and renewing for days would take too long, so this job has --try and a long timeout.
@@ -273,6 +352,7 @@ class ScheduledYear : public EngineTest {
       return;
     }
     outcome.succeeded = mishap != Mishap::all_runs_fail && mishap != Mishap::slow_failures &&
+                        mishap < Mishap::other_command &&
                         (mishap != Mishap::first_run_fails || !is_first);
     outcome.exit_status = outcome.succeeded ? 0 : 1;
     const FencingToken token{lease.token()};
@@ -281,6 +361,15 @@ class ScheduledYear : public EngineTest {
     if (outcome.succeeded && !key.empty()) {
       sim.checkers.lock("job").jobs.on_ended_well(key, token);
       lease.note_job_done();
+    }
+    if (mishap == Mishap::minimum_hold) {
+      sim.checkers.lock("job").outcomes.allow_before_release(token);
+      at(now() + 1s, [=, this] {
+        operate(Alter{[=](const Record& base, const ReleaseSpec& as) {
+          return store_outcome(base, token, outcome, "", as.op);
+        }});
+      });
+      process.sleep(time_after_failure());
     }
     truth.has_succeeded = lease.release(1min) && outcome.succeeded;
     oracle_->add(truth);
@@ -298,13 +387,14 @@ class ScheduledYear : public EngineTest {
       const JobState job =
           job_state(reading.lock, inspector->facts_of("job"), unix_time_of(process.wall_now()));
       if (!reading.servers.has_majority() || !job.due) {
-        oracle_->add(JobOracle::Report{.at = now(), .is_unknown = true});
+        oracle_->add(JobOracle::Report{.at = now(), .is_unknown = true, .is_moved = job.is_moved});
         return;
       }
       JobOracle::Report report{.at = now(),
                                .is_late = job.is_late(),
                                .is_unknown = !job.problem.empty(),
-                               .is_overlong = job.due->overlong_run.has_value()};
+                               .is_overlong = job.due->overlong_run.has_value(),
+                               .is_snoozed = job.snooze.has_value()};
       for (const DueVerdict* miss : job.due->settled_misses()) {
         report.missed.insert(miss->due);
       }
@@ -348,7 +438,7 @@ class LongScheduledYear : public ScheduledYear {
 TEST_F(ScheduledYear, Daily) {
   simulate_year({"30 2 * * *",
                  [](sys_days, minutes at) { return at == 2h + 30min; },
-                 16,
+                 14,
                  false,
                  {},
                  kAllMishaps});
@@ -385,11 +475,11 @@ Job every_five_minutes(std::uint64_t mishap_every, std::optional<seconds> grace)
 }
 
 TEST_F(LongScheduledYear, EveryFiveMinutesInSpring) {
-  simulate(every_five_minutes(8, {}), kSummer - 8h, kSummer + 8h);
+  simulate(every_five_minutes(8, {}), kSummer - 12h, kSummer + 12h);
 }
 
 TEST_F(LongScheduledYear, EveryFiveMinutesWithAGracePeriodInAutumn) {
-  simulate(every_five_minutes(8, 12min), kWinter - 8h, kWinter + 8h);
+  simulate(every_five_minutes(8, 12min), kWinter - 12h, kWinter + 12h);
 }
 
 // The two halves of this year can run side by side.
