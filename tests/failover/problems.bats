@@ -74,7 +74,8 @@ END
   [ "$(dex-lock check backup --json | json 'd["state"], sorted(d["snooze"])')" = "('ok', ['until_ms', 'who'])" ]
   shows "snoozed by $(id -un)@"
   fires
-  run -2 dex-lock check backup --succeeded-within 1d
+  run -2 dex-lock check backup --succeeded-within 1d --patience 60
+  [[ $output == *'snoozed by '* ]]
   dex-lock once backup --snooze 0
   run -2 dex-lock check backup
 }

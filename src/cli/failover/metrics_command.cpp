@@ -23,6 +23,7 @@ int print_metrics(std::chrono::milliseconds watch) {
   if (!inspector) {
     return failed_by(inspector.error());
   }
+  (*inspector)->detect_silent_packages();
   const ServersStatus servers = (*inspector)->servers();
   auto locks = (*inspector)->locks("*");
   if (locks && watch.count() > 0) {

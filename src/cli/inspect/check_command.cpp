@@ -14,6 +14,7 @@
 #include "cli/inspect/schedule_check.hpp"
 #include "cli/inspect/server_check.hpp"
 #include "cli/text/complain.hpp"
+#include "cli/text/last_run_text.hpp"
 #include "cli/text/status_of.hpp"
 #include "dexlock/outcome.hpp"
 #include "os/wall_time.hpp"
@@ -106,7 +107,7 @@ JobCheck without_lock_state(JobCheck check) {
 JobCheck with_lock_state(JobCheck check, std::chrono::milliseconds within,
                          std::chrono::milliseconds patience,
                          std::chrono::steady_clock::time_point started) {
-  const auto inspector = Inspector::open({.patience = patience, .majority_is_enough = true});
+  const auto inspector = JobInspector::open({.patience = patience, .majority_is_enough = true});
   if (!inspector) {
     return without_lock_state(check);
   }
@@ -121,6 +122,11 @@ JobCheck with_lock_state(JobCheck check, std::chrono::milliseconds within,
     check = check_job(check.name, lock.last_run, within, wall_time());
   }
   check.reasons = job_reasons(lock, first->lock);
+  // Scripts use this check as proof of a success, so a snooze does not change its status.
+  check.snooze = job_state(lock, (*inspector)->facts_of(lock.name), wall_time()).snooze;
+  if (check.snooze) {
+    check.message += "; " + snooze_summary(*check.snooze);
+  }
   return check;
 }
 

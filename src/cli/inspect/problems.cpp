@@ -34,7 +34,7 @@ std::string snoozed_job_text(const LockStatus& lock, const JobState& job, const 
 
 bool is_package_up(const PackageView& package) {
   const HostView* host = package.active();
-  return package.token != 0 && host != nullptr &&
+  return host != nullptr && host->guarded && !package.wait &&
          (host->report.state == PackageState::running ||
           host->report.state == PackageState::degraded);
 }

@@ -370,12 +370,12 @@ has_ended_commit() { # PID
   eventually has_ended_commit "$pid"
 }
 
-@test "the dashboard reports a stopped database as unreachable" {
+@test "the dashboard reports a stopped database as unavailable" {
   page_has() { curl -s --unix-socket dash.sock http://locks.example/ >page && grep -qE "$1" page; }
   dex-lock run job -- true
   beside dash dex-lock dashboard --listen "unix:$PLACE/dash.sock" --host locks.example
   eventually page_has 'up, voting'
   postgresql stop "$BATS_TEST_TMPDIR/primary"
-  eventually page_has '>unreachable<|up, not voting'
+  eventually page_has '>unavailable<|up, not voting'
   run -1 grep 'up, not voting' page
 }

@@ -37,6 +37,7 @@ has_page_with_data() {
 @test "check needs no saved state to see that the servers have had no heartbeat from a package for an hour" {
   unshare --uts true || skip "another host name needs root"
   mkdir conf/failover clock
+  # shellcheck disable=SC2016
   printf '%s\n' '#!/bin/sh' "cd '$PWD'" 'case $1 in start) touch up ;; stop) rm -f up ;; status) test -e up ;; esac' >conf/failover/web
   chmod +x conf/failover/web
   echo 'pace = 0.5' >conf/failover/web.conf
@@ -50,4 +51,6 @@ has_page_with_data() {
   # The holder's own machine would use its monotonic clock instead.
   run -2 on_host new unshare --uts sh -c 'hostname monitor && dex-lock check failover/web --patience 60'
   [[ $output == *'no host runs this package'* ]]
+  run -0 on_host other unshare --uts sh -c 'hostname monitor && dex-lock metrics'
+  [[ $output == *'name="web",kind="down"'* ]]
 }
