@@ -30,7 +30,7 @@ groups:
       - alert: DexLockJobMoved
         expr: max by (name) (dexlock_problem{subject="job",kind="moved"})
         for: 3m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.name }} has moved to other lock servers"
           description: "Monitor it there, and then run dex-lock once {{ $labels.name }} --reset on the old servers."

@@ -347,7 +347,7 @@ int unreserve_command(std::span<const std::string> words) {
                      by_force ? unreserve_by_force(name, quiet) : unreserve_one(name, key, quiet));
   }
   if (worst == static_cast<int>(ExitStatus::unavailable)) {
-    complain("a reservation may remain; repeat this command when the lock servers are reachable");
+    complain("a reservation may remain; repeat this command when the lock servers are available");
   }
   return worst;
 }

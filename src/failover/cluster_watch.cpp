@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/api/availability_verdict.hpp"
 #include "client/api/server_condition.hpp"
 #include "dexlock/lease.hpp"
 #include "failover/saying.hpp"
@@ -206,7 +207,7 @@ std::string ClusterWatch::look() {
     return sights.error().text;
   }
   if (!sights->servers.has_majority()) {
-    return sights->servers.verdict() + server_errors(sights->servers, sights->troubles);
+    return availability_verdict(sights->servers) + server_errors(sights->servers, sights->troubles);
   }
   if (sights->servers.group.empty()) {  // the first report forms it, and greetings are from before
     inspector_.reset();

@@ -146,6 +146,27 @@ state_is_unknown() {
     run -1 dex-lock $command
     [[ $output == *"correct this client's login"* && $output != *reachable* ]]
   done
+  for command in 'failover status' 'unreserve --as key --all' 'value job'; do
+    # shellcheck disable=SC2086
+    run ! dex-lock $command
+    [[ $output == *certificate* && $output != *reachable* ]]
+  done
+}
+
+# bats test_tags=long
+@test "release-lock reports a refused login, even if a later attempt gets no answer" {
+  get-lock --owner me short 30 0 5
+  authority stranger
+  certificate web2 stranger
+  shown web2
+  beside release release-lock --owner me short
+  eventually grep -qi 'authority' a.err
+  sleep 0.5 # The server may log the refusal before it sends it.
+  kill -STOP "${PID[a]}"
+  local status
+  status=$(status_of release)
+  kill -CONT "${PID[a]}"
+  [ "$status" -eq 77 ]
 }
 
 @test "the name has never been used" {

@@ -1,6 +1,7 @@
 # `run --schedule`, and the commands that report late jobs. ../stores/schedules.bats has the other kinds of server.
 bats_require_minimum_version 1.5.0
 load ../lib/place.bash
+load ../lib/served.bash
 load ../lib/json.bash
 load ../lib/schedule.bash
 
@@ -96,6 +97,7 @@ beside_at() { # NAME TIME COMMAND...
 
 # bats test_tags=plain
 @test "a run by hand counts as running if it starts in time, and a crashed one does not" {
+  # shellcheck disable=SC2016
   local job=(sh -c 'exec sleep "${LENGTH-0}"')
   backup_at '01-05 03:07:00' "${job[@]}"
   beside_at hand '01-06 04:00:00' env LENGTH=600 dex-lock run --timeout 3 --no-cgroup backup -- "${job[@]}"
@@ -304,11 +306,12 @@ hourly_at() { # TIME COMMAND [OPTION]...
   local options
   run -1 backup_at '01-05 03:07:00' test -e secret-word
   for options in backup '--shared backup' '--try backup' '--also backup other' '--once v1 backup' \
-    '--min-hold 0.5 backup' '--schedule @daily outer -- dex-lock run backup'; do
+    '--once 2037-01-05T02:30:00Z backup' '--min-hold 0.5 backup' '--schedule @daily outer -- dex-lock run backup'; do
     # shellcheck disable=SC2086  # These are several arguments.
     at_time '01-05 03:30:00' dex-lock run $options -- test -n secret-word
   done
   # There are more of these than the run log could hold.
+  # shellcheck disable=SC2016
   at_time '01-05 03:40:00' sh -ec 'for _ in $(seq 150); do dex-lock run backup -- true; done'
   beside_at cleanup '01-05 03:50:00' dex-lock run --timeout 10m backup -- sh -c 'touch busy; while [ -e busy ]; do sleep 0.1; done'
   eventually test -e busy
@@ -400,4 +403,56 @@ hourly_at() { # TIME COMMAND [OPTION]...
   run -1 backup_at '01-05 03:07:00' false
   at_time '01-05 09:00:00' env TZDIR="$PLACE/none" dex-lock once backup --schedule 'TZ=UTC @monthly'
   run -2 at_time '01-05 12:00:00' dex-lock check backup
+}
+
+@test "a cleanup neither hides the job's crash, nor counts as one" {
+  crash() { # LOCK [OPTION]...
+    beside "$1" dex-lock run --timeout 6 --stop-timeout 0 "${@:2}" "$1" -- sh -c "touch $1.started; exec sleep 600"
+    eventually test -e "$1.started"
+    kill -KILL "${PID[$1]}"
+  }
+  dex-lock run --schedule @yearly healthy -- true
+  crash backup --schedule @yearly
+  crash healthy
+  dex-lock run backup -- pwd
+  dex-lock run healthy -- dex-lock metrics >page
+  [ "$(grep -cE '^dexlock_job_last_run_(failed|crashed)\{lock="(backup"\} 1|healthy"\} 0)$' page)" -eq 4 ]
+  run -2 dex-lock check backup --succeeded-within 1d
+  [[ $output == *'crashed or lost contact'* ]]
+}
+
+# bats test_tags=plain
+@test "a changed schedule keeps the time of a failure where version 0.6.0 reads it" {
+  run -1 at_time '01-05 03:00:01' dex-lock run --schedule '*/10 * * * *' job -- false
+  at_time '01-05 03:12:00' dex-lock once job --schedule '*/5 * * * *'
+  at_time '01-05 03:22:00' dex-lock once job --schedule @hourly
+  grep -raq "$(date -d 2037-01-05T02:00Z +%s)000[^ ]*hourly" store
+}
+
+@test "the end of --min-hold does not replace the later outcome of a shared holder" {
+  dex-lock run --shared --min-hold 1h --timeout 10m job -- true 3>&-
+  eventually dex-lock check job --succeeded-within 1h
+  run -7 dex-lock run --shared job -- sh -c 'exit 7'
+  kill -TERM "$(dex-lock show --json job | json 'd["lock"]["holders"][0]["who"].split()[2]')"
+  is_released() { show-lock job | grep -x 'lock job is free'; }
+  eventually is_released
+  dex-lock metrics | grep -x 'dexlock_job_last_run_exit_status{lock="job"} 7'
+}
+
+# bats test_tags=long
+@test "a failure during an outage is stored before --min-hold ends" {
+  serve a --listen "unix:$PLACE/a.sock"
+  configured "unix:$PLACE/a.sock"
+  eventually init-lock
+  beside job dex-lock run --min-hold 1h --timeout 10m job -- sh -c 'touch busy; while [ -e busy ]; do sleep 0.1; done; false'
+  eventually test -e busy
+  kill "${PID[a]}"
+  status_of a
+  rm busy
+  sleep 20 # The outage must outlast the first write.
+  serve a --listen "unix:$PLACE/a.sock"
+  is_failure_stored() { dex-lock metrics | grep -x 'dexlock_job_last_run_failed{lock="job"} 1'; }
+  eventually is_failure_stored
+  kill -TERM "$(dex-lock show --json job | json 'd["lock"]["holders"][0]["who"].split()[2]')"
+  eventually dex-lock run --try job -- true
 }

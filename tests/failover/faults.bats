@@ -315,7 +315,7 @@ majority_comes() {
   majority_goes
   kill -KILL "$(supervisor_of a web)"
   supervise a web
-  eventually grep -q 'web: 1 of 3 lock servers reachable: no majority.* continues unless its lock is lost' web-a.err
+  eventually grep -q 'web: 1 of 3 lock servers available: no majority.* continues unless its lock is lost' web-a.err
   alive a web
   run -1 --separate-stderr dex-lock failover status
   [[ "$output" == *"web "*" a "*"running"* ]]

@@ -55,6 +55,10 @@ END
   dex-lock check --all
   fires DexLockPackageDown
   shows 'class="bad">down<'
+  dex-lock once healthy --reset
+  run -3 dex-lock check --all --warnings
+  [[ $output == *'no lock has a schedule'*'failover/web: no host runs this package'* ]]
+  dex-lock once healthy --schedule @yearly
   dex-lock failover stop web
   dex-lock check failover/web
   dex-lock check --all --warnings
@@ -80,16 +84,17 @@ END
   run -2 dex-lock check backup
 }
 
-@test "a moved job is a warning until its schedule is removed" {
+@test "a moved job is unknown until its schedule is removed" {
   dex-lock run --timeout 10m --schedule @yearly backup -- true
   mkdir new
   echo "dir:$PLACE/new-store" >new/lock_servers
   dex-lock migrate --to "$PLACE/new" backup
   eventually all_report backup:moved
-  run -1 dex-lock check --all --warnings
+  run -3 dex-lock check --all
   [[ $output == *'on time: 1 of 2 scheduled jobs; moved: backup (the job has moved'* ]]
   run -3 dex-lock check backup
   fires DexLockJobMoved
+  grep '^dexlock_problem.*moved.*severity="unknown"' page
   dex-lock once backup --reset
   dex-lock check --all --warnings
 }

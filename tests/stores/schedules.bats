@@ -77,7 +77,7 @@ load ../lib/schedule.bash
 
   dex-lock once stays --schedule @yearly
   on_new_host dex-lock migrate --to other backup
-  run -1 dex-lock check --all --warnings
+  run -3 dex-lock check --all
   [[ $output == *moved* ]]
   dex-lock once backup --reset
   run -0 dex-lock check --all

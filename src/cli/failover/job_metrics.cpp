@@ -18,6 +18,7 @@ struct ExportedJob {
   const LockStatus* lock;
   const LastJob* run;  // This is null if the first run crashed or is still running.
   int rank;
+  RunResult result;
 };
 
 struct ExportedReservations {
@@ -107,7 +108,9 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
   std::vector<ExportedJob> scheduled;
   for (const LockStatus& lock : locks) {
     if (states.is_job(lock)) {
-      jobs.push_back({&lock, lock.last_run ? &*lock.last_run : nullptr, states.rank(lock)});
+      const JobState& job = states.of(lock);
+      jobs.push_back({&lock, lock.last_run ? &*lock.last_run : nullptr, states.rank(lock),
+                      job.is_scheduled ? job.ended.result : latest_ended_run(lock).result});
     }
     if (states.of(lock).is_scheduled && !states.of(lock).is_moved) {
       scheduled.push_back(jobs.back());
@@ -132,12 +135,14 @@ void write_job_metrics(MetricsWriter& out, const std::vector<LockStatus>& locks,
       });
   write_lock_gauge(out, "job_last_run_failed",
                    "1 if the latest run failed, crashed, was interrupted or lost its lock.", jobs,
-                   [](const ExportedJob& job) { return has_failed_run(*job.lock) ? 1 : 0; });
+                   [](const ExportedJob& job) {
+                     return job.result == RunResult::none || job.result == RunResult::succeeded ? 0
+                                                                                                : 1;
+                   });
   write_lock_gauge(out, "job_last_run_crashed",
                    "1 if the latest run stopped renewing its lease without releasing the lock.",
-                   jobs, [](const ExportedJob& job) {
-                     return latest_ended_run(*job.lock).result == RunResult::crashed ? 1 : 0;
-                   });
+                   jobs,
+                   [](const ExportedJob& job) { return job.result == RunResult::crashed ? 1 : 0; });
   std::erase_if(jobs, [](const ExportedJob& job) { return job.run == nullptr; });
   write_lock_gauge(out, "job_last_run_exit_status",
                    "Exit status of the last run that stored an outcome.", jobs,

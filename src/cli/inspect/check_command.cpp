@@ -73,7 +73,7 @@ std::optional<int> parse_check(std::span<const std::string> words, CheckArgument
       "--warnings", out.warnings,
       "exit with 1 if a run was missed in the last 70 minutes although a later one succeeded, "
       "if a run has lasted for over a day, or if a lock server is down; with --all, also if a "
-      "failover package is down or a job has moved to other lock servers");
+      "failover package is down");
   app.add_option("--succeeded-within", out.within,
                  "ignore any schedule, and limit the time since the last successful run ended, "
                  "such as 90m, 26h or 32d")
@@ -121,9 +121,10 @@ JobCheck with_lock_state(JobCheck check, std::chrono::milliseconds within,
   if (lock.last_run) {  // The job may have finished in the meantime.
     check = check_job(check.name, lock.last_run, within, wall_time());
   }
-  check.reasons = job_reasons(lock, first->lock);
+  const JobState job = job_state(lock, (*inspector)->facts_of(lock.name), wall_time());
+  check.reasons = job_reasons(lock, first->lock, job.ended);
   // Scripts use this check as proof of a success, so a snooze does not change its status.
-  check.snooze = job_state(lock, (*inspector)->facts_of(lock.name), wall_time()).snooze;
+  check.snooze = job.snooze;
   if (check.snooze) {
     check.message += "; " + snooze_summary(*check.snooze);
   }

@@ -16,8 +16,7 @@
 namespace dexlock {
 namespace {
 
-std::optional<JobReason> ended_run_reason(const LockStatus& lock) {
-  const EndedRun run = latest_ended_run(lock);
+std::optional<JobReason> ended_run_reason(const LockStatus& lock, const EndedRun& run) {
   const std::string subject = fmt::format("the run with token {} ({})", run.token, run.who);
   if (run.result == RunResult::crashed) {
     return JobReason{"crashed", subject + " crashed or lost contact with the lock servers"};
@@ -47,9 +46,10 @@ JobReason holder_reason(const HolderStatus& holder, const LockStatus& earlier) {
 
 }  // namespace
 
-std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier) {
+std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier,
+                                   const std::optional<EndedRun>& run) {
   std::vector<JobReason> reasons;
-  if (auto ended = ended_run_reason(lock)) {
+  if (auto ended = ended_run_reason(lock, run.value_or(latest_ended_run(lock)))) {
     reasons.push_back(std::move(*ended));
   }
   if (const HolderStatus* holder = unexpired_holder(lock)) {

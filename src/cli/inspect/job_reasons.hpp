@@ -3,9 +3,11 @@
 // Threads: pure functions. The texts may contain any bytes.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "cli/jobs/run_result.hpp"
 #include "dexlock/inspection.hpp"
 
 namespace dexlock {
@@ -17,6 +19,8 @@ struct JobReason {
 };
 
 // `earlier` is a previous reading of the lock, which shows whether its holder is still active.
-[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier);
+// `run` is the latest run that has ended, if the caller knows more than latest_ended_run().
+[[nodiscard]] std::vector<JobReason> job_reasons(const LockStatus& lock, const LockStatus& earlier,
+                                                 const std::optional<EndedRun>& run = std::nullopt);
 
 }  // namespace dexlock

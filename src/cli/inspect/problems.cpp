@@ -63,7 +63,7 @@ SiteProblems problems_of_job(const LockStatus& lock, const JobState& job, WallTi
     found.push_back({SiteProblem::Subject::job, lock.name, kind, severity, std::move(text)});
   };
   if (job.is_moved) {
-    add("moved", ProblemSeverity::warning,
+    add("moved", ProblemSeverity::unknown,
         fmt::format("the job has {}; monitor it there, and then run dex-lock once {} --reset here",
                     lock.closed, lock.name));
     return found;

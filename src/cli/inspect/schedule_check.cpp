@@ -85,7 +85,7 @@ class WatchedJob {
     if (!job.due) {
       return check;
     }
-    check.reasons = job_reasons(latest_, first_);
+    check.reasons = job_reasons(latest_, first_, job.ended);
     for (JobReason& reason : check.reasons) {
       if (reason.word == "failed" && job.due->latest_failure) {
         reason.text.clear();  // The summary already has the host and the exit status.
@@ -212,7 +212,7 @@ JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
   if (count(JobStanding::late) > 0) {
     sum.status = ExitStatus::overdue;
     sum.message = fmt::format("late: {}; ", list_of_jobs(jobs, JobStanding::late));
-  } else if (count(JobStanding::unknown) == 0 && count(JobStanding::moved) < std::ssize(jobs)) {
+  } else if (count(JobStanding::unknown) == 0 && count(JobStanding::moved) == 0) {
     sum.status = ExitStatus::ok;
   }
   sum.message += fmt::format("on time: {} of {} scheduled {}", count(JobStanding::on_time),
@@ -225,7 +225,7 @@ JobCheck sum_of_checks(std::vector<JobCheck> jobs) {
   }
   sum.warnings = warnings_of_jobs(jobs);
   if (count(JobStanding::moved) > 0) {
-    sum.warnings.push_back("moved: " + list_of_jobs(jobs, JobStanding::moved));
+    sum.message += "; moved: " + list_of_jobs(jobs, JobStanding::moved);
   }
   for (const JobCheck& job : jobs) {
     sum.problems.insert(sum.problems.end(), job.problems.begin(), job.problems.end());

@@ -3,14 +3,43 @@
 #include <utility>
 
 #include "cli/jobs/verdict_text.hpp"
+#include "protocol/record/job_client.hpp"
 
 namespace dexlock {
+namespace {
+
+EndedRun latest_ended_job_run(LockStatus lock, const JobFacts& facts) {
+  if (!facts.schedule || facts.schedule->command_digest.empty()) {
+    return latest_ended_run(lock);
+  }
+  // A run of the job has a key or a recorded start.
+  std::erase_if(lock.holders, [&](const HolderStatus& holder) {
+    const auto run = facts.runs.find(holder.token);
+    return run != facts.runs.end() && !run->second.start && job_tag_of(run->second.client).empty();
+  });
+  EndedRun lost;
+  for (const LoggedRun& run : facts.log) {
+    if (run.job.empty() && !run.start) {
+      if (lock.last && lock.last->token == run.token) {
+        lock.last.reset();
+      }
+    } else if (run.how != EndKind::released && run.token > lost.token) {
+      lost = {run.how == EndKind::broken ? RunResult::broken : RunResult::crashed, run.token,
+              run.host};
+    }
+  }
+  const EndedRun latest = latest_ended_run(lock);
+  return lost.token > latest.token ? lost : latest;
+}
+
+}  // namespace
 
 JobState job_state(const LockStatus& lock, const JobFacts& facts, WallTime now,
                    const VerdictOptions& options) {
   JobState job{.has_run_repeatedly = facts.has_run_repeatedly,
                .is_scheduled = facts.schedule.has_value(),
-               .is_moved = facts.is_moved};
+               .is_moved = facts.is_moved,
+               .ended = latest_ended_job_run(lock, facts)};
   if (!facts.schedule || facts.is_moved) {
     return job;
   }

@@ -24,6 +24,7 @@ struct JobState {
   std::optional<JobSnooze> snooze{};
   // The job has a schedule, but migrate has moved it to other servers.
   bool is_moved = false;
+  EndedRun ended{};  // Unlike latest_ended_run(), this ignores other commands under the lock.
 
   [[nodiscard]] bool is_late() const { return due && due->is_late; }
   [[nodiscard]] bool needs_alert() const { return is_late() || !problem.empty(); }

@@ -49,7 +49,7 @@ int wait_for(pid_t holder, int line, const CaughtSignals& signals) {
 
 }  // namespace
 
-void wait_until(std::chrono::nanoseconds moment, Lease& lease, const CaughtSignals& signals) {
+bool wait_until(std::chrono::nanoseconds moment, Lease& lease, const CaughtSignals& signals) {
   const BootTimer timer;
   std::array<pollfd, 2> watched{pollfd{lease.loss_fd(), POLLIN, 0},
                                 pollfd{signals.fd(), POLLIN, 0}};
@@ -57,11 +57,11 @@ void wait_until(std::chrono::nanoseconds moment, Lease& lease, const CaughtSigna
     timer.poll_until(watched, moment);
     while (const auto signal = signals.next()) {
       if (ends_the_wait(*signal)) {
-        return;
+        return false;
       }
     }
     if (watched[0].revents != 0 || boot_time() >= moment) {
-      return;
+      return watched[0].revents == 0;
     }
   }
 }

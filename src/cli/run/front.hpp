@@ -37,6 +37,7 @@ class Front {
 
 // Until that moment, on the clock that runs through suspend, unless the lease is lost or a signal
 // ends the wait before.
-void wait_until(std::chrono::nanoseconds moment, Lease& lease, const CaughtSignals& signals);
+// Returns true if nothing has ended the wait early.
+bool wait_until(std::chrono::nanoseconds moment, Lease& lease, const CaughtSignals& signals);
 
 }  // namespace dexlock

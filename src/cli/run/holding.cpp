@@ -41,6 +41,7 @@ using std::chrono::milliseconds;
 using std::chrono::nanoseconds;
 
 constexpr milliseconds kSignalPoll{100};
+constexpr std::chrono::seconds kOutcomeRetryPause{5};
 
 // Carries out the steps of a HoldingMachine. It never waits for a reader of its output.
 class Holding {
@@ -158,27 +159,35 @@ class Holding {
 
   void record_outcome() {
     const auto duration = std::chrono::floor<milliseconds>(boot_time() - began_at_);
-    outcome_ = {.exit_status = machine_.status().shell_status(),
-                .succeeded = machine_.has_succeeded(),
-                .started = std::chrono::system_clock::now() - duration,
-                .duration = duration,
-                .host = system_host_name()};
-    note_outcome(lease_, outcome_);
+    outcome_ = JobOutcome{.exit_status = machine_.status().shell_status(),
+                          .succeeded = machine_.has_succeeded(),
+                          .started = std::chrono::system_clock::now() - duration,
+                          .duration = duration,
+                          .host = system_host_name()};
   }
 
-  // Monitors would otherwise see a running job until the release. Slow writes continue meanwhile.
+  // Monitors would otherwise see a running job until the release. This starts a write for each
+  // lock that has none yet, or whose write has failed.
   void publish_outcome() {
-    std::vector<std::future<void>> writes;
     for (const auto& [name, token] : tokens_) {
-      const auto ended = std::make_shared<std::promise<void>>();
-      writes.push_back(ended->get_future());
-      async_store_outcome(name, token, outcome_, options_.job.once,
-                          [ended] { ended->set_value(); });
+      auto& write = outcome_writes_[name];
+      if (outcome_ && (!write.valid() || (has_ended(write) && !write.get()))) {
+        const auto ended = std::make_shared<std::promise<bool>>();
+        write = ended->get_future();
+        async_store_outcome(name, token, *outcome_,
+                            [ended](bool is_stored) { ended->set_value(is_stored); });
+      }
     }
-    const auto deadline = std::chrono::steady_clock::now() + kReleaseLimit;
-    for (const auto& write : writes) {
-      write.wait_until(deadline);
-    }
+  }
+
+  static bool has_ended(const std::shared_future<bool>& write, nanoseconds limit = {}) {
+    return write.valid() && write.wait_for(limit) == std::future_status::ready;
+  }
+
+  [[nodiscard]] bool is_outcome_published() const {
+    return !outcome_writes_.empty() && std::ranges::all_of(outcome_writes_, [](const auto& write) {
+      return has_ended(write.second) && write.second.get();
+    });
   }
 
   void run_program(Sentinel::Program program, std::optional<milliseconds> limit) {
@@ -244,6 +253,10 @@ class Holding {
       return;
     }
     publish_outcome();
+    const nanoseconds write_end = std::min<nanoseconds>(end, boot_time() + kReleaseLimit);
+    for (const auto& [name, write] : outcome_writes_) {
+      has_ended(write, write_end - boot_time());
+    }
     if (fate == BackgroundFate::ends_with_caller) {
       complain_at_once("warning: --min-hold ends early if this container or service exits within " +
                        duration_text(left) +
@@ -258,12 +271,22 @@ class Holding {
           " for --min-hold, because this container or service ends when dex-lock exits");
     }
     has_stayed_ = lease_.holds();
-    wait_until(end, lease_, signals_);
+    while (wait_until(is_outcome_published()
+                          ? end
+                          : std::min<nanoseconds>(end, boot_time() + kOutcomeRetryPause),
+                      lease_, signals_) &&
+           boot_time() < end) {
+      publish_outcome();
+    }
   }
 
   // This is the last use of the lease. The sentinel exits during the release, but the cgroup stays.
   // If this process is killed, the empty cgroup proves that the work has ended.
   void release() {
+    // Storing it again could replace the later outcome of another shared holder.
+    if (outcome_ && !is_outcome_published()) {
+      note_outcome(lease_, *outcome_);
+    }
     const auto told = std::make_shared<std::promise<Result<void>>>();
     auto outcome = told->get_future();
     const auto at_once = [](const std::function<void()>& call) { call(); };
@@ -346,7 +369,8 @@ class Holding {
   const std::optional<Predecessor> previous_;
   HoldingMachine machine_;
   std::string hook_option_;  // This names the latest hook that has run under the lock.
-  JobOutcome outcome_;
+  std::optional<JobOutcome> outcome_;
+  std::map<std::string, std::shared_future<bool>> outcome_writes_;
   bool job_done_ = false;
   bool has_stayed_ = false;  // The lease may then have expired long after the command's exit.
 };

@@ -156,7 +156,9 @@ void outlive_readers() {
 
 // As waitpid tells it.
 int run(RunOptions& options, Result<Sentinel> begun, Front* front) {
-  set_process_command(command_fingerprint(options.command));
+  if (!options.scheduled) {  // A scheduled run is the job, whatever its command is.
+    set_process_command(command_fingerprint(options.command));
+  }
   if (!options.watchdog.empty()) {  // before it waits for the lock
     const auto watchdog = Watchdog::open(options.watchdog, ladder_of(options));
     if (!watchdog) {

@@ -214,14 +214,14 @@ Result<ScheduleOutcome> store_job_schedule(const std::string& name, const Schedu
 }
 
 void async_store_outcome(const std::string& name, std::uint64_t token, const JobOutcome& outcome,
-                         const std::string& job_key, std::function<void()> done) {
+                         std::function<void(bool)> done) {
   const auto source = shared_source(&name);
   if (!source) {
-    done();
+    done(false);
     return;
   }
-  const auto change = [token, outcome, command = source->context->command_for(job_key)](
-                          const Record& base, const ReleaseSpec& as) {
+  const auto change = [token, outcome, command = source->context->command](const Record& base,
+                                                                           const ReleaseSpec& as) {
     // The configuration may name other servers by now, where this token is not ours.
     const Holder* holder = base.find(FencingToken{token});
     if (holder == nullptr || parse_who(holder->who).value_or(WhoParts()).pid != ::getpid()) {
@@ -234,7 +234,9 @@ void async_store_outcome(const std::string& name, std::uint64_t token, const Job
       [name, change](Engine& engine, auto finished) {
         return start_amend(engine, name, Alter{.change = change}, std::move(finished));
       },
-      [done = std::move(done)](const Result<AmendOutcome>&) { done(); });
+      [done = std::move(done)](const Result<AmendOutcome>& result) {
+        done(result && std::holds_alternative<Amended>(*result));
+      });
 }
 
 Result<void> snooze_job(const std::string& name, std::optional<WallTime> until) {

@@ -9,6 +9,7 @@
 #include "client/admin/blocking_queries.hpp"
 #include "client/admin/lock_scan.hpp"
 #include "client/admin/server_sights.hpp"
+#include "client/api/availability_verdict.hpp"
 #include "client/config/client_context.hpp"
 #include "client/config/cluster_switch.hpp"
 #include "client/ops/record_description.hpp"
@@ -58,7 +59,8 @@ Error key_survey_outage(const ServersStatus& servers) {
   for (const ServerStatus& server : servers.servers) {
     text += server.trouble.empty() ? "" : " | " + server.trouble;
   }
-  return {servers.usable ? Errc::no_quorum : Errc::bad_config, text + " | " + servers.verdict()};
+  return {servers.usable ? Errc::no_quorum : Errc::bad_config,
+          text + " | " + availability_verdict(servers)};
 }
 
 // Every reservation is on a majority of the servers, so any complete majority shows all of them.

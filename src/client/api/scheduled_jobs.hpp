@@ -27,9 +27,9 @@ void async_store_schedule(const std::string& name, ScheduleUpdate update, std::s
 void set_process_command(std::string command);
 
 // Stores the outcome of a holder without releasing its lock. `done` is called on the library's
-// thread when the attempt has ended. If it has failed, the release still stores the outcome.
+// thread when the attempt has ended, with true if the servers have confirmed it.
 void async_store_outcome(const std::string& name, std::uint64_t token, const JobOutcome& outcome,
-                         const std::string& job_key, std::function<void()> done);
+                         std::function<void(bool)> done);
 
 // Silences a scheduled job until the given time, or ends its snooze. Fails with bad_config if the
 // lock has no schedule.

@@ -178,7 +178,7 @@ Error explain_no_quorum(const Cluster& cluster, const std::string& name, const S
   for (const AssemblyProblem& problem : without_vote) {
     found.lines += " | " + problem.text;
   }
-  const bool all_usable = found.faulty == 0 && without_vote.empty();
+  const bool all_usable = found.faulty == 0 && found.misconfigured == 0 && without_vote.empty();
   const char* const state = !all_usable      ? "are available"
                             : found.down > 0 ? "are reachable"
                                              : "have answered";

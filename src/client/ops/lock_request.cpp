@@ -7,14 +7,9 @@
 #include "client/ops/record_description.hpp"
 #include "protocol/lease/timing.hpp"
 #include "protocol/record/job_client.hpp"
-#include "protocol/record/job_schedule.hpp"
 #include "protocol/record/key_file_name.hpp"
 
 namespace dexlock {
-
-std::string LeaseContext::command_for(std::string_view job_key) const {
-  return parse_due_key(job_key) ? "" : command;
-}
 
 LeasePreparation prepare_lease(Engine& engine, const LeaseContext& context,
                                const LeaseOptions& options, std::string_view job_key) {
@@ -47,7 +42,7 @@ LockRequest make_lock_request(Engine& engine, const LeaseContext& context,
                 .replaceable = job.replaceable || job.replace || job.latest,
                 .saves_promise = false,
                 .poll_min = engine.cluster().config().servers.front().capabilities.min_poll,
-                .command = context.command_for(job.once)},
+                .command = context.command},
       .seen = std::move(preparation.seen)};
   auto facts = std::make_shared<LeaseFacts>(engine.runtime(), options.on_lost);
   return {engine, std::move(options), std::move(job), std::move(prepared), std::move(facts)};

@@ -28,9 +28,6 @@ struct LeaseContext {
   // This count outlives the context and the connections.
   std::shared_ptr<std::atomic<std::size_t>> first_uses;
   std::string command{};  // Only `dex-lock run` has a command_fingerprint().
-
-  // Returns nothing for a run with a due time, which is the job whatever its command is.
-  [[nodiscard]] std::string command_for(std::string_view job_key) const;
 };
 
 struct LeasePreparation {

@@ -43,12 +43,13 @@ class OwnerRelease : public LockOperation {
     run_step({.limit = TimeLimit::at_least(limit),
               .begin = [this] { send_release(); },
               .on_event = [this](const Event& event) { on_event(event); },
+              .on_change = [this] { note_refusal(); },
               .silence = tolerated_silence(lease),
               .awaits_slow_servers = std::min<Nanoseconds>(lease / 2, kSlowLoginLimit)},
              [this, released = std::move(released)](bool confirmed) {
                remember_seen();  // This drops the owner's observation of its own hold.
                if (!confirmed || error()) {
-                 released(std::unexpected(failure()));
+                 released(std::unexpected(refusal_ && !error() ? *refusal_ : failure()));
                } else if (lock_.saved.place) {
                  // A ticket that is left on one server could be handed the lock.
                  run_step({.limit = kLeaveQueueLimit, .begin = [this] { poll_slow_servers(); }},
@@ -91,6 +92,15 @@ class OwnerRelease : public LockOperation {
     }
   }
 
+  // A refused login is repeated, and a last attempt that times out would hide the refusal.
+  void note_refusal() {
+    if (!is_hopeless()) {
+      refusal_.reset();
+    } else if (Error why = failure(); must_correct(why.code)) {
+      refusal_ = std::move(why);
+    }
+  }
+
   void poll_slow_servers() {
     if (cluster().load().awaits_answers()) {
       poll_.set_after(kLeaveQueuePoll);
@@ -100,6 +110,7 @@ class OwnerRelease : public LockOperation {
   }
 
   Timer poll_;
+  std::optional<Error> refusal_;
 };
 
 class ReleaseLock final : public OwnerRelease {

@@ -21,6 +21,7 @@ namespace {
 constexpr std::string_view kGracePart = "grace=";
 constexpr std::string_view kCommandPart = "command=";
 constexpr std::string_view kCarriedPart = "open=";
+constexpr std::string_view kSincePart = "from=";
 constexpr std::string_view kSnoozePart = "snooze=";
 
 constexpr std::size_t kCommandSaltDigits = 8;
@@ -51,6 +52,8 @@ void read_schedule_part(std::string_view part, StoredSchedule& schedule) {
     if (const auto next = parse_wall_time(rest)) {
       schedule.carried = CarriedDue{DueTime(in_seconds(*time)), DueTime(in_seconds(*next))};
     }
+  } else if (part.starts_with(kSincePart) && time) {
+    schedule.since = DueTime(in_seconds(*time));
   } else if (part.starts_with(kSnoozePart) && time) {
     if (auto who = unescape_text(rest)) {
       schedule.snooze = JobSnooze{std::move(*who), *time};
@@ -97,8 +100,10 @@ std::optional<StoredSchedule> ScheduleFormat::parse(std::string_view text) {
 }
 
 std::string ScheduleFormat::print(const StoredSchedule& value) {
+  // Versions up to 0.6.0 ignore the carried due time, and excuse everything before the first part.
+  const DueTime first = value.carried ? std::min(value.since, value.carried->due) : value.since;
   std::string text;
-  append(text, storable_job_time(value.since.time_since_epoch()), ':', Escaped{value.zone}, ':',
+  append(text, storable_job_time(first.time_since_epoch()), ':', Escaped{value.zone}, ':',
          Escaped{value.expression}, value.is_replacement ? ":changed" : "");
   if (value.grace) {
     append(text, ':', kGracePart, storable_job_time(*value.grace));
@@ -109,6 +114,9 @@ std::string ScheduleFormat::print(const StoredSchedule& value) {
   if (const auto& carried = value.carried) {
     append(text, ':', kCarriedPart, storable_job_time(carried->due.time_since_epoch()), ',',
            storable_job_time(carried->next.time_since_epoch()));
+  }
+  if (first != value.since) {
+    append(text, ':', kSincePart, storable_job_time(value.since.time_since_epoch()));
   }
   if (const auto& snooze = value.snooze) {
     append(text, ':', kSnoozePart, storable_job_time(snooze->until), ',', Escaped{snooze->who});
