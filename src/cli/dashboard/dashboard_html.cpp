@@ -7,8 +7,8 @@
 
 #include "cli/dashboard/dashboard_request.hpp"
 #include "cli/dashboard/dashboard_sections.hpp"
-#include "cli/failover/failover_text.hpp"
 #include "cli/inspect/look_options.hpp"
+#include "cli/text/failover_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "cli/dashboard/dashboard_sections.hpp"
-#include "cli/failover/failover_text.hpp"
+#include "cli/text/failover_text.hpp"
 
 namespace dexlock {
 namespace {

@@ -8,8 +8,8 @@
 #include <chrono>
 #include <utility>
 
-#include "cli/failover/failover_text.hpp"
 #include "cli/inspect/look_options.hpp"
+#include "cli/text/failover_text.hpp"
 #include "client/api/server_condition.hpp"
 #include "failover/control_change.hpp"
 #include "failover/package_places.hpp"

@@ -7,8 +7,8 @@
 #include <iterator>
 #include <utility>
 
-#include "cli/failover/failover_text.hpp"
 #include "cli/jobs/verdict_text.hpp"
+#include "cli/text/failover_text.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/shown_text.hpp"
 #include "cli/text/status_json.hpp"

@@ -9,7 +9,6 @@
 #include "cli/inspect/heartbeat_watch.hpp"
 #include "cli/inspect/look_options.hpp"
 #include "cli/jobs/verdict_text.hpp"
-#include "client/admin/package_locks.hpp"
 #include "failover/cluster_view.hpp"
 #include "os/wall_time.hpp"
 #include "protocol/record/migration.hpp"
@@ -242,7 +241,7 @@ JobCheck check_failover_package(JobInspector& inspector, const LockStatus& first
     return {.name = first.name, .message = reading.error().text};
   }
   const PackageViews packages = package_views(reading->locks, reading->servers.problems);
-  const auto found = packages.find(first.name.substr(kPackageLockPrefix.size()));
+  const auto found = packages.find(first.name.substr(lock_of("").size()));
   if (found == packages.end()) {
     return {.name = first.name,
             .message = "the lock servers know no such package; see dex-lock failover status"};
@@ -280,7 +279,7 @@ JobCheck check_scheduled_job(JobInspector& inspector, const std::string& name,
         .message = reading ? why_unreadable(reading->servers, inspector) : reading.error().text};
   }
   JobFacts facts = inspector.facts_of(name);
-  if (!facts.schedule && package_role(name) == PackageRole::package) {
+  if (!facts.schedule && name.starts_with(lock_of("")) && std::ranges::count(name, '/') == 1) {
     return check_failover_package(inspector, reading->lock, options.watch_until);
   }
   if (!facts.schedule) {

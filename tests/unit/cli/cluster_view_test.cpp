@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/failover/failover_text.hpp"
+#include "cli/text/failover_text.hpp"
 
 namespace dexlock::cluster_view_test {
 namespace {

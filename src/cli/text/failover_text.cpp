@@ -1,4 +1,4 @@
-#include "cli/failover/failover_text.hpp"
+#include "cli/text/failover_text.hpp"
 
 #include <fmt/format.h>
 
