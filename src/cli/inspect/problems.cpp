@@ -108,9 +108,12 @@ SiteProblems problems_of_package(const PackageView& package, const std::vector<L
     return found;
   }
   if (package.control.run && !package.control.maintenance && !is_package_up(package)) {
+    const HostView* last = package.active();
+    const bool is_outdated = last != nullptr && last->report.state == PackageState::running;
     add("down", ProblemSeverity::critical,
-        fmt::format("no host runs this package; {}; see dex-lock failover status {}",
-                    hosts_text(package), package.name));
+        fmt::format("no host runs this package; {}{}; see dex-lock failover status {}",
+                    is_outdated ? "the last reports were: " : "", hosts_text(package),
+                    package.name));
   } else {
     for (const HostView& host : package.hosts) {
       if (is_impaired_host(host)) {

@@ -82,7 +82,17 @@ ScheduledStart::ScheduledStart(const RunOptions& options) : options_(options) {
   async_store_schedule(options.lease.name, update, stop_.get_token(), on_stored);
 }
 
+ScheduledStart::~ScheduledStart() {
+  if (has_waited_ && stored_.valid() &&
+      (stored_.wait_for(std::chrono::seconds(0)) != std::future_status::ready || !stored_.get())) {
+    complain_at_once("warning: the lock servers have not confirmed the schedule of lock " +
+                     options_.lease.name + "; run dex-lock check to see whether it is stored");
+  }
+  stop_.request_stop();
+}
+
 void ScheduledStart::wait() {
+  has_waited_ = true;
   if (!stored_.valid() ||
       stored_.wait_for(limit_for_servers(kReleaseLimit)) != std::future_status::ready) {
     return;

@@ -18,7 +18,7 @@ class ScheduledStart {
  public:
   // This does nothing for a run without a schedule. `options` must outlive this object.
   explicit ScheduledStart(const RunOptions& options);
-  ~ScheduledStart() { stop_.request_stop(); }
+  ~ScheduledStart();
   ScheduledStart(const ScheduledStart&) = delete;
   ScheduledStart& operator=(const ScheduledStart&) = delete;
 
@@ -36,6 +36,7 @@ class ScheduledStart {
   const RunOptions& options_;
   std::stop_source stop_;
   std::future<Result<ScheduleOutcome>> stored_;
+  bool has_waited_ = false;
   JobFacts facts_;  // The lock had these facts when the run started.
 };
 
