@@ -1,0 +1,162 @@
+# The short program that the direct mode sends for a renewal. The one server is a local process, whose input is recorded.
+bats_require_minimum_version 1.5.0
+load ../../lib/place.bash
+
+setup() {
+  place_setup
+  CLIENT=$BATS_TEST_DIRNAME/../../../bindings/sh/bin STORE=$PLACE/s1/.dex-lock
+  export DEXLOCK_CONF=$PLACE/conf DEXLOCK_SSH=$PLACE/server DEXLOCK_OWNER=script
+  mkdir -p s1 conf tools
+  echo s1 >conf/lock_servers
+  echo none >conf/gateways
+  cat >server <<'END'
+#!/bin/bash
+[ "$1" != -V ] || exit 0
+place=${0%/*} command=${!#}
+cat >"$place/input"
+printf %s "$command" >"$place/command"
+export HOME=$place/s1 PATH=$place/tools:/usr/bin:/bin
+cd && [ ! -e "$place/profile" ] || . "$place/profile"
+# The reply waits until the server has finished its cleanup.
+reply=$(cat "$place/input" | /bin/sh -c "$command")
+echo "$reply"
+END
+  chmod +x server
+}
+
+teardown() {
+  place_teardown
+}
+
+get() {
+  sh "$CLIENT/get-lock" x 600 0 20 3>&- 4>&-
+}
+
+pointer() {
+  echo "$STORE"/*.e1/x/p.*
+}
+
+renews_briefly() {
+  local before
+  before=$(pointer)
+  get
+  [ "$(pointer)" != "$before" ]
+  [ "$(wc -c <input)" -lt 6000 ]
+}
+
+# Saves the latest renewal as one that would succeed now, so that `deliver` can show its reply.
+save_renewal() {
+  local now
+  now=$(pointer)
+  awk -v now="${now##*/p.}" '$1 == "serve_renewal" { $5 = now } 1' input >renewal
+}
+
+deliver() {
+  "$PLACE/server" "$(<./command)" <"${1-renewal}" | tail -n 1
+}
+
+# wrap TOOL COMMAND runs a command before each use of a tool on the server.
+wrap() {
+  printf '#!/bin/sh\n%s\nexec %s "$@"\n' "$2" "$(type -P "$1")" >"tools/$1"
+  chmod +x "tools/$1"
+}
+
+@test "a renewal is short, syncs before and after its rename, and leaves only the new value" {
+  local tool files
+  for tool in dd ln ls mkdir mv rm stat sync uname; do wrap "$tool" "echo $tool \"\${1##*/}\" >>$PLACE/calls"; done
+  get
+  files=$(find s1 | wc -l)
+  rm calls
+  renews_briefly
+  [[ $(xargs <calls) == 'sync uptime ls -Lcin sync c.1-'????????????????????????' mv -f sync x rm -rf' ]]
+  [ "$(find s1 | wc -l)" -eq "$files" ]
+}
+
+@test "a short renewal is not confirmed if it is repeated or cut off, or if a sync fails" {
+  local before
+  get
+  renews_briefly
+  before=$(pointer)
+  save_renewal
+  cp input repeated
+  [[ $(deliver repeated) == "1 = ${before##*/p.} "* ]]
+  head -c -22 renewal >partial
+  [ -z "$(deliver partial)" ]
+  wrap sync 'exit 1'
+  [ "$(deliver)" = '1 ! sync' ]
+  [ "$(pointer)" = "$before" ]
+  rm "$STORE"/*.e1/x/c.2-*
+  wrap sync '[ $# -eq 2 ] || exit 1'
+  [ "$(deliver)" = '1 ! sync' ]
+  [ "$(pointer)" != "$before" ]
+}
+
+@test "a short renewal declines a store or tools that have changed" {
+  local file
+  get
+  renews_briefly
+  save_renewal
+  for file in format proposed/members tools incarnation; do
+    cp "$STORE/$file" original
+    echo damaged >"$STORE/$file"
+    [ "$(deliver)" = '1 ! gone' ]
+    cp original "$STORE/$file"
+  done
+  # The record of the tools includes the time at which the incarnation last changed.
+  get
+  renews_briefly
+  save_renewal
+  for file in sync mv; do
+    wrap "$file" 'exit 0'
+    [ "$(deliver)" = '1 ! gone' ]
+    rm "tools/$file"
+  done
+  echo 'cd ..' >profile
+  [ "$(deliver)" = '1 ! gone' ]
+  rm profile
+  mkdir "$STORE.locks"
+  [ "$(deliver)" = '1 ! gone' ]
+  rmdir "$STORE.locks"
+  [[ $(deliver) == '1 ok '* ]]
+}
+
+@test "the same call sends the whole program after a server has declined, and later renewals are short again" {
+  get
+  wrap mv :
+  get
+  grep -q try_renames input
+  renews_briefly
+  rm "$STORE"/*.e1/m.x
+  get
+  ls "$STORE"/*.e1/m.x
+}
+
+@test "renewals are short next to an installation, and with a key that forces the usual command" {
+  mkdir -p s1/installed/bin
+  touch s1/installed/bin/get-lock
+  echo "$PLACE/s1/installed/" >conf/remote_path
+  STORE=$PLACE/s1/installed.locks/dex-lock-store
+  get
+  printf 'command=%q\n' "$(<./command)" >profile
+  renews_briefly
+}
+
+@test "a server that cannot serve short renewals gets one login for each renewal" {
+  mkdir elsewhere
+  echo 'cd ../elsewhere && echo >>../logins' >profile
+  get
+  rm logins
+  get
+  get
+  [ "$(wc -l <logins)" -eq 2 ]
+}
+
+@test "each shell serves a short renewal" {
+  local shell
+  for shell in dash 'bash --posix' 'busybox sh' mksh ksh93 yash posh 'zsh --emulate sh'; do
+    command -v "${shell%% *}" >/dev/null || skip "the test needs $shell"
+    echo "command=\${command//\/bin\/sh/$shell}" | tee profile
+    get
+    renews_briefly
+  done
+}
