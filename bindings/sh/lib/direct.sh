@@ -9,15 +9,16 @@
 #   slow.SERVER       the time at which a call left its login to this server unanswered
 #   view.ID.KEY       the latest pointer of a lock in that store, when it was first seen, and its value
 #   ripe.ID.KEY       a pointer that has been seen for its SECONDS, if the host has no /proc/uptime
+#   rejoin.ID.KEY     a token, and a pointer with a higher token that its holder may replace
+#   told.KEY          the latest attempt that a call has reported as crashed
 
 # shellcheck shell=sh disable=SC2034,SC2154  # get-lock shares these variables.
-login='exec env LC_ALL=C /bin/sh -c '\''echo; read -r n; p=; while test $n -gt 0; do d=$(dd bs=$n count=1 2>/dev/null; echo .); case $d in .) exit 1;; esac; d=${d%.}; p=$p$d; n=$((n-${#d})); done; eval "$p"'\'
 # A login may take this many seconds. Meanwhile, other calls skip its server if they can, because sshd bans a host for
 # logins that it gives up. For the same reason, no call repeats a refused login too soon.
 login_limit=60 refusal_pause=10
 
 load_direct_config() {
-  gateways='direct ' gateway_count=1 scope="direct $scope"
+  gateways='direct ' gateway_count=1 is_direct=1 scope="direct $scope"
   no_way='from the lock servers' helper='majority of the lock servers' helpers=servers
   text=$remote_path && split_words "$conf/remote_path"
   case $words in *"$newline"?*) fail 78 "$conf/remote_path must have one path; put it in quotes if it has spaces" ;; esac
@@ -36,6 +37,9 @@ load_direct_config() {
   store_sources=$library/store
   [ -d "$store_sources" ] || store_sources=$library/../../../src/client/backends/ssh/shell
   [ -r "$store_sources/store.sh" ] || fail 78 "cannot read $library/store; unpack the whole archive of the shell client"
+  [ -r "$library/payload.sh" ] || fail 78 "cannot read $library/payload.sh; unpack the whole archive of the shell client"
+  # shellcheck source=/dev/null
+  . "$library/payload.sh"
 }
 
 # Sets $address and $root for $server, and $entry to a file name for them.
@@ -72,7 +76,8 @@ read_view() {
 
 # Sets $stamp to "u" and the seconds since the boot, or else to "w" and the time of day.
 read_stamp() {
-  if [ -r /proc/uptime ] && read -r stamp rest </proc/uptime; then stamp=u${stamp%%.*}; else read_clock && stamp=w$now; fi
+  read_uptime
+  if [ -n "$uptime" ]; then stamp=u${uptime%.*}; else read_clock && stamp=w$now; fi
 }
 
 # A later attempt of this owner is not its own, because a killed call may leave this process running.
@@ -101,9 +106,11 @@ is_being_observed() {
 observe() {
   read_view && read_stamp
   if [ "$pointer" = "$1" ] && { is_available || is_being_observed; }; then return 0; fi
+  # A crash of the holder may end its timer too, so the stamp w0 tells the next owner on this host to start another.
+  case $stamp:${2#*:} in w*:"$attempt":*) stamp=w0 ;; esac
   note "$cache/view.$store.$key" "$1 $stamp $2" || return
   read_view
-  case $stamp in w*) is_available || waits=$pointer ;; esac
+  case $stamp:$its_attempt in w*:[!-]*) waits=$pointer ;; esac
 }
 
 # A step of the clock cannot shorten sleep. This ends early once the pointer has changed.
@@ -126,11 +133,11 @@ refuse() { printf 'dex-lock: %s\n' "$2" >&2; exit "$1"; }
 
 # Sets $request for the action $1, and $written to the value that it would store.
 choose_request() {
-  request=N written='' lesson=$create_lesson
+  request=N written=''
   [ "$1" = propose ] || is_member || return 0
   case $1:$active:$proposed in
-    propose:*) request="F $proposed_id 1 $members" lesson=$group_lesson && return ;;
-    *:-:"${group:-none}":*) request="A $group 1" lesson=$group_lesson && return ;;
+    propose:*) request="F $proposed_id 1 $members" && return ;;
+    *:-:"${group:-none}":*) request="A $group 1" && return ;;
     *:"${group:-none}".*) request="G $active $key" ;;
     *) return ;;
   esac
@@ -139,16 +146,19 @@ choose_request() {
     renew)
       number=$seconds
       ! is_own || larger "$seconds" "$its_seconds"
-      [ -z "$pointer" ] || [ "$its_token" -gt "$token" ] || written=$token:$attempt:$number:$who:$previous
+      [ -z "$pointer" ] || { [ "$its_token" -gt "$token" ] && ! may_rejoin; } || written=$token:$attempt:$number:$who:$previous
       ;;
     undo) ! is_own || written=$its_token:-:0:$its_previous:- ;;
     release) ! is_own || written=$its_token:-:0:$its_who:- ;;
+    probe) case $writable in *" $store "*) ;; *) [ -z "$pointer" ] || written=0:-:0:-:- ;; esac ;;
   esac
   [ -n "$written" ] || return 0
   # Other clients would take a lease without an ID or a duration for a free server, and could never replace an invalid value.
   case $1:${written#*:} in claim:-:* | renew:-:* | claim:*:0:*:* | renew:*:0:*:*) false ;; *) is_value "$pointer" "$written" ;; esac ||
     refuse 74 "cannot store the invalid value $written; the state in $base is damaged, so stop the scripts that use it, and remove it"
-  request="C $active $key $pointer $connection 0 lock $written"
+  # The new pointer ends with the time of day, which only explain_crash uses.
+  larger "$now" 0
+  request="C $active $key $pointer $connection $number lock $written"
 }
 
 # Sets $outcome to written, read, connected or failed, and in the last case also $code and $text.
@@ -159,15 +169,17 @@ read_answer() {
     set -- $line '' '' '' '' '' '' '' '' ''
     case $1:$2:$3:$4 in
       dex-lock:1:files:inc=*)
+        part="$store $proposed $active"
         store=${4#inc=} proposed=${7#proposed=} active=${8#active=}
         case $store$proposed$active in *[!0-9a-f:,.-]*) code=78 text='its handshake is invalid' && return ;; esac
-        note "$cache/server.$entry" "$store $proposed $active"
+        [ "$part" = "$store $proposed $active" ] || note "$cache/server.$entry" "$store $proposed $active"
         ;;
       dex-lock:1:error:format) code=78 text="$root has the locks of the full client, which the direct mode cannot share; list gateways in $conf/gateways, or set another remote_path for separate locks" && return ;;
       dex-lock:1:error:unsafe) code=78 text="its tools are unsafe for locks (${line#* unsafe }); run verify-port --server there" && return ;;
       dex-lock:1:error:*) code=78 text=${line#* error * } && return ;;
+      1:!:write:*) code=74 text="cannot write to its store in $root; give this account write access to all of it, or free disk space" && return ;;
       1:*) case $request:$2 in
-        C*:ok) case $3 in *-"$connection".0) outcome=written && observe "$3" "$written" ;; esac ;;
+        C*:ok) case $3 in *-"$connection".*) outcome=written && observe "$3" "$written" ;; esac ;;
         [CG]*:-) observe - 0:-:0:-:- && outcome='read' ;;
         [CG]*:=) is_value "$3" "$5" && observe "$3" "$5" && outcome='read' ;;
         F*:=) outcome=connected proposed=$3:$4:$5 ;;
@@ -178,6 +190,7 @@ read_answer() {
         text="its store replied: ${line#1 }"
         return
         ;;
+      dex-lock-short:*) note_short_offer ;;
       dex-lock-ended:*) return ;;
       dex-lock-locate:* | 0:ok:* | :::) ;;
       *) text=${line%"$return_byte"} && case $line in *'Permission denied ('* | *'Host key verification failed'* | *'No auth methods'*)
@@ -194,37 +207,38 @@ is_value() {
   case ${1#*:} in -:*) ;; *[!0-9a-f:]*) return 1 ;; ?????????????????[1-9][0-9][0-9][0-9][0-9][0-9][0-9]:*) ;; *) return 1 ;; esac
 }
 
-limit_login() {
-  larger "$login_limit" "$limit"
-  while sleep 1 && kill -0 "$client"; do
-    number=$((number - 1))
-    [ "$number" -gt 0 ] || kill -9 "$client"
+# limit_logins COUNT reads the process IDs of that many ssh clients as they appear, and kills those that take too long.
+limit_logins() {
+  unseen=$1 clients='' waited=0
+  while { [ -n "$clients" ] || [ "$unseen" -gt 0 ]; } && [ "$waited" -lt "$login_limit" ]; do
+    sleep 1 || return
+    while read -r client; do clients="$clients $client" unseen=$((unseen - 1)); done
+    rest=$clients && clients='' waited=$((waited + 1))
+    for client in $rest; do ! kill -0 "$client" || clients="$clients $client"; done
   done
+  for client in $clients; do kill -9 "$client"; done
 }
 
-# This runs in the background, and may outlive the call. The end of ssh is marked, because posh keeps the pipe open.
-ask_server() {
-  exec 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
-  payload="root='$root' connection=$connection kind=direct native=0 unsynced=0 looks=0 older_root= misread=$newline$store_program"
-  input=$scratch/$randomness.$round.$index.in
-  printf '%s\n%s%s\n0 P %s\n1 %s\n' "${#payload}" "$payload" "$locate_program" "$lesson" "$request" >"$input"
-  {
-    exec_ssh "$address" "$login" <"$input" 2>&1 &
-    client=$!
-    (limit_login >/dev/null &)
-    while kill -0 "$client"; do wait "$client"; done # In posh, wait sometimes returns early.
-    printf '\ndex-lock-ended\n'
-  } | {
-    waits=''
-    read_answer
-    read_clock
-    [ "$outcome" != failed ] || note "$cache/error.$entry" "$code $now ${text:-the connection ended without a reply}"
-    [ "$outcome" = failed ] || [ ! -f "$cache/error.$entry" ] || rm -f -- "$cache/error.$entry"
-    echo "$outcome $store $proposed $active" >"$scratch/$randomness.$round.$index"
-    [ ! -f "$cache/slow.$entry" ] || rm -f -- "$cache/slow.$entry"
-    read -r timer <"$scratch/$calls.tick" && kill -9 "$timer"
-    [ -z "$waits" ] || wait_until_ripe
-  }
+# This and record_answer run in the background, and may outlive the call. The end of ssh is marked, because posh keeps the pipe open.
+send_request() {
+  print_input >"$scratch/$connection.in"
+  exec_ssh "$address" "$login" <"$scratch/$connection.in" 2>&1 3>&- 4<&- &
+  client=$!
+  echo "$client" >&3
+  while kill -0 "$client"; do wait "$client"; done # In posh, wait sometimes returns early.
+  printf '\ndex-lock-ended\n'
+}
+
+record_answer() {
+  waits=''
+  read_answer
+  [ "$outcome" != failed ] || { read_clock && note "$cache/error.$entry" "$code $now ${text:-the connection ended without a reply}"; }
+  [ "$outcome" = failed ] || [ ! -f "$cache/error.$entry" ] || rm -f -- "$cache/error.$entry"
+  # If a round has asked this server twice, the first line counts.
+  echo "$outcome $store $proposed $active" >>"$scratch/$randomness.$round.$index"
+  unmark_slow
+  read -r timer <"$scratch/$calls.tick" && kill -9 "$timer"
+  [ -z "$waits" ] || wait_until_ripe
 }
 
 is_recent() { [ "$1" -le "$now" ] && [ $((now - $1)) -lt "$2" ]; }
@@ -232,22 +246,40 @@ is_marked() { [ -s "$cache/slow.$entry" ] && read -r rest <"$cache/slow.$entry" 
 is_slow() { is_marked && ! is_recent "$rest" 2; }
 read_error() { [ -s "$cache/error.$entry" ] && read -r code failed_at text <"$cache/error.$entry"; }
 count_slow() { ! is_slow || slow=$((slow + 1)); }
+unmark_slow() { [ ! -s "$cache/slow.$entry" ] || printf '' >"$cache/slow.$entry"; }
 
 start_request() {
-  connection=$randomness$((round % 900 + 100))$index
+  case $outcome:$2:$started in [!:]* | :unasked:*" $index "*) return ;; esac
+  connection=$randomness$((batch + 100))$index
   choose_request "$1"
   if [ "$program" != init-lock ]; then
     ! read_error || [ "$code" -ne 77 ] || ! is_recent "$failed_at" "$refusal_pause" || return 0
     [ -n "$needs_all" ] || ! is_slow || { [ -n "$written" ] && is_own && [ "$1" != renew ]; } || return 0
   fi
   [ -z "$written" ] || echo >"$scratch/wrote"
-  started="$started $index "
-  ask_server </dev/null >/dev/null 2>&1 &
+  started="$started $index " logins=$((logins + 1))
+  prepare_input "$1"
+  send_request 2>/dev/null | record_answer >/dev/null 2>&1 &
+}
+
+# start_requests ACTION unasked|unanswered. The list of ssh clients is passed as open files, because the call removes it at its end.
+start_requests() {
+  batch=$((batch + 1)) logins=0
+  [ "$batch" -lt 900 ] || no_majority # A connection's ID must not repeat.
+  exec 3>>"$scratch/$randomness.logins.$batch"
+  exec 4<"$scratch/$randomness.logins.$batch"
+  for_each_server start_request "$1" "$2"
+  [ "$logins" -eq 0 ] || { limit_logins "$logins" <&4 >/dev/null 2>&1 & }
+  connection=$randomness
 }
 
 # Two entries in the list may lead to one store, which then counts once.
 count_outcome() {
-  case $outcome:$started in :*" $index "*) pending=$((pending + 1)) ;; esac
+  [ -z "$outcome" ] || answers=$((answers + 1))
+  case $outcome:$started in :*" $index "*)
+    pending=$((pending + 1))
+    { [ "$round" -gt 1 ] && is_marked; } || expected=$((expected + 1)) ;;
+  esac
   case $outcome in '' | failed) return ;; esac
   case $answered in *" $store "*) return ;; esac
   answered="$answered $store " connected=$((connected + 1))
@@ -267,14 +299,14 @@ count_outcome() {
 }
 
 count_outcomes() {
-  pending=0 connected=0 voters=0 writes=0 available=0 own=0 newer=0 answered='' attempts='' top=0
+  pending=0 expected=0 answers=0 connected=0 voters=0 writes=0 available=0 own=0 newer=0 answered='' attempts='' top=0
   best_rank=0 best_token=0 best_who=- best_previous=- best_attempt=- best_pointer=-
   for_each_server count_outcome
 }
 
 mark_slow() {
-  case $outcome:$started in :*" $index "*) is_marked || note "$cache/slow.$entry" "$now" ;; *) return ;; esac
-  [ ! -s "$scratch/$randomness.$round.$index" ] || rm -f -- "$cache/slow.$entry"
+  case $outcome:$started in :*" $index "*) is_marked || echo "$now" >"$cache/slow.$entry" ;; *) return ;; esac
+  [ ! -s "$scratch/$randomness.$round.$index" ] || unmark_slow
 }
 
 has_majority() {
@@ -282,37 +314,65 @@ has_majority() {
   [ "$number" -ge "$majority" ]
 }
 
-# ask_all ACTION succeeds if a majority has carried it out. Unless that confirms a lease, the other servers get one more second.
+# is_round_over ACTION. Unless a majority confirms a lease, the other servers get one more second, but only once in a call.
+is_round_over() {
+  count_outcomes
+  if has_majority "$1"; then
+    case $awaits_all:$1:$expected in 1:*) ;; *:claim:* | *:renew:* | *:0) grace=over ;; *) grace=${grace:-begun} ;; esac
+  elif [ -z "$has_failed$awaits_all" ] && has_majority connect; then
+    grace=${grace:-begun} # A request often fails only because a hint was outdated, so repeating it is quicker.
+  fi
+  [ "$pending" -eq 0 ] || [ "$grace" = over ] || [ "$now" -ge "$deadline" ]
+}
+
+count_answer() { [ -z "$outcome" ] || number=$((number + 1)); }
+
+# await_answer COUNT returns once more servers than that have answered, or else after a second, which it adds to $ticks.
+await_answer() {
+  sleep 1 &
+  tick=$!
+  echo "$tick" >"$scratch/$calls.tick"
+  number=0 && for_each_server count_answer
+  [ "$number" -eq "$1" ] || kill -9 "$tick"
+  if wait "$tick"; then ticks=$((ticks + 1)) grace=${grace:+over} && advance_clock; fi
+  printf '' >"$scratch/$calls.tick"
+} 2>/dev/null
+
+reconnect() {
+  leave_shared_connection
+  [ -z "$bypass" ] || echo >"$scratch/bypass"
+}
+
+# A round without a majority first adds the servers that it has skipped. It then repeats its requests on new connections,
+# since the old ones may be dead. They may also be only slow, so their replies still count.
+widen_round() {
+  if [ "$ticks" -ge "$repeat_after" ]; then
+    repeat_after=$((repeat_after * 2 + 1)) needs_all=1
+    reconnect
+    start_requests "$1" unanswered
+  elif [ -z "$needs_all" ] && [ "$ticks" -gt 0 ] && [ "$ticks" -ge $((repeat_after / 2)) ]; then
+    needs_all=1
+    start_requests "$1" unasked
+  fi
+}
+
+# ask_all ACTION succeeds if a majority has carried it out. It sets $asked_at to a time before its first request.
 ask_all() {
-  read_clock
-  [ "$round" -eq 0 ] || [ "$now" -lt "$deadline" ] || return 1
-  round=$((round + 1)) started='' slow=0 grace=''
+  [ "$round" -eq 0 ] || { read_clock && [ "$now" -lt "$deadline" ]; } || return 1
+  round=$((round + 1)) started='' slow=0 grace='' ticks=0 asked_at=$now
   for_each_server count_slow
   [ $((count - slow)) -ge "$majority" ] || needs_all=1
-  [ "$slow" -eq 0 ] || [ -z "$needs_all" ] || leave_shared_connection
-  for_each_server start_request "$1"
-  connection=$randomness
-  while :; do
-    sleep 1 &
-    tick=$!
-    echo "$tick" >"$scratch/$calls.tick"
-    count_outcomes
-    read_clock
-    if has_majority "$1"; then
-      case $1 in claim | renew) grace=over ;; *) [ -n "$awaits_all" ] || grace=${grace:-begun} ;; esac
-    elif [ -z "$has_failed$awaits_all" ] && has_majority connect; then
-      grace=${grace:-begun} # A request often fails only because a hint was outdated, so repeating it is quicker.
-    fi
-    if [ "$pending" -eq 0 ] || [ "$grace" = over ] || [ "$now" -gt "$deadline" ]; then break; fi
-    wait "$tick" && grace=${grace:+over}
-    printf '' >"$scratch/$calls.tick"
-  done 2>/dev/null
-  printf '' >"$scratch/$calls.tick"
-  kill -9 "$tick" 2>/dev/null && wait "$tick" 2>/dev/null
+  [ "$slow" -eq 0 ] || [ -z "$needs_all" ] || reconnect
+  start_requests "$1" unasked
+  until is_round_over "$1"; do
+    [ -n "$grace" ] || widen_round "$1"
+    await_answer "$answers"
+    [ "$ticks" -lt $((login_limit - 2)) ] || deadline=$now
+  done
   [ "$pending" -eq 0 ] || for_each_server mark_slow
   ! has_majority "$1" || return 0
   if [ -n "$has_failed" ] || ! has_majority connect; then needs_all=1; fi
-  has_majority connect || leave_shared_connection
+  has_majority connect || reconnect
   has_failed=1
   return 1
 }
@@ -345,7 +405,7 @@ give_up() {
 
 no_majority() {
   [ "$connected" -lt "$majority" ] || [ "$now" -lt "$deadline" ] ||
-    give_up 'the lock servers have answered too slowly; check the load on them and on this host, and try again'
+    give_up 'the lock servers have answered too slowly; check the load on them and on this host, or use a longer TIMEOUT'
   give_up "fewer than $majority of $count lock servers can be used"
 }
 
@@ -376,8 +436,9 @@ form_group() {
     part=${file##*.}
     members=${members:+$members,}$part proposed_id=$proposed_id${part%"${part#??????}"}${part#"${part%?}"}
   done
-  awaits_all=1
+  awaits_all=1 earlier_round=$round
   ask_all propose
+  [ "$round" -gt "$earlier_round" ] || no_majority
   survey_groups
   [ "$dissenters" -eq 0 ] || give_up 'clients with different lists have begun to form a group; correct the lists, and remove the store on every server' 78
   [ "$connected" -eq "$count" ] || give_up 'the first use needs every lock server'
@@ -386,7 +447,7 @@ form_group() {
 
 find_group() {
   known_group=$group group='' members='' proposed_id=''
-  ask_all connect
+  ask_all connect || ask_all connect
   group=$known_group
   survey_groups
   [ -n "$found" ] || form_group
@@ -409,6 +470,25 @@ read_servers() {
   } || no_majority
 }
 
+# Counts a server whose lease has expired by the time of day, while this host has most of its wait ahead. Version 0.6.0 stores no time.
+count_overdue() {
+  case $outcome:${pointer##*.} in *:0* | *:*[!0-9]* | *:???????????*) return ;; read:?*) ;; *) return ;; esac
+  ! is_available && is_being_observed && [ "$number" -le $((its_seconds / 2)) ] || return 0
+  [ $((now - ${pointer##*.})) -gt "$its_seconds" ] || return 0
+  larger "$remaining" $((its_seconds + 1 - number)) && remaining=$number overdue=$((overdue + 1))
+}
+
+# A job that tries only once would otherwise skip its run silently. The clocks may differ, so each hold is reported only once.
+explain_crash() {
+  overdue=0 remaining=0 && for_each_server count_overdue
+  [ "$overdue" -gt 0 ] && [ $((available + overdue)) -ge "$majority" ] || return 0
+  [ ! -s "$cache/told.$key" ] || ! read -r rest <"$cache/told.$key" || [ "$rest" != "$best_attempt" ] || return 0
+  echo "$best_attempt" >"$cache/told.$key"
+  reason="not acquired: the lock is $reason | the holder has stopped renewing it, but get-lock has to observe that for another"
+  reason="$reason $remaining s before it may take over | call get-lock again after that time, and keep $base until then"
+  echo dex-lock-warn
+}
+
 # reply VERDICT [REASON]
 reply() {
   explain_servers
@@ -419,6 +499,8 @@ reply() {
     while [ "$reason" != "${reason#*%20}" ]; do reason="${reason%%\%20*} ${reason#*%20}"; done
     reason="held by $reason, token $best_token"
   fi
+  [ "$1" != busy ] || explain_crash
+  [ "$1" != held ] || echo "$asked_at" >"$output.sent"
   number=${best_pointer%%[.-]*}
   printf '%s\n' "dex-lock-reason ${2:-$reason}" "dex-lock-holder $best_token ${number:-0} $text" "dex-lock-stop $stop_timeout" \
     "dex-lock-gateway-1 $1 $group $attempt $token $timeout end"
@@ -440,7 +522,12 @@ acquire_directly() {
     [ "$top" -lt 1999999999 ] || give_up "the lock $name has used up its tokens; use another name" 78
     token=$((top + 1)) previous=$best_who
     ! ask_all claim || reply held
-    [ "$voters" -ge "$majority" ] || no_majority
+    if [ "$voters" -lt "$majority" ]; then
+      # A connection may have been reset. The next read shows whether the claim has arrived.
+      explain_servers
+      { [ "$try" -lt 3 ] && [ $((count - mistakes)) -ge "$majority" ]; } || no_majority
+      continue
+    fi
     [ "$own" -eq 0 ] || ask_all undo
     read_clock
     if [ "$try" -eq 3 ] || [ $((now + 2)) -ge "$deadline" ] || [ "$best_rank" -eq 2 ]; then break; fi
@@ -451,6 +538,12 @@ acquire_directly() {
 }
 
 note_own() { ! is_own || own=1 previous=$its_previous; }
+
+# A failed claim can leave a higher token on a server. If that pointer was available before a round that a majority then
+# confirms, the claim can never be granted, so the holder may replace it. note_failed_claim must run before that round.
+note_failed_claim() { [ "$its_token" -le "$token" ] || ! is_available || failed_claims="$failed_claims $store:$pointer"; }
+allow_rejoin() { for part in $failed_claims; do note "$cache/rejoin.${part%:*}.$key" "$token ${part#*:}"; done; }
+may_rejoin() { [ -f "$cache/rejoin.$store.$key" ] && read -r rest <"$cache/rejoin.$store.$key" && [ "$rest" = "$token $pointer" ]; }
 
 # Every majority has one of the servers that confirmed this hold, unless another client has taken over.
 renew_directly() {
@@ -463,7 +556,8 @@ renew_directly() {
       [ "$own" -gt 0 ] || reply lost 'another client has taken the lock over'
       for_each_server note_own
     fi
-    ! ask_all renew || reply held
+    failed_claims='' && for_each_server note_failed_claim
+    if ask_all renew; then allow_rejoin; reply held; fi
     [ $((count - newer)) -ge "$majority" ] || reply lost 'another client has taken the lock over'
   done
   no_majority
@@ -476,27 +570,19 @@ release_directly() {
   no_majority
 }
 
-# read_source NAME sets $text to a part of the store program, without its comments. If a part were missing, the rest
-# could still run, and might choose another store.
-read_source() {
-  { text=$(sed -e '/^ *#/d' -e "s/  *# [^'\"]*\$//" -e 's/^ *//' "$store_sources/$1.sh") && [ -n "$text" ]; } ||
-    refuse 78 "cannot read $store_sources/$1.sh; check that the sed command works, and unpack the whole archive of the shell client"
+note_writable() {
+  case $outcome:$writable in *" $store "*) ;; written:*) writable="$writable $store " ;; read:*) untested=1 ;; esac
 }
 
-read_source_as_line() {
-  read_source "$1"
-  # shellcheck disable=SC2086
-  set -- $text
-  text="$*"
-}
-
-read_store_program() {
-  read_source tools && store_program=$text
-  read_source store && store_program=$store_program$newline$text
-  read_source_as_line locate && locate_program=$text
-  read_source_as_line systems && locate_program="$locate_program $text"
-  read_source_as_line create && create_lesson=$text
-  read_source_as_line group && group_lesson=$text
+# init-lock writes once to each server. It repeats a write that another init-lock has overtaken.
+probe_servers() {
+  read_servers
+  writable='' untested=1
+  while [ -n "$untested" ]; do
+    ask_all probe || ask_all probe || no_majority
+    untested='' && for_each_server note_writable
+  done
+  reply 'done'
 }
 
 # Sets $key to the lock's name on the servers. Any other key would be another lock.
@@ -510,34 +596,61 @@ encode_name() {
   [ ${#key} -le 200 ] || refuse 64 'the lock name is too long for the direct mode; shorten it'
 }
 
-# This replaces the function in get-lock, which runs it in the background and kills it when the call's time is up.
-exec_gateway() {
-  read -r rest && read -r rest call && read -r rest limit
+# Sets $drawn to 80 random bits. The first and last parts of a UUID have no fixed digits.
+draw_randomness() {
+  { read_kernel /proc/sys/kernel/random/uuid && drawn=${text%%-*}${text##*-} && [ ${#drawn} -eq 20 ]; } || draw_bytes 10
+}
+
+# serve_call CALL SECONDS does the work of a gateway.
+serve_call() {
+  call=$1 limit=$2
+  # A holder tries a refused login again before its lease ends, since its key may have been replaced.
+  case $call in renew | transfer) larger "$limit" 4 && smaller "$number" "$refusal_pause" && refusal_pause=$number ;; esac
   # A call with enough time stops a little early, so that it can say which servers have failed.
-  [ "$limit" -lt 7 ] && number=1 || number=-2
-  deadline=$((sent + limit + (delay + 999) / 1000 + number)) round=0 members='' has_failed='' needs_all='' awaits_all=''
-  previous=- cache=${prefix}direct
-  case $call:$attempt in acquire:- | restart:-) false ;; *) draw_bytes 10 ;; esac ||
+  [ "$limit" -lt 7 ] && number=2 || number=-1
+  [ "$limit" -lt 15 ] || number=-3
+  deadline=$((sent + limit + number)) round=0 batch=0 members='' has_failed='' needs_all='' awaits_all=''
+  smaller $((limit / 2)) 7
+  if [ -n "$is_shared" ]; then larger "$number" 1; else larger "$number" 3; fi
+  repeat_after=$number previous=- cache=${prefix}direct
+  case $call:$attempt in acquire:- | restart:-) false ;; *) draw_randomness ;; esac ||
     refuse 78 'cannot draw a random ID; the direct mode needs /dev/urandom, and an od or hexdump that works'
   randomness=$drawn connection=$drawn
   encode_name
+  [ "$program:$call" != init-lock:check ] || call=probe key=%20probe # No lock has a space in its name.
   case $user$host$owner_command in *[!A-Za-z0-9._@+-]*) who=unknown ;; *) who=$user@$host%20pid%20$owner_pid%20$owner_command ;; esac
-  mkdir -p -- "$cache" || refuse 74 "cannot create $cache; free disk space, or set DEXLOCK_STATE"
-  read_store_program
+  [ -d "$cache" ] || mkdir -p -- "$cache" || refuse 74 "cannot create $cache; free disk space, or set DEXLOCK_STATE"
   seconds=$((timeout + stop_timeout + (timeout + stop_timeout) / 100))
-  [ "$program" != init-lock ] || awaits_all=1
   if [ -z "$group" ] || [ "$program" = init-lock ]; then find_group; fi
   case $call in
     acquire | restart) acquire_directly ;;
     renew | transfer) renew_directly ;;
     release) release_directly ;;
+    probe) probe_servers ;;
     *) read_servers && reply 'done' ;;
   esac
+}
+
+# The remaining functions replace those in get-lock.
+write_request() { echo "$1"; }
+
+# The call runs in the background, and is killed when its time is up. A lease counts from the round that has confirmed it.
+run_ssh() {
+  (
+    exec </dev/null >>"$output" 2>>"$output.err" 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
+    trap 'report_exit $? 2>/dev/null' EXIT
+    read -r call <"$output.in" || fail_to_write "$scratch"
+    serve_call "$call" "$1"
+  ) &
+  worker=$!
+  await_ssh "$1" </dev/null >/dev/null 2>&1
+  [ ! -s "$output.sent" ] || read -r sent <"$output.sent"
+  [ ! -f "$scratch/bypass" ] || bypass=1
 }
 
 explain_failure() {
   may_have_acted=''
   [ ! -f "$scratch/wrote" ] || may_have_acted=1
   [ "$code" != late ] || sleep 0 2>/dev/null || code=78 text='cannot wait for the servers; check that the sleep command works'
-  case $code in 64 | 7[478]) ;; late) leave_shared_connection && code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
+  case $code in 64 | 7[478]) ;; late) leave_shared_connection && retry='' code=1 text="no answer within $1 s" ;; *) code=1 ;; esac
 }

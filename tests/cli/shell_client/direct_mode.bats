@@ -31,7 +31,6 @@ on() {
   DEXLOCK_STATE=$PLACE/host.$1 DEXLOCK_OWNER=$1 ${CLIENT_SHELL:-sh} "$CLIENT/$2" "${@:3}" 3>&- 4>&-
 }
 
-# A call waits two steps for the servers, so the default step of one second is too short on a busy machine.
 get() {
   on "$1" get-lock --print-token "${2-x}" 600 0 20
 }
@@ -124,6 +123,119 @@ takes_over_after_both_timeouts() {
   rm step
   on a release-lock x
   takes_over_after_both_timeouts
+}
+
+@test "without /proc/uptime, the holder's host times its lease, and again if a crash has ended that timer" {
+  echo s1 >conf/lock_servers
+  mkdir -p copy/bindings
+  cp -R "$CLIENT/.." copy/bindings/sh
+  ln -s "$CLIENT/../../../src" copy/src
+  CLIENT=$PLACE/copy/bindings/sh/bin
+  sed -i 's|/proc/uptime|/missing|g' "$CLIENT/get-lock" "$CLIENT/../lib/direct.sh"
+  eventually on a get-lock killed 8
+  kill_with_environment "LOCAL_SERVERS=$PLACE"
+  run -1 on a get-lock --owner next killed 600
+  eventually on a get-lock exited 8
+  for name in killed exited; do
+    eventually compgen -G "host.a/*/*/ripe.*.$name"
+    on a get-lock --owner next "$name" 600
+  done
+}
+
+@test "a host that finds a crashed holder says once why it cannot take over yet" {
+  echo s1 >conf/lock_servers
+  mkdir tools
+  printf '#!/bin/sh\nexec /bin/date -d "-1 hour" "$@"\n' >tools/date
+  chmod +x tools/date
+  PATH=$PLACE/tools:$PATH get a
+  on b init-lock x
+  run -1 get b
+  [[ $output == *'the holder has stopped renewing it'*"keep $PLACE/host.b/"* ]]
+  run -1 get b
+  [ -z "$output" ]
+}
+
+@test "init-lock succeeds while one server hangs, and names it" {
+  on a init-lock
+  touch s3/hang
+  run -0 on b init-lock
+  [[ $output == *'s3: no answer yet'* ]]
+}
+
+# before_login COMMAND runs that command at the start of each login.
+before_login() {
+  printf '#!/bin/sh\n[ "$1" != -V ] || exit 0\n%s\nexec %s "$@"\n' "$1" "$BATS_TEST_DIRNAME/../../lib/local-server" >login
+  chmod +x login
+  DEXLOCK_SSH=$PLACE/login
+}
+
+@test "a store that cannot be written fails init-lock, and a standby reports it" {
+  echo s1 >conf/lock_servers
+  on a init-lock
+  before_login "trap '' XFSZ; ulimit -f 0"
+  run -74 on b init-lock
+  [[ $output == *'s1: cannot write to its store'* ]]
+  ln -s "$CLIENT/../compat/dex-lock" dex-lock
+  CLIENT=$PLACE run -74 on b dex-lock web 600 10 4 0
+  [[ $output == *'s1: cannot write to its store'* ]]
+}
+
+@test "init-lock succeeds on several hosts at once" {
+  echo s1 >conf/lock_servers
+  on a init-lock
+  pids=()
+  for host in a b c; do
+    on "$host" init-lock &
+    pids+=($!)
+  done
+  for pid in "${pids[@]}"; do wait "$pid"; done
+}
+
+@test "a long TIMEOUT allows slow logins, and a short one does not blame other clients" {
+  echo s1 >conf/lock_servers
+  before_login 'sleep 2'
+  on a get-lock x 10m
+  rm -r s1/.dex-lock
+  # The call's time runs out during its first login.
+  mkdir tools
+  printf '#!/bin/sh\n[ ! -e %s/late ] || exec /bin/date -d "1 hour" "$@"\nexec /bin/date "$@"\n' "$PLACE" >tools/date
+  chmod +x tools/date
+  before_login "touch $PLACE/late"
+  PATH=$PLACE/tools:$PATH run -1 get b
+  [[ $output == *'answered too slowly'* ]]
+}
+
+# Each renewal must fit into what is left of a lease of ten seconds.
+# bats test_tags=long,timed
+@test "the original's loop keeps its lock with logins of two seconds" {
+  on a init-lock
+  before_login 'sleep 2'
+  for _ in 1 2 3 4 5 6; do
+    [ "$(on a get-lock --print-token x 10 0 2)" = 1 ]
+    sleep 2
+  done
+}
+
+# The renewal must reach the returned server within a lease of twenty seconds.
+# bats test_tags=timed
+@test "a holder keeps its lock if one server hangs just after another has returned" {
+  on a init-lock
+  touch s3/hang
+  on a get-lock x 20 10 4
+  # A server is skipped once its login is two seconds old.
+  sleep 3
+  mv s3/hang s2/hang
+  began=$SECONDS
+  on a get-lock x 20 10 4
+  ((SECONDS - began < 6))
+}
+
+@test "a request that hangs is repeated on a new connection" {
+  echo s1 >conf/lock_servers
+  get a
+  before_login "! mkdir $PLACE/hung 2>/dev/null || exec sleep 300"
+  on a release-lock x
+  has_holders 0
 }
 
 @test "a grant whose replies were lost is released, and a delayed release does not free a later hold" {
@@ -313,7 +425,7 @@ broken() {
   mkdir -p s1/.dex-lock.locks/dex-lock-store
   get a x.y
   for code in 0 1; do
-    break_tool sed "$code" '*/locate.sh'
+    break_tool sed "$code" '*/locate.sh*'
     run -78 broken get b x.y
     [[ $output == *'the sed command'* ]]
   done
