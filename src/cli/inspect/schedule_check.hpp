@@ -1,4 +1,4 @@
-// Checks jobs against their stored schedules, and failover packages, for `check NAME` and `check --all`.
+// Checks scheduled jobs and failover packages for `check NAME` and `check --all`.
 //
 // Threads: one.
 #pragma once

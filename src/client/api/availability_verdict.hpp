@@ -10,7 +10,7 @@
 
 namespace dexlock {
 
-// A server that refuses the login is reachable, but verdict() keeps that word because it is in JSON.
+// A server that refuses the login is reachable, but verdict() keeps that word for JSON.
 [[nodiscard]] inline std::string availability_verdict(const ServersStatus& servers) {
   constexpr std::string_view kWord = "reachable";
   std::string text = servers.verdict();

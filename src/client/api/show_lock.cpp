@@ -65,7 +65,7 @@ std::string lock_text(const LockStatus& lock) {
 
 // What the newest record says; nothing without a majority.
 std::string summary(const OneLockStatus& seen) {
-  // A server can vote and still fail to return this lock, because it is damaged or access is denied.
+  // A server can vote and still fail to return this lock, if it is damaged or access is denied.
   const auto copies = std::ranges::count_if(
       seen.on_server, [](const LockOnServer& one) { return one.lock.has_value(); });
   if (!seen.servers.has_majority() || std::cmp_less(copies, seen.servers.majority)) {

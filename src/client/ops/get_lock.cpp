@@ -391,7 +391,7 @@ class GetLock final : public LockOperation {
     }
   }
 
-  // A held lock is requested immediately, because the refusal keeps the caller's place in the queue.
+  // A held lock is requested immediately, because the refusal keeps the caller in the queue.
   void yield_or_try() {
     const Session& session = driver()->session();
     const bool owes_delay = options_.delay.count() > 0 && !yielding_;

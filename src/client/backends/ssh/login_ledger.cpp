@@ -45,7 +45,7 @@ std::optional<LoginTime> written_at(const fs::path& file) {
   return login_clock() - std::chrono::duration_cast<LoginTime>(time - written);
 }
 
-// Version 0.6.0 shares this format, and uses two fields that only repeat a value or stay empty here.
+// Version 0.6.0 shares this format. Only it uses the repeated time and the empty field.
 std::string budget_text(const LoginBudget& budget) {
   std::ostringstream text;
   text.imbue(std::locale::classic());

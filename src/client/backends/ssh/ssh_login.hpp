@@ -23,7 +23,7 @@
 
 namespace dexlock {
 
-// Returns how long a caller waits for a shared login that is silent or full, before it makes its own.
+// Returns how long a caller waits for a silent or full shared login before it makes its own.
 [[nodiscard]] LoginTime longest_sharing_delay(const LoginCaller& caller);
 
 // All attempts of one link use this, so it must outlive them.

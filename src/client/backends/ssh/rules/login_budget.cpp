@@ -34,7 +34,7 @@ bool is_login_safe(const LoginBudget& budget, LoginTime now) {
                  now);
 }
 
-// This is rule 1. After one refusal, another command may try immediately, since the key may be fixed.
+// This is rule 1. After one refusal, another command may try, since the key may be fixed.
 LoginTime pause_after(const LoginBudget::Refusal& refusal, const LoginCaller& caller) {
   if (refusal.count < (caller.was_refused ? 1 : 2)) {
     return {};

@@ -531,7 +531,7 @@ void check_model(Scenario scenario, LoginTime longest_ban) {
   for (unsigned seed = 0; seed < seeds; ++seed) {
     SCOPED_TRACE(seed);
     const Worst worst = LoginModel(seed, scenario).run();
-    // A holder waits 4 s for the other servers, 4 s behind a dead login, and 5 s for another's login.
+    // A holder waits 4 s for other servers, 4 s behind a dead login, and 5 s for another's login.
     EXPECT_LE(worst.holder_wait.count(), 13'000);
     // Other callers wait 8 s behind a dead login, 5 s for the next, and then go ten at a time.
     EXPECT_LE(worst.needed_wait.count(), 35'000);
