@@ -4,6 +4,7 @@
 // Usage: direct_model CLIENTS TICKS TOKENS. It also requires that each injected bug is found.
 #include <algorithm>
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <cstdlib>
 #include <deque>
@@ -32,9 +33,14 @@ enum class Bug {
   old_attempt_frees_new,
   one_server_suffices,
   claim_does_not_wait,
+  rejoin_without_round,
+  rejoin_after_earlier_round,
+  rejoin_over_live_claim,
+  rejoin_survives_write,
+  late_claim_renews,
 };
 
-constexpr std::array<std::pair<Bug, std::string_view>, 10> kBugs{{
+constexpr std::array<std::pair<Bug, std::string_view>, 15> kBugs{{
     {Bug::lease_from_reply, "a lease counts from the reply"},
     {Bug::wait_survives_write, "a new pointer does not restart the wait"},
     {Bug::wait_one_tick_less, "the wait is one tick shorter"},
@@ -45,6 +51,11 @@ constexpr std::array<std::pair<Bug, std::string_view>, 10> kBugs{{
     {Bug::old_attempt_frees_new, "a leftover process may free a later attempt"},
     {Bug::one_server_suffices, "one server counts as a majority"},
     {Bug::claim_does_not_wait, "a claim replaces a lower token as early as a renewal does"},
+    {Bug::rejoin_without_round, "a holder rejoins an available server immediately"},
+    {Bug::rejoin_after_earlier_round, "a round that began earlier allows a holder to rejoin"},
+    {Bug::rejoin_over_live_claim, "a holder rejoins a server that was not available"},
+    {Bug::rejoin_survives_write, "a holder rejoins a server whose pointer has changed"},
+    {Bug::late_claim_renews, "a claim that was confirmed too late may be renewed"},
 }};
 
 struct Server {
@@ -54,6 +65,9 @@ struct Server {
   // Each client must watch the pointer for this many more ticks.
   std::array<std::uint8_t, kClientsMax> wait{kUnseen, kUnseen, kUnseen};
   std::array<bool, kClientsMax> has_confirmed{};  // This applies to each client's current round.
+  // Only one write can replace a pointer, so the model follows one holder that wants to rejoin.
+  std::uint8_t noted_by = kNobody;  // This holder found the pointer available before its round.
+  std::uint8_t rejoin_token = 0;    // A renewal with this lower token may replace the pointer.
   friend auto operator<=>(const Server&, const Server&) = default;
 };
 
@@ -83,6 +97,8 @@ Key key_of(State state) {
     add(key.first, server.holder, 3);
     add(key.first, server.is_current ? 1 : 0, 1);
     add(key.first, server.token, 3);
+    add(key.second, server.noted_by, 3);
+    add(key.second, server.rejoin_token, 3);
     for (std::size_t client = 0; client < kClientsMax; ++client) {
       add(key.first, server.wait.at(client), 3);
       add(key.first, server.has_confirmed.at(client) ? 1 : 0, 1);
@@ -178,16 +194,27 @@ class Search {
     ended.clients.at(client) = {};
     for (Server& server : ended.servers) {
       server.is_current = server.is_current && server.holder != client;
+      server.noted_by = server.noted_by == client ? kNobody : server.noted_by;
     }
     visit(ended);
     count_confirmations(state, client);
   }
 
+  static std::ptrdiff_t confirmations_of(const State& state, std::uint8_t client) {
+    return std::ranges::count_if(
+        state.servers, [client](const Server& server) { return server.has_confirmed.at(client); });
+  }
+
   void count_confirmations(const State& state, std::uint8_t index) {
-    const auto confirmations = std::ranges::count_if(
-        state.servers, [index](const Server& server) { return server.has_confirmed.at(index); });
+    const auto confirmations = confirmations_of(state, index);
     const std::uint8_t left =
         bug_ == Bug::lease_from_reply ? scope_.ticks : state.clients.at(index).round_left;
+    if (bug_ == Bug::late_claim_renews && confirmations >= kMajority && left == 0) {
+      State late = with_new_round(state, index, 0);
+      late.clients.at(index).is_granted = true;
+      late.latest_grant = std::max(late.latest_grant, late.clients.at(index).token);
+      visit(late);
+    }
     if (confirmations < (bug_ == Bug::one_server_suffices ? 1 : kMajority) || left == 0) {
       return;
     }
@@ -211,10 +238,35 @@ class Search {
     server.holder = value.holder;
     server.is_current = value.is_current;
     server.token = value.token;
+    server.noted_by = kNobody;
+    if (bug_ != Bug::rejoin_survives_write) {
+      server.rejoin_token = 0;
+    }
     if (bug_ != Bug::wait_survives_write) {
       server.wait.fill(kUnseen);
     }
     return state;
+  }
+
+  // The round counts even if it is confirmed too late for a lease.
+  void prepare_rejoin(State state, std::uint8_t client, std::size_t index) {
+    const Client& holder = state.clients.at(client);
+    Server& server = state.servers.at(index);
+    if (!holder.is_granted || server.token <= holder.token || server.rejoin_token != 0) {
+      return;
+    }
+    if (server.noted_by == client) {
+      if (confirmations_of(state, client) >= kMajority || bug_ == Bug::rejoin_without_round) {
+        server.noted_by = kNobody;
+        server.rejoin_token = holder.token;
+        visit(state);
+      }
+    } else if (server.holder == kNobody || server.holder == client || server.wait.at(client) == 0 ||
+               bug_ == Bug::rejoin_over_live_claim) {
+      server.noted_by = client;
+      visit(bug_ == Bug::rejoin_after_earlier_round ? state
+                                                    : with_new_round(state, client, scope_.ticks));
+    }
   }
 
   void step_server(const State& state, std::uint8_t client, std::size_t index) {
@@ -229,6 +281,7 @@ class Search {
     if (bug_ == Bug::empty_server_votes) {
       visit(with_write(state, index, {}));
     }
+    prepare_rejoin(state, client, index);
     renew_after_end(state, client, index);
     if (server.holder != kNobody && !is_own && server.wait.at(client) != 0) {
       if (state.clients.at(client).is_granted || bug_ == Bug::claim_does_not_wait) {
@@ -250,9 +303,10 @@ class Search {
 
   // A delayed renewal may have any token that has been granted, except that of a current attempt.
   void renew_after_end(const State& state, std::uint8_t client, std::size_t index) {
-    for (auto token = std::max<std::uint8_t>(state.servers.at(index).token, 1);
-         token <= state.latest_grant; ++token) {
-      if (std::ranges::none_of(state.clients, [token](const Client& other) {
+    const Server& server = state.servers.at(index);
+    for (std::uint8_t token = 1; token <= state.latest_grant; ++token) {
+      if ((token >= server.token || token == server.rejoin_token) &&
+          std::ranges::none_of(state.clients, [token](const Client& other) {
             return other.is_granted && other.token == token;
           })) {
         visit(with_write(state, index, {.holder = client, .token = token}));
@@ -264,14 +318,18 @@ class Search {
     const Client& writer = state.clients.at(client);
     const Server& server = state.servers.at(index);
     const bool allows_equal = writer.is_granted || bug_ == Bug::claim_at_equal_token;
-    const bool allows_higher = writer.is_granted && bug_ == Bug::renewal_over_higher_token;
+    const bool rejoins = writer.is_granted && server.rejoin_token == writer.token;
+    const bool allows_higher =
+        rejoins || (writer.is_granted && bug_ == Bug::renewal_over_higher_token);
     if (writer.token == 0 || !(server.token < writer.token ||
                                (allows_equal && server.token == writer.token) || allows_higher)) {
       return;
     }
-    State next = with_write(
-        state, index,
-        {.holder = client, .is_current = true, .token = std::max(server.token, writer.token)});
+    State next =
+        with_write(state, index,
+                   {.holder = client,
+                    .is_current = true,
+                    .token = rejoins ? writer.token : std::max(server.token, writer.token)});
     visit(next);  // The reply is lost, or the request is from an earlier round.
     if (bug_ == Bug::unsynced_renewal && writer.is_granted) {
       next = state;
