@@ -6,7 +6,7 @@
 #
 #   server.SERVER     the store ID, proposed group and active directory from the latest handshake
 #   error.SERVER      the exit status, time and text of the latest failure
-#   slow.SERVER       the time at which a call left its login to this server unanswered
+#   slow.SERVER       the time of a login to this server that is still unanswered, or nothing
 #   view.ID.KEY       the latest pointer of a lock in that store, when it was first seen, and its value
 #   ripe.ID.KEY       a pointer that has been seen for its SECONDS, if the host has no /proc/uptime
 #   rejoin.ID.KEY     a token, and a pointer with a higher token that its holder may replace
@@ -150,7 +150,7 @@ choose_request() {
       ;;
     undo) ! is_own || written=$its_token:-:0:$its_previous:- ;;
     release) ! is_own || written=$its_token:-:0:$its_who:- ;;
-    probe) case $writable in *" $store "*) ;; *) [ -z "$pointer" ] || written=0:-:0:-:- ;; esac ;;
+    probe) case $writable in *" $store "*) ;; *) pointer=${pointer:--} written=0:-:0:-:- ;; esac ;;
   esac
   [ -n "$written" ] || return 0
   # Other clients would take a lease without an ID or a duration for a free server, and could never replace an invalid value.
@@ -177,7 +177,11 @@ read_answer() {
       dex-lock:1:error:format) code=78 text="$root has the locks of the full client, which the direct mode cannot share; list gateways in $conf/gateways, or set another remote_path for separate locks" && return ;;
       dex-lock:1:error:unsafe) code=78 text="its tools are unsafe for locks (${line#* unsafe }); run verify-port --server there" && return ;;
       dex-lock:1:error:*) code=78 text=${line#* error * } && return ;;
-      1:!:write:*) code=74 text="cannot write to its store in $root; give this account write access to all of it, or free disk space" && return ;;
+      1:!:write:*)
+        case $line in *'Permission denied'*) code=77 ;; *) code=74 ;; esac
+        text="cannot write to its store in $root; give this account write access to all of it, or free disk space"
+        return
+        ;;
       1:*) case $request:$2 in
         C*:ok) case $3 in *-"$connection".*) outcome=written && observe "$3" "$written" ;; esac ;;
         [CG]*:-) observe - 0:-:0:-:- && outcome='read' ;;
@@ -207,9 +211,9 @@ is_value() {
   case ${1#*:} in -:*) ;; *[!0-9a-f:]*) return 1 ;; ?????????????????[1-9][0-9][0-9][0-9][0-9][0-9][0-9]:*) ;; *) return 1 ;; esac
 }
 
-# limit_logins COUNT reads the process IDs of that many ssh clients as they appear, and kills those that take too long.
+# Reads a line for each server as it appears, with the process ID of its ssh client if it has one. Kills those that take too long.
 limit_logins() {
-  unseen=$1 clients='' waited=0
+  unseen=$count clients='' waited=0
   while { [ -n "$clients" ] || [ "$unseen" -gt 0 ]; } && [ "$waited" -lt "$login_limit" ]; do
     sleep 1 || return
     while read -r client; do clients="$clients $client" unseen=$((unseen - 1)); done
@@ -234,7 +238,8 @@ record_answer() {
   read_answer
   [ "$outcome" != failed ] || { read_clock && note "$cache/error.$entry" "$code $now ${text:-the connection ended without a reply}"; }
   [ "$outcome" = failed ] || [ ! -f "$cache/error.$entry" ] || rm -f -- "$cache/error.$entry"
-  # If a round has asked this server twice, the first line counts.
+  # If a round has asked this server twice, the first line counts. The first request may succeed after the second has failed.
+  [ "$is_repeat:$outcome" != 1:failed ] || return 0
   echo "$outcome $store $proposed $active" >>"$scratch/$randomness.$round.$index"
   unmark_slow
   read -r timer <"$scratch/$calls.tick" && kill -9 "$timer"
@@ -252,24 +257,27 @@ start_request() {
   case $outcome:$2:$started in [!:]* | :unasked:*" $index "*) return ;; esac
   connection=$randomness$((batch + 100))$index
   choose_request "$1"
-  if [ "$program" != init-lock ]; then
+  case $unreadable in *" $index "*) return ;; esac
+  if [ "$program:$round" != init-lock:1 ]; then
     ! read_error || [ "$code" -ne 77 ] || ! is_recent "$failed_at" "$refusal_pause" || return 0
     [ -n "$needs_all" ] || ! is_slow || { [ -n "$written" ] && is_own && [ "$1" != renew ]; } || return 0
   fi
   [ -z "$written" ] || echo >"$scratch/wrote"
-  started="$started $index " logins=$((logins + 1))
+  case $started in *" $index "*) is_repeat=1 ;; *) is_repeat='' started="$started $index " ;; esac
+  skipped=$((skipped - 1))
   prepare_input "$1"
   send_request 2>/dev/null | record_answer >/dev/null 2>&1 &
 }
 
 # start_requests ACTION unasked|unanswered. The list of ssh clients is passed as open files, because the call removes it at its end.
 start_requests() {
-  batch=$((batch + 1)) logins=0
+  batch=$((batch + 1)) skipped=$count
   [ "$batch" -lt 900 ] || no_majority # A connection's ID must not repeat.
   exec 3>>"$scratch/$randomness.logins.$batch"
   exec 4<"$scratch/$randomness.logins.$batch"
+  limit_logins <&4 >/dev/null 2>&1 &
   for_each_server start_request "$1" "$2"
-  [ "$logins" -eq 0 ] || { limit_logins "$logins" <&4 >/dev/null 2>&1 & }
+  while [ "$skipped" -gt 0 ]; do echo >&3; skipped=$((skipped - 1)); done
   connection=$randomness
 }
 
@@ -305,7 +313,7 @@ count_outcomes() {
 }
 
 mark_slow() {
-  case $outcome:$started in :*" $index "*) is_marked || echo "$now" >"$cache/slow.$entry" ;; *) return ;; esac
+  case $outcome:$started in :*" $index "*) is_marked || echo "$asked_at" >"$cache/slow.$entry" ;; *) return ;; esac
   [ ! -s "$scratch/$randomness.$round.$index" ] || unmark_slow
 }
 
@@ -350,7 +358,7 @@ widen_round() {
     repeat_after=$((repeat_after * 2 + 1)) needs_all=1
     reconnect
     start_requests "$1" unanswered
-  elif [ -z "$needs_all" ] && [ "$ticks" -gt 0 ] && [ "$ticks" -ge $((repeat_after / 2)) ]; then
+  elif [ -z "$needs_all" ] && [ "$ticks" -gt $((limit / 15)) ]; then
     needs_all=1
     start_requests "$1" unasked
   fi
@@ -460,6 +468,8 @@ find_group() {
   IFS=$blanks$newline
   [ $# -eq "$count" ] || give_up "the group has $# servers, but $count are listed; use the same lock_servers on every client" 78
   group=${found%%:*} awaits_all=''
+  # An active group is remembered now, so that the next call needs one round less even if this one runs out of time.
+  [ -n "$members" ] || [ "$known" = "$group direct" ] || note "$base/groups" "$other_groups$group direct $scope"
 }
 
 # A server is activated or read again if its handshake was outdated. Too few voters may also mean another group,
@@ -570,14 +580,17 @@ release_directly() {
   no_majority
 }
 
+note_unreadable() { [ "$outcome" != failed ] || unreadable="$unreadable $index "; }
+
 note_writable() {
   case $outcome:$writable in *" $store "*) ;; written:*) writable="$writable $store " ;; read:*) untested=1 ;; esac
 }
 
-# init-lock writes once to each server. It repeats a write that another init-lock has overtaken.
+# init-lock writes once to each server on which it can read the lock. It repeats a write that another init-lock has overtaken.
 probe_servers() {
   read_servers
-  writable='' untested=1
+  for_each_server note_unreadable
+  writable='' untested=1 key=%20probe # No lock has a space in its name.
   while [ -n "$untested" ]; do
     ask_all probe || ask_all probe || no_majority
     untested='' && for_each_server note_writable
@@ -609,7 +622,7 @@ serve_call() {
   # A call with enough time stops a little early, so that it can say which servers have failed.
   [ "$limit" -lt 7 ] && number=2 || number=-1
   [ "$limit" -lt 15 ] || number=-3
-  deadline=$((sent + limit + number)) round=0 batch=0 members='' has_failed='' needs_all='' awaits_all=''
+  deadline=$((sent + limit + number)) round=0 batch=0 unreadable='' members='' has_failed='' needs_all='' awaits_all=''
   smaller $((limit / 2)) 7
   if [ -n "$is_shared" ]; then larger "$number" 1; else larger "$number" 3; fi
   repeat_after=$number previous=- cache=${prefix}direct
@@ -617,7 +630,7 @@ serve_call() {
     refuse 78 'cannot draw a random ID; the direct mode needs /dev/urandom, and an od or hexdump that works'
   randomness=$drawn connection=$drawn
   encode_name
-  [ "$program:$call" != init-lock:check ] || call=probe key=%20probe # No lock has a space in its name.
+  [ "$program:$call" != init-lock:check ] || call=probe
   case $user$host$owner_command in *[!A-Za-z0-9._@+-]*) who=unknown ;; *) who=$user@$host%20pid%20$owner_pid%20$owner_command ;; esac
   [ -d "$cache" ] || mkdir -p -- "$cache" || refuse 74 "cannot create $cache; free disk space, or set DEXLOCK_STATE"
   seconds=$((timeout + stop_timeout + (timeout + stop_timeout) / 100))

@@ -191,15 +191,47 @@ before_login() {
   for pid in "${pids[@]}"; do wait "$pid"; done
 }
 
+# skip_an_hour_after PATTERN writes tools/date, which is an hour ahead once such a file exists.
+skip_an_hour_after() {
+  mkdir tools
+  printf '#!/bin/sh\n[ ! -e %s ] || exec /bin/date -d "1 hour" "$@"\nexec /bin/date "$@"\n' "$PLACE/$1" >tools/date
+  chmod +x tools/date
+}
+
+@test "a standby with a priority does not renew a claim that has expired" {
+  echo s1 >conf/lock_servers
+  ln -s "$CLIENT/../compat/dex-lock" dex-lock
+  skip_an_hour_after 's1/.dex-lock/*.e1/x'
+  CLIENT=$PLACE PATH=$PLACE/tools:$PATH run -1 on a dex-lock x 600 10 4 0.1
+  has_holders 1
+}
+
+@test "a call that runs out of time saves the next one its first login" {
+  echo s1 >conf/lock_servers
+  on a init-lock
+  rm s1/logins
+  skip_an_hour_after s1/logins
+  PATH=$PLACE/tools:$PATH run -1 get b
+  get b
+  [ "$(wc -l <s1/logins)" = 3 ]
+}
+
+@test "init-lock logs in only once to a server that refuses its key" {
+  on a init-lock
+  before_login "case \$* in *' s1 '*) echo 'Permission denied (publickey).' | tee -a $PLACE/refused; exit 255 ;; esac"
+  began=$SECONDS
+  run -0 on b init-lock
+  [[ $output == *'s1: Permission denied'* ]]
+  [ "$(wc -l <refused)" -le $((1 + (SECONDS - began + 1) / 10)) ]
+}
+
 @test "a long TIMEOUT allows slow logins, and a short one does not blame other clients" {
   echo s1 >conf/lock_servers
   before_login 'sleep 2'
   on a get-lock x 10m
   rm -r s1/.dex-lock
   # The call's time runs out during its first login.
-  mkdir tools
-  printf '#!/bin/sh\n[ ! -e %s/late ] || exec /bin/date -d "1 hour" "$@"\nexec /bin/date "$@"\n' "$PLACE" >tools/date
-  chmod +x tools/date
+  skip_an_hour_after late
   before_login "touch $PLACE/late"
   PATH=$PLACE/tools:$PATH run -1 get b
   [[ $output == *'answered too slowly'* ]]
