@@ -52,7 +52,6 @@ read_lesson() {
   case $lesson_verb in
     C) read_sources_as_line "$store_sources/create.sh" "$library/renewal.sh" && text="$text offer_renewal" ;;
     [AF]) read_sources_as_line "$store_sources/group.sh" ;;
-    W) read_sources_as_line "$store_sources/inspect.sh" ;;
   esac
   lesson=$text
 }
