@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include "base/quoted_text.hpp"
@@ -180,7 +181,9 @@ Result<std::string> own_state_directory() {
   return paths.state_dir.string();
 }
 
-Result<std::string> check_lock_store(const std::string& path) {
+namespace {
+
+Result<std::string> check_named_or_configured_store(const std::string& path) {
   std::filesystem::path place = path;
   if (place.empty()) {
     TRY_ASSIGN(const auto context, ClientContext::load());
@@ -215,6 +218,27 @@ Result<std::string> check_lock_store(const std::string& path) {
   TRY_ASSIGN(auto store, EmbeddedStore::open({.path = place}));
   TRY(store->check());
   return place.string() + ": native store, sound";
+}
+
+}  // namespace
+
+// A server needs no configuration, so any client's remote_path may name this installation.
+Result<std::string> check_lock_store(const std::string& path) {
+  TRY_ASSIGN(auto found, check_named_or_configured_store(path));
+  const auto installation = standard_config_places().program_dir.parent_path();
+  // Only the shell client can check a store of its direct mode.
+  const auto has_store = [](const std::filesystem::path& place) {
+    std::string format;
+    std::getline(std::ifstream(place / "format"), format);
+    return format.starts_with("dex-lock ") && !format.contains("direct") &&
+           !format.contains("moved");
+  };
+  if (!path.empty() || installation.empty() ||
+      !(has_store(installation.string() + ".locks/dex-lock-store") || has_store(installation))) {
+    return found;
+  }
+  TRY_ASSIGN(const auto own, check_named_or_configured_store(installation.string()));
+  return own == found ? own : own + "; " + found;
 }
 
 }  // namespace dexlock

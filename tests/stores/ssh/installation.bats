@@ -57,6 +57,10 @@ follow_instructions() {
   run -1 on 3 get-lock job 600 0 20
   on 1 release-lock job
   [ "$(on 2 get-lock --print-token job 600 0 20)" -gt 1 ]
+  # A server needs no configuration.
+  rm -r "$(server_home 3)/suite/dex-lock/conf"
+  run -0 on 3 lock-server-init --verbose
+  [[ $output == *suite/dex-lock.locks/dex-lock-store:* ]]
 }
 
 @test "the instructions work with the full client, and an upgrade keeps the locks" {
