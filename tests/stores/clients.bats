@@ -46,12 +46,13 @@ print(attempt())'
   never_two web
 }
 
+# bats test_tags=direct
 @test "back-to-work moves a package" {
   local host
   export JOURNAL=$PLACE/journal
   for host in a b; do
     mkdir -p "$host"/{back-to-work,dex-lock/conf,dex-lock/temp}
-    ln -s "$DEXLOCK_BIN"/../libexec/dex-lock/compat/dex-* "$host/dex-lock/"
+    ln -s "$COMPAT"/dex-* "$host/dex-lock/"
     cp "$BATS_TEST_DIRNAME/../lib/back-to-work-monitor" "$host/back-to-work/monitor"
     cp -R conf/. "$host/dex-lock/conf/"
     on_host "$host" beside "$host" "$host/back-to-work/monitor" "$host" web 30 1 1 0

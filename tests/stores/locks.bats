@@ -7,6 +7,7 @@ load store.bash
   lacks token-counter || [ "$(next_token Job) $(next_token db/main_1)" = '1 2' ]
 }
 
+# bats test_tags=direct
 @test "get-lock renews its lease, and release-lock frees the lock" {
   local token
   init-lock job

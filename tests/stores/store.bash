@@ -24,6 +24,11 @@ setup() {
   mapfile -t settings <conf/environment
   export "${settings[@]}" DEXLOCK_KEEPER_IDLE=0
   export PYTHONPATH=$BATS_TEST_DIRNAME/../../bindings/python PYTHONDONTWRITEBYTECODE=1
+  export COMPAT=$DEXLOCK_BIN/../libexec/dex-lock/compat
+  if [ "$KIND" = direct ]; then
+    echo none >conf/gateways
+    PATH=$BATS_TEST_DIRNAME/../../bindings/sh/bin:$PATH COMPAT=$BATS_TEST_DIRNAME/../../bindings/sh/compat
+  fi
 }
 
 teardown() {

@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
-from entries import Ability, Entry, Request, Run
+from entries import Ability, Entry, Request, Run, ShellClient
 from fixture import PATIENCE, PROGRAMS, Failed, Fixture, eventually, kill_tree
 from relay import Relay
 
@@ -116,7 +116,8 @@ class Cell:
     def __init__(self, store: Fixture, entry: type[Entry], step: SharedStep) -> None:
         self.store = store
         self.entry = entry(store)
-        self.rival = Run(store)  # This prepares the store, and competes with the entry point.
+        # The rival prepares the store, and competes with the entry point.
+        self.rival: Run | ShellClient = ShellClient(store) if store.is_direct else Run(store)
         self.relays: list[Relay] = []
         self.transcript: list[str] = []
         self.is_set_up = asyncio.Event()  # The first job has started, or the cell has ended.
@@ -193,8 +194,9 @@ class Cell:
         """Starts a command. Each host has its own saved state."""
         home = self._hosts / host
         home.mkdir(parents=True, exist_ok=True)
-        environment = {"PATH": f"{PROGRAMS}:{os.defpath}", "HOME": str(home), "DEXLOCK_STATE": str(home / "state"),
-                       "DEXLOCK_CONF": str(self.store.conf), **self.store.environment, **entry.prepare(home)}
+        environment = {"PATH": f"{PROGRAMS}:{os.defpath}", "HOME": str(home), "DEXLOCK_CONF": str(self.store.conf),
+                       "DEXLOCK_STATE": str(self.store.state_directory(home)),
+                       **self.store.environment, **entry.prepare(home)}
         process = await asyncio.create_subprocess_exec(
             *self.store.command_prefix, *shlex.split(line), env=environment, cwd=home,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, limit=1 << 22)
@@ -209,9 +211,30 @@ class Cell:
         await command.exits(*statuses or [0], within=within, says=says)
         return command
 
+    async def also_run(self, arguments: str, *statuses: int, **expectations: Any) -> None:
+        """Makes an additional check with dex-lock, unless the store is only for the shell client."""
+        if not self.store.is_direct:
+            await self.run(arguments, *statuses, **expectations)
+
+    async def take_turn(self, lock: str, host: str, waits: bool = True) -> None:
+        """The rival acquires a free lock, and releases it."""
+        if self.store.is_direct:
+            await self.call([f"get-lock {lock} 600 0 20", f"release-lock {lock}"], host)
+        else:
+            await self.run(f"run {'' if waits else '--try '}{lock} -- true", host=host)
+
+    async def try_busy_lock(self, host: str) -> Command:
+        if not self.store.is_direct:
+            return await self.run(f"run --try --quiet -E 9 {self.entry.lock} -- true", 9, host=host)
+        # A script's first call may explain that it cannot tell yet whether the holder is alive.
+        for _ in range(2):
+            command = await self.start(self.rival.calls[0], host, self.rival)
+            await command.exits(1)
+        return command
+
     async def prepare(self) -> None:
         """Forms the group, and leaves a successful run of the lock "job"."""
-        await self.run("run job -- true", host="setup")
+        await self.take_turn("job", "setup")
         self.is_set_up.set()
 
     async def call(self, lines: list[str] | None = None, host: str = "a", within: float = PATIENCE) -> None:

@@ -254,3 +254,35 @@ class SshUnshared(SshFiles):
     async def create(self) -> None:
         self.environment["DEXLOCK_KEEPER_IDLE"] = "0"
         await super().create()
+
+
+class DirectMode(SshFiles):
+    is_direct = True
+    has_spare_room = False
+    lacks = {Need.ADDRESS_CHOICE: "The direct mode has no resolver, and ssh stays with an address that accepts it."}
+    ssh_options = ""
+
+    def configuration(self, addresses: list[str]) -> dict[str, str]:
+        files = super().configuration(addresses)
+        # docs/reference/shell-client.md asks for this option if a server has several addresses.
+        limit = " -o ConnectTimeout=5" if MULTIHOMED in addresses[0] else ""
+        return files | {"gateways": "none", "sshopt": f"{files['sshopt']} {self.ssh_options}{limit}"}
+
+
+class SshDirect(DirectMode):
+    name = "ssh.direct"
+    states = Path("/run/lock")  # The shell client shares logins only if its state has a short path.
+
+    @classmethod
+    async def prepare(cls, directory: Path) -> None:
+        await super().prepare(directory)
+        cls.states.mkdir(exist_ok=True)
+        await call("mount", "-t", "tmpfs", "tmpfs", cls.states)
+
+    def state_directory(self, home: Path) -> Path:
+        return self.states / self.id / home.name
+
+
+class SshDirectUnshared(DirectMode):
+    name = "ssh.direct-unshared"
+    ssh_options = "-o ControlMaster=no"

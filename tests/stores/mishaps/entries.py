@@ -111,32 +111,34 @@ class GetLock(Entry):
     def prepare(self, home: Path) -> dict[str, str]:
         return {"DEXLOCK_OWNER": "script"}
 
-    def job(self, request: Request) -> str:
+    def job(self, request: Request, locks: str = "job") -> str:
         step = max(1, int(request.timeout) // 15)
-        return f"{HERE}/jobs/loop {int(request.timeout)} {step}"
+        return f"{HERE}/jobs/loop {int(request.timeout)} {step} {locks}"
 
     def silence_limit(self) -> float:
         return 5
 
 
 class ShellClient(GetLock):
-    """The gateway runs as a local process, so all mishaps are between it and the lock servers."""
+    """A gateway runs as a local process, so all mishaps are between it and the lock servers."""
     name = "shell"
 
     def prepare(self, home: Path) -> dict[str, str]:
+        environment = super().prepare(home) | {"PATH": f"{SOURCES}/bindings/sh/bin:{os.defpath}"}
+        if self.store.is_direct:
+            return environment
         if not (home / "conf").exists():
             (home / "gateway").mkdir()
             (home / "gateway/conf").symlink_to(self.store.conf)
             (home / "conf").mkdir()
             (home / "conf/lock_servers").symlink_to(self.store.conf / "lock_servers")
             (home / "conf/gateways").write_text("gateway\n")
-        return super().prepare(home) | {
-            "PATH": f"{SOURCES}/bindings/sh/bin:{os.defpath}", "DEXLOCK_CONF": str(home / "conf"),
-            "DEXLOCK_SSH": str(SOURCES / "tests/lib/direct-gateway"), "DEXLOCK_BIN": str(PROGRAMS),
-            "GATEWAYS": str(home)}
+        return environment | {
+            "DEXLOCK_CONF": str(home / "conf"), "DEXLOCK_SSH": str(SOURCES / "tests/lib/direct-gateway"),
+            "DEXLOCK_BIN": str(PROGRAMS), "GATEWAYS": str(home)}
 
     def silence_limit(self) -> float:
-        return 7
+        return 90 if self.store.is_direct else 7  # Without a gateway, the limit follows the lease.
 
 
 class Reserve(Entry):

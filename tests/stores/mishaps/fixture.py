@@ -31,6 +31,7 @@ class Need(enum.Enum):
     READ_ONLY_USER = enum.auto()
     READS_WITHOUT_WRITING = enum.auto()
     QUEUE = enum.auto()
+    ADDRESS_CHOICE = enum.auto()
     PROXY = enum.auto()
     PLAIN_HTTP = enum.auto()
 
@@ -42,6 +43,7 @@ class Fixture(ABC):
     backend: str  # This is its name in src/client/backends/registry.cpp.
     lacks: dict[Need, str] = {}  # A row with one of these needs is skipped for the given reason.
     shares_server = False  # If true, restart() and block_writes() affect all cells.
+    is_direct = False  # If true, only the shell client can use the store, and it has no gateway.
     uses_plain_http = False
     has_spare_room = False  # If true, some writes still succeed after block_writes().
     scratch_keys: set[str] = set()  # A store that cannot delete safely keeps these, and all checks reuse them.
@@ -85,6 +87,9 @@ class Fixture(ABC):
     @abstractmethod
     def configuration(self, addresses: list[str]) -> dict[str, str]:
         """Returns the client's configuration files, given a HOST:PORT for each of `ports`."""
+
+    def state_directory(self, home: Path) -> Path:
+        return home / "state"
 
     @abstractmethod
     async def contents(self) -> list[str]:

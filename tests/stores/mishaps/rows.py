@@ -49,7 +49,10 @@ def slow_timeout(cell: Cell) -> float:
 
 async def expect_released(cell: Cell) -> None:
     cell.delay()
-    expect(not (await cell.show())["held"], "the lock is still held")
+    if cell.store.is_direct:
+        await cell.take_turn("job", "observer", waits=False)
+    else:
+        expect(not (await cell.show())["held"], "the lock is still held")
     if cell.entry.records_jobs:
         await cell.run("run --try --once key --done-exit-code 9 job -- true", 9, host="b")
 
@@ -68,7 +71,7 @@ async def slow_replies_acquire(cell: Cell) -> None:
         cell.delay(replies=delay)
         await cell.use(within=90 * delay)
         return
-    await cell.run("run other -- true", host="setup")
+    await cell.take_turn("other", "setup")
     cell.is_set_up.set()
     cell.delay(replies=delay)
     job = await cell.job(slow_timeout(cell))
@@ -122,7 +125,8 @@ async def slow_replies_waiters(cell: Cell) -> None:
 @row(Need.NETWORK, Ability.HOLDS)
 async def slow_replies_keep(cell: Cell) -> None:
     timeout = slow_timeout(cell)
-    jobs = [await cell.holder(timeout, once=True), await cell.rival_job(timeout, "--also two --also three one")]
+    others = "one" if cell.store.is_direct else "--also two --also three one"
+    jobs = [await cell.holder(timeout, once=True), await cell.rival_job(timeout, others)]
     cell.delay(replies=cell.entry.reply_delay)
     await asyncio.gather(*(job.keeps_running(timeout + 3 * cell.entry.reply_delay) for job in jobs))
     await asyncio.gather(*(job.finishes(within=max(2 * timeout, PATIENCE)) for job in jobs))
@@ -140,7 +144,7 @@ async def slow_replies_release(cell: Cell) -> None:
     for line in job.output.partition("started")[2].splitlines()[1:] if cell.entry.records_jobs else []:
         expect("retrying" in line, "the client gave up on recording the job")
     await expect_released(cell)
-    await cell.run("run --try plain -- true", host="b")
+    await cell.take_turn("plain", "b", waits=False)
 
 
 @row(Need.NETWORK)
@@ -197,9 +201,9 @@ async def silent_servers(cell: Cell) -> None:
         relay.silence()
     await asyncio.gather(
         cell.call_fails(cell.entry.outage_statuses, r"\S", within=cell.entry.silence_limit() + SLACK),
-        cell.run("run --wait 3 job -- true", 124, host="b", within=3 + SLACK),
-        cell.run("check --patience 1 --succeeded-within 1h job", 3, host="b", within=1 + SLACK),
-        cell.run("status --patience 1", 1, host="b", within=1 + SLACK))
+        cell.also_run("run --wait 3 job -- true", 124, host="b", within=3 + SLACK),
+        cell.also_run("check --patience 1 --succeeded-within 1h job", 3, host="b", within=1 + SLACK),
+        cell.also_run("status --patience 1", 1, host="b", within=1 + SLACK))
 
 
 async def hide_behind_addresses(cell: Cell, spoil: Callable[[Relay, str], None], working_at: int = -1) -> None:
@@ -221,7 +225,7 @@ async def silent_addresses(cell: Cell) -> None:
     await hide_behind_addresses(cell, Relay.drop_packets)
 
 
-@row(Need.NETWORK)
+@row(Need.NETWORK, Need.ADDRESS_CHOICE)
 async def hung_addresses(cell: Cell) -> None:
     await hide_behind_addresses(cell, Relay.accept_and_hang)
 
@@ -282,7 +286,7 @@ async def fail_each_request_once(cell: Cell, reply: bytes) -> None:
                 break
             if first < 2 and Ability.FOLLOWS_UP in cell.entry.abilities:
                 await cell.call([cell.entry.calls[1 - first]])
-    await cell.run("run --try job -- true", host="b")
+    await cell.take_turn("job", "b", waits=False)
 
 
 @row(Need.NETWORK)
@@ -347,7 +351,7 @@ async def outage_is_reported(cell: Cell) -> None:
     await cell.prepare()
     cell.begin_outage()
     await asyncio.gather(cell.call_fails(cell.entry.outage_statuses, "refused", within=15 + SLACK),
-                         cell.run("run --wait 3 --quiet -E 0 job -- true", 124, host="b", says="refused"))
+                         cell.also_run("run --wait 3 --quiet -E 0 job -- true", 124, host="b", says="refused"))
 
 
 @row(Need.NETWORK, Ability.WAITS)
@@ -366,7 +370,7 @@ async def outage_ends(cell: Cell) -> None:
 async def killed_holder(cell: Cell) -> None:
     """--quiet is silent while the lock is busy, and a new host takes over from a dead holder."""
     holder = await cell.holder(10)
-    busy = await cell.run(f"run --try --quiet -E 9 {cell.entry.lock} -- true", 9, host="b")
+    busy = await cell.try_busy_lock("b")
     expect(not busy.output, "--quiet printed something about a busy lock")
     cell.crash("a")
     expect(await cell.use(host="c") > await holder.starts(), "the token did not increase")
@@ -380,7 +384,8 @@ async def access_revoked(cell: Cell) -> None:
     if job:
         await cell.is_lost(job, 10, says=cell.store.revoked_cause)
     await asyncio.gather(cell.call_fails(cell.entry.refusal_statuses, cell.store.revoked_cause, "b", within=10),
-                         cell.run("run --quiet job -- true", 125, host="c", within=10, says=cell.store.revoked_cause))
+                         cell.also_run("run --quiet job -- true", 125, host="c", within=10,
+                                       says=cell.store.revoked_cause))
 
 
 @row(Need.CREDENTIALS)
@@ -396,7 +401,7 @@ async def read_only_user(cell: Cell) -> None:
     await cell.store.make_read_only()
     if Ability.WRITES in cell.entry.abilities:
         await cell.call_fails(cell.entry.refusal_statuses, r"\S", within=10)
-        await cell.run("run job -- true", 125, host="b", within=10)
+        await cell.also_run("run job -- true", 125, host="b", within=10)
     else:
         await expect_red(cell, "cannot take locks")
 
@@ -413,13 +418,13 @@ async def read_only_user_reads(cell: Cell) -> None:
 async def different_store(cell: Cell) -> None:
     """A host refuses an empty store at a known address, and also another group that forms there."""
     statuses = cell.entry.outage_statuses + cell.entry.refusal_statuses
-    await cell.run("run job -- true")
+    await cell.take_turn("job", "a")
     await cell.call()
     cell.is_set_up.set()
     await cell.store.replace()
     cell.follow_ports()
     await cell.call_fails(statuses, "group|cluster")
-    await cell.run("run job -- true", host="b")
+    await cell.take_turn("job", "b")
     await cell.call_fails(statuses, "group|cluster")
 
 
@@ -450,8 +455,11 @@ async def restart(cell: Cell) -> None:
 
     job = await cell.holder(45)
     await cell.restart_servers()
-    first = await renewal()
-    await eventually("a renewal", is_renewed, 2)
+    if cell.store.is_direct:
+        await job.keeps_running(45)  # No command shows its renewals.
+    else:
+        first = await renewal()
+        await eventually("a renewal", is_renewed, 2)
     await job.finishes()
     expect(await cell.use(host="b", within=20) > await job.starts(), "the token did not increase")
 
@@ -482,8 +490,8 @@ async def unwritable_call(cell: Cell) -> None:
     await block_new_locks(cell)
     more = " ".join(f"--also {n:0180}" for n in range(15)) if cell.store.has_spare_room else ""
     for host, option in ("b", "--wait 8"), ("c", "--try"):
-        await cell.run(f"run {option} --quiet -E 0 {more} job -- true", 124, 125, host=host,
-                       says=cell.store.blocked_cause)
+        await cell.also_run(f"run {option} --quiet -E 0 {more} job -- true", 124, 125, host=host,
+                            says=cell.store.blocked_cause)
     call = await cell.start(cell.entry.calls[0], "a", cell.entry)
     statuses = cell.entry.outage_statuses + cell.entry.refusal_statuses + (74,)
     if await call.exits(*statuses, *[0] * cell.store.has_spare_room) != 0:
