@@ -88,10 +88,10 @@ bool may_add_login(const LoginBudget& budget, const PendingLogin& login,
       (budget.is_hanging ? budget.pending.empty() : !is_login_safe(budget, login.began))) {
     return false;
   }
-  const LoginTime spacing = !budget.is_hanging                         ? 4s
+  const LoginTime spacing = is_healthy_holder    ? std::clamp<LoginTime>(soon, 1s, 4s)
+                            : !budget.is_hanging ? 4s
                             : caller.need == LoginCaller::Need::wanted ? kInspectionSpacing
-                            : is_healthy_holder ? std::clamp<LoginTime>(soon, 1s, 4s)
-                                                : 8s;
+                                                                       : 8s;
   return (is_healthy_holder || can_pay(budget, kKeyCharge, login.began)) &&
          std::ranges::all_of(budget.pending, [&](const auto& other) {
            return other.second.began + spacing <= login.began;
@@ -154,6 +154,7 @@ void LoginBudget::finish(const std::string& id, LoginOutcome outcome, LoginTime 
     limit = std::min<LoginTime>(3 * (at - login.began), 60s);
     refused.erase(login.credentials);
     // The logins that this one was meant to replace are dead, and their ends will say nothing.
+    std::erase_if(pending, [](const auto& other) { return other.second.is_other_address; });
     if (login.is_other_address || login.limit >= kAddedLoginLimit) {
       std::erase_if(pending, [&](const auto& old) { return old.second.began + 2s < login.began; });
     }

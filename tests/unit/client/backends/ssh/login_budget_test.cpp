@@ -88,6 +88,9 @@ TEST_F(LoginBudgetTest, HoldersTakeTurnsToRepeatALoginThatIsStillOpen) {
   ASSERT_EQ(ask(kHolder).kind, Kind::proceed);
   now += 4s;
   EXPECT_EQ(admit(again), 1);
+  again.time_left = 4s;
+  now += 1s;
+  EXPECT_EQ(admit(again), 1);
 }
 
 TEST_F(LoginBudgetTest, AHolderWhoseSshFailsQuietlyCausesNoBan) {
