@@ -530,8 +530,10 @@ acquire_directly() {
     if [ "$available" -ge "$majority" ] && [ "$delay" -gt 0 ]; then pause "$delay" && delay=0 && read_servers; fi
     [ "$available" -ge "$majority" ] || break
     [ "$top" -lt 1999999999 ] || give_up "the lock $name has used up its tokens; use another name" 78
-    token=$((top + 1)) previous=$best_who
+    token=$((top + 1)) read_round=$round
+    [ "$best_attempt" = "$attempt" ] || previous=$best_who
     ! ask_all claim || reply held
+    [ "$round" -gt "$read_round" ] || no_majority # The time ran out, which does not mean that the lock is busy.
     if [ "$voters" -lt "$majority" ]; then
       # A connection may have been reset. The next read shows whether the claim has arrived.
       explain_servers
