@@ -391,15 +391,32 @@ class GetLock final : public LockOperation {
     }
   }
 
+  [[nodiscard]] bool owes_delay() const { return options_.delay.count() > 0 && !yielding_; }
+
   // A held lock is requested immediately, because the refusal keeps the caller in the queue.
+  // An owner with an earlier hold always waits, since on_granted() must not release that hold.
   void yield_or_try() {
     const Session& session = driver()->session();
-    const bool owes_delay = options_.delay.count() > 0 && !yielding_;
-    if (owes_delay && (session.may_be_had(now()) || shows_unchosen_vote(session))) {
+    if (owes_delay() && (session.may_be_had(now()) || shows_unchosen_vote(session) || renews_ ||
+                         newest_record(session).find(lock_.saved.client) != nullptr)) {
       yielding_ = true;
       end_step();
     } else {
       try_to_acquire();
+    }
+  }
+
+  // The lock can become free between the read and a request that was expected to be refused.
+  // A takeover is kept, because a release would erase the name of the holder that needs fencing.
+  void on_granted() {
+    if (owes_delay() && !is_unfenced(driver()->session().record()->last)) {
+      lapsed_ = true;
+      reason_ =
+          "not acquired: the lock became free during this call, and callers with a shorter delay "
+          "go first; call again";
+      end_step();
+    } else {
+      renew_if_due();
     }
   }
 
@@ -423,7 +440,7 @@ class GetLock final : public LockOperation {
     if (std::holds_alternative<Granted>(event) || std::holds_alternative<Renewed>(event)) {
       fresh_ = true;
       reason_.clear();
-      std::holds_alternative<Granted>(event) ? renew_if_due() : on_renewed();
+      std::holds_alternative<Granted>(event) ? on_granted() : on_renewed();
     } else if (std::holds_alternative<Stored>(event)) {  // A heartbeat follows.
       fresh_ = true;
       needs_longer_ = false;

@@ -496,6 +496,28 @@ TEST_F(GetLockRules, ADelayedCallDoesNotOvertakeARivalWhoseVotesAreOnTheirWay) {
   }
 }
 
+TEST_F(GetLockRules, AReleaseDuringACallDoesNotCancelItsDelay) {
+  OneShotOptions options = terms(30s);
+  options.delay = 3s;
+  sim.network.added_round_trip = 20ms;
+  for (milliseconds offset = 0ms; offset < 150ms; offset += 5ms) {
+    SCOPED_TRACE(offset.count());
+    Host& host = add_host(servers);
+    const LeaseRequest& holder = await(request(start_process(host), {.name = "job"}));
+    for (const Server* server : servers) {
+      const std::size_t from = host.index();
+      const std::size_t to = server->index();
+      sim.network.cut(from, to, Direction::to_server);
+      sim.after(offset, [this, from, to] { sim.network.mend(from, to, Direction::to_server); });
+    }
+    static_cast<void>(holder.lease->release(1ms));
+    const Script late{add_host(servers)};
+    time_to_get(late, options);
+    EXPECT_THAT(command_took, IsBetween(3s, 4s));
+    ASSERT_TRUE(release(late));
+  }
+}
+
 TEST_F(GetLockRules, ADelayAppliesIfOnlyTheSlowestServerKnowsThatTheHolderIsDead) {
   OneShotOptions options = terms(30s);
   options.delay = 3s;
