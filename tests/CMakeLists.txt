@@ -26,7 +26,7 @@ function(gtest_program name label directory seconds)
     planned_test(${label}.${name} ${label} 900 COMMAND $<TARGET_FILE:${program}> FILES ${sources})
   else()
     planned_gtests(${label}.${name} ${label} ${seconds} ${program}
-                   */kubernetes:*/s3:${whole_years}:${injected_bugs}:${tools_in_other_shells} ${sources})
+                   */kubernetes:*/s3:ScheduledYear.*:${whole_years}:${injected_bugs}:${tools_in_other_shells} ${sources})
   endif()
 endfunction()
 
@@ -94,6 +94,7 @@ if(NOT DEXLOCK_SANITIZE)
   gtest_program(sim sim sim 300 sim)
   gtest_program(engine sim sim/engine 300 sim jobs)
   # These tests need far more time than the others of their program.
+  planned_test(sim.run_schedules sim 1500 COMMAND $<TARGET_FILE:engine_tests> --gtest_filter=ScheduledYear.*)
   set(year years 5400 COMMAND $<TARGET_FILE:engine_tests> --gtest_filter=LongScheduledYear)
   planned_test(sim.hourly_year ${year}.Hourly)
   planned_test(sim.first_half_year ${year}.EveryFiveMinutesInFirstHalf)
