@@ -1,6 +1,6 @@
 // Processes rows on one host at a time, and checks before each row that the lock is still held.
 //
-// To install the dexlock package and run this example: npm install PATH/bindings/node && node worker.mjs
+// Install the dexlock package, then run: DATABASE_URL=postgresql://app@db/app node worker.mjs
 
 import * as dexlock from "dexlock";
 
@@ -10,7 +10,9 @@ async function store(row, token, signal) {
   console.log(row, "with token", token);
 }
 
-await dexlock.withLock("worker", {wait: 600_000, timeout: 30_000, stopTimeout: 5_000}, async (lock) => {
+const locks = new dexlock.Client({servers: process.env.DATABASE_URL});
+
+await locks.withLock("worker", {wait: 600_000, timeout: 30_000, stopTimeout: 5_000}, async (lock) => {
   for (const number of [1, 2, 3]) {
     lock.check(2_000);
     await store(`row ${number}`, lock.token, lock.signal);

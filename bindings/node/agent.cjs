@@ -1,4 +1,4 @@
-// The process `dex-lock agent`, which holds all locks of this thread. docs/reference/agent.md describes its protocol.
+// The process `dex-lock agent`, which holds the locks of a client. docs/reference/agent.md describes its protocol.
 "use strict";
 
 const {spawn} = require("node:child_process");
@@ -9,11 +9,18 @@ const {isMainThread} = require("node:worker_threads");
 const {requireSameClock, uptime} = require("./clock.cjs");
 const {DexLockError, checked} = require("./errors.cjs");
 const {PROTOCOL, cannotRun, chooseProgram} = require("./program.cjs");
+const {startDirectory} = require("./settings.cjs");
 const {StartVariables} = require("./variables.cjs");
 
 /** @typedef {{event: string} & Record<string, any>} AgentEvent */
 /** @typedef {(event: AgentEvent) => void} OnEvent */
 /** @typedef {import("node:net").Socket} Socket */
+
+/**
+ * A request or a lock keeps its agent running until it calls end(). `onClose` is called if its client is closed before.
+ * @typedef {{agent: Agent, end: () => void, onClose?: (error: Error) => void}} AgentUse
+ * @typedef {() => AgentUse} UseAgent
+ */
 
 const LINE_MAX = 65536; // bytes
 const TIMER_MAX = 2 ** 31 - 1; // ms
@@ -37,10 +44,18 @@ function isRunning(pid) {
 
 /** When the agent exits, every request that is still open receives an event called `ended`. */
 class Agent {
+  /** @type {Set<Agent>} */
+  static #all = new Set();
+
   ended = false;
   eventsReceived = 0;
   process;
-  variables = new StartVariables();
+  variables;
+  /** @type {Promise<void>} */
+  #exit;
+  #needsLocal;
+  /** @type {AgentEvent | undefined} */
+  #refusal; // This is the answer to every request if the agent is too old for the settings.
   /** @type {Socket | null | undefined} */
   #input;
   /** @type {Socket | null | undefined} */
@@ -55,7 +70,10 @@ class Agent {
   #pingedAt = -1; // This many events had been received at the latest ping.
   #whyEnded = "dex-lock agent has exited: see its messages on stderr; if there are none, check DEXLOCK_PROGRAM and PATH";
 
-  constructor() {
+  /** @param {import("./settings.cjs").Settings} [settings] The default client has none, and uses the environment. */
+  constructor(settings) {
+    this.variables = settings ? undefined : new StartVariables();
+    this.#needsLocal = settings?.env.DEXLOCK_LOCAL === "1";
     // Bun's pipes to a child cannot be detached from the event loop, so a program would never exit.
     if (process.versions.bun !== undefined) {
       throw new DexLockError(
@@ -64,24 +82,32 @@ class Agent {
     // Nothing reaps the child of a worker thread that has exited, so such an agent detaches itself. That does not help
     // in the first process of a container, which inherits all orphans.
     const detaches = !isMainThread && process.pid !== 1;
-    const program = chooseProgram();
+    const program = chooseProgram(settings?.env ?? process.env);
+    const cwd = settings && startDirectory(settings);
     const env = detaches ? {...program.env, DEXLOCK_AGENT_DETACH: "1"} : program.env;
     try {
       uptime();
       // A session of its own: what a terminal sends to this program must not end the locks.
-      this.process = spawn(program.path, ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env});
+      this.process = spawn(program.path, ["agent"], {stdio: ["pipe", "pipe", "inherit"], detached: true, env, cwd});
     } catch (error) {
-      throw error instanceof DexLockError ? error : new DexLockError(cannotRun(program.path, error));
+      throw error instanceof DexLockError ? error : new DexLockError(cannotRun(program.path, error, env));
     }
-    this.process.on("error", (error) => this.#end(cannotRun(program.path, error)));
+    this.process.on("error", (error) => this.#end(cannotRun(program.path, error, env)));
     this.#input = /** @type {Socket | undefined} */ (this.process.stdin); // none if too many files are open
     this.#output = /** @type {Socket | undefined} */ (this.process.stdout);
     if (detaches) {
       Object.assign(this.process, {stdin: null}); // Node.js would close it when the direct child exits.
     }
     this.process.unref();
+    Agent.#all.add(this);
+    this.#exit = new Promise((resolve) => this.process.on("close", resolve).on("error", resolve)).then(() => {
+      Agent.#all.delete(this);
+    });
     if (!isMainThread) {
-      process.once("beforeExit", () => this.#reap());
+      process.off("beforeExit", Agent.#reapAll).once("beforeExit", Agent.#reapAll);
+    }
+    if (this.#needsLocal) {
+      this.#input?.cork(); // Version 0.2.0 would send the requests to the configured servers.
     }
     this.#input?.on("error", () => {}).unref(); // The end of the output reports that the agent has exited.
     this.#output?.on("error", () => {}).on("close", () => {
@@ -209,20 +235,46 @@ class Agent {
     this.#input?.destroy();
   }
 
-  /** Blocks until the agent has exited. The kernel would kill it if this is the first process of a container. */
-  waitForExit() {
+  /** Ends an agent that has no locks, and returns a promise of its exit. */
+  retire() {
+    if (this.ended) {
+      return Promise.resolve();
+    }
+    this.ended = true;
+    this.#whyEnded = "the lock was released, and its dex-lock agent has exited; acquire the lock again";
+    this.close();
+    return this.#exit;
+  }
+
+  /** Notifies every agent of this thread that the program is exiting normally. */
+  static announceExit() {
+    for (const one of Agent.#all) {
+      one.notify({do: "exiting"});
+    }
+  }
+
+  /**
+   * Blocks until the agents have exited. The kernel would kill them if this is the first process of a container.
+   * @param {Set<Agent>} agents
+   */
+  static closeAndWait(agents) {
+    for (const one of agents) {
+      one.close();
+    }
+    const pids = [...agents].flatMap((one) => one.#pid ?? []);
     const sleeper = new Int32Array(new SharedArrayBuffer(4));
-    for (let waited = 0; waited < EXIT_LIMIT && this.#pid !== undefined && isRunning(this.#pid); waited += EXIT_POLL) {
+    for (let waited = 0; waited < EXIT_LIMIT && pids.some(isRunning); waited += EXIT_POLL) {
       Atomics.wait(sleeper, 0, 0, EXIT_POLL);
     }
   }
 
-  /** Keeps a worker thread alive until its child has exited. */
-  #reap() {
-    if (this.#told.size === 0) {
-      this.ended = true;
-      this.close();
-      this.process.ref();
+  /** Keeps a worker thread alive until its children have exited. */
+  static #reapAll() {
+    for (const one of Agent.#all) {
+      if (one.#told.size === 0) {
+        one.retire();
+        one.process.ref();
+      }
     }
   }
 
@@ -256,8 +308,13 @@ class Agent {
       this.#pid = event.pid ?? this.process.pid;
       if (event.protocol !== PROTOCOL) {
         this.#kill(`dex-lock agent uses protocol ${event.protocol}, not ${PROTOCOL}; upgrade dex-lock or this package`);
+      } else if (this.#needsLocal && /^0\.[12]\./.test(event.version)) {
+        const text = "a Client with local locks needs a dex-lock program newer than 0.2.0; upgrade it";
+        this.#refusal = {event: "refused", error: "bad_config", text};
+        this.#kill(text);
       } else {
-        this.variables.watch(event.variables ?? []);
+        this.#input?.uncork();
+        this.variables?.watch(event.variables ?? []);
       }
     } else if (event.event === "renewed") {
       for (const [lock, deadline] of event.deadlines) {
@@ -298,26 +355,21 @@ class Agent {
   }
 
   #endEvent() {
-    return {event: "ended", why: this.#whyEnded};
+    return this.#refusal ?? {event: "ended", why: this.#whyEnded};
   }
 }
 
 /** @type {Agent | undefined} */
 let current;
 
-/** Returns this thread's agent, and starts one if necessary. */
+/** Returns the agent of this thread's default client, and starts one if necessary. */
 function agent() {
   if (current === undefined || current.ended) {
     current = new Agent();
   } else {
-    current.variables.warnOfChanges();
+    current.variables?.warnOfChanges();
   }
   return current;
 }
 
-/** Returns the agent of this thread if it is running. */
-function runningAgent() {
-  return current?.ended ? undefined : current;
-}
-
-module.exports = {TIMER_MAX, USUAL_ANSWER_TIME, agent, runningAgent};
+module.exports = {Agent, TIMER_MAX, USUAL_ANSWER_TIME, agent};

@@ -1,5 +1,56 @@
 /// <reference lib="esnext.disposable" />
 
+/**
+ * Selects a client's locks. Pass `servers`, `configDir` or both, or else `local: true`. An empty or undefined list or
+ * directory is an error. The variables DEXLOCK_SERVERS, DEXLOCK_CONF and DEXLOCK_LOCAL have no effect on a client.
+ */
+export interface ClientOptions {
+  /** The lock servers or the URL of a store, written as in DEXLOCK_SERVERS. An array is joined with spaces. */
+  servers?: string | readonly string[];
+  /** A configuration directory, like DEXLOCK_CONF. It must list the servers unless you pass `servers`. */
+  configDir?: string;
+  /** Uses local locks, which exclude only this user's processes on this machine or in this container. */
+  local?: boolean;
+  /** The directory for local locks and saved state, like DEXLOCK_STATE. */
+  stateDir?: string;
+  /** Variables for this client only, such as PGPASSFILE, AWS_PROFILE or KUBECONFIG. */
+  env?: Readonly<Record<string, string>>;
+}
+
+/**
+ * The locks of one group of servers. Each method works like the function of the same name below. Those functions use a
+ * default client, which finds its servers as the dex-lock command does.
+ */
+export class Client implements AsyncDisposable {
+  /**
+   * A string or an array is short for `{servers}`. Throws `DexLockError` if the options are invalid. Nothing is started
+   * or contacted before the first request, which also reports an invalid address or directory.
+   */
+  constructor(options: ClientOptions | string | readonly string[]);
+  lock(name: string, options?: LockOptions): Promise<Lock>;
+  withLock<Result>(name: string, work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result>;
+  withLock<Result>(
+    name: string, options: LockOptions & {once: string},
+    work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result | undefined>;
+  withLock<Result>(
+    name: string, options: LockOptions, work: (lock: Lock) => Result | PromiseLike<Result>): Promise<Result>;
+  readValue(name: string): Promise<StoredValue | null>;
+  lastJob(name: string): Promise<LastJob | null>;
+  /** The iteration ends when the client is closed. */
+  observe(name: string, options?: {signal?: AbortSignal}): AsyncGenerator<Leader | null, void, void>;
+  reserve(name: string, options?: ReserveOptions): Promise<Reservation>;
+  unreserve(name: string, key?: string): Promise<boolean>;
+  unreserveAll(name: string): Promise<Reservation[]>;
+  listReservations(name: string): Promise<Reservation[]>;
+  /**
+   * Refuses new requests, and rejects waiting ones with the code "cancelled". Held locks stay held, and the promise
+   * resolves after you have released the last one. Do not await it in the work under one of those locks.
+   */
+  close(): Promise<void>;
+  /** Calls close(). */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
 /** Times are in milliseconds. */
 export interface LockOptions {
   /** How long to wait for the lock. 0 does not wait for a live holder. The default is no limit. */

@@ -3,7 +3,7 @@
 
 const {clearTimeout, setImmediate, setTimeout} = require("node:timers");
 
-const {TIMER_MAX, agent, runningAgent} = require("./agent.cjs");
+const {Agent, TIMER_MAX} = require("./agent.cjs");
 const {DexLockError, Lost, checked} = require("./errors.cjs");
 const {whenExiting} = require("./exit.cjs");
 const {finishExitingJobs} = require("./jobs.cjs");
@@ -31,7 +31,8 @@ class Lock {
   /** @type {Wanted | null} */
   wanted = null;
 
-  #agent = agent();
+  #use;
+  #agent;
   #id = 0;
   #deadline = 0;
   #whyOverdue = "";
@@ -53,11 +54,14 @@ class Lock {
   });
 
   /**
+   * @param {import("./agent.cjs").AgentUse} use
    * @param {string} name
    * @param {{isOnce: boolean, recordsOutcome: boolean}} job
    * @param {LockOptions["onWanted"]} onWanted
    */
-  constructor(name, job, onWanted) {
+  constructor(use, name, job, onWanted) {
+    this.#use = use;
+    this.#agent = use.agent;
     this.name = name;
     this.#job = job;
     this.#isJob = job.isOnce || job.recordsOutcome;
@@ -65,17 +69,19 @@ class Lock {
   }
 
   /**
+   * @param {import("./agent.cjs").UseAgent} useAgent
    * @param {string} name
    * @param {LockOptions} [options]
    */
-  static async acquire(name, options) {
+  static async acquire(useAgent, name, options) {
     const {request, signal, job, onWaiting, onWanted} = readOptions(name, options);
     signal?.throwIfAborted();
     whenExiting(Lock.#onExit);
-    const lock = new Lock(name, job, onWanted);
+    const lock = new Lock(useAgent(), name, job, onWanted);
     let giveUp = () => {};
     /** @type {Promise<AgentEvent>} */
     const answer = new Promise((resolve, reject) => {
+      lock.#use.onClose = reject; // This has no effect once the lock has been granted.
       giveUp = () => reject(signal?.reason);
       signal?.addEventListener("abort", giveUp);
       lock.#id = lock.#agent.ask(request, (event) => lock.#onEvent(event, resolve, onWaiting));
@@ -92,6 +98,7 @@ class Lock {
       if (!isRefused && lock.#id !== 0) {
         lock.#agent.cancel(lock.#id);
       }
+      lock.#use.end();
       throw error;
     } finally {
       signal?.removeEventListener("abort", giveUp);
@@ -103,18 +110,16 @@ class Lock {
 
   /** @type {import("./exit.cjs").OnExit} */
   static #onExit = (code, isLast) => {
-    const running = runningAgent();
-    const unreleased = [...Lock.#unreleased].filter((lock) => lock.#agent === running);
+    const unreleased = [...Lock.#unreleased].filter((lock) => !lock.#agent.ended);
     if (code === 0) {
       finishExitingJobs();
     }
     for (const lock of unreleased.filter((one) => one.#jobDone || (isLast && one.#job.recordsOutcome))) {
-      running?.notify(lock.#releaseRequest(code & 255 || 1));
+      lock.#agent.notify(lock.#releaseRequest(code & 255 || 1));
     }
-    running?.notify({do: "exiting"});
-    if (isLast && unreleased.length > 0) {
-      running?.close();
-      running?.waitForExit();
+    Agent.announceExit();
+    if (isLast) {
+      Agent.closeAndWait(new Set(unreleased.map((lock) => lock.#agent)));
     }
   };
 
@@ -290,6 +295,7 @@ class Lock {
     }
     Lock.#unreleased.delete(this);
     this.#agent.forget(this.#id);
+    this.#use.end();
     if (unconfirmed instanceof Lost) {
       this.#loss.abort(unconfirmed);
     }
@@ -306,4 +312,4 @@ class Lock {
   }
 }
 
-module.exports = {Lock};
+module.exports = {ASYNC_DISPOSE, Lock};

@@ -26,9 +26,11 @@ function codeOf(error) {
   return /** @type {NodeJS.ErrnoException} */ (error).code;
 }
 
-/** @returns {{path: string, env: NodeJS.ProcessEnv}} */
-function chooseProgram() {
-  const {env} = process;
+/**
+ * @param {NodeJS.ProcessEnv} env
+ * @returns {{path: string, env: NodeJS.ProcessEnv}}
+ */
+function chooseProgram(env) {
   if (env.DEXLOCK_PROGRAM || !fs.existsSync(BUNDLED)) {
     return {path: env.DEXLOCK_PROGRAM || "dex-lock", env};
   }
@@ -37,7 +39,7 @@ function chooseProgram() {
   for (const path of onPath.filter(isProgram)) {
     passedOver.push(path);
     const start = startOf(path);
-    const isCompatible = start === LAUNCHER_START ? null : probe(path);
+    const isCompatible = start === LAUNCHER_START ? null : probe(path, env);
     if (isCompatible) {
       return {path, env};
     }
@@ -45,7 +47,7 @@ function chooseProgram() {
       if (start.startsWith("#!")) {
         requireExplicitServers(
           `${path} is a script that does not start a compatible agent, and it may select its own lock servers`,
-          "the configuration directory");
+          "the configuration directory", env);
       }
       break;
     }
@@ -53,22 +55,23 @@ function chooseProgram() {
   for (const path of [...passedOver, USUAL_PROGRAM].filter((one) => fs.existsSync(one))) {
     const directory = join(dirname(dirname(fs.realpathSync(path))), "conf");
     if (CONFIGURATION_FILES.some((name) => mayExist(join(directory, name)))) {
-      requireExplicitServers(`${path} has its own configuration, which ${BUNDLED} would not read`, directory);
+      requireExplicitServers(`${path} has its own configuration, which ${BUNDLED} would not read`, directory, env);
     }
   }
-  return {path: BUNDLED, env: environmentWithHome()};
+  return {path: BUNDLED, env: environmentWithHome(env)};
 }
 
 /**
  * @param {string} path
  * @param {unknown} error
+ * @param {NodeJS.ProcessEnv} [env]
  */
-function cannotRun(path, error) {
+function cannotRun(path, error, env = {}) {
   const code = codeOf(error);
   let advice = "";
   if (code === "EMFILE" || code === "ENFILE") {
     advice = "; too many files are open";
-  } else if (process.env.DEXLOCK_PROGRAM) {
+  } else if (env.DEXLOCK_PROGRAM) {
     advice = "; correct or unset DEXLOCK_PROGRAM";
   } else if (path === "dex-lock" && code === "ENOENT") {
     advice = `; it is not on PATH, and this package includes no program for ${PLATFORM}. To install it, run ` +
@@ -111,11 +114,12 @@ function startOf(path) {
 /**
  * Returns whether the program's agent uses our protocol, or null for a pyenv-style shim without a program.
  * @param {string} path
+ * @param {NodeJS.ProcessEnv} env
  */
-function probe(path) {
+function probe(path, env) {
   const {error, status, stdout} = spawnSync(path, ["agent"], {
     stdio: ["ignore", "pipe", "ignore"],
-    env: {...process.env, DEXLOCK_CONF: ""}, // With an empty DEXLOCK_CONF, the agent contacts no server.
+    env: {...env, DEXLOCK_CONF: ""}, // With an empty DEXLOCK_CONF, the agent contacts no server.
     encoding: "utf8",
     timeout: PROBE_LIMIT,
     killSignal: "SIGKILL",
@@ -146,22 +150,27 @@ function mayExist(path) {
 /**
  * @param {string} why
  * @param {string} directory
+ * @param {NodeJS.ProcessEnv} env
  */
-function requireExplicitServers(why, directory) {
-  const {DEXLOCK_CONF: conf, DEXLOCK_LOCAL: local} = process.env;
+function requireExplicitServers(why, directory, env) {
+  const {DEXLOCK_CONF: conf, DEXLOCK_LOCAL: local} = env;
   if (conf === undefined && (!local || local === "0")) {
+    const setting = env === process.env ? "DEXLOCK_CONF" : "the client's configDir";
     throw new DexLockError(
-      `cannot choose a dex-lock program without risking a change of lock servers: ${why}; set DEXLOCK_CONF to ` +
+      `cannot choose a dex-lock program without risking a change of lock servers: ${why}; set ${setting} to ` +
       `${directory}, or set DEXLOCK_PROGRAM to the program to use`, "bad_config");
   }
 }
 
-/** A static program cannot look up an LDAP user, so without HOME it would miss that user's configuration. */
-function environmentWithHome() {
+/**
+ * A static program cannot look up an LDAP user, so without HOME it would miss that user's configuration.
+ * @param {NodeJS.ProcessEnv} env
+ */
+function environmentWithHome(env) {
   try {
-    return process.env.HOME?.startsWith("/") ? process.env : {...process.env, HOME: os.userInfo().homedir};
+    return env.HOME?.startsWith("/") ? env : {...env, HOME: os.userInfo().homedir};
   } catch {
-    return process.env; // The user has no account.
+    return env; // The user has no account.
   }
 }
 

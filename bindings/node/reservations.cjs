@@ -1,11 +1,13 @@
 // Reservations keep a lock for one key. They are stored on the lock servers, so they outlive this process.
 "use strict";
 
-const {USUAL_ANSWER_TIME, agent} = require("./agent.cjs");
+const {USUAL_ANSWER_TIME} = require("./agent.cjs");
 const {DexLockError, OutcomeUnknown, checked} = require("./errors.cjs");
 const {callback, keyOrDefault, wholeTime} = require("./options.cjs");
+const {query} = require("./queries.cjs");
 
 /** @typedef {import("./agent.cjs").AgentEvent} AgentEvent */
+/** @typedef {import("./agent.cjs").UseAgent} UseAgent */
 /** @typedef {import("./dexlock.d.cts").Reservation} Reservation */
 /** @typedef {import("./dexlock.d.cts").ReserveOptions} ReserveOptions */
 
@@ -49,13 +51,13 @@ function requiredKey(given) {
 /**
  * Sends a request to make or end a reservation. Its effect would outlast an agent that fails before it replies.
  * After an abort, this still waits for the reply, which says whether the reservation was made.
+ * @param {import("./agent.cjs").AgentUse} use
  * @param {Record<string, unknown>} request
  * @param {number} expected
- * @param {Pick<ReserveOptions, "signal" | "onWaiting">} [options]
+ * @param {Pick<ReserveOptions, "signal" | "onWaiting">} options
  */
-async function change(request, expected, {signal, onWaiting} = {}) {
-  signal?.throwIfAborted();
-  const asked = agent();
+async function sendChange(use, request, expected, {signal, onWaiting}) {
+  const asked = use.agent;
   /** @type {(event: AgentEvent) => void} */
   let settle = () => {};
   /** @type {Promise<AgentEvent>} */
@@ -75,6 +77,7 @@ async function change(request, expected, {signal, onWaiting} = {}) {
     watch(0);
   };
   signal?.addEventListener("abort", giveUp);
+  use.onClose = request.do === "reserve" ? giveUp : undefined;
   watch(expected);
   const event = await answer;
   signal?.removeEventListener("abort", giveUp);
@@ -91,10 +94,23 @@ async function change(request, expected, {signal, onWaiting} = {}) {
 }
 
 /**
+ * @param {UseAgent} useAgent
+ * @param {Record<string, unknown>} request
+ * @param {number} expected
+ * @param {Pick<ReserveOptions, "signal" | "onWaiting">} [options]
+ */
+function change(useAgent, request, expected, options = {}) {
+  options.signal?.throwIfAborted();
+  const use = useAgent();
+  return sendChange(use, request, expected, options).finally(use.end);
+}
+
+/**
+ * @param {UseAgent} useAgent
  * @param {string} name
  * @param {ReserveOptions} [options]
  */
-async function reserve(name, options = {}) {
+async function reserve(useAgent, name, options = {}) {
   if (options === null || typeof options !== "object") {
     throw new TypeError("the options of a reservation must be an object, such as {key: 'pipeline-42'}");
   }
@@ -112,27 +128,34 @@ async function reserve(name, options = {}) {
     wait_ms: wholeTime("wait", wait),
   };
   const answer = await change(
-    request, request.wait_ms ?? Infinity, {signal, onWaiting: callback("onWaiting", onWaiting)});
+    useAgent, request, request.wait_ms ?? Infinity, {signal, onWaiting: callback("onWaiting", onWaiting)});
   return reservationOf(answer.name, answer.reservation);
 }
 
 /**
+ * @param {UseAgent} useAgent
  * @param {string} name
  * @param {string} [key]
  */
-async function unreserve(name, key) {
-  const answer = await change({do: "unreserve", name, key: requiredKey(key)}, USUAL_ANSWER_TIME);
+async function unreserve(useAgent, name, key) {
+  const answer = await change(useAgent, {do: "unreserve", name, key: requiredKey(key)}, USUAL_ANSWER_TIME);
   return answer.reservations.length > 0;
 }
 
-/** @param {string} name */
-async function unreserveAll(name) {
-  return reservationsOf(name, await change({do: "unreserve", name, force: true}, USUAL_ANSWER_TIME));
+/**
+ * @param {UseAgent} useAgent
+ * @param {string} name
+ */
+async function unreserveAll(useAgent, name) {
+  return reservationsOf(name, await change(useAgent, {do: "unreserve", name, force: true}, USUAL_ANSWER_TIME));
 }
 
-/** @param {string} name */
-async function listReservations(name) {
-  return reservationsOf(name, await agent().call({do: "list_reservations", name}));
+/**
+ * @param {UseAgent} useAgent
+ * @param {string} name
+ */
+async function listReservations(useAgent, name) {
+  return reservationsOf(name, await query(useAgent, {do: "list_reservations", name}));
 }
 
 module.exports = {listReservations, reserve, unreserve, unreserveAll};

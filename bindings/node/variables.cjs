@@ -1,5 +1,5 @@
-// Warns of environment variables that have changed since the agent started. The agent keeps its environment, and
-// starting another one would move the locks of programs that are already deployed.
+// Warns of environment variables that have changed since the default client's agent started. The agent keeps its
+// environment, and starting another one would move the locks of programs that are already deployed.
 "use strict";
 
 const {warn} = require("./options.cjs");
@@ -29,7 +29,7 @@ class StartVariables {
         this.#unreported.delete(name);
         warn(`${name} has changed since this program's first call to dexlock, and the change is ignored; the program ` +
           "keeps its earlier locks and credentials, so a program with the new value may hold the same locks; set the " +
-          "variable before the first call, or restart the program with the new value");
+          "variable before the first call, or pass the new value to a dexlock.Client");
       }
     }
   }

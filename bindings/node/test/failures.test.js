@@ -68,10 +68,12 @@ test("the first process of a container releases its locks after its last work", 
   assert.equal(outputOf(["unshare", "-pf", "--mount-proc"], `
     import {spawnSync} from "node:child_process";
     await dexlock.lock("first", {timeout: 3_600_000});
+    await new dexlock.Client({configDir: process.env.DEXLOCK_CONF}).lock("second", {timeout: 3_600_000});
     process.on("exit", () => console.log(spawnSync("dex-lock", ["run", "--try", "first", "true"]).status));
     setImmediate(() => process.exit(0));
   `), "124");
   assert.ok(await isFree("first"));
+  assert.ok(await isFree("second"));
 });
 
 test("a hidden /proc/uptime is named, with the setting that hides it", {skip: !HAS_NAMESPACES}, () => {
@@ -126,7 +128,8 @@ function zombiesAfterWorkers(wrapper, end) {
     import {once} from "node:events";
     import {Worker} from "node:worker_threads";
     for (let count = 0; count < 3; count++) {
-      const worker = new Worker(\`import(${PACKAGE}).then((dexlock) => dexlock.withLock("w", () => { ${end} }))\`,
+      const worker = new Worker(\`import(${PACKAGE}).then((dexlock) => dexlock.withLock("w", () =>
+        new dexlock.Client({configDir: process.env.DEXLOCK_CONF}).withLock("v", () => { ${end} })))\`,
         {eval: true, execArgv: []});
       await once(worker.on("message", () => worker.terminate()), "exit");
     }

@@ -20,7 +20,7 @@ function run(program, words, files = {}) {
   for (const [name, text] of Object.entries(files)) {
     writeFileSync(join(project(), name), text);
   }
-  const env = {...process.env, NODE_TEST_CONTEXT: undefined};
+  const env = {...process.env, NODE_TEST_CONTEXT: undefined, DATABASE_URL: `dir:${project()}/locks`};
   return execFileSync(program, words, {cwd: project(), encoding: "utf8", env, timeout: 120_000, stdio: "pipe"}).trim();
 }
 
@@ -50,6 +50,9 @@ test("it works under Jest without configuration, even with fake timers", () => {
         expect(lock.held).toBe(true);
         return expect(dexlock.lock("x", {wait: 0})).rejects.toThrow(dexlock.Busy);
       });
+      const locks = new dexlock.Client({local: true, env: {PGAPPNAME: "jest"}});
+      await locks.withLock("jest", () => {});
+      await locks.close();
     }, 100000);
   `});
   assert.equal(JSON.parse(report).numPassedTests, 1);
@@ -57,11 +60,13 @@ test("it works under Jest without configuration, even with fake timers", () => {
 
 test("TypeScript compiles and runs a program with each module system", () => {
   const program = `
-    import {Lock, NoMajority, lock, observe, readValue, reserve, unreserve, withLock} from "dexlock";
+    import {Client, Lock, NoMajority, lock, observe, readValue, reserve, unreserve, withLock} from "dexlock";
     async function main(): Promise<void> {
       const token: number = await withLock("x", (held: Lock) => held.token);
       // @ts-expect-error A job that is already done has no result.
       const result: string = await withLock("x", {once: String(token)}, () => "done");
+      await using locks = new Client({local: true});
+      (await locks.withLock("typed", (held) => held.token)).toFixed();
       const {key} = await reserve("y", {key: "pipeline", wait: 60_000});
       await using held = await lock("x", {wait: 60_000, also: ["y"], reservationKey: key});
       await unreserve("y", key);
@@ -88,12 +93,19 @@ function recipe(heading) {
   return /```js\n(.*?)```/s.exec(readme.slice(readme.indexOf(`### ${heading}\n`)))[1];
 }
 
+test("the fixture gives each test its own locks", () => {
+  const fixture = recipe("A test fixture");
+  const twice = fixture + fixture.slice(fixture.indexOf("\ntest("));
+  assert.match(run(process.execPath, ["fixture.cjs"], {"fixture.cjs": twice}), /pass 2/);
+});
+
 test("the recipe for ticks runs a job once for each due time", () => {
   const output = run(process.execPath, ["ticks.cjs"], {"ticks.cjs": `${recipe("Once per tick")}
     (async () => {
+      const locks = new (require("dexlock").Client)({configDir: process.env.DEXLOCK_CONF});
       for (const now of [1799020799_000, 1799020801_000, 1799021100_000]) {
         Date.now = () => now;
-        await oncePerTick("sync", 300_000, () => console.log(now));
+        await oncePerTick(locks, "sync", 300_000, () => console.log(now));
       }
     })();
   `});

@@ -94,6 +94,7 @@ test("the example works with the package as it is installed", async () => {
   symlinkSync(fileURLToPath(new URL("..", import.meta.url)), join(modules, "dexlock"));
   const example = join(process.env.HOME, "worker.mjs");
   copyFileSync(new URL("../../../examples/worker.mjs", import.meta.url), example);
-  const program = start(process.execPath, [example], {stdio: ["ignore", "ignore", "inherit"]});
+  const env = {...process.env, DATABASE_URL: `dir:${process.env.HOME}/locks`};
+  const program = start(process.execPath, [example], {env, stdio: ["ignore", "ignore", "inherit"]});
   assert.deepEqual(await once(program, "exit"), [0, null]);
 });
